@@ -9,7 +9,7 @@ from sunlab.net import netlink, objects
 COMPLETE = 0x2
 
 
-def table() -> list[tuple[str, str, str, bool]]:
+def read_arp_table() -> list[tuple[str, str, str, bool]]:
     """Return the address, the MAC address in Solaris format, the interface and the resolved flag of each entry."""
     rows = []
     with open("/proc/net/arp") as file:
@@ -21,7 +21,7 @@ def table() -> list[tuple[str, str, str, bool]]:
     return rows
 
 
-def own(address: str) -> str:
+def local_mac_for(address: str) -> str:
     """Return the MAC address that this host uses for the address, or "" if the address is not local."""
     links = objects.links()
     for assigned in netlink.addresses():
@@ -39,7 +39,7 @@ def main(argv: list[str]) -> int:
             "Net to Media Table: IPv4\nDevice   IP Address               Mask      Flags      Phys Addr\n"
             "------ -------------------- --------------- -------- ---------------\n"
         )
-        for address, mac, interface, is_resolved in table():
+        for address, mac, interface, is_resolved in read_arp_table():
             line = (
                 f"{interface:<6} {address:<20} 255.255.255.255 {'' if is_resolved else 'U':<8} "
                 f"{mac if is_resolved else ''}"
@@ -49,11 +49,11 @@ def main(argv: list[str]) -> int:
     if len(argv) != 1 or argv[0].startswith("-"):
         sys.stderr.write("arp: sunlab: only `arp HOST` and `arp -an` are modelled in this lab\n")
         return 1
-    mac = own(argv[0])
+    mac = local_mac_for(argv[0])
     if mac:
         sys.stdout.write(f"{argv[0]} ({argv[0]}) at {mac} permanent published\n")
         return 0
-    for address, mac, _, is_resolved in table():
+    for address, mac, _, is_resolved in read_arp_table():
         if address == argv[0] and is_resolved:
             sys.stdout.write(f"{address} ({address}) at {mac}\n")
             return 0

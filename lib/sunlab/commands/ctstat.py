@@ -8,7 +8,7 @@ from sunlab.zones.registry import inside
 CONTRACTS = "/system/contract"
 USAGE = "Usage: ctstat [-a] [-i ctidlist] [-t typelist] [-v] [interval [count]]\n"
 HEADER = ("CTID", "ZONEID", "TYPE", "STATE", "HOLDER", "EVENTS", "QTIME", "NTIME")
-STARTD = 1
+STARTD_PID = 1
 
 
 def main(argv: "list[str]", contracts: str = CONTRACTS) -> int:
@@ -18,16 +18,16 @@ def main(argv: "list[str]", contracts: str = CONTRACTS) -> int:
     sys.stdout.write("".join(f"{word:<8}" for word in HEADER) + "\n")
     for contract_id in sorted(int(name) for name in os.listdir(contracts) if name.isdigit()):
         try:
-            sys.stdout.write(told(f"{contracts}/{contract_id}", contract_id, bool(argv)))
+            sys.stdout.write(format_contract(f"{contracts}/{contract_id}", contract_id, bool(argv)))
         except OSError:
             continue  # the contract has just ended
     return 0
 
 
-def told(directory: str, contract_id: int, verbose: bool) -> str:
+def format_contract(directory: str, contract_id: int, verbose: bool) -> str:
     """Return the output for the contract whose cgroup is `directory`."""
     orphan = "user.orphan" in os.listxattr(directory)
-    state, holder = ("orphan", "-") if orphan else ("owned", str(STARTD))
+    state, holder = ("orphan", "-") if orphan else ("owned", str(STARTD_PID))
     line = (
         " ".join(f"{word:<7}" for word in (str(contract_id), "0", "process", state, holder, "0", "-")) + f" {'-':<8}\n"
     )

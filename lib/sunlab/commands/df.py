@@ -26,7 +26,7 @@ def main(argv: list[str]) -> int:
     chosen: list[table.Mounted] = []
     errors = 0
     for operand in operands:
-        match = named(mounts, operand)
+        match = find_mount(mounts, operand)
         if match is None:
             sys.stderr.write(f"df: ({operand:<10}) not a block device, directory or mounted resource\n")
             errors += 1
@@ -36,16 +36,16 @@ def main(argv: list[str]) -> int:
         chosen = mounts
     included = []
     for mount in chosen:
-        warning = unwanted(mount, opts)
+        warning = exclusion_warning(mount, opts)
         if warning and operands:
             sys.stderr.write(f"df: Warning: {warning}\n")
             errors += 1
         elif not warning:
             included.append(mount)
-    return errors + show(included, opts)
+    return errors + print_mounts(included, opts)
 
 
-def named(mounts: list[table.Mounted], operand: str) -> table.Mounted | None:
+def find_mount(mounts: list[table.Mounted], operand: str) -> table.Mounted | None:
     """Return the mount that an operand names, or None. The operand is a device, a resource, or a path in the mount."""
     match = table.last(mounts, special=operand)
     if match is not None or operand.startswith(("/dev/dsk/", "/dev/rdsk/")):
@@ -63,14 +63,14 @@ def named(mounts: list[table.Mounted], operand: str) -> table.Mounted | None:
     )
 
 
-def unwanted(mount: table.Mounted, opts: dict[str, str]) -> str:
+def exclusion_warning(mount: table.Mounted, opts: dict[str, str]) -> str:
     """Return the warning if the options exclude this mount, or "" if they include it."""
     if opts.get("-F", mount.kind) != mount.kind:
         return f"{mount.point} mounted as a {mount.kind} file system"
     return f"{mount.point} is not a local file system" if "-l" in opts and mount.kind in vfstab.remote_kinds() else ""
 
 
-def show(mounts: list[table.Mounted], opts: dict[str, str]) -> int:
+def print_mounts(mounts: list[table.Mounted], opts: dict[str, str]) -> int:
     """Print the header and a row for each mount. Return the number of mounts for which statvfs(2) failed."""
     posix = platform.here().df_posix
     errors = 0
@@ -86,13 +86,13 @@ def show(mounts: list[table.Mounted], opts: dict[str, str]) -> int:
             errors += 1
             continue
         space = usage.Space(stats.f_frsize, stats.f_blocks, stats.f_bfree, stats.f_bavail, stats.f_files, stats.f_ffree)
-        header, line = rows(mount, space, opts, posix)
+        header, line = format_mount(mount, space, opts, posix)
         sys.stdout.write(line if has_header else header + line)
         has_header = True
     return errors
 
 
-def rows(mount: table.Mounted, space: usage.Space, opts: dict[str, str], posix: bool) -> tuple[str, str]:
+def format_mount(mount: table.Mounted, space: usage.Space, opts: dict[str, str], posix: bool) -> tuple[str, str]:
     """Return the header and the row for a mount. If several formats are requested, the first one tested here wins."""
     if "-h" in opts:
         return usage.header_h(posix), usage.row_h(mount.special, mount.point, space, posix)

@@ -8,10 +8,10 @@ from sunlab import platform
 from sunlab.net import interfaces, loans, netlink, objects, persistent, vnic
 from sunlab.net.columns import Refused, Usage, options, show
 
-LINK = {"LINK": 11, "CLASS": 9, "MTU": 7, "STATE": 9, "BRIDGE": 11, "OVER": 11}
-PHYS = {"LINK": 13, "MEDIA": 21, "STATE": 11, "SPEED": 7, "DUPLEX": 10, "DEVICE": 13}
+LINK_COLUMNS = {"LINK": 11, "CLASS": 9, "MTU": 7, "STATE": 9, "BRIDGE": 11, "OVER": 11}
+PHYS_COLUMNS = {"LINK": 13, "MEDIA": 21, "STATE": 11, "SPEED": 7, "DUPLEX": 10, "DEVICE": 13}
 CLASSES = {vnic.KIND: "vnic", vnic.STUB: "etherstub"}
-VNIC = {"LINK": 13, "OVER": 13, "SPEED": 7, "MACADDRESS": 18, "MACADDRTYPE": 20, "VID": 5}
+VNIC_COLUMNS = {"LINK": 13, "OVER": 13, "SPEED": 7, "MACADDRESS": 18, "MACADDRTYPE": 20, "VID": 5}
 
 
 def data_links(names: list[str]) -> dict[str, netlink.Link]:
@@ -29,20 +29,20 @@ def data_links(names: list[str]) -> dict[str, netlink.Link]:
     return {name: link for name, link in links.items() if not names or name in names}
 
 
-def state(link: netlink.Link, under: netlink.Link | None = None) -> str:
+def link_state(link: netlink.Link, under: netlink.Link | None = None) -> str:
     """Return the STATE column of a link.
 
     The state of a link that is not open is unknown. A VNIC that is not open, or is in a zone, has the state of the
     underlying link.
     """
     if under is not None and (not link.up or link.name in loans.read()):
-        return state(under)
+        return link_state(under)
     if link.running:
         return "up"
     return "down" if link.up else "unknown"
 
 
-def one_at_most(names: list[str], verb: str) -> list[str]:
+def require_at_most_one(names: list[str], verb: str) -> list[str]:
     """Return `names`. Raise `Usage` if there is more than one."""
     if len(names) > 1:
         raise Usage(f"{verb} [-p] [-o <field>,...] [<link>]")
@@ -65,27 +65,27 @@ def show_link(args: list[str]) -> None:
             "LINK": name,
             "CLASS": CLASSES.get(link.kind, "phys"),
             "MTU": str(link.mtu),
-            "STATE": state(link, under.get(name)),
+            "STATE": link_state(link, under.get(name)),
             "BRIDGE": "",
             "OVER": by_index.get(link.over, "") if link.kind == vnic.KIND else "",
         }
-        for name, link in data_links(one_at_most(names, "show-link")).items()
+        for name, link in data_links(require_at_most_one(names, "show-link")).items()
     ]
     in_zones = loans.read() if platform.here().zone_links and not names else {}
     rows += [{**row, "LINK": f"{in_zones[row['LINK']][0]}/{row['LINK']}"} for row in rows if row["LINK"] in in_zones]
-    show(LINK, platform.here().link_columns, rows, opts)
+    show(LINK_COLUMNS, platform.here().link_columns, rows, opts)
 
 
 def show_phys(args: list[str]) -> None:
     opts, names = options(args, "o", "p")
-    links = data_links(one_at_most(names, "show-phys"))
+    links = data_links(require_at_most_one(names, "show-phys"))
     if names and links[names[0]].kind in CLASSES:
         raise Refused(f"invalid link name '{names[0]}': not a physical link")
     rows = [
         {
             "LINK": name,
             "MEDIA": "Ethernet",
-            "STATE": state(link),
+            "STATE": link_state(link),
             "SPEED": "10000" if link.running else "0",
             "DUPLEX": "full" if link.running else "unknown",
             "DEVICE": name,
@@ -93,17 +93,17 @@ def show_phys(args: list[str]) -> None:
         for name, link in links.items()
         if link.kind not in CLASSES
     ]
-    show(PHYS, ",".join(PHYS), rows, opts)
+    show(PHYS_COLUMNS, ",".join(PHYS_COLUMNS), rows, opts)
 
 
-def mac(raw: bytes) -> str:
+def format_mac(raw: bytes) -> str:
     """Format a MAC address as Solaris does, without leading zeros."""
     return ":".join(f"{byte:x}" for byte in raw)
 
 
 def show_vnic(args: list[str]) -> None:
     opts, names = options(args, "ol", "p")
-    links = data_links(one_at_most(names, "show-vnic"))
+    links = data_links(require_at_most_one(names, "show-vnic"))
     if names and links[names[0]].kind != vnic.KIND:
         raise Refused(f"invalid vnic name '{names[0]}': object not found")
     by_index = {link.index: name for name, link in data_links([]).items()}
@@ -112,17 +112,17 @@ def show_vnic(args: list[str]) -> None:
             "LINK": name,
             "OVER": by_index.get(link.over, "?"),
             "SPEED": "10000" if link.running else "0",
-            "MACADDRESS": mac(link.mac),
+            "MACADDRESS": format_mac(link.mac),
             "MACADDRTYPE": "random",
             "VID": "0",
         }
         for name, link in links.items()
         if link.kind == vnic.KIND and opts.get("l", by_index.get(link.over)) == by_index.get(link.over)
     ]
-    show(VNIC, ",".join(VNIC), rows, opts)
+    show(VNIC_COLUMNS, ",".join(VNIC_COLUMNS), rows, opts)
 
 
-def given_mac(text: str) -> bytes:
+def parse_mac_option(text: str) -> bytes:
     """Parse the value of -m. Return b"" if a random address is wanted. Raise `Refused` for an invalid value."""
     if text in ("", "random"):
         return b""
@@ -138,7 +138,7 @@ def given_mac(text: str) -> bytes:
     return raw
 
 
-def against_vnic(lower: netlink.Link, address: bytes, temporary: bool) -> str:
+def vnic_refusal_reason(lower: netlink.Link, address: bytes, temporary: bool) -> str:
     """Return the reason why a VNIC cannot be created over the link, or "" (dladm_vnic_create, i_mac_unicast_add)."""
     if lower.kind == vnic.STUB and not temporary:  # the lab's etherstubs are all temporary
         return "can't create persistent object on top of temporary object"
@@ -157,15 +157,15 @@ def create_vnic(args: list[str]) -> None:
     for letter in "vpR":
         if letter in opts:
             raise Refused(f"sunlab: create-vnic -{letter}: not modelled in this lab")
-    checked_name(names[0])
+    check_link_name(names[0])
     over = opts["l"]
     data_links([over])
     if names[0] in data_links([]):
         raise Refused(f"vnic creation over {over} failed: object already exists")
     if over in loans.read():
         raise Refused("sunlab: create-vnic over a link that is lent to a zone: not modelled in this lab")
-    requested_mac = given_mac(opts.get("m", ""))
-    reason = against_vnic(data_links([])[over], requested_mac, "t" in opts)
+    requested_mac = parse_mac_option(opts.get("m", ""))
+    reason = vnic_refusal_reason(data_links([])[over], requested_mac, "t" in opts)
     if reason:
         raise Refused(f"vnic creation over {over} failed: {reason}")
     vnic_mac = vnic.create(names[0], over, mac=requested_mac)
@@ -178,7 +178,7 @@ def is_busy(name: str) -> bool:
     return name in loans.read() or name in interfaces.plumbed(objects.links())
 
 
-def checked_name(name: str) -> None:
+def check_link_name(name: str) -> None:
     """Raise `Refused` unless the name is a valid link name.
 
     A name must end with a number without leading zeros (dladm_valid_linkname). Linux limits it to 15 characters.
@@ -205,7 +205,7 @@ def delete_vnic(args: list[str]) -> None:
 
 def show_etherstub(args: list[str]) -> None:
     _, names = options(args, "", "")
-    links = data_links(one_at_most(names, "show-etherstub"))
+    links = data_links(require_at_most_one(names, "show-etherstub"))
     stubs = [name for name, link in links.items() if link.kind == vnic.STUB]
     if names and not stubs:
         raise Refused(f"invalid etherstub name '{names[0]}': object not found")
@@ -218,7 +218,7 @@ def create_etherstub(args: list[str]) -> None:
         raise Usage("create-etherstub [-t] <link>")
     if "t" not in opts:
         raise Refused("sunlab: create-etherstub without -t: not modelled in this lab")
-    checked_name(names[0])
+    check_link_name(names[0])
     if names[0] in data_links([]):
         raise Refused("etherstub creation failed: object already exists")
     netlink.add_bridge(names[0])
@@ -242,7 +242,7 @@ def rename_link(args: list[str]) -> None:
     if len(names) != 2:
         raise Usage("rename-link <oldlink> <newlink>")
     link = data_links(names[:1])[names[0]]
-    checked_name(names[1])
+    check_link_name(names[1])
     if link.kind != vnic.KIND:
         raise Refused("sunlab: rename-link of a physical link: not modelled in this lab")
     if names[1] in data_links([]):

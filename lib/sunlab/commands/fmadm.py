@@ -34,7 +34,7 @@ MODULES = (
 )
 
 
-def present() -> list[log.Fault]:
+def current_faults() -> list[log.Fault]:
     """Return the injected faults that are not repaired and the services in maintenance, oldest first."""
     reply = call("svcs", ["-aHo", "fmri,state"]) or []
     fmris = [
@@ -52,30 +52,30 @@ def present() -> list[log.Fault]:
     return sorted(faults, key=lambda fault: fault.at)
 
 
-def row(fault: log.Fault) -> str:
+def format_summary(fault: log.Fault) -> str:
     timestamp = time.strftime("%b %d %H:%M:%S", time.localtime(fault.at))
     return f"{timestamp:<15} {fault.uuid:<36}  {fault.code:<14} {fault.severity:<9}\n"
 
 
-def faulty(argv: list[str]) -> int:
+def show_faulty(argv: list[str]) -> int:
     """Run `fmadm faulty`."""
     letters = "".join(word[1:] for word in argv if word.startswith("-"))
     if set(letters) - set("afgiprsvun"):
         sys.stderr.write(USAGE)
         return 2
     wanted = argv[argv.index("-u") + 1 : argv.index("-u") + 2] if "-u" in argv else []
-    faults = [fault for fault in present() if not wanted or fault.uuid in wanted]
+    faults = [fault for fault in current_faults() if not wanted or fault.uuid in wanted]
     if not faults:
         return 0
     if "s" in letters:
-        sys.stdout.write(HEADER + "".join(row(fault) for fault in faults))
+        sys.stdout.write(HEADER + "".join(format_summary(fault) for fault in faults))
         return 0
     for fault in faults:
-        sys.stdout.write(HEADER + row(fault) + details(fault))
+        sys.stdout.write(HEADER + format_summary(fault) + format_details(fault))
     return 0
 
 
-def details(fault: log.Fault) -> str:
+def format_details(fault: log.Fault) -> str:
     """Return the description that `fmadm faulty` prints below a fault's summary row."""
     base = platform.here().messages
     is_service = fault.kind == log.SMF_CLASS
@@ -100,7 +100,7 @@ def details(fault: log.Fault) -> str:
     )
 
 
-def config() -> int:
+def show_config() -> int:
     """Run `fmadm config`."""
     sys.stdout.write("MODULE                   VERSION STATUS  DESCRIPTION\n")
     for name, version, text in MODULES:
@@ -108,7 +108,7 @@ def config() -> int:
     return 0
 
 
-def ended(command: str, argv: list[str]) -> int:
+def resolve_faults(command: str, argv: list[str]) -> int:
     """Run `fmadm repaired` or `fmadm acquit` for a resource or an event UUID.
 
     A service in maintenance is cleared, as the software-response agent does.
@@ -117,7 +117,7 @@ def ended(command: str, argv: list[str]) -> int:
         sys.stderr.write(USAGE)
         return 2
     wanted = argv[0].replace("svc:///", "svc:/", 1)
-    chosen = [fault for fault in present() if wanted in (fault.resource, fault.uuid)]
+    chosen = [fault for fault in current_faults() if wanted in (fault.resource, fault.uuid)]
     if not chosen:
         sys.stderr.write(
             f"fmadm: failed to record {command} to {argv[0]}: specified resource is not known to be faulty\n"
@@ -139,11 +139,11 @@ def ended(command: str, argv: list[str]) -> int:
 def main(argv: list[str]) -> int:
     command, rest = (argv[0], argv[1:]) if argv else ("faulty", [])
     if command == "faulty":
-        return faulty(rest)
+        return show_faulty(rest)
     if command == "config":
-        return config()
+        return show_config()
     if command in ("repaired", "acquit", "repair"):
-        return ended("repaired" if command == "repair" else command, rest)
+        return resolve_faults("repaired" if command == "repair" else command, rest)
     if command == "sunlab-inject" and len(rest) == 5:
         sys.stdout.write(log.add(*rest).uuid + "\n")
         return 0

@@ -33,14 +33,14 @@ def main(argv: list[str]) -> int:
         sys.stderr.write(USAGE)
         return 1
     try:
-        targets = [named(operand, kind) for operand in operands] if operands else listed(kind)
+        targets = [resolve_operand(operand, kind) for operand in operands] if operands else vfstab_targets(kind)
     except OSError:
         sys.stderr.write("fsck: cannot open vfstab\n")
         return 1
-    return max([one_of(special, fs_type, names, opts.get("-o", "")) for special, fs_type in targets], default=0)
+    return max([check_one(special, fs_type, names, opts.get("-o", "")) for special, fs_type in targets], default=0)
 
 
-def listed(kind: str) -> list[tuple[str, str]]:
+def vfstab_targets(kind: str) -> list[tuple[str, str]]:
     """Return the raw device and the type of each vfstab entry that is to be checked.
 
     Raise OSError if vfstab is unreadable.
@@ -52,7 +52,7 @@ def listed(kind: str) -> list[tuple[str, str]]:
     ]
 
 
-def named(special: str, kind: str) -> tuple[str, str]:
+def resolve_operand(special: str, kind: str) -> tuple[str, str]:
     """Return the device and the type for an operand, which is a mount point, a raw device or a block device.
 
     Raise OSError if vfstab is unreadable.
@@ -67,7 +67,7 @@ def named(special: str, kind: str) -> tuple[str, str]:
     return special, entry.kind if entry else vfstab.default_kind(special)
 
 
-def one_of(special: str, kind: str, names: list[str], suboptions: str) -> int:
+def check_one(special: str, kind: str, names: list[str], suboptions: str) -> int:
     """Check one file system. Return the exit status."""
     if "-V" in names:
         flags = [name for name in names if name not in ("-F", "-V", "-o")]
@@ -85,7 +85,7 @@ def one_of(special: str, kind: str, names: list[str], suboptions: str) -> int:
         else:
             sys.stderr.write(check.USAGE)
         return check.BAD_USE
-    if "w" in suboption_list and not writable(special):
+    if "w" in suboption_list and not is_writable(special):
         sys.stderr.write(f"not writeable '{special}'\n")
         return check.BAD_USE
     answers = [name for name in names if name in ("-n", "-N", "-y", "-Y")]
@@ -93,7 +93,7 @@ def one_of(special: str, kind: str, names: list[str], suboptions: str) -> int:
     return check.Check(special, answer, "-m" in names, "p" in suboption_list, "f" in suboption_list).run()
 
 
-def writable(special: str) -> bool:
+def is_writable(special: str) -> bool:
     """Return whether the file system is writable, which it is unless vfstab has the option `ro` for it."""
     entry = vfstab.match(vfstab.read()[0], special=check.DSK + os.path.basename(special), kind="ufs")
     return entry is None or "ro" not in entry.options.split(",")

@@ -10,11 +10,11 @@ from sunlab.fs import superblock
 USAGE = "Usage: fstyp [-av] <device>\n"
 NO_MATCH = 1
 CANNOT_OPEN = 7
-IO = 8
-TEXTS = {NO_MATCH: "no matches", CANNOT_OPEN: "cannot open device", IO: "I/O error"}
+IO_ERROR = 8
+ERROR_MESSAGES = {NO_MATCH: "no matches", CANNOT_OPEN: "cannot open device", IO_ERROR: "I/O error"}
 #: A pool's label has a name-value list 16 KiB into the disk, and the list's header gives its encoding (vdev_label.c).
 #: The list contains the pool's state, which is 2 for a destroyed pool.
-LABEL_AT = 16 * 1024
+LABEL_OFFSET = 16 * 1024
 LABEL_SIZE = 112 * 1024
 STATE = b"\0\0\0\x05state\0\0\0\0\0\0\x08\0\0\0\x01\0\0\0\0\0\0\0"
 DESTROYED = 2
@@ -31,7 +31,7 @@ def main(argv: list[str]) -> int:
         return 1
     status, name = identify(operands[0])
     if status:
-        sys.stderr.write(f"unknown_fstyp ({TEXTS[status]})\n")
+        sys.stderr.write(f"unknown_fstyp ({ERROR_MESSAGES[status]})\n")
     else:
         sys.stdout.write(f"{name}\n")
     return status
@@ -46,9 +46,9 @@ def identify(device: str) -> tuple[int, str]:
     try:
         if superblock.decode(os.pread(descriptor, superblock.SIZE, superblock.AT)):
             return 0, "ufs"
-        return (0, "zfs") if has_pool(os.pread(descriptor, LABEL_SIZE, LABEL_AT)) else (NO_MATCH, "")
+        return (0, "zfs") if has_pool(os.pread(descriptor, LABEL_SIZE, LABEL_OFFSET)) else (NO_MATCH, "")
     except OSError:
-        return IO, ""
+        return IO_ERROR, ""
     finally:
         os.close(descriptor)
 

@@ -13,15 +13,15 @@ from sunlab.fs import table
 
 USAGE = "Usage:  fuser [-[k|s sig]un[c|f|d]] files [-[[k|s sig]un[c|f|d]] files]..\n"
 LINKS = (("c", "cwd"), ("r", "root"), ("t", "exe"))
-ORDER = "crtom"
+LETTER_ORDER = "crtom"
 
 
-def places() -> list[str]:
+def read_mount_points() -> list[str]:
     with open("/proc/mounts", encoding="utf-8") as file:
         return [table.plain(line.split()[1]) for line in file]
 
 
-def within(path: str, mounted: list[str]) -> str:
+def mount_point_of(path: str, mounted: list[str]) -> str:
     """Return the mount point of the file system that contains the path."""
     return max(
         (mount_point for mount_point in mounted if f"{path}/".startswith(f"{mount_point.rstrip('/')}/")),
@@ -30,13 +30,13 @@ def within(path: str, mounted: list[str]) -> str:
     )
 
 
-def uses(pid: str, mounted: list[str]) -> dict[str, set[str]]:
+def mounts_used_by(pid: str, mounted: list[str]) -> dict[str, set[str]]:
     """Return, for each mount point that the process uses, fuser's letters for the kinds of use."""
     usage: dict[str, set[str]] = {}
 
     def record_use(letter: str, path: str) -> None:
         if path.startswith("/") and not (letter == "r" and path == "/"):
-            usage.setdefault(within(path, mounted), set()).add(letter)
+            usage.setdefault(mount_point_of(path, mounted), set()).add(letter)
 
     for letter, name in LINKS:
         record_use(letter, os.readlink(f"/proc/{pid}/{name}"))
@@ -52,12 +52,12 @@ def main(argv: list[str]) -> int:
     if len(argv) < 2 or argv[0] not in ("-c", "-cu", "-uc") or any(arg.startswith("-") for arg in argv[1:]):
         sys.stderr.write(f"fuser: sunlab: only -c and -cu are modelled in this lab\n{USAGE}")
         return 1
-    mounted = places()
+    mounted = read_mount_points()
     users = {}
     for pid in sorted(filter(str.isdigit, os.listdir("/proc")), key=int):
         try:
             if int(pid) != os.getpid():
-                users[int(pid)] = uses(pid, mounted), os.stat(f"/proc/{pid}").st_uid
+                users[int(pid)] = mounts_used_by(pid, mounted), os.stat(f"/proc/{pid}").st_uid
         except OSError:
             continue  # the process has exited, or is a kernel thread
     status = 0
@@ -72,7 +72,7 @@ def main(argv: list[str]) -> int:
             if mount_point in usage:
                 sys.stdout.write(f" {pid_:7d}")
                 sys.stderr.write(
-                    "".join(letter for letter in ORDER if letter in usage[mount_point])
+                    "".join(letter for letter in LETTER_ORDER if letter in usage[mount_point])
                     + (f"({pwd.getpwuid(uid).pw_name})" if "u" in argv[0] else "")
                 )
         sys.stderr.write("\n")

@@ -6,7 +6,7 @@ import sys
 from sunlab import ending
 
 
-def end(name: str, action: str, argv: "list[str]") -> int:
+def shut_down(name: str, action: str, argv: "list[str]") -> int:
     """Run the command `name`, whose final step is `action`.
 
     -q acts at once and -n skips the flush. -d, -f, -l, -p and -y have no effect in the lab.
@@ -28,4 +28,4 @@ def end(name: str, action: str, argv: "list[str]") -> int:
 
 
 def main(argv: "list[str]") -> int:
-    return end("halt", "halt", argv)
+    return shut_down("halt", "halt", argv)

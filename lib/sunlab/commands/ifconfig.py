@@ -25,10 +25,10 @@ FLAGS = (
     (0x10000000, "FAILED"),
     (0x2000000000, "VIRTUAL"),
 )
-FORM = "ifconfig -a | <interface> [inet|inet6] [plumb|unplumb|addif <address>|removeif <address>|up|down|<address>]"
+SYNOPSIS = "ifconfig -a | <interface> [inet|inet6] [plumb|unplumb|addif <address>|removeif <address>|up|down|<address>]"
 
 
-class Logical:
+class LogicalInterface:
     """A logical interface such as net0:1, and its address object if it has one."""
 
     __slots__ = ("name", "family", "addrobj")
@@ -39,7 +39,7 @@ class Logical:
         self.addrobj = addrobj
 
 
-def logical(links: dict[str, netlink.Link], family: str) -> list[Logical]:
+def logical_interfaces(links: dict[str, netlink.Link], family: str) -> list[LogicalInterface]:
     """Return the logical interfaces of an address family, in order.
 
     An interface without an IPv4 address still has one logical interface, which is down.
@@ -55,15 +55,15 @@ def logical(links: dict[str, netlink.Link], family: str) -> list[Logical]:
             and (":" in addrobj.address) == (family == "inet6")
         ]
         rows += [
-            Logical(f"{name}:{number}" if number else name, family, addrobj)
+            LogicalInterface(f"{name}:{number}" if number else name, family, addrobj)
             for number, addrobj in enumerate(on_interface)
         ]
         if not on_interface and family == "inet" and name != "lo0":
-            rows.append(Logical(name, family, None))
+            rows.append(LogicalInterface(name, family, None))
     return rows
 
 
-def flags(link: netlink.Link, name: str, row: Logical) -> str:
+def format_flags(link: netlink.Link, name: str, row: LogicalInterface) -> str:
     up = row.addrobj is not None and row.addrobj.state in ("ok", "inaccessible")
     bits = 0x800 | (0x1000000 if row.family == "inet" else 0x2000000) | (0x1 if up else 0)
     bits |= 0x40 if link.running or name == "lo0" else 0x10000000
@@ -76,14 +76,14 @@ def flags(link: netlink.Link, name: str, row: Logical) -> str:
     return f"{bits:x}<{','.join(word for bit, word in FLAGS if bits & bit)}>"
 
 
-def show(row: Logical, links: dict[str, netlink.Link]) -> str:
+def format_interface(row: LogicalInterface, links: dict[str, netlink.Link]) -> str:
     name = row.name.partition(":")[0]
     link = links[name]
     if name == "lo0":
         mtu = 8232 if row.family == "inet" else 8252
     else:
         mtu = link.mtu
-    text = f"{row.name}: flags={flags(link, name, row)} mtu {mtu} index {link.index}\n"
+    text = f"{row.name}: flags={format_flags(link, name, row)} mtu {mtu} index {link.index}\n"
     from sunlab.net import apart
 
     zone = apart.read().get(row.addrobj.address) if row.addrobj else None
@@ -93,24 +93,24 @@ def show(row: Logical, links: dict[str, netlink.Link]) -> str:
     elif row.addrobj is None:
         text += "\tinet 0.0.0.0 netmask 0 \n"
     else:
-        text += f"\tinet {row.addrobj.address} netmask {mask(row.addrobj.prefix)} "
-        text += "\n" if name == "lo0" else f"broadcast {broadcast(row.addrobj)}\n"
+        text += f"\tinet {row.addrobj.address} netmask {format_netmask(row.addrobj.prefix)} "
+        text += "\n" if name == "lo0" else f"broadcast {broadcast_address(row.addrobj)}\n"
     if ":" not in row.name and name != "lo0":
         text += f"\tether {':'.join(f'{byte:x}' for byte in link.mac)} \n"
     return text
 
 
-def mask(prefix: int) -> str:
+def format_netmask(prefix: int) -> str:
     return f"{(0xFFFFFFFF << (32 - prefix)) & 0xFFFFFFFF:08x}"
 
 
-def broadcast(addrobj: Address) -> str:
+def broadcast_address(addrobj: Address) -> str:
     from sunlab.net import properties
 
     return properties.broadcast(addrobj)
 
 
-def prefix_of(netmask: str) -> int:
+def parse_netmask(netmask: str) -> int:
     """Return the prefix length of a netmask such as 255.255.255.0 or ffffff00. Raise `Refused` if it is invalid."""
     try:
         number = int.from_bytes(netlink.packed(netmask)[1], "big") if "." in netmask else int(netmask, 16)
@@ -122,7 +122,7 @@ def prefix_of(netmask: str) -> int:
     return bits.count("1")
 
 
-def classful(address: str) -> int:
+def classful_prefix(address: str) -> int:
     """Return the prefix length of the address's class, which ifconfig still uses when no netmask is given."""
     first = int(address.partition(".")[0])
     if first < 128:
@@ -130,7 +130,7 @@ def classful(address: str) -> int:
     return 16 if first < 192 else 24
 
 
-def read(args: list[str]) -> tuple[str, int]:
+def pop_address(args: list[str]) -> tuple[str, int]:
     """Remove an address from the front of `args`. Return the address and its prefix length.
 
     The prefix length comes from a suffix such as /24, from a `netmask` that follows, or from the address's class.
@@ -140,22 +140,22 @@ def read(args: list[str]) -> tuple[str, int]:
         return addresses.read_address(text)
     address, _ = addresses.read_address(text)
     if args[:1] == ["netmask"] and len(args) > 1:
-        prefix = prefix_of(args[1])
+        prefix = parse_netmask(args[1])
         del args[:2]
         return address, prefix
-    return address, classful(address)
+    return address, classful_prefix(address)
 
 
-def find(name: str, family: str, links: dict[str, netlink.Link]) -> Logical:
-    for row in logical(links, family):
+def find_logical(name: str, family: str, links: dict[str, netlink.Link]) -> LogicalInterface:
+    for row in logical_interfaces(links, family):
         if row.name == name:
             return row
     raise Refused(f"status: SIOCGLIFFLAGS: {name}: no such interface")
 
 
-def add(interface: str, args: list[str], links: dict[str, netlink.Link]) -> Address:
+def add_address(interface: str, args: list[str], links: dict[str, netlink.Link]) -> Address:
     """Create an address object in the state `down`. Its name is generated, and only ipadm shows it."""
-    address, prefix = read(args)
+    address, prefix = pop_address(args)
     taken = objects.all_addresses(links)
     if any(addrobj.address == address for addrobj in taken):
         raise Refused(f"{address}: address already in use")
@@ -165,29 +165,29 @@ def add(interface: str, args: list[str], links: dict[str, netlink.Link]) -> Addr
     return addrobj
 
 
-def change(name: str, family: str, args: list[str]) -> None:
+def change_interface(name: str, family: str, args: list[str]) -> None:
     """Plumb, unplumb or configure the logical interface."""
     interface = name.partition(":")[0]
     if args == ["plumb"]:
         interfaces.plumb(interface, objects.links())
         return
     links = objects.links()
-    row = find(name, family, links)
+    row = find_logical(name, family, links)
     if args == ["unplumb"]:
         unplumb(row, links)
     else:
         configure(row, args, links)
 
 
-def unplumb(row: Logical, links: dict[str, netlink.Link]) -> None:
+def unplumb(row: LogicalInterface, links: dict[str, netlink.Link]) -> None:
     if ":" in row.name:
-        remove(row, links)
+        remove_address(row, links)
         return
     interfaces.drop_active(row.name, links)
     interfaces.unplumb(row.name, links)
 
 
-def configure(row: Logical, args: list[str], links: dict[str, netlink.Link]) -> None:
+def configure(row: LogicalInterface, args: list[str], links: dict[str, netlink.Link]) -> None:
     """Apply the arguments in order, each to the result of the previous one. Raise `Refused` if one fails."""
     name = row.name
     family = row.family
@@ -200,36 +200,38 @@ def configure(row: Logical, args: list[str], links: dict[str, netlink.Link]) -> 
             addrobj = set_state(name, addrobj, word == "up", links)
         elif word == "addif" and len(args) > 1:
             args.pop(0)
-            addrobj = add(interface, args, links)
+            addrobj = add_address(interface, args, links)
             number = next(
-                other.name for other in logical(links, family) if other.addrobj and other.addrobj.name == addrobj.name
+                other.name
+                for other in logical_interfaces(links, family)
+                if other.addrobj and other.addrobj.name == addrobj.name
             )
             sys.stdout.write(f"Created new logical interface {number}\n")
         elif word == "removeif" and len(args) > 1:
             address = args[1]
             del args[:2]
-            remove(
+            remove_address(
                 next(
                     (
                         other
-                        for other in logical(links, family)
+                        for other in logical_interfaces(links, family)
                         if other.addrobj
                         and other.addrobj.address == address
                         and other.name.partition(":")[0] == interface
                     ),
-                    Logical(name, family, None),
+                    LogicalInterface(name, family, None),
                 ),
                 links,
             )
         elif word in ("zone", "-zone") and addrobj is not None and (word == "-zone" or len(args) > 1):
             args.pop(0)
-            into_zone(name, addrobj, args.pop(0) if word == "zone" else "")
+            assign_to_zone(name, addrobj, args.pop(0) if word == "zone" else "")
         elif word == "broadcast" and args[1:2] == ["+"]:
             del args[:2]
         elif word[0].isdigit() or ":" in word:
             if addrobj is not None:
                 raise Refused("sunlab: another address instead of the one there: not modelled in this lab")
-            addrobj = add(interface, args, links)
+            addrobj = add_address(interface, args, links)
         else:
             raise Refused(f"sunlab: {word}: not modelled in this lab")
 
@@ -248,7 +250,7 @@ def set_state(name: str, addrobj: Address | None, up: bool, links: dict[str, net
     return addrobj
 
 
-def into_zone(name: str, addrobj: Address, zone: str) -> None:
+def assign_to_zone(name: str, addrobj: Address, zone: str) -> None:
     """Assign the address to the zone, or to the global zone if `zone` is empty."""
     from sunlab.net import apart
 
@@ -259,7 +261,7 @@ def into_zone(name: str, addrobj: Address, zone: str) -> None:
     apart.place(zone, addrobj.address)
 
 
-def remove(row: Logical, links: dict[str, netlink.Link]) -> None:
+def remove_address(row: LogicalInterface, links: dict[str, netlink.Link]) -> None:
     if row.addrobj is None:
         raise Refused("removeif: no such logical interface")
     objects.put_down(row.addrobj, links)
@@ -270,22 +272,27 @@ def main(argv: list[str]) -> int:
     args = list(argv)
     try:
         if not args:
-            raise Usage(FORM)
+            raise Usage(SYNOPSIS)
         name, links = args.pop(0), objects.links()
         family = args.pop(0) if args[:1] in (["inet"], ["inet6"]) else ""
         if args and name != "-a":
-            change(name, family or "inet", args)
+            change_interface(name, family or "inet", args)
             return 0
         if args or name.startswith("-") and name != "-a":
-            raise Usage(FORM)
+            raise Usage(SYNOPSIS)
         if family:
             families = [family]
         else:
             families = ["inet", "inet6"] if name == "-a" else ["inet"]
-        chosen = [row for each_family in families for row in logical(links, each_family) if name in ("-a", row.name)]
+        chosen = [
+            row
+            for each_family in families
+            for row in logical_interfaces(links, each_family)
+            if name in ("-a", row.name)
+        ]
         if not chosen:
             raise Refused(f"status: SIOCGLIFFLAGS: {name}: no such interface")
-        sys.stdout.write("".join(show(row, links) for row in chosen))
+        sys.stdout.write("".join(format_interface(row, links) for row in chosen))
     except Usage as error:
         sys.stderr.write(f"usage: {error.form}\n")
         return 1

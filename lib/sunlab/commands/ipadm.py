@@ -15,12 +15,12 @@ from sunlab.net.netlink import KernelRefused
 
 #: Subcommand -> the module of sunlab.net that implements it, in a function that is named after the subcommand. These
 #: modules are loaded on demand, so that the address subcommands start quickly.
-ELSEWHERE = {
+LAZY_SUBCOMMANDS = {
     **dict.fromkeys(("show-if", "create-ip", "delete-ip", "enable-if", "disable-if"), "interfaces"),
     **dict.fromkeys(("create-ipmp", "delete-ipmp", "add-ipmp", "remove-ipmp"), "multipath"),
     **dict.fromkeys(("set-addrprop", "reset-addrprop", "show-addrprop", "set-ifprop", "show-ifprop"), "properties"),
 }
-HERE = {
+ADDRESS_SUBCOMMANDS = {
     "show-addr": addresses.show_addr,
     "create-addr": addresses.create_addr,
     "delete-addr": addresses.delete_addr,
@@ -30,19 +30,19 @@ HERE = {
     "enable-addr": addresses.enable_addr,
     "disable-addr": addresses.disable_addr,
 }
-OLD = {"create-if": "create-ip", "delete-if": "delete-ip"}
+LEGACY_SUBCOMMANDS = {"create-if": "create-ip", "delete-if": "delete-ip"}
 NOT_MODELLED = ("reset-ifprop", "set-prop", "reset-prop", "show-prop", "create-vni", "delete-vni")
 
 
-def run(verb: str, args: list[str]) -> None:
-    if verb in OLD and addresses.here().create_if:
-        verb = OLD[verb]
+def run_subcommand(verb: str, args: list[str]) -> None:
+    if verb in LEGACY_SUBCOMMANDS and addresses.here().create_if:
+        verb = LEGACY_SUBCOMMANDS[verb]
     if verb in NOT_MODELLED:
         raise Refused(f"sunlab: {verb}: not modelled in this lab")
-    if verb in HERE:
-        HERE[verb](args)
-    elif verb in ELSEWHERE:
-        module = __import__(f"sunlab.net.{ELSEWHERE[verb]}", fromlist=["*"])
+    if verb in ADDRESS_SUBCOMMANDS:
+        ADDRESS_SUBCOMMANDS[verb](args)
+    elif verb in LAZY_SUBCOMMANDS:
+        module = __import__(f"sunlab.net.{LAZY_SUBCOMMANDS[verb]}", fromlist=["*"])
         getattr(module, verb.replace("-", "_"))(args)
     else:
         raise Usage("ipadm <subcommand> <args> ...", f"unknown subcommand '{verb}'")
@@ -53,7 +53,7 @@ def main(argv: list[str]) -> int:
         if argv:
             if not argv[0].startswith("show-") and os.geteuid() != 0:
                 raise Refused("Insufficient user authorizations")
-            run(argv[0], argv[1:])
+            run_subcommand(argv[0], argv[1:])
         elif addresses.here().tree:
             addresses.tree()
         else:

@@ -7,13 +7,13 @@ import sys
 from sunlab.net import groups, mpathd, netlink, objects
 from sunlab.net.columns import Refused, Usage, options, show
 
-ADDRESS = {"ADDRESS": 26, "STATE": 7, "GROUP": 12, "INBOUND": 12, "OUTBOUND": 23}
-GROUP = {"GROUP": 12, "GROUPNAME": 12, "STATE": 10, "FDT": 10, "INTERFACES": 30}
-INTERFACE = {"INTERFACE": 12, "ACTIVE": 8, "GROUP": 12, "FLAGS": 10, "LINK": 10, "PROBE": 10, "STATE": 10}
-FORM = "[-n] [-o <field> [-P]] -a|-g|-i|-p|-t"
+ADDRESS_COLUMNS = {"ADDRESS": 26, "STATE": 7, "GROUP": 12, "INBOUND": 12, "OUTBOUND": 23}
+GROUP_COLUMNS = {"GROUP": 12, "GROUPNAME": 12, "STATE": 10, "FDT": 10, "INTERFACES": 30}
+INTERFACE_COLUMNS = {"INTERFACE": 12, "ACTIVE": 8, "GROUP": 12, "FLAGS": 10, "LINK": 10, "PROBE": 10, "STATE": 10}
+SYNOPSIS = "[-n] [-o <field> [-P]] -a|-g|-i|-p|-t"
 
 
-def addresses(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
+def address_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     by_index = {link.index: name for name, link in links.items()}
     link_of = {assigned.address: by_index[assigned.index] for assigned in netlink.addresses()}
     rows = []
@@ -37,7 +37,7 @@ def addresses(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     return rows
 
 
-def all_groups(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
+def group_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     rows = []
     for group in groups.read().values():
         active = groups.active(group, links)
@@ -55,7 +55,7 @@ def all_groups(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     return rows
 
 
-def interfaces(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
+def interface_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     rows = []
     for group in groups.read().values():
         active = groups.active(group, links)
@@ -79,7 +79,11 @@ def interfaces(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     return rows
 
 
-MODES = {"a": (ADDRESS, addresses), "g": (GROUP, all_groups), "i": (INTERFACE, interfaces)}
+MODES = {
+    "a": (ADDRESS_COLUMNS, address_rows),
+    "g": (GROUP_COLUMNS, group_rows),
+    "i": (INTERFACE_COLUMNS, interface_rows),
+}
 
 
 def main(argv: list[str]) -> int:
@@ -89,7 +93,7 @@ def main(argv: list[str]) -> int:
         if len(modes) > 1:
             raise Refused("only one output format may be specified")
         if rest or not modes:
-            raise Usage(FORM)
+            raise Usage(SYNOPSIS)
         if modes[0] in "pt":
             raise Refused(f"sunlab: -{modes[0]}: not modelled in this lab")
         if not mpathd.running():

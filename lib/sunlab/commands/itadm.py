@@ -9,23 +9,23 @@ import sys
 from sunlab.storage.comstar import Comstar, Refused, options
 
 SERVICE = "svc:/network/iscsi/target:default"
-OFFLINE = (
+OFFLINE_MESSAGE = (
     "The iSCSI target service must be online before running this command.\n"
     f"Use 'svcadm enable -r {SERVICE}'\nto enable the service and its prerequisite services and/or\n"
     f"'svcs -x {SERVICE}' to determine why it is not online.\n"
 )
 #: RFC 7143, 4.2.7; libiscsit.c, validate_iscsi_name.
-NAME = r"iqn\.\d{4}-(0\d|1[0-2])\.[a-z0-9.:-]{1,211}|eui\.[0-9A-Fa-f]{16}"
+NAME_PATTERN = r"iqn\.\d{4}-(0\d|1[0-2])\.[a-z0-9.:-]{1,211}|eui\.[0-9A-Fa-f]{16}"
 
 
-def create(host: Comstar, opts: dict[str, str], operand: str) -> None:
+def create_target(host: Comstar, opts: dict[str, str], operand: str) -> None:
     """Create a target. A new target is online at once and belongs to no group."""
     name = opts.get("n", operand)
     if not name:
         raise Refused("sunlab: a target without a name: not modelled in this lab")
     if not name.startswith(("iqn.", "eui.")):
         raise Refused(f"Invalid name {name}", errno.EINVAL)
-    if not re.fullmatch(NAME, name):
+    if not re.fullmatch(NAME_PATTERN, name):
         raise Refused(f"Invalid iSCSI name {name}", errno.EFAULT)
     if name in host.kept.targets:
         raise Refused(f"iSCSI target {name} already configured", errno.EEXIST)
@@ -34,7 +34,7 @@ def create(host: Comstar, opts: dict[str, str], operand: str) -> None:
     print(f"Target {name} successfully created")
 
 
-def delete(host: Comstar, opts: dict[str, str], name: str) -> None:
+def delete_target(host: Comstar, opts: dict[str, str], name: str) -> None:
     """Delete a target. Its name remains a member of its target group."""
     if name not in host.kept.targets:
         raise Refused(f"Target {name} not found")
@@ -46,7 +46,7 @@ def delete(host: Comstar, opts: dict[str, str], name: str) -> None:
     del host.kernel.targets[name]
 
 
-def list_(host: Comstar, opts: dict[str, str], name: str) -> None:
+def list_targets(host: Comstar, opts: dict[str, str], name: str) -> None:
     if name and name not in host.kept.targets:
         raise Refused(f"Target {name} not found!\n")
     rows = [
@@ -59,7 +59,11 @@ def list_(host: Comstar, opts: dict[str, str], name: str) -> None:
 
 
 #: Subcommand -> its handler, its flags, and its options that take a value.
-SUBCOMMANDS = {"create-target": (create, "", "n"), "delete-target": (delete, "f", ""), "list-target": (list_, "", "")}
+SUBCOMMANDS = {
+    "create-target": (create_target, "", "n"),
+    "delete-target": (delete_target, "f", ""),
+    "list-target": (list_targets, "", ""),
+}
 
 
 def main(argv: list[str]) -> int:
@@ -72,7 +76,7 @@ def main(argv: list[str]) -> int:
         opts, operands = options(argv[1:], flags, valued)
         with Comstar() as host:
             if not host.kernel.iscsi:
-                sys.stderr.write(OFFLINE)
+                sys.stderr.write(OFFLINE_MESSAGE)
                 return 1
             handler(host, opts, "".join(operands[:1]))
     except Refused as refused:

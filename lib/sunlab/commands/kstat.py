@@ -19,7 +19,7 @@ def meminfo() -> dict[str, int]:
         return {fields[0].rstrip(":"): int(fields[1]) for fields in map(str.split, file)}
 
 
-def statistics() -> dict[str, int]:
+def read_statistics() -> dict[str, int]:
     pages = {name: size * 1024 // mmap.PAGESIZE for name, size in meminfo().items()}
     return {
         "unix:0:system_misc:nproc": sum(name.isdigit() for name in os.listdir("/proc")),
@@ -43,7 +43,7 @@ def main(argv: list[str]) -> int:
         return 2
     lines = [
         f"{name}\t{value}\n"
-        for name, value in statistics().items()
+        for name, value in read_statistics().items()
         if any(matches(name, pattern) for pattern in argv[1:] or [":"])
     ]
     sys.stdout.write("".join(lines))

@@ -20,7 +20,7 @@ mount -a [-F FSType ] [-V] [current_options] [-o specific_options]
 """
 
 
-class Refused(Exception):
+class MountError(Exception):
     """The command fails. The message goes to standard error, and `status` is the exit status."""
 
     def __init__(self, text: str, status: int = 1) -> None:
@@ -33,37 +33,37 @@ def main(argv: list[str]) -> int:
         try:
             pairs, operands = getopt.getopt(argv, "acF:gmno:pqrvVO")
         except getopt.GetoptError as error:
-            raise Refused(f"mount: illegal option -- {error.opt}\n{USAGE}") from None
+            raise MountError(f"mount: illegal option -- {error.opt}\n{USAGE}") from None
         opts = dict(pairs)
-        check(opts, operands)
+        check_arguments(opts, operands)
         if not operands and "-a" not in opts:
-            show("-v" in opts, "-p" in opts)
+            print_mounts("-v" in opts, "-p" in opts)
             return 0
         if "-a" in opts and len(operands) != 1:
             return mount_all(opts, operands)
         return mount_one(opts, operands)
-    except Refused as refused:
+    except MountError as refused:
         sys.stderr.write(str(refused))
         return refused.status
 
 
-def check(opts: dict[str, str], operands: list[str]) -> None:
-    """Raise `Refused` if the options and operands do not go together."""
+def check_arguments(opts: dict[str, str], operands: list[str]) -> None:
+    """Raise `MountError` if the options and operands do not go together."""
     if "-a" not in opts and len(operands) > 2:
-        raise Refused(USAGE)
+        raise MountError(USAGE)
     if len({"-p", "-v", "-a"} & set(opts)) > 1:
-        raise Refused(f"mount: -a, -p, and -v are mutually exclusive\n{USAGE}")
+        raise MountError(f"mount: -a, -p, and -v are mutually exclusive\n{USAGE}")
     if "-a" in opts and "-O" in opts:
-        raise Refused(f"mount: -a and -O are mutually exclusive\n{USAGE}")
+        raise MountError(f"mount: -a and -O are mutually exclusive\n{USAGE}")
     if not operands and "-a" not in opts and {"-c", "-m", "-o", "-r", "-q", "-F"} & set(opts):
-        raise Refused(USAGE)
+        raise MountError(USAGE)
     if operands and {"-p", "-v"} & set(opts):
-        raise Refused(f"mount: Cannot use -p and -v with arguments\n{USAGE}")
+        raise MountError(f"mount: Cannot use -p and -v with arguments\n{USAGE}")
     if "-g" in opts:
-        raise Refused("mount: sunlab: -g (global file systems) is not modelled in this lab\n")
+        raise MountError("mount: sunlab: -g (global file systems) is not modelled in this lab\n")
 
 
-def show(long: bool, as_vfstab: bool) -> None:
+def print_mounts(long: bool, as_vfstab: bool) -> None:
     """Print the mount table: in the format of -v if `long`, and in that of -p if `as_vfstab`."""
     remote = vfstab.remote_kinds()
     for mounted in table.read():
@@ -81,12 +81,12 @@ def show(long: bool, as_vfstab: bool) -> None:
         sys.stdout.write(line + "\n")
 
 
-def known_entries() -> list[vfstab.Entry]:
-    """Return the entries of vfstab, and warn about malformed lines. Raise `Refused` if the file cannot be read."""
+def read_vfstab() -> list[vfstab.Entry]:
+    """Return the entries of vfstab, and warn about malformed lines. Raise `MountError` if the file cannot be read."""
     try:
         entries, malformed = vfstab.read()
     except OSError:
-        raise Refused(f"mount: Cannot open {vfstab.FILE}\n") from None
+        raise MountError(f"mount: Cannot open {vfstab.FILE}\n") from None
     for special, few_or_many in malformed:
         sys.stderr.write(f'mount: Warning: Line for "{special}" in vfstab has too {few_or_many} entries\n')
     return entries
@@ -95,13 +95,13 @@ def known_entries() -> list[vfstab.Entry]:
 def mount_one(opts: dict[str, str], operands: list[str]) -> int:
     """Mount one file system, taking from vfstab whatever the command line omits.
 
-    Return the exit status or raise `Refused`.
+    Return the exit status or raise `MountError`.
     """
     kind = opts.get("-F", "")
     option_text = opts.get("-o", "")
     special, point = operands if len(operands) == 2 else ("", operands[0])
     if not (kind and option_text and special):
-        entries = known_entries()
+        entries = read_vfstab()
         entry = vfstab.match(entries, special, point, kind)
         if entry is None and not special:
             special = point
@@ -109,36 +109,36 @@ def mount_one(opts: dict[str, str], operands: list[str]) -> int:
             entry = vfstab.match(entries, special, "", kind)
             if entry is None:
                 if not os.path.exists(special):
-                    raise Refused(f"mount: cannot stat {special}\n", 2)
+                    raise MountError(f"mount: cannot stat {special}\n", 2)
                 if special.startswith("/dev/"):
-                    raise Refused("mount: mount point cannot be determined\n")
-                raise Refused("mount: special cannot be determined\n")
+                    raise MountError("mount: mount point cannot be determined\n")
+                raise MountError("mount: special cannot be determined\n")
         if entry is not None:
             kind = kind or entry.kind
             special = special or entry.special
             point = point or entry.point
             option_text = option_text or entry.options
     kind = kind or vfstab.default_kind(special)
-    return of_type(kind, special, checked(kind, point), option_text, opts)
+    return mount_by_type(kind, special, resolve_mount_point(kind, point), option_text, opts)
 
 
-def checked(kind: str, point: str) -> str:
-    """Validate the type and the mount point. Return the mount point without symbolic links, or raise `Refused`."""
+def resolve_mount_point(kind: str, point: str) -> str:
+    """Validate the type and the mount point. Return the mount point without symbolic links, or raise `MountError`."""
     if len(kind) > 8:
-        raise Refused(f"mount: FSType {kind} exceeds 8 characters\n")
+        raise MountError(f"mount: FSType {kind} exceeds 8 characters\n")
     if not point:
-        raise Refused("mount: Mount point cannot be determined\n")
+        raise MountError("mount: Mount point cannot be determined\n")
     if not point.startswith("/"):
-        raise Refused(f"mount: Mount point {point} is not an absolute pathname.\n")
+        raise MountError(f"mount: Mount point {point} is not an absolute pathname.\n")
     if not os.path.exists(point):
-        raise Refused(f"mount: Mount point {point} does not exist.\n")
+        raise MountError(f"mount: Mount point {point} does not exist.\n")
     return os.path.realpath(point)
 
 
-def of_type(kind: str, special: str, mount_point: str, option_text: str, opts: dict[str, str]) -> int:
+def mount_by_type(kind: str, special: str, mount_point: str, option_text: str, opts: dict[str, str]) -> int:
     """Mount with the code for the file system's type.
 
-    Return the exit status, or raise `Refused` for an unknown type.
+    Return the exit status, or raise `MountError` for an unknown type.
     """
     if "-V" in opts:
         line = [
@@ -163,15 +163,15 @@ def of_type(kind: str, special: str, mount_point: str, option_text: str, opts: d
 
         return nfs.mount(special, mount_point, mount_opts, "-O" in opts, "-q" in opts)
     if kind == "lofs" or kind == "tmpfs":
-        return plain(kind, special, mount_point, mount_opts)
+        return mount_lofs_or_tmpfs(kind, special, mount_point, mount_opts)
     if kind == "zfs":
         from sunlab.fs import zfs
 
         return zfs.mount(special, mount_point)
-    raise Refused(f"mount: Operation not applicable to FSType {kind}\n")
+    raise MountError(f"mount: Operation not applicable to FSType {kind}\n")
 
 
-def plain(kind: str, special: str, mount_point: str, mount_opts: list[str]) -> int:
+def mount_lofs_or_tmpfs(kind: str, special: str, mount_point: str, mount_opts: list[str]) -> int:
     """Mount a lofs or tmpfs. Return the exit status."""
     try:
         if kind == "lofs":
@@ -200,11 +200,11 @@ def plain(kind: str, special: str, mount_point: str, mount_opts: list[str]) -> i
 def mount_all(opts: dict[str, str], points: list[str]) -> int:
     """Mount the vfstab entries for `points`, or all that are marked for mounting at boot, parents first.
 
-    Return the exit status, or raise `Refused`.
+    Return the exit status, or raise `MountError`.
     """
     kind = "" if points else opts.get("-F", "")
     status = 0
-    entries = known_entries()
+    entries = read_vfstab()
     selected = [
         item
         for item in entries
@@ -218,15 +218,15 @@ def mount_all(opts: dict[str, str], points: list[str]) -> int:
             sys.stderr.write(f"mount: Warning: {point} not found in {vfstab.FILE}\n")
             status = 1
     if points and not selected:
-        raise Refused(f"mount: No valid entries found in {vfstab.FILE}\n")
+        raise MountError(f"mount: No valid entries found in {vfstab.FILE}\n")
     for item in sorted(selected, key=lambda entry: entry.point.rstrip("/").count("/")):
         try:
             if not os.path.exists(item.point):
-                raise Refused(f"mount: Nonexistent mount point: {item.point}\n")
-            failed = of_type(
-                item.kind, item.special, checked(item.kind, item.point), opts.get("-o", item.options), opts
+                raise MountError(f"mount: Nonexistent mount point: {item.point}\n")
+            failed = mount_by_type(
+                item.kind, item.special, resolve_mount_point(item.kind, item.point), opts.get("-o", item.options), opts
             )
-        except Refused as refused:
+        except MountError as refused:
             sys.stderr.write(str(refused))
             failed = refused.status
         status = failed or status

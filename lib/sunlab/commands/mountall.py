@@ -41,7 +41,7 @@ def main(argv: list[str]) -> int:
     for item in sorted(entries, key=lambda entry: entry.point.count("/")):
         if not table.last(table.read(), special=item.special, point=item.point):
             status = (
-                checked(item)
+                fsck_if_needed(item)
                 or mount.main(
                     ["-F", item.kind, *(["-o", item.options] if item.options else []), item.special, item.point]
                 )
@@ -49,7 +49,7 @@ def main(argv: list[str]) -> int:
     return status
 
 
-def checked(entry: vfstab.Entry) -> int:
+def fsck_if_needed(entry: vfstab.Entry) -> int:
     """Run fsck on a UFS that needs it. Return 0, or the exit status of a failed check."""
     if entry.kind != "ufs" or not entry.raw:
         return 0

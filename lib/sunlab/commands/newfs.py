@@ -29,12 +29,12 @@ where mkfs-options are:
 \t-B dump a binary version of the calculated superblock to stdout
 """
 # Sectors in a track, tracks in a cylinder, and cylinders in a group.
-SECTORS = 128
-TRACKS = 48
-CYLINDERS = 16
-SECTOR = 512
+SECTORS_PER_TRACK = 128
+TRACKS_PER_CYLINDER = 48
+CYLINDERS_PER_GROUP = 16
+SECTOR_SIZE = 512
 FIRST_BACKUP = 32
-PER_GROUP = CYLINDERS * SECTORS * TRACKS + 128
+PER_GROUP = CYLINDERS_PER_GROUP * SECTORS_PER_TRACK * TRACKS_PER_CYLINDER + 128
 
 
 def main(argv: list[str]) -> int:
@@ -50,25 +50,27 @@ def main(argv: list[str]) -> int:
     if {"-B", "-S"} & set(opts):
         sys.stderr.write("newfs: sunlab: -B and -S are not modelled in this lab\n")
         return 1
-    device, message, status = raw_device(operands[0])
+    device, message, status = resolve_raw_device(operands[0])
     if status:
         sys.stderr.write(f"newfs: {message}\n")
         return status
-    size = os.stat(device).st_size // SECTOR
+    size = os.stat(device).st_size // SECTOR_SIZE
     requested_size = opts.get("-s", str(size))
     if not requested_size.isdigit() or int(requested_size) < 1024:
         sys.stderr.write(f"newfs: {requested_size}: fssize must be at least 1024\n")
         return 10
     size = min(size, int(requested_size))
-    if size < SECTORS * TRACKS:
-        sys.stderr.write(f"newfs: file system size must be at least {SECTORS * TRACKS} sectors\n")
+    if size < SECTORS_PER_TRACK * TRACKS_PER_CYLINDER:
+        sys.stderr.write(
+            f"newfs: file system size must be at least {SECTORS_PER_TRACK * TRACKS_PER_CYLINDER} sectors\n"
+        )
         return 10
-    if sys.stdin.isatty() and "-N" not in opts and not confirmed(device):
+    if sys.stdin.isatty() and "-N" not in opts and not ask_confirmation(device):
         return 0
-    return make(device, size, opts)
+    return make_filesystem(device, size, opts)
 
 
-def raw_device(name: str) -> tuple[str, str, int]:
+def resolve_raw_device(name: str) -> tuple[str, str, int]:
     """Resolve an operand. Return (raw device, "", 0), or ("", error message, exit status)."""
     for path in (name,) if "/" in name else (f"/dev/rdsk/{name}", f"/dev/{name}"):
         raw = path.replace("/dev/dsk/", "/dev/rdsk/", 1)
@@ -79,7 +81,7 @@ def raw_device(name: str) -> tuple[str, str, int]:
     return "", f"{name}: not a raw disk device", 10
 
 
-def confirmed(device: str) -> bool:
+def ask_confirmation(device: str) -> bool:
     """Ask the user at the terminal. Return whether the user agrees to create the file system."""
     sblock = superblock.read(device)
     if sblock and sblock.last_mounted:
@@ -89,7 +91,7 @@ def confirmed(device: str) -> bool:
     return sys.stdin.readline().startswith("y")
 
 
-def make(device: str, size: int, opts: dict[str, str]) -> int:
+def make_filesystem(device: str, size: int, opts: dict[str, str]) -> int:
     """Create a file system of `size` sectors, unless -N is given, and print its summary. Return the exit status."""
     block = f"/dev/dsk/{os.path.basename(device)}"
     if table.last(table.read(), special=block) and "-N" not in opts:
@@ -99,8 +101,9 @@ def make(device: str, size: int, opts: dict[str, str]) -> int:
     min_free = opts.get("-m", "10" if size < 1310720 else "1")
     if "-v" in opts:
         sys.stdout.write(
-            f"mkfs -F ufs {'-o N ' if '-N' in opts else ''}{device} {size} {SECTORS} {TRACKS} 8192 1024 "
-            f"{CYLINDERS} {min_free} 1 {bytes_per_inode} t 0 -1 1 128 n\n"
+            f"mkfs -F ufs {'-o N ' if '-N' in opts else ''}{device} {size} {SECTORS_PER_TRACK} {TRACKS_PER_CYLINDER} "
+            "8192 1024 "
+            f"{CYLINDERS_PER_GROUP} {min_free} 1 {bytes_per_inode} t 0 -1 1 128 n\n"
         )
     if "-N" not in opts:
         status, text = spawn.run(
@@ -124,20 +127,22 @@ def make(device: str, size: int, opts: dict[str, str]) -> int:
             sys.stderr.write(text)
             return 32
     sblock = superblock.read(device)
-    sys.stderr.write(told(device, size, sblock.inodes if sblock else 0))
+    sys.stderr.write(format_summary(device, size, sblock.inodes if sblock else 0))
     return 0
 
 
-def told(device: str, size: int, inodes: int) -> str:
+def format_summary(device: str, size: int, inodes: int) -> str:
     """Return the summary that mkfs prints for a new file system (mkfs.c)."""
-    cylinders = -(-size // (SECTORS * TRACKS))
-    groups = -(-cylinders // CYLINDERS)
-    rest = cylinders * SECTORS * TRACKS - size
+    cylinders = -(-size // (SECTORS_PER_TRACK * TRACKS_PER_CYLINDER))
+    groups = -(-cylinders // CYLINDERS_PER_GROUP)
+    rest = cylinders * SECTORS_PER_TRACK * TRACKS_PER_CYLINDER - size
     text = f"Warning: {rest} sector(s) in last cylinder unallocated\n" if rest else ""
     text += (
-        f"{device}:\t{size} sectors in {cylinders} cylinders of {TRACKS} tracks, {SECTORS} sectors\n"
-        f"\t{size * SECTOR / (1 << 20):.1f}MB in {groups} cyl groups ({CYLINDERS} c/g, "
-        f"{CYLINDERS * TRACKS * SECTORS * SECTOR / (1 << 20):.2f}MB/g, {inodes // groups} i/g)\n"
+        f"{device}:\t{size} sectors in {cylinders} cylinders of {TRACKS_PER_CYLINDER} tracks, {SECTORS_PER_TRACK} "
+        "sectors\n"
+        f"\t{size * SECTOR_SIZE / (1 << 20):.1f}MB in {groups} cyl groups ({CYLINDERS_PER_GROUP} c/g, "
+        f"{CYLINDERS_PER_GROUP * TRACKS_PER_CYLINDER * SECTORS_PER_TRACK * SECTOR_SIZE / (1 << 20):.2f}MB/g, "
+        f"{inodes // groups} i/g)\n"
         "super-block backups (for fsck -F ufs -o b=#) at:\n"
     )
     numbers = [str(FIRST_BACKUP + group * PER_GROUP) for group in range(groups)]

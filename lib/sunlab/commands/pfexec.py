@@ -11,7 +11,7 @@ import sys
 
 from sunlab.rbac.door import DOOR
 
-PASSED_ON = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2)
+FORWARDED_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2)
 
 
 def main(argv: list[str]) -> int:
@@ -35,7 +35,7 @@ def main(argv: list[str]) -> int:
         sys.stderr.write("pfexec: pfexecd does not answer: svcs -x svc:/system/pfexec:default\n")
         return 1
     request = json.dumps({"path": path, "argv": argv, "env": dict(os.environ), "folder": os.getcwd()}).encode()
-    for number in PASSED_ON:
+    for number in FORWARDED_SIGNALS:
         signal.signal(number, lambda signum, frame: connection.sendall(bytes([signum])))
     connection.sendmsg(
         [struct.pack("<I", len(request))], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [0, 1, 2]))]

@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 import sys
 
-from sunlab.commands.pkill import OWN, within
+from sunlab.commands.pkill import PROCPS, pids_in_zone
 
 
 def main(argv: list[str]) -> int:
     if "-z" not in argv[:-1]:
-        os.execv(OWN, ["pgrep", *argv])
+        os.execv(PROCPS, ["pgrep", *argv])
     import subprocess
 
     from sunlab.zones import registry
@@ -22,8 +22,8 @@ def main(argv: list[str]) -> int:
     if zone not in ("global", *running):
         sys.stderr.write(f"pgrep: invalid zone name -- {zone}\n")
         return 2
-    result = subprocess.run([OWN, *(rest or ["."])], stdout=subprocess.PIPE, text=True, check=False)
-    zones = {pid: name for name in running for pid in within(name)}
+    result = subprocess.run([PROCPS, *(rest or ["."])], stdout=subprocess.PIPE, text=True, check=False)
+    zones = {pid: name for name in running for pid in pids_in_zone(name)}
     zones[os.getpid()] = ""
     lines = [line for line in result.stdout.splitlines(True) if zones.get(int(line.split()[0]), "global") == zone]
     sys.stdout.write("".join(lines))

@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 import sys
 
-REAL = "/usr/bin/ping"
+LINUX_PING = "/usr/bin/ping"
 
 
 def main(argv: list[str]) -> int:
     if argv and argv[0].startswith("-"):
-        os.execv(REAL, ["ping", *argv])
+        os.execv(LINUX_PING, ["ping", *argv])
     if not argv or len(argv) > 2 or len(argv) == 2 and not argv[1].isdigit():
         sys.stderr.write("usage: ping host [timeout]\n")
         return 1
@@ -18,7 +18,7 @@ def main(argv: list[str]) -> int:
     timeout = argv[1] if len(argv) == 2 else "20"
     null = os.open("/dev/null", os.O_RDWR)
     child = os.posix_spawn(
-        REAL,
+        LINUX_PING,
         ["ping", "-q", "-n", "-c", "1", "-w", timeout, host],
         dict(os.environ),
         file_actions=[(os.POSIX_SPAWN_DUP2, null, 1), (os.POSIX_SPAWN_DUP2, null, 2)],

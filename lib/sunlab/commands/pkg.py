@@ -19,11 +19,11 @@ NOTHING_TO_DO = 4
 LOCKED = 7
 #: These options are accepted and ignored. The lab has no boot environments, licences to accept, catalogue to refresh or
 #: search index.
-WITHOUT_EFFECT = ("deny-new-be", "no-backup-be", "no-index")
+IGNORED_OPTIONS = ("deny-new-be", "no-backup-be", "no-index")
 
 
 @contextmanager
-def _changing() -> Iterator[Installation]:
+def _lock_image() -> Iterator[Installation]:
     """Lock the image and yield its installation. Raise `PkgError` if the user is not root or the image is locked."""
     if os.geteuid() != 0:
         raise PkgError("Could not operate on /var/pkg/lock because of insufficient permissions.")
@@ -39,10 +39,10 @@ def _changing() -> Iterator[Installation]:
 
 
 def install_or_update(is_update: bool, argv: list[str]) -> int:
-    options, patterns = parse(argv, "Ig:nqv", (*WITHOUT_EFFECT, "accept", "no-refresh"))
+    options, patterns = parse(argv, "Ig:nqv", (*IGNORED_OPTIONS, "accept", "no-refresh"))
     if not patterns and not is_update:
         raise PkgError("at least one package name required", USAGE)
-    with _changing() as installation:
+    with _lock_image() as installation:
         if "-I" not in options:
             plan.check_children(installation, "-g" in options)
         planner = plan.Planner(installation, options.get("-g", []))
@@ -52,16 +52,16 @@ def install_or_update(is_update: bool, argv: list[str]) -> int:
             else:
                 planner.install(pattern)
         if not planner.chosen:
-            _say(options, f"No updates {'available' if is_update else 'necessary'} for this image.")
+            _print_unless_quiet(options, f"No updates {'available' if is_update else 'necessary'} for this image.")
             return NOTHING_TO_DO
         return _execute(installation, options, list(planner.chosen.values()), [], planner.payload)
 
 
 def uninstall(argv: list[str]) -> int:
-    options, patterns = parse(argv, "Inqv", WITHOUT_EFFECT)
+    options, patterns = parse(argv, "Inqv", IGNORED_OPTIONS)
     if not patterns:
         raise PkgError("at least one package name required", USAGE)
-    with _changing() as installation:
+    with _lock_image() as installation:
         if "-I" not in options:
             plan.check_children(installation, has_temporary_origins=False)
         return _execute(installation, options, [], plan.to_uninstall(installation, patterns), lambda _: b"")
@@ -78,7 +78,7 @@ def _execute(
     updates = sum(manifest.fmri.name in installation.packages for manifest in install)
     for verb, count in (("remove", len(remove)), ("install", len(install) - updates), ("update", updates)):
         if count:
-            _say(options, f"{f'Packages to {verb}':>30}: {count}")
+            _print_unless_quiet(options, f"{f'Packages to {verb}':>30}: {count}")
     if "-n" in options:
         return 0
     actuators = Actuators(installation.difference(install, remove))
@@ -86,18 +86,18 @@ def _execute(
     salvaged = installation.change(install, remove, payload)
     actuators.after()
     if salvaged:
-        _say(options, "The following unexpected or editable files and directories were salvaged:")
+        _print_unless_quiet(options, "The following unexpected or editable files and directories were salvaged:")
     for path, destination in salvaged:
-        _say(options, f"  {path} -> {destination}")
+        _print_unless_quiet(options, f"  {path} -> {destination}")
     return 0
 
 
-def _say(options: Options, text: str) -> None:
+def _print_unless_quiet(options: Options, text: str) -> None:
     if "-q" not in options:
         sys.stdout.write(f"{text}\n")
 
 
-def _select(patterns: Sequence[str], subcommand: str) -> tuple[list[Manifest], int]:
+def _select_installed(patterns: Sequence[str], subcommand: str) -> tuple[list[Manifest], int]:
     """Return the installed packages that match the patterns, and the exit status."""
     installation = Installation()
     matches = {pattern: plan.installed_matching(installation, pattern) for pattern in patterns or ["*"]}
@@ -117,19 +117,21 @@ def _select(patterns: Sequence[str], subcommand: str) -> tuple[list[Manifest], i
 
 def list_packages(argv: list[str]) -> int:
     options, patterns = parse(argv, "Hqv", ("no-refresh",))
-    manifests, status = _select(patterns, "list")
+    manifests, status = _select_installed(patterns, "list")
     if manifests and "-H" not in options:
-        _say(options, f"{'FMRI':<76} IFO" if "-v" in options else f"{'NAME (PUBLISHER)':<49} {'VERSION':<26} IFO")
+        _print_unless_quiet(
+            options, f"{'FMRI':<76} IFO" if "-v" in options else f"{'NAME (PUBLISHER)':<49} {'VERSION':<26} IFO"
+        )
     for fmri in (manifest.fmri for manifest in manifests):
         name = f"{fmri.name} ({fmri.publisher})" if fmri.publisher else fmri.name
         columns = f"{fmri!s:<76}" if "-v" in options else f"{name:<49} {fmri.version.partition(':')[0]:<26}"
-        _say(options, f"{columns} i--")
+        _print_unless_quiet(options, f"{columns} i--")
     return status
 
 
 def info(argv: list[str]) -> int:
     options, patterns = parse(argv, "lq")
-    manifests, status = _select(patterns, "info")
+    manifests, status = _select_installed(patterns, "info")
     for manifest in manifests:
         fmri = manifest.fmri
         release, _, branch = fmri.version.partition(":")[0].partition("-")
@@ -144,7 +146,7 @@ def info(argv: list[str]) -> int:
             ("FMRI", fmri),
         ):
             if value:
-                _say(options, f"{label:>17}: {value}")
+                _print_unless_quiet(options, f"{label:>17}: {value}")
     return status
 
 
@@ -155,10 +157,10 @@ def publisher(argv: list[str]) -> int:
         if name not in publishers:
             raise PkgError(f"Unknown publisher '{name}'.")
     if "-H" not in options:
-        _say(options, "PUBLISHER                   TYPE     STATUS P LOCATION")
+        _print_unless_quiet(options, "PUBLISHER                   TYPE     STATUS P LOCATION")
     for name in names or publishers:
         for location in [f"origin   online F {origin}" for origin in publishers[name]["origins"]] or [""]:
-            _say(options, f"{name:<27} {location}".rstrip())
+            _print_unless_quiet(options, f"{name:<27} {location}".rstrip())
     return 0
 
 
@@ -168,7 +170,7 @@ def set_publisher(argv: list[str]) -> int:
         raise PkgError("requires one publisher name", USAGE)
     if not all("=" in setting for setting in options.get("--set-property", ())):
         raise PkgError("properties to be set must be of the form '<name>=<value>'", USAGE)
-    with _changing() as installation:
+    with _lock_image() as installation:
         entry = installation.publishers.setdefault(names[0], {"origins": [], "properties": {}})
         # A server's URL is only recorded. A zone attach contacts the server, but nothing is installed from it.
         servers = ("http://", "https://") if "--no-refresh" in options else ()
@@ -186,7 +188,7 @@ def unset_publisher(argv: list[str]) -> int:
     _, names = parse(argv, "")
     if not names:
         raise PkgError("at least one publisher must be specified", USAGE)
-    with _changing() as installation:
+    with _lock_image() as installation:
         for name in names:
             if installation.publishers.pop(name, None) is None:
                 raise PkgError(f"Unknown publisher '{name}'.")

@@ -8,10 +8,10 @@ import re
 import signal
 import sys
 
-OWN = "/usr/lib/sunlab/procps/pgrep"  # procps-ng acts as pgrep or as pkill, depending on argv[0].
+PROCPS = "/usr/lib/sunlab/procps/pgrep"  # procps-ng acts as pgrep or as pkill, depending on argv[0].
 
 
-def within(zone: str) -> list[int]:
+def pids_in_zone(zone: str) -> list[int]:
     """Return the pids of the zone's processes, as the node's pid namespace numbers them."""
     from sunlab.zones.zoneadmd import group
 
@@ -22,7 +22,7 @@ def within(zone: str) -> list[int]:
     return pids
 
 
-def called(pid: int, pattern: str) -> bool:
+def has_matching_name(pid: int, pattern: str) -> bool:
     """Return whether the base name of the process's argv[0] matches the pattern."""
     with open(f"/proc/{pid}/cmdline", "rb") as file:
         return re.search(pattern, os.path.basename(file.read().split(b"\0")[0].decode())) is not None
@@ -50,7 +50,7 @@ def main(argv: list[str]) -> int:
     if "-c" in argv:
         return signal_contract(argv) if len(argv) > 1 else 2
     if "-z" not in argv:
-        os.execv(OWN, ["pkill", *argv])
+        os.execv(PROCPS, ["pkill", *argv])
     index = argv.index("-z")
     zone = argv[index + 1]
     rest = argv[:index] + argv[index + 2 :]
@@ -60,7 +60,7 @@ def main(argv: list[str]) -> int:
     if len(rest) != 1 or rest[0].startswith("-"):
         sys.stderr.write("pkill: sunlab: with -z only a signal and one pattern are modelled in this lab\n")
         return 2
-    matching = [pid for pid in within(zone) if called(pid, rest[0])]
+    matching = [pid for pid in pids_in_zone(zone) if has_matching_name(pid, rest[0])]
     for pid in matching:
         os.kill(pid, signum)
     return 0 if matching else 1

@@ -1,7 +1,7 @@
 """poweroff(8): acts as halt(8), then switches the power off."""
 
-from sunlab.commands.halt import end
+from sunlab.commands.halt import shut_down
 
 
 def main(argv: "list[str]") -> int:
-    return end("poweroff", "power off", argv)
+    return shut_down("poweroff", "power off", argv)

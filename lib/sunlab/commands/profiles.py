@@ -7,7 +7,7 @@ import sys
 from sunlab.rbac.database import has_account, load, user_named
 from sunlab.rbac.rights import Database, commands_of, profiles_of
 
-COLUMN = 37  # the column in which a command's attributes begin
+ATTRIBUTE_COLUMN = 37  # the column in which a command's attributes begin
 
 
 def main(argv: list[str]) -> int:
@@ -21,38 +21,42 @@ def main(argv: list[str]) -> int:
     for number, user in enumerate(users or [user_named(os.getuid())]):
         if users:
             sys.stdout.write(("\n" if number else "") + f"{user}:\n")
-        status = show(database, user, bool(options), "          " if users else "") or status
+        status = print_profiles(database, user, bool(options), "          " if users else "") or status
     return status
 
 
-def show(database: Database, user: str, long: bool, indent: str) -> int:
+def print_profiles(database: Database, user: str, long: bool, indent: str) -> int:
     names = profiles_of(database, user)
     if not has_account(user) or not (commands_of(database, user) if long else names):
         sys.stderr.write(f"profiles: {user}: {'No profiles' if has_account(user) else 'No such user'}\n")
         return 1
     if long:
-        sys.stdout.write(long_lines(database, user))
+        sys.stdout.write(format_commands(database, user))
     else:
-        sys.stdout.write("".join(f"{indent}{name}{privileges(database, name)}\n" for name in names))
+        sys.stdout.write("".join(f"{indent}{name}{format_privileges(database, name)}\n" for name in names))
     return 0
 
 
-def privileges(database: Database, profile: str) -> str:
+def format_privileges(database: Database, profile: str) -> str:
     privs = database.profiles.get(profile, {}).get("privs")
     return f" privs={privs}" if privs else ""
 
 
-def long_lines(database: Database, user: str) -> str:
+def format_commands(database: Database, user: str) -> str:
     text = ""
     current = ""
     for command in commands_of(database, user):
         if command.profile != current:
             current = command.profile
-            text += f"      {current}{privileges(database, current)}\n"
+            text += f"      {current}{format_privileges(database, current)}\n"
         head = f"          {command.path} "
         pairs = [f"{key}={value}\n" for key, value in command.attributes.items()]
-        if pairs and len(head) >= COLUMN:
+        if pairs and len(head) >= ATTRIBUTE_COLUMN:
             head += "\n"
-        text += head.ljust(COLUMN) if pairs and not head.endswith("\n") else head + " " * COLUMN * bool(pairs)
-        text += (" " * COLUMN).join(pairs) if pairs else "\n"
+        text += (
+            head.ljust(ATTRIBUTE_COLUMN)
+            if pairs and not head.endswith("\n")
+            else head + " " * ATTRIBUTE_COLUMN * bool(pairs)
+        )
+        text += (" " * ATTRIBUTE_COLUMN).join(pairs) if pairs else "\n"
     return text

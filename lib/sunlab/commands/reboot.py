@@ -1,7 +1,7 @@
 """reboot(8): acts as halt(8), then boots the host again."""
 
-from sunlab.commands.halt import end
+from sunlab.commands.halt import shut_down
 
 
 def main(argv: "list[str]") -> int:
-    return end("reboot", "reboot", argv)
+    return shut_down("reboot", "reboot", argv)

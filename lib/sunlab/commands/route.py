@@ -1,6 +1,6 @@
 """route(8): manages IPv4 routes through a gateway.
 
-The lab models `add|delete [-net|-host] DESTINATION GATEWAY`, `get`, `-p show` and `monitor`.
+The lab models `add|delete [-net|-host] DESTINATION GATEWAY`, `show_route`, `-p show` and `monitor`.
 """
 
 from __future__ import annotations
@@ -10,13 +10,13 @@ import sys
 from sunlab.net import netlink, routes
 from sunlab.net.columns import Refused
 
-FORM = (
+SYNOPSIS = (
     "route [-n] [-p] add|delete [-net|-host] destination gateway; route get destination; route -p show; route monitor"
 )
 FAMILIES = {(): (2, 10), ("-inet",): (2,), ("-inet6",): (10,)}
 
 
-def destination(text: str, host: bool) -> tuple[str, int]:
+def parse_destination(text: str, host: bool) -> tuple[str, int]:
     """Return the address and the prefix length of a destination. Raise `Refused` if it is invalid or not IPv4."""
     if text == "default":
         return "0.0.0.0", 0
@@ -35,9 +35,9 @@ def destination(text: str, host: bool) -> tuple[str, int]:
 def add_or_delete(verb: str, args: list[str], persistent: bool) -> int:
     kind = args.pop(0) if args and args[0] in ("-net", "-host", "-inet") else ""
     if len(args) != 2:
-        raise Refused(f"sunlab: route {verb} {' '.join(args)}: not modelled in this lab; usage: {FORM}")
-    network, prefix = destination(args[0], kind == "-host")
-    gateway, _ = destination(args[1], True)
+        raise Refused(f"sunlab: route {verb} {' '.join(args)}: not modelled in this lab; usage: {SYNOPSIS}")
+    network, prefix = parse_destination(args[0], kind == "-host")
+    gateway, _ = parse_destination(args[1], True)
     route_type = "host" if prefix == 32 else "net"
     line = f"{network} {prefix} {gateway}"
     existing = [
@@ -61,8 +61,8 @@ def add_or_delete(verb: str, args: list[str], persistent: bool) -> int:
     return 0
 
 
-def get(text: str) -> int:
-    address, _ = destination(text, True)
+def show_route(text: str) -> int:
+    address, _ = parse_destination(text, True)
     route = routes.toward(address)
     if route is None:
         sys.stderr.write(f"{text}: not in table\n")
@@ -89,7 +89,7 @@ def main(argv: list[str]) -> int:
         if verb in ("add", "delete"):
             return add_or_delete(verb, args, persistent)
         if verb == "get" and len(args) == 1:
-            return get(args[0])
+            return show_route(args[0])
         if verb == "monitor" and tuple(args) in FAMILIES:
             from sunlab.net import listening
 
@@ -106,5 +106,5 @@ def main(argv: list[str]) -> int:
     except Refused as refused:
         sys.stderr.write(f"route: {refused}\n")
         return 1
-    sys.stderr.write(f"route: sunlab: {verb or 'nothing'}: not modelled in this lab\nusage: {FORM}\n")
+    sys.stderr.write(f"route: sunlab: {verb or 'nothing'}: not modelled in this lab\nusage: {SYNOPSIS}\n")
     return 1

@@ -9,7 +9,7 @@ from sunlab import getopt, platform
 from sunlab.storage import shares, smbserver
 
 USAGE = "usage: share [-F fstype] [-p] [-o optionlist][-d description] [pathname [resourcename]]\n"
-UNUSAGE = "usage: unshare [-F fstype] [-p] [-o optionlist] sharepath\n"
+UNSHARE_USAGE = "usage: unshare [-F fstype] [-p] [-o optionlist] sharepath\n"
 FAILED = 32
 INVALID_PROTOCOL = 13
 
@@ -39,7 +39,7 @@ def main(argv: list[str]) -> int:
         sys.stderr.write("share: sunlab: -p for NFS: not modelled in this lab\n")
         return FAILED
     with shares.Table() as table:
-        reason = objection(table, protocol, path, name)
+        reason = refusal_reason(table, protocol, path, name)
         if reason:
             sys.stderr.write(f"Could not share: {operands[0]}: {reason}\n")
             return FAILED
@@ -56,7 +56,7 @@ def main(argv: list[str]) -> int:
     return 0
 
 
-def objection(table: list[list[str]], protocol: str, path: str, name: str) -> str:
+def refusal_reason(table: list[list[str]], protocol: str, path: str, name: str) -> str:
     """Return the reason why libshare refuses the share, in the text of sa_errorstr, or "" if it accepts the share."""
     if not os.path.isdir(path):
         return "bad path"
@@ -85,7 +85,7 @@ def unshare(argv: list[str]) -> int:
         operands = []
     opts = dict(pairs)
     if len(operands) != 1 or "-o" in opts:
-        sys.stdout.write(UNUSAGE)
+        sys.stdout.write(UNSHARE_USAGE)
         return FAILED
     protocol = opts.get("-F", "nfs")
     shared_paths = [row[0] for row in shares.rows() if row[2] == protocol]

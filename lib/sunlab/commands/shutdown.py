@@ -8,7 +8,7 @@ from sunlab.smf.client import ask
 
 USAGE = "Usage: shutdown [ -y ] [ -g<grace> ] [ -i<initstate> ] [ message ]\n"
 LEVELS = "0123456sS"
-LAST_S = 60  # the warning is repeated this long before the shutdown
+FINAL_WARNING_S = 60  # the warning is repeated this long before the shutdown
 
 
 def main(argv: "list[str]") -> int:
@@ -34,25 +34,25 @@ def main(argv: "list[str]") -> int:
     if os.getuid() != 0:
         sys.stderr.write("shutdown:  Only root can run shutdown.\n")
         return 2
-    sys.stdout.write(f"\nShutdown started.    {now()}\n\n")
+    sys.stdout.write(f"\nShutdown started.    {format_now()}\n\n")
     sys.stdout.flush()
-    return come_down(grace, level, needs_confirmation, " ".join(args))
+    return run_shutdown(grace, level, needs_confirmation, " ".join(args))
 
 
-def now() -> str:
+def format_now() -> str:
     return time.strftime("%A, %B %e, %Y %I:%M:%S %p UTC", time.gmtime())
 
 
-def come_down(grace: int, level: str, needs_confirmation: bool, message: str) -> int:
+def run_shutdown(grace: int, level: str, needs_confirmation: bool, message: str) -> int:
     """Wait for the grace period, ask for confirmation if `needs_confirmation`, and change the run level. Return the
     exit status.
     """
     if grace:
         warn(grace, message)
-        time.sleep(max(0, grace - LAST_S))
-        if grace > LAST_S:
-            warn(LAST_S, message)
-        time.sleep(min(grace, LAST_S))
+        time.sleep(max(0, grace - FINAL_WARNING_S))
+        if grace > FINAL_WARNING_S:
+            warn(FINAL_WARNING_S, message)
+        time.sleep(min(grace, FINAL_WARNING_S))
     if needs_confirmation:
         sys.stdout.write("Do you want to continue? (y or n):   ")
         sys.stdout.flush()

@@ -8,10 +8,10 @@ from sunlab.storage.comstar import ALL, Comstar, Refused, options
 
 TITLES = {"hg": "Host", "tg": "Target"}
 HEX = set("0123456789ABCDEF")
-MOST_LUNS = 16384
+MAX_LUNS = 16384
 
 
-class Call:
+class Invocation:
     """A parsed command line. `kind` is the object in the subcommand's name, such as lu, target, hg or tg."""
 
     def __init__(self, verb: str, kind: str, given: dict[str, str], operand: str) -> None:
@@ -21,17 +21,17 @@ class Call:
         self.operand = operand
 
 
-def show(rows: dict[str, object], width: int = 18) -> None:
+def print_fields(rows: dict[str, object], width: int = 18) -> None:
     sys.stdout.write("".join(f"    {name:<{width}}: {value}\n" for name, value in rows.items()))
 
 
-def guid_of(text: str) -> str:
+def parse_guid(text: str) -> str:
     if len(text) != 32 or not set(text.upper()) <= HEX:
         raise Refused(f"{text}: must be 32 hexadecimal digits long")
     return text.upper()
 
 
-def device_id(text: str) -> str:
+def parse_device_id(text: str) -> str:
     """Return the name of a target or initiator as COMSTAR spells it. Raise `Refused` if it is invalid."""
     prefix = text[:4]
     rest = text[4:]
@@ -42,7 +42,7 @@ def device_id(text: str) -> str:
     raise Refused(f"{text}: unrecognized device id")
 
 
-def chosen(names: list[str], operand: str) -> list[str]:
+def select_names(names: list[str], operand: str) -> list[str]:
     """Return the names to list: the operand if there is one, or else all. Raise `Refused` for an unknown operand."""
     if operand and operand not in names:
         raise Refused(f"{operand}: not found")
@@ -52,14 +52,14 @@ def chosen(names: list[str], operand: str) -> list[str]:
 # --- logical units
 
 
-def add_unit(host: Comstar, call: Call) -> None:
+def add_unit(host: Comstar, call: Invocation) -> None:
     guid = host.register(call.operand, create=call.verb == "create")
     host.kept.files[guid] = call.operand
     print(f"Logical unit {'created' if call.verb == 'create' else 'imported'}: {guid}")
 
 
-def delete_unit(host: Comstar, call: Call) -> None:
-    guid = guid_of(call.operand)
+def delete_unit(host: Comstar, call: Invocation) -> None:
+    guid = parse_guid(call.operand)
     registered = host.kernel.units.pop(guid, None)
     if registered:
         host.kept.files.pop(guid, None)
@@ -68,15 +68,15 @@ def delete_unit(host: Comstar, call: Call) -> None:
         raise Refused(f"{guid.lower()}: not found")
 
 
-def list_units(host: Comstar, call: Call) -> None:
+def list_units(host: Comstar, call: Invocation) -> None:
     """List the logical units, including unregistered ones that still have views."""
-    for guid in chosen(list({**host.kernel.units, **host.kept.views}), call.operand.upper()):
+    for guid in select_names(list({**host.kernel.units, **host.kept.views}), call.operand.upper()):
         print(f"LU Name: {guid}")
         if "v" not in call.given:
             continue
         views = len(host.kept.views.get(guid, ()))
         if guid not in host.kernel.units:
-            show(
+            print_fields(
                 {
                     "Operational Status": "unregistered",
                     "Provider Name": "unregistered",
@@ -86,7 +86,7 @@ def list_units(host: Comstar, call: Call) -> None:
             )
             continue
         device, size = host.kernel.units[guid]
-        show(
+        print_fields(
             {
                 "Operational Status": "Online" if host.kernel.stmf and guid not in host.kernel.offline else "Offline",
                 "Provider Name": "sbd",
@@ -107,13 +107,13 @@ def list_units(host: Comstar, call: Call) -> None:
         )
 
 
-def switch(host: Comstar, call: Call) -> None:
+def set_online_state(host: Comstar, call: Invocation) -> None:
     """Run online-lu, offline-lu, online-target or offline-target."""
     kernel = host.kernel
     is_online = call.verb == "online"
     if is_online and not kernel.stmf:
         raise Refused("STMF service is offline")
-    name = guid_of(call.operand) if call.kind == "lu" else device_id(call.operand)
+    name = parse_guid(call.operand) if call.kind == "lu" else parse_device_id(call.operand)
     if name in kernel.targets:
         kernel.targets[name] = is_online
     elif name in kernel.units:
@@ -122,11 +122,11 @@ def switch(host: Comstar, call: Call) -> None:
         raise Refused(f"{call.operand}: not found")
 
 
-def list_targets(host: Comstar, call: Call) -> None:
-    for name in chosen(list(host.kernel.targets), call.operand):
+def list_targets(host: Comstar, call: Invocation) -> None:
+    for name in select_names(list(host.kernel.targets), call.operand):
         print(f"Target: {name}")
         if "v" in call.given:
-            show(
+            print_fields(
                 {
                     "Operational Status": "Online" if host.kernel.targets[name] else "Offline",
                     "Provider Name": "iscsit",
@@ -140,33 +140,33 @@ def list_targets(host: Comstar, call: Call) -> None:
 # --- groups
 
 
-def create_group(host: Comstar, call: Call) -> None:
+def create_group(host: Comstar, call: Invocation) -> None:
     if call.operand in host.kept.groups[call.kind]:
         raise Refused(f"{call.operand}: already exists")
     host.kept.groups[call.kind][call.operand] = []
 
 
-def delete_group(host: Comstar, call: Call) -> None:
-    members(host, call.kind, call.operand)
+def delete_group(host: Comstar, call: Invocation) -> None:
+    group_members(host, call.kind, call.operand)
     if any(view[call.kind == "tg"] == call.operand for views in host.kept.views.values() for view in views.values()):
         raise Refused(f"{call.operand}: group is in use by existing view entry")
     del host.kept.groups[call.kind][call.operand]
 
 
-def members(host: Comstar, kind: str, group: str) -> list[str]:
+def group_members(host: Comstar, kind: str, group: str) -> list[str]:
     if group not in host.kept.groups[kind]:
         raise Refused(f"{group}: not found")
     return host.kept.groups[kind][group]
 
 
-def change_member(host: Comstar, call: Call) -> None:
+def change_member(host: Comstar, call: Invocation) -> None:
     """Add a member to a group, or remove one.
 
     A name belongs to at most one group. Adding it to a second group gives the same error as adding it twice.
     """
-    name = device_id(call.operand)
+    name = parse_device_id(call.operand)
     is_add = call.verb == "add"
-    group = members(host, call.kind, call.given["g"])
+    group = group_members(host, call.kind, call.given["g"])
     if is_add and any(name in other for other in host.kept.groups[call.kind].values()):
         raise Refused(f"{call.operand}: already exists")
     if not is_add and name not in group:
@@ -176,22 +176,22 @@ def change_member(host: Comstar, call: Call) -> None:
     (group.append if is_add else group.remove)(name)
 
 
-def list_groups(host: Comstar, call: Call) -> None:
-    for group in chosen(list(host.kept.groups[call.kind]), call.operand):
+def list_groups(host: Comstar, call: Invocation) -> None:
+    for group in select_names(list(host.kept.groups[call.kind]), call.operand):
         print(f"{TITLES[call.kind]} Group: {group}")
-        for name in members(host, call.kind, group) if "v" in call.given else ():
+        for name in group_members(host, call.kind, group) if "v" in call.given else ():
             print(f"\tMember: {name}")
 
 
 # --- views
 
 
-def add_view(host: Comstar, call: Call) -> None:
+def add_view(host: Comstar, call: Invocation) -> None:
     """Add a view to a logical unit, which need not be registered.
 
     Two views overlap if both their host groups and their target groups overlap (lun_map.c, stmf_add_view_entry).
     """
-    guid = guid_of(call.operand)
+    guid = parse_guid(call.operand)
     hosts = call.given.get("h", ALL)
     targets = call.given.get("t", ALL)
     for kind, group in (("hg", hosts), ("tg", targets)):
@@ -206,8 +206,8 @@ def add_view(host: Comstar, call: Call) -> None:
     taken = {lun for _, lun in overlapping}
     wanted = call.given.get("n", str(first_free(taken)))
     number = int(wanted) if wanted.isdigit() else 0
-    if number >= MOST_LUNS:
-        raise Refused(f"{number}: Logical unit number must be less than {MOST_LUNS}")
+    if number >= MAX_LUNS:
+        raise Refused(f"{number}: Logical unit number must be less than {MAX_LUNS}")
     if any(unit == guid for unit, _ in overlapping):
         raise Refused("view entry exists")
     if number in taken:
@@ -220,9 +220,9 @@ def first_free(taken: set[int]) -> int:
     return min(set(range(len(taken) + 1)) - taken)
 
 
-def views_of(host: Comstar, call: Call) -> dict[int, tuple[str, str, int]]:
+def select_views(host: Comstar, call: Invocation) -> dict[int, tuple[str, str, int]]:
     """Return the views of the unit that -l names, or only the entry that the operand names."""
-    guid = guid_of(call.given["l"])
+    guid = parse_guid(call.given["l"])
     if guid not in host.kept.views:
         raise Refused(f"{guid.lower()}: no views found")
     views = {entry: view for entry, view in host.kept.views[guid].items() if call.operand in ("", str(entry))}
@@ -231,17 +231,17 @@ def views_of(host: Comstar, call: Call) -> dict[int, tuple[str, str, int]]:
     return views
 
 
-def list_views(host: Comstar, call: Call) -> None:
-    for entry, (hosts, targets, number) in sorted(views_of(host, call).items()):
+def list_views(host: Comstar, call: Invocation) -> None:
+    for entry, (hosts, targets, number) in sorted(select_views(host, call).items()):
         print(f"View Entry: {entry}")
-        show({"Host group": hosts, "Target group": targets, "LUN": number}, 13)
+        print_fields({"Host group": hosts, "Target group": targets, "LUN": number}, 13)
 
 
-def remove_views(host: Comstar, call: Call) -> None:
+def remove_views(host: Comstar, call: Invocation) -> None:
     if "a" not in call.given and not call.operand:
         raise Refused("no view entries specified")
-    guid = guid_of(call.given["l"])
-    for entry in views_of(host, call):
+    guid = parse_guid(call.given["l"])
+    for entry in select_views(host, call):
         del host.kept.views[guid][entry]
     if not host.kept.views[guid]:
         del host.kept.views[guid]
@@ -257,7 +257,11 @@ SUBCOMMANDS = {
     "add-view": (add_view, "", "nth", True),
     "list-view": (list_views, "", "l", False),
     "remove-view": (remove_views, "a", "l", False),
-    **{f"{verb}-{kind}": (switch, "", "", True) for verb in ("online", "offline") for kind in ("lu", "target")},
+    **{
+        f"{verb}-{kind}": (set_online_state, "", "", True)
+        for verb in ("online", "offline")
+        for kind in ("lu", "target")
+    },
     **{f"{verb}-{kind}-member": (change_member, "", "g", True) for verb in ("add", "remove") for kind in TITLES},
     **{f"create-{kind}": (create_group, "", "", True) for kind in TITLES},
     **{f"delete-{kind}": (delete_group, "", "", True) for kind in TITLES},
@@ -265,7 +269,7 @@ SUBCOMMANDS = {
 }
 
 
-def carry_out(name: str, argv: list[str]) -> None:
+def run_subcommand(name: str, argv: list[str]) -> None:
     """Parse the arguments and run the subcommand. Raise `Refused` if it fails."""
     if name == "sunlab-method":
         with Comstar() as host:
@@ -283,12 +287,12 @@ def carry_out(name: str, argv: list[str]) -> None:
         raise Refused(f"{name} requires an operand")
     verb, kind = name.split("-")[:2]
     with Comstar() as host:
-        handler(host, Call(verb, kind, given, "".join(operands)))
+        handler(host, Invocation(verb, kind, given, "".join(operands)))
 
 
 def main(argv: list[str]) -> int:
     try:
-        carry_out("".join(argv[:1]), argv[1:])
+        run_subcommand("".join(argv[:1]), argv[1:])
     except Refused as refused:
         sys.stderr.write(f"stmfadm: {refused}\n")
         return refused.status

@@ -8,12 +8,12 @@ from sunlab.smf.client import ask, call, door_of
 WAIT_INTERVAL_S = 3.0
 TIMED_OUT = 5  # the exit status of Solaris 11.4 when -T expires
 # Subcommands that take -s. All but the first two do so only on Solaris 11.4.
-WAITED_FOR = ("enable", "disable", "restart", "refresh", "clear", "mark", "goals")
+SYNCHRONOUS_SUBCOMMANDS = ("enable", "disable", "restart", "refresh", "clear", "mark", "goals")
 
 
 def main(argv: list[str]) -> int:
     status = ask("svcadm", argv)
-    verbs = [arg for arg in argv if arg in WAITED_FOR]
+    verbs = [arg for arg in argv if arg in SYNCHRONOUS_SUBCOMMANDS]
     if status or not verbs:
         return status
     after = argv[argv.index(verbs[0]) + 1 :]

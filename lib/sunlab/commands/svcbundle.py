@@ -25,20 +25,20 @@ NAMES = {
     "start-method": "the command to start; required for a manifest",
     "stop-method": "the command to stop; else :true for transient services, :kill for others",
 }
-SEVERAL = ("instance-property", "service-property")
+REPEATABLE_NAMES = ("instance-property", "service-property")
 MODELS = {"contract": "contract", "daemon": "contract", "child": "child", "wait": "child", "transient": "transient"}
 RUN_LEVELS = {"1": "single-user", "s": "single-user", "S": "single-user", "2": "multi-user", "3": "multi-user-server"}
-PLACES = {"manifest": "/lib/svc/manifest/site", "profile": "/etc/svc/profile/site"}
+INSTALL_DIRECTORIES = {"manifest": "/lib/svc/manifest/site", "profile": "/etc/svc/profile/site"}
 USAGE = "Usage:\n\tsvcbundle [-i | -o output_file] -s name=value ...\n\tsvcbundle help [name]\n"
 
 
-class Wrong(Exception):
+class SvcbundleError(Exception):
     """The bundle cannot be built or installed. The message is printed for the user."""
 
 
 def main(argv: list[str]) -> int:
     if argv[:1] == ["help"]:
-        return tell(argv[1:])
+        return print_help(argv[1:])
     try:
         options, rest = getopt.getopt(argv, "io:s:")
         if rest or not any(flag == "-s" for flag, _ in options):
@@ -51,17 +51,17 @@ def main(argv: list[str]) -> int:
         sys.stderr.write("svcbundle: -i and -o cannot both be given.\n" + USAGE)
         return 2
     try:
-        pairs = read([value for flag, value in options if flag == "-s"])
-        text = profile(pairs) if one(pairs, "bundle-type") == "profile" else manifest(pairs)
-        return deliver(text, pairs, "-i" in flags, dict(options).get("-o", ""))
-    except Wrong as error:
+        pairs = parse_pairs([value for flag, value in options if flag == "-s"])
+        text = build_profile(pairs) if first_value(pairs, "bundle-type") == "profile" else build_manifest(pairs)
+        return write_bundle(text, pairs, "-i" in flags, dict(options).get("-o", ""))
+    except SvcbundleError as error:
         sys.stderr.write(f"svcbundle: {error}\n")
     except OSError as error:
         sys.stderr.write(f"svcbundle: {error.filename}: {error.strerror}\n")
     return 1
 
 
-def tell(args: list[str]) -> int:
+def print_help(args: list[str]) -> int:
     """Run `svcbundle help [name]`."""
     unknown = [word for word in args if word not in NAMES]
     if unknown or len(args) > 1:
@@ -72,64 +72,70 @@ def tell(args: list[str]) -> int:
     return 0
 
 
-def read(settings: list[str]) -> dict[str, list[str]]:
-    """Parse and validate the name=value pairs. Return the values of each name, or raise `Wrong`."""
+def parse_pairs(settings: list[str]) -> dict[str, list[str]]:
+    """Parse and validate the name=value pairs. Return the values of each name, or raise `SvcbundleError`."""
     pairs: dict[str, list[str]] = {}
     for text in settings:
         name, equals, value = text.partition("=")
         if not equals or name not in NAMES:
-            raise Wrong(f"{text!r} is no name=value of a known name; see `svcbundle help`")
+            raise SvcbundleError(f"{text!r} is no name=value of a known name; see `svcbundle help`")
         name = "model" if name == "duration" else name
-        if name in pairs and name not in SEVERAL:
-            raise Wrong(f"{name} may be given only once")
+        if name in pairs and name not in REPEATABLE_NAMES:
+            raise SvcbundleError(f"{name} may be given only once")
         pairs.setdefault(name, []).append(value)
-    for name, allowed in (("bundle-type", PLACES), ("enabled", ("true", "false")), ("model", MODELS)):
-        if one(pairs, name) not in ("", *allowed):
-            raise Wrong(f"{name} is one of {', '.join(allowed)}, not {one(pairs, name)!r}")
-    if not one(pairs, "service-name"):
-        raise Wrong("service-name is missing")
+    for name, allowed in (("bundle-type", INSTALL_DIRECTORIES), ("enabled", ("true", "false")), ("model", MODELS)):
+        if first_value(pairs, name) not in ("", *allowed):
+            raise SvcbundleError(f"{name} is one of {', '.join(allowed)}, not {first_value(pairs, name)!r}")
+    if not first_value(pairs, "service-name"):
+        raise SvcbundleError("service-name is missing")
     for text in pairs.get("instance-property", []) + pairs.get("service-property", []):
         if text.count(":") < 3 or not all(text.split(":", 3)[:3]):
-            raise Wrong(f"{text!r} is not group:property:type:value")
+            raise SvcbundleError(f"{text!r} is not group:property:type:value")
     return pairs
 
 
-def one(pairs: dict[str, list[str]], name: str) -> str:
+def first_value(pairs: dict[str, list[str]], name: str) -> str:
     """Return the first value of the name, or "" if it was not given."""
     return pairs.get(name, [""])[0]
 
 
-def manifest(pairs: dict[str, list[str]]) -> str:
-    name = one(pairs, "service-name")
-    script = one(pairs, "rc-script")
-    model = MODELS[one(pairs, "model") or "transient"]
-    if bool(script) == bool(one(pairs, "start-method")):
-        raise Wrong("a manifest needs either start-method or rc-script")
-    start = one(pairs, "start-method")
-    stop = one(pairs, "stop-method") or (":true" if model == "transient" else ":kill")
-    needs = dependency("multi_user_dependency", "svc:/milestone/multi-user")
+def build_manifest(pairs: dict[str, list[str]]) -> str:
+    name = first_value(pairs, "service-name")
+    script = first_value(pairs, "rc-script")
+    model = MODELS[first_value(pairs, "model") or "transient"]
+    if bool(script) == bool(first_value(pairs, "start-method")):
+        raise SvcbundleError("a manifest needs either start-method or rc-script")
+    start = first_value(pairs, "start-method")
+    stop = first_value(pairs, "stop-method") or (":true" if model == "transient" else ":kill")
+    needs = dependency_xml("multi_user_dependency", "svc:/milestone/multi-user")
     if script:
         path, _, level = script.rpartition(":")
         if not path or level not in RUN_LEVELS:
-            raise Wrong(f"rc-script is script:runlevel with a run level of {', '.join(RUN_LEVELS)}, not {script!r}")
+            raise SvcbundleError(
+                f"rc-script is script:runlevel with a run level of {', '.join(RUN_LEVELS)}, not {script!r}"
+            )
         start = f"{path} start"
-        stop = one(pairs, "stop-method") or f"{path} stop"
-        needs = dependent(name.replace("/", "_"), f"svc:/milestone/{RUN_LEVELS[level]}")
+        stop = first_value(pairs, "stop-method") or f"{path} stop"
+        needs = dependent_xml(name.replace("/", "_"), f"svc:/milestone/{RUN_LEVELS[level]}")
     methods = [
         line
-        for kind, command in (("start", start), ("stop", stop), ("refresh", one(pairs, "refresh-method") or ":true"))
-        for line in method(kind, command)
+        for kind, command in (
+            ("start", start),
+            ("stop", stop),
+            ("refresh", first_value(pairs, "refresh-method") or ":true"),
+        )
+        for line in method_xml(kind, command)
     ]
-    duration = groups(["startd:duration:astring:" + model], 8, "framework") if model != "contract" else []
-    return wrap(
+    duration = property_groups_xml(["startd:duration:astring:" + model], 8, "framework") if model != "contract" else []
+    return bundle_xml(
         "manifest",
         name,
         [
             *needs,
             *methods,
             *duration,
-            *groups(pairs.get("service-property", []), 8),
-            *instance(pairs),
+            *property_groups_xml(pairs.get("service-property", []), 8),
+            *instance_xml(pairs),
             "        <template>",
             "            <common_name>",
             f'                <loctext xml:lang="C">{escape(name)}</loctext>',
@@ -139,14 +145,14 @@ def manifest(pairs: dict[str, list[str]]) -> str:
     )
 
 
-def profile(pairs: dict[str, list[str]]) -> str:
-    lines = [*groups(pairs.get("service-property", []), 8)]
+def build_profile(pairs: dict[str, list[str]]) -> str:
+    lines = [*property_groups_xml(pairs.get("service-property", []), 8)]
     if "instance-name" in pairs or "instance-property" in pairs or "enabled" in pairs:
-        lines += instance(pairs)
-    return wrap("profile", one(pairs, "service-name"), lines)
+        lines += instance_xml(pairs)
+    return bundle_xml("profile", first_value(pairs, "service-name"), lines)
 
 
-def wrap(kind: str, name: str, lines: list[str]) -> str:
+def bundle_xml(kind: str, name: str, lines: list[str]) -> str:
     created = time.strftime("%Y-%b-%d %H:%M:%S%z")
     return "\n".join(
         [
@@ -166,7 +172,7 @@ def wrap(kind: str, name: str, lines: list[str]) -> str:
     )
 
 
-def dependency(name: str, fmri: str) -> list[str]:
+def dependency_xml(name: str, fmri: str) -> list[str]:
     return [
         f'        <dependency restart_on="none" type="service" name="{name}" grouping="require_all">',
         f'            <service_fmri value="{fmri}"/>',
@@ -174,7 +180,7 @@ def dependency(name: str, fmri: str) -> list[str]:
     ]
 
 
-def dependent(name: str, fmri: str) -> list[str]:
+def dependent_xml(name: str, fmri: str) -> list[str]:
     return [
         f'        <dependent restart_on="none" name={quoteattr(name)} grouping="optional_all">',
         f'            <service_fmri value="{fmri}"/>',
@@ -182,22 +188,22 @@ def dependent(name: str, fmri: str) -> list[str]:
     ]
 
 
-def method(name: str, command: str) -> list[str]:
+def method_xml(name: str, command: str) -> list[str]:
     return [
         f'        <exec_method timeout_seconds="60" type="method" name="{name}"',
         f"            exec={quoteattr(command)}/>",
     ]
 
 
-def instance(pairs: dict[str, list[str]]) -> list[str]:
-    inside = groups(pairs.get("instance-property", []), 12)
-    enabled = one(pairs, "enabled") or "true"
-    name = quoteattr(one(pairs, "instance-name") or "default")
+def instance_xml(pairs: dict[str, list[str]]) -> list[str]:
+    inside = property_groups_xml(pairs.get("instance-property", []), 12)
+    enabled = first_value(pairs, "enabled") or "true"
+    name = quoteattr(first_value(pairs, "instance-name") or "default")
     start = f'        <instance enabled="{enabled}" name={name}'
     return [start + ">", *inside, "        </instance>"] if inside else [start + "/>"]
 
 
-def groups(texts: list[str], indent: int, kind: str = "application") -> list[str]:
+def property_groups_xml(texts: list[str], indent: int, kind: str = "application") -> list[str]:
     """Return the XML lines of the property groups for a list of `group:property:type:value` strings."""
     by_group: dict[str, list[list[str]]] = {}
     for text in texts:
@@ -215,17 +221,17 @@ def groups(texts: list[str], indent: int, kind: str = "application") -> list[str
     return lines
 
 
-def deliver(text: str, pairs: dict[str, list[str]], install: bool, path: str) -> int:
+def write_bundle(text: str, pairs: dict[str, list[str]], install: bool, path: str) -> int:
     """Print, save or install the bundle. Return the exit status."""
     if not install and not path:
         sys.stdout.write(text)
         return 0
     if install:
-        directory = PLACES[one(pairs, "bundle-type") or "manifest"]
+        directory = INSTALL_DIRECTORIES[first_value(pairs, "bundle-type") or "manifest"]
         os.makedirs(directory, exist_ok=True)
-        path = f"{directory}/{os.path.basename(one(pairs, 'service-name'))}.xml"
+        path = f"{directory}/{os.path.basename(first_value(pairs, 'service-name'))}.xml"
         if os.path.exists(path):
-            raise Wrong(f"{path} is there already; remove it first")
+            raise SvcbundleError(f"{path} is there already; remove it first")
     with open(path, "w", encoding="utf-8") as file:
         file.write(text)
     status = subprocess.run(["/usr/sbin/svccfg", "validate", path], check=False).returncode

@@ -7,13 +7,13 @@ from sunlab.smf.client import DOOR, VALUED, ask, call
 
 
 def main(argv: list[str]) -> int:
-    letters = flags(argv)
+    letters = option_letters(argv)
     if "Z" not in letters or "z" in letters or not here().smf_zone_options:
         return ask("svcs", argv)
-    return every_zone(argv, letters)
+    return query_all_zones(argv, letters)
 
 
-def flags(argv: list[str]) -> str:
+def option_letters(argv: list[str]) -> str:
     """Return the option letters on the command line, without their values."""
     letters = ""
     position = 0
@@ -27,7 +27,7 @@ def flags(argv: list[str]) -> str:
     return letters
 
 
-def every_zone(argv: list[str], letters: str) -> int:
+def query_all_zones(argv: list[str], letters: str) -> int:
     """Print one table for all zones. Return the exit status.
 
     A pattern that matches nothing in one zone is an error only if it matches nothing in any zone.

@@ -15,9 +15,9 @@ import time
 from sunlab.syslog import conf
 from sunlab.syslog.message import Message, parse
 
-DOOR = "/dev/log"
+LOG_SOCKET = "/dev/log"
 CONF = "/etc/syslog.conf"
-PID = "/run/syslog.pid"
+PID_FILE = "/run/syslog.pid"
 PORT = 514
 
 
@@ -25,14 +25,14 @@ def main(argv: list[str]) -> int:
     if argv:
         sys.stderr.write(f"syslogd: sunlab: not modelled: {' '.join(argv)}\n")
         return 1
-    if os.path.exists(DOOR):
-        os.unlink(DOOR)
+    if os.path.exists(LOG_SOCKET):
+        os.unlink(LOG_SOCKET)
     listener = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)
-    listener.bind(DOOR)
-    os.chmod(DOOR, 0o666)
+    listener.bind(LOG_SOCKET)
+    os.chmod(LOG_SOCKET, 0o666)
     if os.fork():
         os._exit(0)  # the socket accepts messages, so the start method can return
-    with open(PID, "w") as file:
+    with open(PID_FILE, "w") as file:
         file.write(f"{os.getpid()}\n")
     serve(listener)
     return 0
@@ -43,17 +43,17 @@ def serve(listener: _socket.socket) -> None:
     wakeup_read, wakeup_write = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
     _signal.set_wakeup_fd(wakeup_write)
     _signal.signal(_signal.SIGHUP, lambda *_: None)
-    rules = read()
+    rules = read_rules()
     while True:
         ready = select.select([listener.fileno(), wakeup_read], [], [])[0]
         if wakeup_read in ready:
             os.read(wakeup_read, 64)
-            rules = read()
+            rules = read_rules()
         if listener.fileno() in ready:
             deliver(parse(listener.recv(65536)), rules, udp_socket)
 
 
-def read() -> list[conf.Rule]:
+def read_rules() -> list[conf.Rule]:
     """Return the rules of syslog.conf, and report its errors on standard error."""
     try:
         with open(CONF, encoding="utf-8") as file:

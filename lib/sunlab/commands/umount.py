@@ -18,7 +18,7 @@ umount [-f] [-V] [-o specific_options] {special | mount-point}
 umount -a [-f] [-V] [-o specific_options] [mount_point ...]
 """
 #: Mount points that -a without operands does not unmount.
-KEPT = (
+SYSTEM_MOUNT_POINTS = (
     "/",
     "/dev",
     "/dev/fd",
@@ -37,12 +37,12 @@ KEPT = (
     "/var/run",
 )
 #: The commands of zfs-fuse force an unmount with Linux's `umount -l`, where Solaris calls umount2(2).
-ZFS = ("/usr/lib/sunlab/zfs-fuse/zfs", "/usr/lib/sunlab/zfs-fuse/zpool")
-SHUTDOWN = 0x8004587D  # FS_IOC_SHUTDOWN (linux/fs.h) flushes pending writes and then blocks all further ones.
+ZFS_FUSE_COMMANDS = ("/usr/lib/sunlab/zfs-fuse/zfs", "/usr/lib/sunlab/zfs-fuse/zpool")
+FS_IOC_SHUTDOWN = 0x8004587D  # FS_IOC_SHUTDOWN (linux/fs.h) flushes pending writes and then blocks all further ones.
 
 
 def main(argv: list[str]) -> int:
-    if argv[:1] == ["-l"] and os.path.realpath(f"/proc/{os.getppid()}/exe") in ZFS:
+    if argv[:1] == ["-l"] and os.path.realpath(f"/proc/{os.getppid()}/exe") in ZFS_FUSE_COMMANDS:
         os.execv("/bin/umount", ["umount", *argv])
     try:
         pairs, operands = getopt.getopt(argv, "ao:Vf")
@@ -55,7 +55,7 @@ def main(argv: list[str]) -> int:
         return 1
     mounts = table.read()
     if "-a" in flags and len(operands) != 1:
-        return all_of(mounts, operands, flags)
+        return unmount_all(mounts, operands, flags)
     name = operands[0]
     # Try the literal name first. Resolving links accesses the file system, which hangs if its server is down.
     mounted = table.last(mounts, point=name) or table.last(mounts, point=os.path.realpath(name))
@@ -63,26 +63,30 @@ def main(argv: list[str]) -> int:
         mounted = table.last(mounts, special=name)
         topmost = table.last(mounts, point=mounted.point) if mounted else None
         if mounted and topmost and topmost.special != mounted.special:
-            return tell(errno.EBUSY, name)
+            return report_error(errno.EBUSY, name)
     if mounted is None:
         sys.stderr.write(f"umount: warning: {name} not in mnttab\n")
-        return 1 if "-V" in flags else unlisted(name)
-    return one_of(mounted, flags)
+        return 1 if "-V" in flags else report_not_mounted(name)
+    return unmount_one(mounted, flags)
 
 
-def all_of(mounts: list[table.Mounted], points: list[str], flags: list[str]) -> int:
+def unmount_all(mounts: list[table.Mounted], points: list[str], flags: list[str]) -> int:
     """Run `umount -a`, the deepest mount points first. Return the exit status."""
-    chosen = [mounted for mounted in mounts if (mounted.point in points if points else mounted.point not in KEPT)]
+    chosen = [
+        mounted
+        for mounted in mounts
+        if (mounted.point in points if points else mounted.point not in SYSTEM_MOUNT_POINTS)
+    ]
     if points and not chosen:
         sys.stderr.write("umount: no valid entries found in /etc/mnttab\n")
         return 1
     status = 0
     for mounted in sorted(chosen, key=lambda item: (-item.point.count("/"), -mounts.index(item))):
-        status = one_of(mounted, flags) or status
+        status = unmount_one(mounted, flags) or status
     return status
 
 
-def one_of(mounted: table.Mounted, flags: list[str]) -> int:
+def unmount_one(mounted: table.Mounted, flags: list[str]) -> int:
     """Unmount one file system. Return the exit status."""
     if "-V" in flags:
         sys.stdout.write(f"umount {'-f ' if '-f' in flags else ''}{mounted.point}\n")
@@ -92,24 +96,24 @@ def one_of(mounted: table.Mounted, flags: list[str]) -> int:
         or "-f" not in flags
         and smbserver.holds(mounted.point, [other.point for other in table.read()])
     ):
-        return tell(errno.EBUSY, mounted.point)
+        return report_error(errno.EBUSY, mounted.point)
     try:
         if mounted.kind == "zfs":
-            leave_zfs(mounted, "-f" in flags)
+            unmount_zfs(mounted, "-f" in flags)
         elif "-f" in flags:
-            force(mounted)
+            force_unmount(mounted)
         else:
             linux.umount(mounted.place)
     except OSError as error:
         if mounted.kind == "nfs" and error.errno == errno.EBUSY:
             sys.stderr.write(f"nfs umount: {mounted.point}: is busy\n")
             return 32
-        return tell(error.errno or errno.EIO, mounted.point)
+        return report_error(error.errno or errno.EIO, mounted.point)
     table.forget(mounted.number)
     return 0
 
 
-def leave_zfs(mounted: table.Mounted, by_force: bool) -> None:
+def unmount_zfs(mounted: table.Mounted, by_force: bool) -> None:
     """Unmount a ZFS file system. Raise OSError on failure.
 
     As on Solaris, the call returns when the file system is written and closed, so it can be destroyed at once.
@@ -129,23 +133,23 @@ def leave_zfs(mounted: table.Mounted, by_force: bool) -> None:
         served.await_fewer(1)
 
 
-def force(mounted: table.Mounted) -> None:
+def force_unmount(mounted: table.Mounted) -> None:
     """Force an unmount, after which processes with open files get EIO. Raise OSError on failure."""
     if mounted.kind == "ufs":
         descriptor = os.open(mounted.place, os.O_RDONLY | os.O_DIRECTORY)
         try:
-            fcntl.ioctl(descriptor, SHUTDOWN, struct.pack("<I", 0))
+            fcntl.ioctl(descriptor, FS_IOC_SHUTDOWN, struct.pack("<I", 0))
         finally:
             os.close(descriptor)
     linux.umount(mounted.place, linux.MNT_DETACH | (linux.MNT_FORCE if mounted.kind == "nfs" else 0))
 
 
-def unlisted(name: str) -> int:
+def report_not_mounted(name: str) -> int:
     """Report the error for a path that is not in the mount table. The lab's hidden mounts count as not mounted."""
-    return tell(errno.EINVAL if os.path.exists(name) else errno.ENOENT, name)
+    return report_error(errno.EINVAL if os.path.exists(name) else errno.ENOENT, name)
 
 
-def tell(error_number: int, name: str) -> int:
+def report_error(error_number: int, name: str) -> int:
     """Print the message for an errno. Return the exit status."""
     texts = {
         errno.EPERM: "permission denied",

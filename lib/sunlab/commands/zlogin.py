@@ -9,7 +9,7 @@ from sunlab.net.columns import Usage, options
 from sunlab.zones import registry
 
 USAGE = "usage: zlogin [ -nQCES ] [ -e cmdchar ] [-l user] zonename [command [args ...] ]\n"
-ORDER = ("configured", "incomplete")
+UNINSTALLED_STATES = ("configured", "incomplete")
 
 
 def fail(text: str) -> int:
@@ -17,12 +17,12 @@ def fail(text: str) -> int:
     return 1
 
 
-def misused(text: str = "") -> int:
+def usage_error(text: str = "") -> int:
     sys.stderr.write((f"zlogin: {text}\n" if text else "") + USAGE)
     return 2
 
 
-def objection(opts: dict[str, str], operands: list[str]) -> str:
+def option_conflict(opts: dict[str, str], operands: list[str]) -> str:
     """Return the error message if the options and operands conflict, or "" if they do not."""
     for letter in "lnS":
         if "C" in opts and letter in opts:
@@ -36,7 +36,7 @@ def objection(opts: dict[str, str], operands: list[str]) -> str:
     return ""
 
 
-def escape(opts: dict[str, str]) -> bytes:
+def escape_character(opts: dict[str, str]) -> bytes:
     """Return the escape character that begins a command to zlogin itself, or b"" with -E."""
     text = opts.get("e", "~")
     if "E" in opts:
@@ -50,10 +50,10 @@ def main(argv: list[str]) -> int:
     try:
         opts, operands = options(argv, "el", "nECSQ")
     except Usage:
-        return misused()
-    conflict = objection(opts, operands)
+        return usage_error()
+    conflict = option_conflict(opts, operands)
     if conflict or not operands:
-        return misused(conflict)
+        return usage_error(conflict)
     if registry.inside():
         return fail("'zlogin' may only be used from the global zone")
     zone = operands[0]
@@ -63,16 +63,16 @@ def main(argv: list[str]) -> int:
     if entry is None:
         return fail(f"zone '{zone}' unknown")
     running = registry.running(zone)
-    if running is None and entry.state in ORDER:
+    if running is None and entry.state in UNINSTALLED_STATES:
         return fail(f"cannot login to a zone which is '{entry.state}'")
     if "C" in opts:
-        return at_console(zone, opts)
+        return connect_console(zone, opts)
     if running is None or running.state != "running":
         return fail(f"login allowed only to running zones ({zone} is '{running.state if running else entry.state}').")
-    return enter(zone, running.init, opts, operands[1:])
+    return enter_zone(zone, running.init, opts, operands[1:])
 
 
-def enter(zone: str, init: int, opts: dict[str, str], command: list[str]) -> int:
+def enter_zone(zone: str, init: int, opts: dict[str, str], command: list[str]) -> int:
     """Run a command or a login session in the zone whose init has the pid `init`. Return the exit status."""
     from sunlab.zones import zoneadmd
     from sunlab.zones.boot import birth
@@ -90,24 +90,26 @@ def enter(zone: str, init: int, opts: dict[str, str], command: list[str]) -> int
     from sunlab.zones import terminal
 
     master, slave, name = birth.open_terminal(init)  # both stay open until the session has ended
-    say(opts, f"[Connected to zone '{zone}' {name.removeprefix('/dev/')}]\n")
+    write_unless_quiet(opts, f"[Connected to zone '{zone}' {name.removeprefix('/dev/')}]\n")
     with terminal.Raw(0, master):
         child = birth.begin_in(init, group, login, name)
-        terminal.relay(0, 1, master, escape(opts), os.pidfd_open(child))
+        terminal.relay(0, 1, master, escape_character(opts), os.pidfd_open(child))
     os.close(slave)
     os.close(master)  # hangs up the remaining processes of the session
     os.waitpid(child, 0)
-    say(opts, f"\n[Connection to zone '{zone}' {name.removeprefix('/dev/')} closed]\n", sys.stderr.fileno())
+    write_unless_quiet(
+        opts, f"\n[Connection to zone '{zone}' {name.removeprefix('/dev/')} closed]\n", sys.stderr.fileno()
+    )
     return 0
 
 
-def say(opts: dict[str, str], text: str, descriptor: int = 1) -> None:
+def write_unless_quiet(opts: dict[str, str], text: str, descriptor: int = 1) -> None:
     """Write a status message to a descriptor, unless -Q is given."""
     if "Q" not in opts:
         os.write(descriptor, text.encode())
 
 
-def at_console(zone: str, opts: dict[str, str]) -> int:
+def connect_console(zone: str, opts: dict[str, str]) -> int:
     """Connect the terminal to the zone's console. Return the exit status."""
     import _socket
 
@@ -131,9 +133,9 @@ def at_console(zone: str, opts: dict[str, str]) -> int:
         reply += byte
     if reply != b"OK\n":
         return fail(f"Console is already in use by process ID {reply.decode().strip()}.")
-    say(opts, f"[Connected to zone '{zone}' console]\n")
+    write_unless_quiet(opts, f"[Connected to zone '{zone}' console]\n")
     with terminal.Raw(0):
-        terminal.relay(0, 1, connection.fileno(), escape(opts))
+        terminal.relay(0, 1, connection.fileno(), escape_character(opts))
     connection.close()
-    say(opts, f"\n[Connection to zone '{zone}' console closed]\n")
+    write_unless_quiet(opts, f"\n[Connection to zone '{zone}' console closed]\n")
     return 0

@@ -8,7 +8,7 @@ import sys
 from sunlab.zones import listing, registry
 from sunlab.zones.registry import Zone
 
-SHORT = {
+SYNOPSES = {
     "help": "help",
     "boot": "boot [-- boot_arguments]",
     "halt": "halt",
@@ -25,23 +25,23 @@ SHORT = {
     "attach": "attach [-F] [-n <path>] [brand-specific args]",
     "mark": "mark incomplete",
 }
-PRIVATE = ("mount", "unmount", "apply", "sysboot")
+PRIVATE_SUBCOMMANDS = ("mount", "unmount", "apply", "sysboot")
 
 
 def usage(verb: str = "") -> int:
     if verb:
-        sys.stderr.write(f"usage:\t{SHORT[verb]}\n")
+        sys.stderr.write(f"usage:\t{SYNOPSES[verb]}\n")
     else:
         sys.stderr.write(
             "usage:\tzoneadm help\n\tzoneadm [-z <zone>] [-u <uuid-match>] list\n"
             "\tzoneadm {-z <zone>|-u <uuid-match>} <subcommand>\n\nSubcommands:\n\n"
-            + "".join(f"{text}\n" for text in SHORT.values())
+            + "".join(f"{text}\n" for text in SYNOPSES.values())
             + "\n"
         )
     return 2
 
 
-def target(args: list[str]) -> tuple[str, str, list[str]]:
+def parse_target(args: list[str]) -> tuple[str, str, list[str]]:
     """Parse -z and -u. Return the zone's name, its UUID and the remaining arguments."""
     name = uuid = ""
     while args and args[0][:2] in ("-z", "-u"):
@@ -56,13 +56,13 @@ def target(args: list[str]) -> tuple[str, str, list[str]]:
 
 
 def main(argv: list[str]) -> int:
-    name, uuid, args = target(argv)
-    if not args or args[0] in ("-?", "-h") or args[0] not in (*SHORT, *PRIVATE):
+    name, uuid, args = parse_target(argv)
+    if not args or args[0] in ("-?", "-h") or args[0] not in (*SYNOPSES, *PRIVATE_SUBCOMMANDS):
         return usage()
     verb = args[0]
     rest = args[1:]
     if verb == "help":
-        sys.stdout.write("".join(f"{text}\n" for text in SHORT.values()))
+        sys.stdout.write("".join(f"{text}\n" for text in SYNOPSES.values()))
         return 0
     if uuid and (len(uuid) != 36 or not set(uuid.lower()) <= set("0123456789abcdef-")):
         sys.stderr.write("zoneadm: illegal UUID value specified\n")
@@ -71,7 +71,7 @@ def main(argv: list[str]) -> int:
         name = next((zone.name for zone in registry.index().values() if zone.uuid == uuid.lower()), name)
     inside = registry.inside()
     if inside:
-        return within(inside, name, verb, rest)
+        return run_inside_zone(inside, name, verb, rest)
     if verb == "list":
         return list_zones(name, rest)
     if not name:
@@ -84,10 +84,10 @@ def main(argv: list[str]) -> int:
     if zone is None:
         sys.stderr.write(f"zoneadm: {name}: No such zone configured\n")
         return 1
-    return act(zone, verb, rest)
+    return run_subcommand(zone, verb, rest)
 
 
-def act(zone: Zone, verb: str, args: list[str]) -> int:
+def run_subcommand(zone: Zone, verb: str, args: list[str]) -> int:
     """Run a subcommand, which is the function of that name in zones/changes.py. Return the exit status."""
     from sunlab.zones import changes
     from sunlab.zones.changes import Misused
@@ -101,7 +101,7 @@ def act(zone: Zone, verb: str, args: list[str]) -> int:
     try:
         getattr(changes, verb)(zone, args)
     except Misused:
-        return usage(verb if verb in SHORT else "")
+        return usage(verb if verb in SYNOPSES else "")
     except Refused as refused:
         if str(refused):
             sys.stderr.write(f"zoneadm: zone '{zone.name}': {refused}\n")
@@ -115,7 +115,7 @@ def act(zone: Zone, verb: str, args: list[str]) -> int:
     return 0
 
 
-def within(current_zone: str, name: str, verb: str, args: list[str]) -> int:
+def run_inside_zone(current_zone: str, name: str, verb: str, args: list[str]) -> int:
     """Run zoneadm inside the non-global zone `current_zone`. It can only list that zone; other subcommands print an
     error.
     """

@@ -18,30 +18,30 @@ USAGE = (
     "usage:\tzonecfg help\n\tzonecfg -z <zone>\t\t\t(interactive)\n\tzonecfg -z <zone> <command>\n"
     "\tzonecfg -z <zone> -f <command-file>\n"
 )
-NAMES = (
+ZONE_NAME_HELP = (
     "\n<zone> := [A-Za-z0-9][A-Za-z0-9_.-]*\n\t(except the reserved words 'global' and anything starting with "
     "'SUNW')\n\tName must be less than 64 characters.\n"
 )
 
 
-class Reader:
+class CommandReader:
     """Feeds input lines to a session and reports their errors, with the line number if the input is a file."""
 
     def __init__(self, session: Session, file: str = "") -> None:
         self.session = session
         self.file = file
         self.line = 0
-        self.said_of = 0
+        self.last_reported_line = 0
         self.failed = False
 
-    def complain(self, text: str) -> None:
+    def report_error(self, text: str) -> None:
         """Print an error. The first error of a line in a file is preceded by the line number."""
-        if self.file and self.said_of != self.line:
+        if self.file and self.last_reported_line != self.line:
             sys.stderr.write(f"On line {self.line}{'' if self.file == '-' else f' of {self.file}'}:\n")
-            self.said_of = self.line
+            self.last_reported_line = self.line
         sys.stderr.write(f"{text}\n")
 
-    def syntax(self, error: SyntaxWrong) -> None:
+    def report_syntax_error(self, error: SyntaxWrong) -> None:
         self.failed = True
         where = f" on line {self.line}" if self.file else ""
         if error.usage:
@@ -53,7 +53,7 @@ class Reader:
             f"syntax error{where} at '{error.token}'\nCommands:\n\n" + "".join(f"{text}\n" for text in VERBS.values())
         )
 
-    def feed(self, text: str, is_terminated: bool = True) -> None:
+    def run_line(self, text: str, is_terminated: bool = True) -> None:
         """Run the statements of a line, but the last one only if `is_terminated` is true. Raise `Leave` to exit
         zonecfg.
         """
@@ -61,7 +61,7 @@ class Reader:
         try:
             statements = words_of(text.rstrip("\n"))
         except SyntaxWrong as error:
-            self.syntax(error)
+            self.report_syntax_error(error)
             return
         for words in statements if is_terminated else statements[:-1]:
             if self.session.leaving or self.failed and self.file and not self.session.interactive:
@@ -69,13 +69,13 @@ class Reader:
             try:
                 self.session.run(statement(words))
             except SyntaxWrong as error:
-                self.syntax(error)
+                self.report_syntax_error(error)
             except Wrong as error:
                 for text in error.lines:
-                    self.complain(text)
+                    self.report_error(text)
                 self.failed = self.failed or error.counts
 
-    def lines(self, text: str) -> None:
+    def run_text(self, text: str) -> None:
         """Run the statements of a text.
 
         Only a newline or a semicolon ends a statement, so any text after the last one is dropped (zonecfg_grammar.y).
@@ -84,9 +84,9 @@ class Reader:
         for number, line in enumerate([*complete, last] if last else complete):
             if self.session.leaving or self.failed and self.file and not self.session.interactive:
                 return
-            self.feed(line, is_terminated=number < len(complete) or line.rstrip().endswith(";"))
+            self.run_line(line, is_terminated=number < len(complete) or line.rstrip().endswith(";"))
 
-    def converse(self) -> None:
+    def prompt_loop(self) -> None:
         """Prompt for commands at the terminal and run them, until the user exits or the input ends."""
         session = self.session
         while not session.leaving:
@@ -101,7 +101,7 @@ class Reader:
             if not line:
                 sys.stdout.write("\n")
                 return
-            self.feed(line)
+            self.run_line(line)
 
     def finish(self) -> bool:
         """Save any unsaved changes. Return whether the session is over, or raise `Leave`."""
@@ -109,7 +109,7 @@ class Reader:
         can_resume = session.prompt and session.interactive
         if session.scope is not None:
             if not session.leaving:
-                self.complain("Resource incomplete.")
+                self.report_error("Resource incomplete.")
                 raise Leave("")
             self.failed = True
         if not session.changed or session.config is None:
@@ -118,36 +118,36 @@ class Reader:
             session.verify(save=True)
         except Wrong as error:
             for text in error.lines:
-                self.complain(text)
+                self.report_error(text)
             self.failed = True
             if can_resume and not session.forced and not session.ask("Configuration not saved; really quit", ""):
                 session.leaving = False
                 return False
-            self.complain("Configuration not saved.")
+            self.report_error("Configuration not saved.")
         return True
 
 
-def converse(session: Session) -> int:
+def run_interactive(session: Session) -> int:
     """Run the commands from standard input, with prompts if it is a terminal. Return the exit status."""
-    reader = Reader(session)
+    reader = CommandReader(session)
     terminal = os.isatty(0)
     if session.config is None:
         sys.stderr.write(f"{session.zone}: No such zone configured\n")
         sys.stdout.write("Use 'create' to begin configuring a new zone.\n")
     while True:
         if terminal:
-            reader.converse()
+            reader.prompt_loop()
         else:
-            reader.lines(sys.stdin.read())
+            reader.run_text(sys.stdin.read())
         if reader.finish():
             return int(reader.failed)
 
 
-def from_file(zone: str, name: str) -> int:
+def run_file(zone: str, name: str) -> int:
     if name == "-":
         session = Session(zone, os.isatty(0), True)
-        reader = Reader(session, "-")
-        reader.lines(sys.stdin.read())
+        reader = CommandReader(session, "-")
+        reader.run_text(sys.stdin.read())
         reader.finish()
         return int(reader.failed)
     try:
@@ -159,16 +159,16 @@ def from_file(zone: str, name: str) -> int:
     except OSError as failed:
         sys.stderr.write(f"could not open file {name}: {failed.strerror}\n")
         return 1
-    reader = Reader(Session(zone, False, False), name)
-    reader.lines(text)
+    reader = CommandReader(Session(zone, False, False), name)
+    reader.run_text(text)
     reader.finish()
     return int(reader.failed)
 
 
-def from_operands(zone: str, words: list[str]) -> int:
+def run_operands(zone: str, words: list[str]) -> int:
     session = Session(zone, os.isatty(0), False)
-    reader = Reader(session)
-    reader.lines(" ".join(words) + "\n")
+    reader = CommandReader(session)
+    reader.run_text(" ".join(words) + "\n")
     session.prompt = False
     reader.finish()
     return int(reader.failed)
@@ -198,14 +198,14 @@ def main(argv: list[str]) -> int:
         sys.stderr.write("sunlab: zonecfg -z global: not modelled in this lab\n")
         return 1
     if not registry.valid(zone):
-        sys.stderr.write(f"{zone}: Bogus zone name\n{NAMES}")
+        sys.stderr.write(f"{zone}: Bogus zone name\n{ZONE_NAME_HELP}")
         return 2
     try:
         if "f" in opts:
-            return from_file(zone, opts["f"])
+            return run_file(zone, opts["f"])
         if not rest:
-            return converse(Session(zone, os.isatty(0), True))
-        return from_operands(zone, rest)
+            return run_interactive(Session(zone, os.isatty(0), True))
+        return run_operands(zone, rest)
     except Leave as leave:
         sys.stderr.write(f"{leave}\n" if str(leave) else "")
         return 1

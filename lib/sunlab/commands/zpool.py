@@ -13,12 +13,12 @@ from sunlab import getopt, platform
 from sunlab.fs import table
 from sunlab.storage import datasets, devices, mounts, multihost, shares, smbserver, words
 
-REAL = "/usr/lib/sunlab/zfs-fuse/zpool"
+ZFS_FUSE_ZPOOL = "/usr/lib/sunlab/zfs-fuse/zpool"
 UMOUNT = "/bin/umount"
 OPEN_VOLUMES = "/run/stmf/open"
 
 
-class Done:
+class ZpoolResult:
     """The exit status and the output of a finished command."""
 
     def __init__(self, status: int, out: str, err: str) -> None:
@@ -26,14 +26,14 @@ class Done:
         self.out = out
         self.err = err
 
-    def tell(self) -> int:
+    def print_output(self) -> int:
         """Print both outputs. Return the exit status."""
         sys.stdout.write(self.out)
         sys.stderr.write(self.err)
         return self.status
 
 
-def run(*argv: str, program: str = REAL) -> Done:
+def run(*argv: str, program: str = ZFS_FUSE_ZPOOL) -> ZpoolResult:
     """Run a program until it exits. Its outputs go to in-memory files, so there are no pipes to drain."""
     outputs = [os.memfd_create("zpool"), os.memfd_create("zpool")]
     actions = [(os.POSIX_SPAWN_DUP2, outputs[0], 1), (os.POSIX_SPAWN_DUP2, outputs[1], 2)]
@@ -42,10 +42,10 @@ def run(*argv: str, program: str = REAL) -> Done:
     texts = [os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode(errors="replace") for descriptor in outputs]
     for descriptor in outputs:
         os.close(descriptor)
-    return Done(os.waitstatus_to_exitcode(status) & 0xFF, *texts)
+    return ZpoolResult(os.waitstatus_to_exitcode(status) & 0xFF, *texts)
 
 
-def options(argv: list[str], flags: str, valued: str) -> tuple[dict[str, list[str]], list[str]] | str:
+def parse_options(argv: list[str], flags: str, valued: str) -> tuple[dict[str, list[str]], list[str]] | str:
     """Parse options as getopt(3C) does. Return the options and the operands, or the invalid letter as a string."""
     try:
         pairs, rest = getopt.getopt(argv, flags + "".join(f"{letter}:" for letter in valued))
@@ -67,8 +67,8 @@ def usage(command: str, reason: str) -> int:
 # --- import
 
 
-def import_(argv: list[str]) -> int:
-    parsed = options(argv, "aCDEfFlmnNV", "c:d:o:rR:tT:X".replace(":", ""))
+def run_import(argv: list[str]) -> int:
+    parsed = parse_options(argv, "aCDEfFlmnNV", "c:d:o:rR:tT:X".replace(":", ""))
     if isinstance(parsed, str):
         return usage("import", f"invalid option '{parsed}'")
     opts, operands = parsed
@@ -90,7 +90,7 @@ def import_(argv: list[str]) -> int:
     if "a" in opts:
         return import_all(forwarded, opts, operands)
     if not operands:
-        return importable(forwarded)
+        return list_importable(forwarded)
     return import_one(operands[0], operands[1:], forwarded, opts)
 
 
@@ -103,16 +103,16 @@ def import_one(name: str, rest: list[str], forwarded: list[str], opts: dict[str,
             f"Cannot import '{name}': pool has the multihost property on and the\nsystem's hostid is not set.\n"
         )
         return 1
-    if multihost.checked(record) and not imported(name) and multihost.active(record):
+    if multihost.checked(record) and not is_imported(name) and multihost.active(record):
         sys.stderr.write(multihost.refused(name, record, "f" in opts))
         return 1
     result = run("import", *forwarded, name, *rest)
     if result.status and "cannot mount" not in result.err and "exportfs" not in result.err:
         result.err = words.refusal(result.err, here.multihost)
-        return result.tell()
-    pool = (rest or [record.get("pool") or name_of(name)])[0]
+        return result.print_output()
+    pool = (rest or [record.get("pool") or pool_name(name)])[0]
     if "N" in opts:
-        unmount([pool])
+        unmount_pools([pool])
         result.err = ""
     else:
         filesystems = datasets.of_pool(pool)
@@ -131,10 +131,10 @@ def import_one(name: str, rest: list[str], forwarded: list[str], opts: dict[str,
         disks = disks_of(pool)
         multihost.mark(pool, record["guid"], True, False, disks)
         multihost.start(pool, disks)
-    return result.tell()
+    return result.print_output()
 
 
-def name_of(pool: str) -> str:
+def pool_name(pool: str) -> str:
     """Return the name of an imported pool, given its name or its GUID."""
     if not pool.isdigit():
         return pool
@@ -142,7 +142,7 @@ def name_of(pool: str) -> str:
     return next((row[0] for row in rows if pool in row), pool)
 
 
-def imported(name: str) -> bool:
+def is_imported(name: str) -> bool:
     result = run("list", "-H", "-o", "name,guid")
     return any(name in line.split("\t") for line in result.out.splitlines())
 
@@ -157,7 +157,7 @@ def import_all(forwarded: list[str], opts: dict[str, list[str]], operands: list[
     return status
 
 
-def importable(forwarded: list[str]) -> int:
+def list_importable(forwarded: list[str]) -> int:
     """List the pools that can be imported, as `zpool import` without an operand does."""
     result = run("import", *forwarded)
     here = platform.here()
@@ -166,17 +166,17 @@ def importable(forwarded: list[str]) -> int:
         return 0
     text = words.listing(result.out, here.messages, here.multihost)
     if here.multihost:
-        text = "".join(with_activity(block) for block in blocks(text))
-    return Done(result.status, text, result.err).tell()
+        text = "".join(mark_if_active_elsewhere(block) for block in split_pool_blocks(text))
+    return ZpoolResult(result.status, text, result.err).print_output()
 
 
-def blocks(text: str) -> list[str]:
+def split_pool_blocks(text: str) -> list[str]:
     """Split the listing into one block for each pool."""
     parts = text.split("   pool: ")
     return [part if index == 0 else "   pool: " + part for index, part in enumerate(parts) if part]
 
 
-def with_activity(block: str) -> str:
+def mark_if_active_elsewhere(block: str) -> str:
     """Rewrite a pool's block if another host has the pool imported.
 
     The state is then UNAVAIL, whatever the disks' state.
@@ -198,13 +198,13 @@ def with_activity(block: str) -> str:
 # --- export, destroy
 
 
-def leave(argv: list[str]) -> int:
+def export_or_destroy(argv: list[str]) -> int:
     """Run `zpool export` or `zpool destroy`.
 
     The file systems are first unmounted through the kernel. That is immediate, whereas zfs-fuse takes half a second.
     """
     pools = [word for word in argv[1:] if not word.startswith("-")]
-    busy = unmount(pools)
+    busy = unmount_pools(pools)
     if busy and "-f" not in argv:
         sys.stderr.write(f"cannot unmount '{busy[1]}': Device busy\ncannot {argv[0]} '{busy[0]}': pool is busy\n")
         return 1
@@ -221,10 +221,10 @@ def leave(argv: list[str]) -> int:
             multihost.stop(pool)
             record = multihost.of_pool(pool)
             multihost.mark(pool, record["guid"], argv[0] == "export", True, disks)
-    return result.tell()
+    return result.print_output()
 
 
-def unmount(pools: list[str]) -> tuple[str, str] | None:
+def unmount_pools(pools: list[str]) -> tuple[str, str] | None:
     """Unmount all file systems of the pools, and wait until zfs-fuse has closed them.
 
     Return None, or the pool and the mount point of a file system that is busy.
@@ -259,8 +259,8 @@ def disks_of(pool: str) -> list[str]:
 # --- list, get, status
 
 
-def list_(argv: list[str]) -> int:
-    parsed = options(argv, "HpPv", "oT")
+def run_list(argv: list[str]) -> int:
+    parsed = parse_options(argv, "HpPv", "oT")
     if isinstance(parsed, str):
         return usage("list", f"invalid option '{parsed}'")
     opts, pools = parsed
@@ -272,7 +272,7 @@ def list_(argv: list[str]) -> int:
     invalid = [
         column
         for column in columns
-        if column not in words.HEADERS or (not here.multihost and words.property_of(column) in newer())
+        if column not in words.HEADERS or (not here.multihost and words.property_of(column) in newer_properties())
     ]
     if invalid:
         return usage("list", f"bad property list: invalid property '{invalid[0]}'")
@@ -285,17 +285,17 @@ def list_(argv: list[str]) -> int:
     if here.tells_suspended and "health" in requested:
         waiting = words.suspended(run("status", "-x").out)
         pool_values = [{**pool, "health": "SUSPENDED"} if pool["name"] in waiting else pool for pool in pool_values]
-    rows = [values(pool, columns, "p" in opts) for pool in pool_values]
+    rows = [row_values(pool, columns, "p" in opts) for pool in pool_values]
     result.out = words.table(columns, rows, "H" in opts) if rows else ""
-    return result.tell()
+    return result.print_output()
 
 
-def newer() -> set[str]:
+def newer_properties() -> set[str]:
     """Return the properties that illumos has and zfs-fuse does not."""
     return {*words.NEWER, "multihost"}
 
 
-def values(known: dict[str, str], columns: list[str], exact: bool) -> list[str]:
+def row_values(known: dict[str, str], columns: list[str], exact: bool) -> list[str]:
     row = []
     for prop in map(words.property_of, columns):
         value = known.get(prop) or words.NEWER.get(prop)
@@ -305,8 +305,8 @@ def values(known: dict[str, str], columns: list[str], exact: bool) -> list[str]:
     return row
 
 
-def get(argv: list[str]) -> int:
-    parsed = options(argv, "Hp", "o")
+def run_get(argv: list[str]) -> int:
+    parsed = parse_options(argv, "Hp", "o")
     if isinstance(parsed, str):
         return usage("get", f"invalid option '{parsed}'")
     opts, operands = parsed
@@ -314,7 +314,7 @@ def get(argv: list[str]) -> int:
         return usage("get", "missing property argument")
     here = platform.here()
     fields = (opts["o"][0] if "o" in opts else "name,property,value,source").split(",")
-    all_properties = [*words.KNOWN, *(sorted(newer()) if here.multihost else [])]
+    all_properties = [*words.KNOWN, *(sorted(newer_properties()) if here.multihost else [])]
     wanted = (
         all_properties if operands[0] == "all" else [words.property_of(name) for name in operands[0].lower().split(",")]
     )
@@ -330,12 +330,12 @@ def get(argv: list[str]) -> int:
         status = result.status or status
         reported = {line.split()[1]: line.split()[2:] for line in result.out.splitlines()[1:]}
         for prop in wanted if not result.status else ():
-            rows.append(one_property(pool, prop, reported, "p" in opts))
+            rows.append(property_row(pool, prop, reported, "p" in opts))
     show_properties(fields, rows, "H" in opts)
     return status
 
 
-def one_property(pool: str, prop: str, reported: dict[str, list[str]], exact: bool) -> dict[str, str]:
+def property_row(pool: str, prop: str, reported: dict[str, list[str]], exact: bool) -> dict[str, str]:
     if prop == "multihost":
         value = multihost.of_pool(pool).get("multihost", "off")
         source = "local" if value == "on" else "default"
@@ -357,24 +357,24 @@ def show_properties(fields: list[str], rows: list[dict[str, str]], scripted: boo
         sys.stdout.write("  ".join(row[field].ljust(widths[field]) for field in fields).rstrip() + "\n")
 
 
-def status(argv: list[str]) -> int:
+def run_status(argv: list[str]) -> int:
     result = run("status", *argv)
     here = platform.here()
     result.out = words.status(result.out, here.messages, here.tells_suspended)
-    return result.tell()
+    return result.print_output()
 
 
 # --- set, create
 
 
-def set_(argv: list[str]) -> int:
+def run_set(argv: list[str]) -> int:
     if not platform.here().multihost or len(argv) != 2 or not argv[0].startswith("multihost="):
-        return run("set", *argv).tell()
+        return run("set", *argv).print_output()
     value = argv[0].partition("=")[2]
     pool = argv[1]
     guid_result = run("list", "-H", "-o", "guid", pool)
     if guid_result.status:
-        return guid_result.tell()
+        return guid_result.print_output()
     if value not in ("on", "off"):
         sys.stderr.write(f"cannot set property for '{pool}': 'multihost' must be one of 'on | off'\n")
         return 1
@@ -389,7 +389,7 @@ def set_(argv: list[str]) -> int:
     return 0
 
 
-def with_devices(argv: list[str]) -> Done:
+def run_with_devices(argv: list[str]) -> ZpoolResult:
     """Run a subcommand that takes devices, and convert the device names in its arguments and its output."""
     result = run(argv[0], *devices.whole(argv[1:]))
     if not result.status and argv[0] in ("create", "add", "attach", "replace"):
@@ -398,23 +398,23 @@ def with_devices(argv: list[str]) -> Done:
     return result
 
 
-def create(argv: list[str]) -> int:
+def run_create(argv: list[str]) -> int:
     """Run `zpool create`. The option `-o multihost=on` is removed from the arguments and applied afterwards."""
     wanted = [
         index for index in range(len(argv) - 1) if argv[index] == "-o" and argv[index + 1].startswith("multihost=")
     ]
     if not wanted or not platform.here().multihost:
-        return with_devices(["create", *argv]).tell()
+        return run_with_devices(["create", *argv]).print_output()
     setting = argv[wanted[0] + 1]
     rest = argv[: wanted[0]] + argv[wanted[0] + 2 :]
-    result = with_devices(["create", *rest])
-    parsed = options(rest, "dfn", "oOmRt")
+    result = run_with_devices(["create", *rest])
+    parsed = parse_options(rest, "dfn", "oOmRt")
     if result.status or isinstance(parsed, str):
-        return result.tell()
-    return set_([setting, parsed[1][0]])
+        return result.print_output()
+    return run_set([setting, parsed[1][0]])
 
 
-def after_boot() -> None:
+def resume_heartbeats() -> None:
     """Start the multihost heartbeat for the pools that the host has imported at boot."""
     for pool in run("list", "-H", "-o", "name").out.split():
         record = multihost.of_pool(pool)
@@ -423,13 +423,20 @@ def after_boot() -> None:
 
 
 def main(argv: list[str]) -> int:
-    handlers = {"import": import_, "list": list_, "get": get, "status": status, "set": set_, "create": create}
+    handlers = {
+        "import": run_import,
+        "list": run_list,
+        "get": run_get,
+        "status": run_status,
+        "set": run_set,
+        "create": run_create,
+    }
     command = argv[0] if argv else ""
     if command == "sunlab-after-boot":
-        after_boot()
+        resume_heartbeats()
         return 0
     if command in devices.COMMANDS and command not in handlers:
-        return with_devices(argv).tell()
+        return run_with_devices(argv).print_output()
     if command not in (*handlers, "export", "destroy"):
-        os.execv(REAL, [REAL, *argv])
-    return handlers[command](argv[1:]) if command in handlers else leave(argv)
+        os.execv(ZFS_FUSE_ZPOOL, [ZFS_FUSE_ZPOOL, *argv])
+    return handlers[command](argv[1:]) if command in handlers else export_or_destroy(argv)

@@ -7,10 +7,10 @@ import sys
 
 from sunlab.storage import comstar, volumes
 
-SYNC = ("standard", "always", "disabled")
+SYNC_VALUES = ("standard", "always", "disabled")
 
 
-def answer(argv: list[str]) -> tuple[int, str]:
+def run_subcommand(argv: list[str]) -> tuple[int, str]:
     """Run the subcommand. Return its exit status and its output."""
     verb = argv[0]
     name = argv[-1]
@@ -23,16 +23,16 @@ def answer(argv: list[str]) -> tuple[int, str]:
     if verb != "create" and not properties:
         os.execv(volumes.ZFS, [volumes.ZFS, *argv])
     if verb == "get" and "".join(argv[1:-1]) in ("-H-ovaluesync", "-Hovaluesync"):
-        return 0, properties.get(volumes.SYNC, SYNC[0]) + "\n"
+        return 0, properties.get(volumes.SYNC, SYNC_VALUES[0]) + "\n"
     if verb == "set" and len(argv) == 3:
         value = argv[1].partition("=")[2]
-        if value not in SYNC:
-            return 1, f"cannot set property for '{name}': 'sync' must be one of '{' | '.join(SYNC)}'\n"
+        if value not in SYNC_VALUES:
+            return 1, f"cannot set property for '{name}': 'sync' must be one of '{' | '.join(SYNC_VALUES)}'\n"
         return volumes.keep(name, volumes.SYNC, value)
     return 1, f"zfs: sunlab: {' '.join(argv)}: not modelled in this lab\n"
 
 
 def main(argv: list[str]) -> int:
-    status, output = answer(argv)
+    status, output = run_subcommand(argv)
     (sys.stderr if status else sys.stdout).write(output)
     return status

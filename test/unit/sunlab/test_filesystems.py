@@ -151,7 +151,7 @@ def test_the_sums_of_fsck_are_in_kilobytes() -> None:
 
 
 def test_newfs_shows_the_geometry_of_an_efi_label() -> None:
-    text = newfs.told("/dev/rdsk/c0", 26378240, 269 * 5824)
+    text = newfs.format_summary("/dev/rdsk/c0", 26378240, 269 * 5824)
     assert text.splitlines()[:4] == [
         "Warning: 4096 sector(s) in last cylinder unallocated",
         "/dev/rdsk/c0:\t26378240 sectors in 4294 cylinders of 48 tracks, 128 sectors",

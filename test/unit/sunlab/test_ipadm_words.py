@@ -149,15 +149,15 @@ def test_a_name_is_invented_after_those_that_are_taken() -> None:
 @given(st.integers(0, 32))
 def test_a_netmask_is_read_in_dots_and_in_hexadecimal(prefix: int) -> None:
     number = (0xFFFFFFFF << (32 - prefix)) & 0xFFFFFFFF
-    assert ifconfig.mask(prefix) == f"{number:08x}"
-    assert ifconfig.prefix_of(f"{number:08x}") == prefix
-    assert ifconfig.prefix_of(socket.inet_ntoa(struct.pack("!I", number))) == prefix
+    assert ifconfig.format_netmask(prefix) == f"{number:08x}"
+    assert ifconfig.parse_netmask(f"{number:08x}") == prefix
+    assert ifconfig.parse_netmask(socket.inet_ntoa(struct.pack("!I", number))) == prefix
 
 
 @pytest.mark.parametrize("text", ["255.0.255.0", "ff00ff00", "web", "1ffffffff"])
 def test_what_is_no_netmask_is_refused(text: str) -> None:
     with pytest.raises(Refused):
-        ifconfig.prefix_of(text)
+        ifconfig.parse_netmask(text)
 
 
 @pytest.mark.parametrize(
@@ -170,7 +170,7 @@ def test_what_is_no_netmask_is_refused(text: str) -> None:
     ],
 )
 def test_a_destination_is_a_net_or_a_host(text: str, found: "tuple[str, int]") -> None:
-    assert route.destination(text, False) == found
+    assert route.parse_destination(text, False) == found
 
 
 def test_an_unknown_field_is_refused_with_p_and_only_warned_of_without(capsys: pytest.CaptureFixture[str]) -> None:
