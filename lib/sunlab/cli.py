@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 from typing import Callable, Optional
 
-from sunlab.demo import TEXT, add_options
+from sunlab.demo import SUMMARY, add_options
 from sunlab.disks.fault import FORM
 from sunlab.lab import Lab, LabError, list_labs, take_down
 from sunlab.network import HostCommandFailed
@@ -64,9 +64,9 @@ def demo(options: argparse.Namespace) -> int:
     if os.geteuid() != 0:
         raise LabError("the demo must run as root, because it creates namespaces and mounts")
     install_packages()
-    from sunlab.demo.main import play
+    from sunlab.demo.main import run_demo
 
-    return play(options)
+    return run_demo(options)
 
 
 def up(options: argparse.Namespace) -> int:
@@ -202,7 +202,7 @@ def build_parser() -> argparse.ArgumentParser:
         sub.set_defaults(does=does)
         return sub
 
-    add_options(command("demo", demo, TEXT, "sunlab demo --json out.json"))
+    add_options(command("demo", demo, SUMMARY, "sunlab demo --json out.json"))
     sub = command("up", up, "build a lab and boot its nodes", "sunlab up lab.yaml")
     sub.add_argument("file")
     sub.add_argument("--no-wait", action="store_true", help="do not wait for the nodes to boot")

@@ -352,7 +352,7 @@ class Chaos:
         for group in WRITTEN:
             owner = owners(self.lab, "n1")[group.name]
             acknowledged = answers.acknowledged(responses, group.name)
-            lost = sorted(acknowledged - set(shop.stored(self.lab, owner, group.name)))
+            lost = sorted(acknowledged - set(shop.stored_writes(self.lab, owner, group.name)))
             report.acknowledged += len(acknowledged)
             if lost:
                 report.lost[group.name] = lost

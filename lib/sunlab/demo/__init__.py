@@ -2,7 +2,7 @@
 
 import argparse
 
-TEXT = "run a three-node cluster on this machine and measure a failover"
+SUMMARY = "run a three-node cluster on this machine and measure a failover"
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:

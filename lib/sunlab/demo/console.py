@@ -16,18 +16,18 @@ from sunlab.lab import Lab
 OFFICE = "office"
 USER = "demo"
 PORT = 3123
-ON_A_NODE = """listen: 0.0.0.0:3123
+NODE_CONSOLE_YAML = """listen: 0.0.0.0:3123
 tokens:
   office: {file: /etc/sundog/office.token, access: console}
 """
-OUTSIDE = """listen: 0.0.0.0:3123
+OFFICE_CONSOLE_YAML = """listen: 0.0.0.0:3123
 clusters:
   {cluster}:
     consoles: [{consoles}]
     token_file: /etc/sundog/office.token
     ca_file: /etc/sundog/{cluster}.pem
 """
-INVITATION = """
+INSTRUCTIONS = """
 
 The console is at https://localhost:{port}/   user: {user}   password: {password}
 Its certificate is self-signed, so the browser warns once.
@@ -37,7 +37,7 @@ Power it on again:     {sunlab} boot n1
 Remove the lab:        {sunlab} down demo"""
 
 
-def with_office(file: Path, address: str) -> Path:
+def add_office_host(file: Path, address: str) -> Path:
     """Add the console's host, called the office, to a lab file."""
     lab = yaml.safe_load(file.read_text(encoding="utf-8"))
     lab["nodes"][OFFICE] = {"addresses": {"public": address}}
@@ -45,7 +45,7 @@ def with_office(file: Path, address: str) -> Path:
     return file
 
 
-def write(lab: Lab, node: str, path: str, text: str) -> None:
+def write_file(lab: Lab, node: str, path: str, text: str) -> None:
     lab.exec(node, ["sh", "-c", 'umask 077; cat > "$0"', path], input=text)
 
 
@@ -59,20 +59,23 @@ def start_consoles(lab: Lab, cluster: str, nodes: Sequence[str]) -> None:
     certificates = ""
 
     def start(node: str, settings: str) -> None:
-        write(lab, node, "/etc/sundog/office.token", token)
-        write(lab, node, "/etc/sundog/console.yaml", settings)
+        write_file(lab, node, "/etc/sundog/office.token", token)
+        write_file(lab, node, "/etc/sundog/console.yaml", settings)
         lab.exec(node, ["svcadm", "enable", "sundog/console"])
 
     for node in nodes:
-        start(node, ON_A_NODE)
+        start(node, NODE_CONSOLE_YAML)
     for node in nodes:
         wait_online(lab, node)
         certificates += lab.exec(node, ["cat", "/etc/sundog/console/certificate.pem"]).stdout
     lab.wait_booted(OFFICE)
     lab.exec(OFFICE, ["rm", "/etc/sundog/cluster.yaml", "/etc/sundog/key"])
-    write(lab, OFFICE, f"/etc/sundog/{cluster}.pem", certificates)
+    write_file(lab, OFFICE, f"/etc/sundog/{cluster}.pem", certificates)
     addresses = [lab.spec.hosts[node]["public"].partition("/")[0] for node in nodes]
-    start(OFFICE, OUTSIDE.format(cluster=cluster, consoles=", ".join(f"https://{one}:{PORT}" for one in addresses)))
+    start(
+        OFFICE,
+        OFFICE_CONSOLE_YAML.format(cluster=cluster, consoles=", ".join(f"https://{one}:{PORT}" for one in addresses)),
+    )
     wait_online(lab, OFFICE)
 
 
@@ -84,7 +87,7 @@ def wait_online(lab: Lab, node: str) -> None:
     )
 
 
-def forward(lab: Lab, address: str, port: int = 0) -> int:
+def forward_port(lab: Lab, address: str, port: int = 0) -> int:
     """Forward a loopback port of this machine to a console until the lab is removed.
 
     Use `port` if it is free, and otherwise any free port. Return the port that is used.
@@ -105,13 +108,16 @@ def forward(lab: Lab, address: str, port: int = 0) -> int:
         return int(listener.getsockname()[1])
 
 
-def open_for_play(lab: Lab, address: str) -> str:
+def open_console(lab: Lab, address: str) -> str:
     """Start the consoles and create a user. Return the instructions for logging in."""
     password = secrets.token_hex(8)
     start_consoles(lab, "shop", NODES)
     for node in (*NODES, OFFICE):
         lab.exec(node, ["useradd", "-P", "Sundog Configuration", USER])
     set_password(lab, OFFICE, USER, password)
-    return INVITATION.format(
-        port=forward(lab, address, PORT), user=USER, password=password, sunlab="sunlab" if INSTALLED else "bin/sunlab"
+    return INSTRUCTIONS.format(
+        port=forward_port(lab, address, PORT),
+        user=USER,
+        password=password,
+        sunlab="sunlab" if INSTALLED else "bin/sunlab",
     )

@@ -45,7 +45,7 @@ class Report:
     def json(self) -> str:
         return json.dumps(self.data(), indent=2) + "\n"
 
-    def faults(self) -> list[str]:
+    def failed_checks(self) -> list[str]:
         """Return a message for each check that failed. The list is empty after a good run."""
         failures = list(self.problems)
         if self.first_answer_s is None:
@@ -64,12 +64,12 @@ class Report:
 
     def lines(self) -> list[str]:
         rows = [f"  {'power cut':<28} 0.000 s"]
-        rows += [f"  {what:<28} {seconds(at)}" for what, at in self.failover]
+        rows += [f"  {what:<28} {format_seconds(at)}" for what, at in self.failover]
         return [
             "failover of web, from the power cut of its owner:",
             *rows,
-            f"  time beyond the timeout of {TIMEOUT_S:g} s: {seconds(self.beyond_timeout_s)}",
-            f"switchover of db: downtime {seconds(self.downtime_s)}",
+            f"  time beyond the timeout of {TIMEOUT_S:g} s: {format_seconds(self.beyond_timeout_s)}",
+            f"switchover of db: downtime {format_seconds(self.downtime_s)}",
             f"the failed node rejoined cleanly: {'yes' if self.rejoined else 'NO'}",
             f"active on two nodes at once: {self.double_active} of {self.samples} samples",
             f"acknowledged writes lost: {self.lost_writes} of {self.acknowledged}",
@@ -80,5 +80,5 @@ def rounded(value: Optional[float]) -> Optional[float]:
     return None if value is None else round(value, 3)
 
 
-def seconds(value: Optional[float]) -> str:
+def format_seconds(value: Optional[float]) -> str:
     return "   -" if value is None else f"{value:.3f} s"

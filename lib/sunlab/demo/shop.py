@@ -27,7 +27,7 @@ class DemoFailed(Exception):
     """A step of the demo failed. The message says which."""
 
 
-def lay_out(directory: Path) -> Path:
+def copy_files(directory: Path) -> Path:
     """Copy the shop's files to a directory and add a new cluster key. Return the path of the lab file."""
     shutil.copytree(PARTS, directory, dirs_exist_ok=True)
     write_key(directory)
@@ -86,7 +86,7 @@ def groups_online(lab: Lab, node: str) -> dict[str, str]:
     return {name: group["owner"] for name, group in groups.items() if group["state"] == "online"}
 
 
-def stored(lab: Lab, node: str, group: str) -> list[int]:
+def stored_writes(lab: Lab, node: str, group: str) -> list[int]:
     """Return the numbers of the writes in the group's store. `node` must be the group's owner."""
     text = lab.exec(node, ["cat", STORES[group]]).stdout
     return [int(line) for line in text.split() if line.isdigit()]

@@ -17,7 +17,7 @@ ALERT = "alerts:\n  log: {type: syslog}\n"
 @contextmanager
 def running(folder, timeout="3s", more=MONITOR + ALERT):
     """Start the cluster. The default timeout lets the nodes survive a browser that uses all processors."""
-    description = shop.lay_out(folder)
+    description = shop.copy_files(folder)
     configuration = folder / "cluster.yaml"
     description.write_text(description.read_text().replace("lab: demo", f"lab: ui{os.getpid()}"))
     configuration.write_text(configuration.read_text().replace("timeout: 1s", f"timeout: {timeout}") + more)

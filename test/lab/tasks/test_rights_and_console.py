@@ -60,7 +60,7 @@ def site(tmp_path_factory):
             {**json.loads(file.read_text()), "clients": {"client": {"addresses": {"public": "10.131.0.200/24"}}}}
         )
     )
-    with Lab.up(console.with_office(file, "10.131.0.9/24")) as lab:
+    with Lab.up(console.add_office_host(file, "10.131.0.9/24")) as lab:
         made = Site(lab, NODES, "web")
         for node in (*NODES, "office"):
             lab.wait_booted(node, PATIENCE_S)
@@ -150,7 +150,7 @@ def test_a_console_outside_takes_passwords_by_pam_and_follows_a_power_cut(site):
     lab = site.lab
     site.bring("n1", "n3", PATIENCE_S)
     console.start_consoles(lab, "site", NODES[:2])
-    console.write(
+    console.write_file(
         lab, "office", "/etc/pam.d/sundog", "auth required pam_unix.so nodelay\naccount required pam_unix.so\n"
     )
     with lab.popen("n2", ["sundog", "invite", "--json"], stdout=subprocess.PIPE) as invite:
@@ -158,7 +158,7 @@ def test_a_console_outside_takes_passwords_by_pam_and_follows_a_power_cut(site):
             assert json.loads(invite.stdout.readline())["port"] == 3124
         finally:
             invite.kill()
-    port = console.forward(lab, "10.131.0.9")
+    port = console.forward_port(lab, "10.131.0.9")
     ann, bob = (Browser(port, lab.path("office", "/etc/sundog/console/certificate.pem")) for _ in range(2))
     for user, browser in (("ann", ann), ("bob", bob)):
         console.set_password(lab, "office", user, PASSWORD)
