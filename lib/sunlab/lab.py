@@ -18,7 +18,7 @@ import yaml
 
 from sunlab import bmc, cgroups, image, init, linux, network, power, serial
 from sunlab.disks import array, drives
-from sunlab.disks.fault import fault_of
+from sunlab.disks.fault import parse_fault
 from sunlab.nfs import nas
 from sunlab.places import BASE, LabPaths
 from sunlab.smf.client import call
@@ -83,7 +83,7 @@ class Lab:
                 serial.start(places)
             for name in spec.nas:
                 nas.switch_on(places, name)
-            for name in array.names(spec):
+            for name in array.array_names(spec):
                 array.start(spec, places, name)
             for name, node in spec.nodes.items():
                 if node.bmc:
@@ -305,7 +305,7 @@ class Lab:
                 f"disk {disk} does not support faults; set `{disk}: {{size: …, faults: true}}` in the lab file"
             )
         try:
-            fault_of(fault)
+            parse_fault(fault)
         except ValueError as error:
             raise LabError(str(error)) from error
         drives.set_fault(
@@ -360,7 +360,7 @@ class Lab:
                 "pid": pid or None,
                 "frozen": frozen,
                 "addresses": dict(node.addresses),
-                "faults": drives.faults(self.places, name),
+                "faults": drives.read_faults(self.places, name),
                 "bmc": "".join(node.bmc.addresses.values()).partition("/")[0] if node.bmc else None,
             }
         servers = {

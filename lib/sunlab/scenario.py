@@ -15,7 +15,7 @@ from typing import Any, Mapping
 
 import yaml
 
-from sunlab.disks.fault import fault_of
+from sunlab.disks.fault import parse_fault
 from sunlab.spec import Spec, SpecError, YamlReader, read
 
 NODE_STEPS = ("kill", "boot", "freeze", "thaw", "wait-booted")
@@ -127,7 +127,7 @@ def check_param(reader: YamlReader, key: str, value: Any, spec: Spec) -> None:
         check_name(reader, value, spec.faulty, "disk with `faults: true`")
     elif key == "fault":
         try:
-            fault_of(reader.text(value))
+            parse_fault(reader.text(value))
         except ValueError as wrong:
             reader.add_error(value, str(wrong))
     elif key == "one-way" and reader.text(value) not in ("true", "false"):

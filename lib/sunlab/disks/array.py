@@ -19,18 +19,18 @@ from sunlab.spec import Spec
 
 TGTD = "/usr/sbin/tgtd"
 TGTADM = "/usr/sbin/tgtadm"
-NAME = "iqn.2026-01.lab.sundog"
-READY_S = 10.0
+IQN_PREFIX = "iqn.2026-01.lab.sundog"
+START_TIMEOUT_S = 10.0
 #: A command prefix that leaves the caller's session and joins the control group whose cgroup.procs is the next
 #: argument.
-ENTER = ("/usr/bin/setsid", "--fork", "/bin/sh", "-c", 'echo $$ > "$0" && exec "$@"')
+ENTER_CGROUP = ("/usr/bin/setsid", "--fork", "/bin/sh", "-c", 'echo $$ > "$0" && exec "$@"')
 
 
 class ArrayFailed(RuntimeError):
     """The array could not be started. The message gives the reason."""
 
 
-def names(spec: Spec) -> list[str]:
+def array_names(spec: Spec) -> list[str]:
     return list(dict.fromkeys(spec.arrays.values()))
 
 
@@ -38,14 +38,16 @@ def disks_of(spec: Spec, array: str) -> list[str]:
     return [disk for disk in spec.disks if spec.arrays.get(disk) == array]
 
 
-def units(spec: Spec, node: str) -> dict[str, Lun]:
+def luns_of_node(spec: Spec, node: str) -> dict[str, Lun]:
     """Return the logical unit for each of the node's disks that is on an array."""
     luns = {}
     for disk in spec.nodes[node].disks:
         if disk in spec.arrays:
             array = spec.arrays[disk]
             address = next(iter(spec.clients[array].values())).partition("/")[0]
-            luns[disk] = Lun(address, f"{NAME}:{array}", 1 + disks_of(spec, array).index(disk), f"{NAME}:{node}")
+            luns[disk] = Lun(
+                address, f"{IQN_PREFIX}:{array}", 1 + disks_of(spec, array).index(disk), f"{IQN_PREFIX}:{node}"
+            )
     return luns
 
 
@@ -53,13 +55,13 @@ def start(spec: Spec, places: LabPaths, array: str) -> None:
     """Start the array, and return when it serves its disks. Raise `ArrayFailed` on failure."""
     if not os.access(TGTD, os.X_OK) or shutil.which("sg_persist") is None:
         raise ArrayFailed("an array needs the Debian packages tgt and sg3-utils: bin/bootstrap test")
-    directory = _folder(places, array)
+    directory = _directory(places, array)
     directory.mkdir(parents=True, exist_ok=True)
     procs = cgroups.create(places.client_cgroup(array)) / "cgroup.procs"
     with (directory / "log").open("a") as log:
         subprocess.run(
             [
-                *ENTER,
+                *ENTER_CGROUP,
                 str(procs),
                 "nsenter",
                 f"--net=/run/netns/{places.client_netns(array)}",
@@ -77,17 +79,17 @@ def start(spec: Spec, places: LabPaths, array: str) -> None:
             stderr=log,
             env=_environment(directory),
         )
-    deadline = time.monotonic() + READY_S
+    deadline = time.monotonic() + START_TIMEOUT_S
     while True:
         with contextlib.suppress(ArrayFailed):
-            _admin(directory, "--op", "show", "--mode", "target")
+            _run_tgtadm(directory, "--op", "show", "--mode", "target")
             break
         if time.monotonic() > deadline:
             raise ArrayFailed(f"array {array} does not answer; see {directory}/log")
         time.sleep(0.01)
-    _admin(directory, "--op", "new", "--mode", "target", "--tid", "1", "-T", f"{NAME}:{array}")
+    _run_tgtadm(directory, "--op", "new", "--mode", "target", "--tid", "1", "-T", f"{IQN_PREFIX}:{array}")
     for number, disk in enumerate(disks_of(spec, array), 1):
-        _admin(
+        _run_tgtadm(
             directory,
             "--op",
             "new",
@@ -100,10 +102,10 @@ def start(spec: Spec, places: LabPaths, array: str) -> None:
             "-b",
             str(places.disks / disk),
         )
-    _admin(directory, "--op", "bind", "--mode", "target", "--tid", "1", "-I", "ALL")
+    _run_tgtadm(directory, "--op", "bind", "--mode", "target", "--tid", "1", "-I", "ALL")
 
 
-def _folder(places: LabPaths, array: str) -> Path:
+def _directory(places: LabPaths, array: str) -> Path:
     return places.top / "arrays" / array
 
 
@@ -111,7 +113,7 @@ def _environment(directory: Path) -> dict[str, str]:
     return {**os.environ, "TGT_IPC_SOCKET": str(directory / "socket")}
 
 
-def _admin(directory: Path, *args: str) -> None:
+def _run_tgtadm(directory: Path, *args: str) -> None:
     result = subprocess.run(
         [TGTADM, "-C", "0", "--lld", "iscsi", *args],
         capture_output=True,

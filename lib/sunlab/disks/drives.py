@@ -9,8 +9,8 @@ from sunlab.places import LabPaths
 from sunlab.spec import NodeSpec, Spec
 from sunlab.zones.registry import alive
 
-_DRIVER_WITHIN_S = 10.0
-_AGAIN_S = 0.02
+_DRIVER_TIMEOUT_S = 10.0
+_RETRY_INTERVAL_S = 0.02
 
 
 class DriverFailed(RuntimeError):
@@ -26,14 +26,14 @@ def start(spec: Spec, places: LabPaths, node: NodeSpec, root: str) -> None:
         server.start(
             root,
             {node.local_disk_name(name): str(places.disks / name) for name in node.disks},
-            {node.local_disk_name(name): fault for name, fault in faults(places, node.name).items()},
+            {node.local_disk_name(name): fault for name, fault in read_faults(places, node.name).items()},
             tuple(node.local_disk_name(name) for name in node.disks if name in spec.faulty),
             places.driver_cgroup(node.name),
-            {node.local_disk_name(name): unit for name, unit in array.units(spec, node.name).items()},
+            {node.local_disk_name(name): unit for name, unit in array.luns_of_node(spec, node.name).items()},
         )
 
 
-def faults(places: LabPaths, node: str) -> dict[str, str]:
+def read_faults(places: LabPaths, node: str) -> dict[str, str]:
     """Return the fault of each of the node's disks that has one."""
     by_disk = {}
     for path in sorted(places.faults(node).glob("*")):
@@ -56,24 +56,24 @@ def set_fault(places: LabPaths, node: str, disk: str, fault: str, pid: int, seen
         temp_path = fault_file.parent.with_name(f"fault.{os.getpid()}")
         temp_path.write_text(fault)
         os.replace(temp_path, fault_file)  # atomic, because a booting node must not read a partial file
-    error = _ask(pid, f"fault {seen or disk} {fault}") if pid else ""
+    error = _send_to_driver(pid, f"fault {seen or disk} {fault}") if pid else ""
     if error:
         raise DriverFailed(f"node {node}: {error}")
 
 
-def _ask(pid: int, message: str) -> str:
+def _send_to_driver(pid: int, message: str) -> str:
     """Send a message to the driver of the node whose init is `pid`. Return the error message, or "".
 
     It is not an error if the node goes down in the meantime. Raise OSError if the driver of a booting node does not
     start.
     """
-    deadline = time.monotonic() + _DRIVER_WITHIN_S
+    deadline = time.monotonic() + _DRIVER_TIMEOUT_S
     while True:
         try:
-            return server.ask(f"/proc/{pid}/root{server.SOCKET}", message)
+            return server.send_message(f"/proc/{pid}/root{server.SOCKET}", message)
         except (FileNotFoundError, ConnectionError, NotADirectoryError):
             if not alive(pid):
                 return ""
             if time.monotonic() > deadline:
                 raise
-            time.sleep(_AGAIN_S)
+            time.sleep(_RETRY_INTERVAL_S)

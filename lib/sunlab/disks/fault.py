@@ -37,7 +37,7 @@ NAMED = {
 }
 
 
-def fault_of(text: str) -> Fault:
+def parse_fault(text: str) -> Fault:
     """Parse a fault such as `slow 200` or a key of `NAMED`. Raise ValueError with a message for the user."""
     words = text.split()
     if len(words) == 1 and words[0] in NAMED:

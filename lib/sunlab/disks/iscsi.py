@@ -31,27 +31,27 @@ SIMPLE = 0x01
 HAS_STATUS = 0x01
 #: The login flags for a transition from the operational stage directly to the full feature phase.
 TRANSIT = 0x80 | 1 << 2 | 3
-NOBODY = 0xFFFFFFFF
-HEADER = 48
+RESERVED_TAG = 0xFFFFFFFF
+HEADER_SIZE = 48
 #: The data that a target accepts in one PDU by default, and the most that it may send to this initiator.
-SEGMENT = 8192
-ROOM = 1 << 18
-KEYS = {
+MAX_SEND_SEGMENT = 8192
+MAX_RECEIVE_SEGMENT = 1 << 18
+LOGIN_KEYS = {
     "SessionType": "Normal",
     "HeaderDigest": "None",
     "DataDigest": "None",
     "InitialR2T": "Yes",
     "ImmediateData": "Yes",
-    "MaxRecvDataSegmentLength": str(ROOM),
-    "FirstBurstLength": str(SEGMENT),
-    "MaxBurstLength": str(ROOM),
+    "MaxRecvDataSegmentLength": str(MAX_RECEIVE_SEGMENT),
+    "FirstBurstLength": str(MAX_SEND_SEGMENT),
+    "MaxBurstLength": str(MAX_RECEIVE_SEGMENT),
     "MaxConnections": "1",
     "MaxOutstandingR2T": "1",
     "ErrorRecoveryLevel": "0",
 }
 
 
-class Answer:
+class ScsiResult:
     """The result of a SCSI command. `status` is the SAM-5 status, or None if the session failed."""
 
     def __init__(self, status: Optional[int], data: bytes = b"", sense: bytes = b"") -> None:
@@ -60,19 +60,21 @@ class Answer:
         self.sense = sense
 
 
-class Command:
+class ScsiCommand:
     """An outstanding SCSI command. It writes `out`, or reads at most `room` bytes into `data`."""
 
-    def __init__(self, lun: int, cdb: bytes, out: bytes, read_length: int, callback: Callable[[Answer], None]) -> None:
+    def __init__(
+        self, lun: int, cdb: bytes, out: bytes, read_length: int, callback: Callable[[ScsiResult], None]
+    ) -> None:
         self.lun = lun
         self.cdb = cdb
         self.out = out
-        self.room = read_length
+        self.read_length = read_length
         self.done = callback
         self.data = bytearray()
 
 
-class Session:
+class IscsiSession:
     """A session of the initiator `name` with the target named `target` at `address`.
 
     It registers its socket in `poll`.
@@ -86,15 +88,15 @@ class Session:
         self.socket: Optional[socket.socket] = None
         self.ready = False  # in the full feature phase
         self._tags = itertools.count(1)
-        self._waiting: list[Command] = []  # commands that wait for the login
-        self._running: dict[int, Command] = {}
+        self._waiting: list[ScsiCommand] = []  # commands that wait for the login
+        self._running: dict[int, ScsiCommand] = {}
         self._in = bytearray()
         self._out = bytearray()
         self._command_sn = self._status_sn = 0
 
-    def do(self, lun: int, cdb: bytes, out: bytes, room: int, callback: Callable[[Answer], None]) -> None:
+    def submit(self, lun: int, cdb: bytes, out: bytes, room: int, callback: Callable[[ScsiResult], None]) -> None:
         """Submit a command that writes `out` or reads at most `room` bytes. `callback` is called exactly once."""
-        command = Command(lun, cdb, out, room, callback)
+        command = ScsiCommand(lun, cdb, out, room, callback)
         if self.ready:
             self._send_command(command)
             return
@@ -127,7 +129,7 @@ class Session:
             self._fail()
             return
         self._command_sn = self._status_sn = 0
-        keys = {"InitiatorName": self.name, "TargetName": self.target, **KEYS}
+        keys = {"InitiatorName": self.name, "TargetName": self.target, **LOGIN_KEYS}
         text = b"".join(f"{key}={value}\0".encode() for key, value in keys.items())
         # Bytes 8 to 13 are the ISID. It is constant, because the port's name must be the same after every boot.
         header = struct.pack(
@@ -145,7 +147,7 @@ class Session:
             self._command_sn,
             self._status_sn,
         )
-        self._put(header, text)
+        self._send_pdu(header, text)
 
     def _fail(self) -> None:
         """Close the session and fail all outstanding commands. The next command opens a new session."""
@@ -163,11 +165,11 @@ class Session:
         self._waiting = []
         self._running.clear()
         for command in lost:
-            command.done(Answer(None))
+            command.done(ScsiResult(None))
 
-    def _put(self, header: bytes, data: bytes = b"") -> None:
+    def _send_pdu(self, header: bytes, data: bytes = b"") -> None:
         """Send as much of a PDU as the socket accepts now. The rest is sent when the socket is writable."""
-        self._out += header.ljust(HEADER, b"\0") + data + b"\0" * (-len(data) % 4)
+        self._out += header.ljust(HEADER_SIZE, b"\0") + data + b"\0" * (-len(data) % 4)
         try:
             self._flush()
         except OSError:
@@ -187,18 +189,18 @@ class Session:
 
     # ---- sending
 
-    def _send_command(self, command: Command) -> None:
+    def _send_command(self, command: ScsiCommand) -> None:
         if self.socket is None:
-            command.done(Answer(None))
+            command.done(ScsiResult(None))
             return
         tag = next(self._tags) & 0x7FFFFFFF
         self._running[tag] = command
         flags = FINAL | SIMPLE
         if command.out:
             flags |= WRITES
-        elif command.room:
+        elif command.read_length:
             flags |= READS
-        immediate_data = command.out[:SEGMENT]
+        immediate_data = command.out[:MAX_SEND_SEGMENT]
         header = struct.pack(
             ">BBHIQIIII16s",
             COMMAND,
@@ -207,23 +209,23 @@ class Session:
             len(immediate_data),
             command.lun << 48,
             tag,
-            len(command.out) or command.room,
+            len(command.out) or command.read_length,
             self._command_sn,
             self._status_sn,
             command.cdb,
         )
         self._command_sn += 1
-        self._put(header, immediate_data)
+        self._send_pdu(header, immediate_data)
 
     def _send_data(self, packet: bytes) -> None:
         """Answer an R2T with the requested part of a command's data."""
         tag, transfer = struct.unpack_from(">II", packet, 16)
         offset, length = struct.unpack_from(">II", packet, 40)
         command = self._running[tag]
-        for number, start in enumerate(range(offset, offset + length, SEGMENT)):
-            part = command.out[start : min(start + SEGMENT, offset + length)]
-            last = FINAL if start + SEGMENT >= offset + length else 0
-            self._put(
+        for number, start in enumerate(range(offset, offset + length, MAX_SEND_SEGMENT)):
+            part = command.out[start : min(start + MAX_SEND_SEGMENT, offset + length)]
+            last = FINAL if start + MAX_SEND_SEGMENT >= offset + length else 0
+            self._send_pdu(
                 struct.pack(
                     ">BBHI8sIIIIIII",
                     DATA_OUT,
@@ -246,43 +248,43 @@ class Session:
 
     def _receive(self) -> None:
         assert self.socket is not None
-        part = self.socket.recv(ROOM)
+        part = self.socket.recv(MAX_RECEIVE_SEGMENT)
         if not part:
             raise ConnectionResetError("the target hung up")
         self._in += part
-        while len(self._in) >= HEADER:
+        while len(self._in) >= HEADER_SIZE:
             length = int.from_bytes(self._in[5:8], "big")
-            end = HEADER + length + -length % 4
+            end = HEADER_SIZE + length + -length % 4
             if len(self._in) < end:
                 return
-            packet = bytes(self._in[:HEADER])
-            data = bytes(self._in[HEADER : HEADER + length])
+            packet = bytes(self._in[:HEADER_SIZE])
+            data = bytes(self._in[HEADER_SIZE : HEADER_SIZE + length])
             del self._in[:end]
-            self._take(packet, data)
+            self._handle_pdu(packet, data)
             if self.socket is None:
                 return
 
-    def _take(self, packet: bytes, data: bytes) -> None:
+    def _handle_pdu(self, packet: bytes, data: bytes) -> None:
         kind = packet[0] & 0x3F
         tag = int.from_bytes(packet[16:20], "big")
         if kind == R2T:
             self._send_data(packet)
         elif kind == DATA_IN:
-            self._take_data(packet, tag, data)
+            self._handle_data_in(packet, tag, data)
         elif kind == RESPONSE:
-            self._count(packet)
+            self._update_status_sn(packet)
             size = int.from_bytes(data[:2], "big")
             failed = packet[2] != 0
-            self._end(tag, None if failed else packet[3], data[2 : 2 + size])
+            self._complete(tag, None if failed else packet[3], data[2 : 2 + size])
         elif kind == LOGIN_RESPONSE:
-            self._logged_in(packet)
+            self._handle_login_response(packet)
         elif kind == NOP_IN:
             self._answer_nop(packet)
         else:
             raise ConnectionResetError(f"the target sent what is not expected: {kind:#x}")
 
-    def _logged_in(self, packet: bytes) -> None:
-        self._count(packet)
+    def _handle_login_response(self, packet: bytes) -> None:
+        self._update_status_sn(packet)
         if packet[36] != 0 or packet[1] & TRANSIT != TRANSIT:
             raise ConnectionRefusedError(f"login refused: {packet[36]:#x} {packet[37]:#x}")
         self.ready = True
@@ -291,17 +293,17 @@ class Session:
         for command in waiting:
             self._send_command(command)
 
-    def _take_data(self, packet: bytes, tag: int, data: bytes) -> None:
+    def _handle_data_in(self, packet: bytes, tag: int, data: bytes) -> None:
         command = self._running[tag]
         offset = int.from_bytes(packet[40:44], "big")
         command.data[offset : offset + len(data)] = data
         if packet[1] & HAS_STATUS:
-            self._count(packet)
-            self._end(tag, packet[3], b"")
+            self._update_status_sn(packet)
+            self._complete(tag, packet[3], b"")
 
     def _answer_nop(self, packet: bytes) -> None:
         if packet[20:24] != b"\xff" * 4:
-            self._put(
+            self._send_pdu(
                 struct.pack(
                     ">BBHI8sI4sII",
                     NOP_OUT | IMMEDIATE,
@@ -309,17 +311,17 @@ class Session:
                     0,
                     0,
                     packet[8:16],
-                    NOBODY,
+                    RESERVED_TAG,
                     packet[20:24],
                     self._command_sn,
                     self._status_sn,
                 )
             )
 
-    def _count(self, packet: bytes) -> None:
+    def _update_status_sn(self, packet: bytes) -> None:
         """Update the expected status sequence number from a PDU of the target."""
         self._status_sn = (int.from_bytes(packet[24:28], "big") + 1) & 0xFFFFFFFF
 
-    def _end(self, tag: int, status: Optional[int], sense: bytes) -> None:
+    def _complete(self, tag: int, status: Optional[int], sense: bytes) -> None:
         command = self._running.pop(tag)
-        command.done(Answer(status, bytes(command.data), sense))
+        command.done(ScsiResult(status, bytes(command.data), sense))

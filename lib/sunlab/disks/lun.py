@@ -14,7 +14,7 @@ import struct
 from typing import Callable, NamedTuple
 
 from sunlab.disks import wire
-from sunlab.disks.iscsi import Answer, Session
+from sunlab.disks.iscsi import IscsiSession, ScsiResult
 
 #: The path in the node. sgio.c connects once for each open of a disk.
 SOCKET = "/run/sunlab-scsi"
@@ -28,12 +28,12 @@ SYNCHRONIZE = 0x35
 UNIT_ATTENTION = 6
 #: The header of a request from sgio.c: the disk's name, the CDB, its length, whether the command writes, and the length
 #: of the transfer. The data to write follows.
-ASKED = struct.Struct("=32s16sBBHI")
+REQUEST_HEADER = struct.Struct("=32s16sBBHI")
 #: The header of a reply: the status, the length of the sense data, and the length of the data. The sense data and the
 #: data follow. The status `LOST` means that the disk could not be reached.
-TOLD = struct.Struct("=BBHI")
+REPLY_HEADER = struct.Struct("=BBHI")
 LOST = 0xFF
-LARGEST = 1 << 16
+MAX_TRANSFER = 1 << 16
 
 
 class Lun(NamedTuple):
@@ -48,18 +48,18 @@ class Lun(NamedTuple):
 Reply = Callable[[bytes, int], None]  # receives the result of a request and an errno, which is 0 on success
 
 
-class Unit:
+class LogicalUnit:
     """One logical unit, as the node's disk driver uses it."""
 
-    def __init__(self, lun: Lun, session: Session, size: int) -> None:
+    def __init__(self, lun: Lun, session: IscsiSession, size: int) -> None:
         self.number = lun.number
         self.session = session
         self.size = size
 
-    def carry_out(self, request: wire.Request, reply: Reply) -> None:
+    def execute(self, request: wire.FuseRequest, reply: Reply) -> None:
         """Execute a FUSE READ, WRITE or FSYNC request, and pass the result to `reply`."""
         if request.opcode == wire.FSYNC:
-            self._block(bytes([SYNCHRONIZE]).ljust(10, b"\0"), b"", 0, lambda data: reply(b"", 0), reply)
+            self._submit(bytes([SYNCHRONIZE]).ljust(10, b"\0"), b"", 0, lambda data: reply(b"", 0), reply)
             return
         _, offset, size, _, _, _, _ = wire.IO.unpack_from(request.body)
         if request.opcode == wire.READ:
@@ -71,7 +71,9 @@ class Unit:
         elif offset + size > self.size:
             reply(b"", errno.ENXIO)
         else:
-            self._block(moving(WRITE_16, offset, size), data, 0, lambda _: reply(struct.pack("<II", size, 0), 0), reply)
+            self._submit(
+                transfer_cdb(WRITE_16, offset, size), data, 0, lambda _: reply(struct.pack("<II", size, 0), 0), reply
+            )
 
     def _read(self, offset: int, size: int, reply: Reply) -> None:
         if not size:
@@ -79,66 +81,68 @@ class Unit:
             return
         skip = offset % BLOCK
         read_length = skip + size + -(skip + size) % BLOCK
-        self._block(
-            moving(READ_16, offset - skip, read_length),
+        self._submit(
+            transfer_cdb(READ_16, offset - skip, read_length),
             b"",
             read_length,
             lambda data: reply(data[skip : skip + size], 0),
             reply,
         )
 
-    def _block(self, cdb: bytes, out: bytes, read_length: int, done: Callable[[bytes], None], reply: Reply) -> None:
+    def _submit(self, cdb: bytes, out: bytes, read_length: int, done: Callable[[bytes], None], reply: Reply) -> None:
         """Submit a command of the disk driver. A command that fails with a unit attention is submitted again."""
 
-        def on_result(result: Answer) -> None:
+        def on_result(result: ScsiResult) -> None:
             if result.status == CHECK_CONDITION and result.sense[2:3] == bytes([UNIT_ATTENTION]):
-                self._block(cdb, out, read_length, done, reply)
+                self._submit(cdb, out, read_length, done, reply)
             elif result.status == GOOD:
                 done(result.data)
             else:
                 # sd(4D) returns the same errors.
                 reply(b"", errno.EACCES if result.status == RESERVATION_CONFLICT else errno.EIO)
 
-        self.session.do(self.number, cdb.ljust(16, b"\0"), out, read_length, on_result)
+        self.session.submit(self.number, cdb.ljust(16, b"\0"), out, read_length, on_result)
 
 
-def moving(code: int, offset: int, size: int) -> bytes:
+def transfer_cdb(code: int, offset: int, size: int) -> bytes:
     """Return the CDB of a READ(16) or WRITE(16) command (SBC-3)."""
     return struct.pack(">BBQIBB", code, 0, offset // BLOCK, size // BLOCK, 0, 0)
 
 
-class Caller:
+class SgioClient:
     """The connection of a program in the node that has opened a disk through sgio.c."""
 
     def __init__(self, connection: socket.socket) -> None:
         self.connection = connection
 
-    def asked(self) -> tuple[str, bytes, bytes, int] | None:
+    def receive_request(self) -> tuple[str, bytes, bytes, int] | None:
         """Receive a request. Return the disk, the CDB, the data to write and the length to read.
 
         Return None if the program has disconnected or the request is malformed.
         """
         try:
-            packet = self.connection.recv(ASKED.size + LARGEST)
+            packet = self.connection.recv(REQUEST_HEADER.size + MAX_TRANSFER)
         except OSError:
             return None
-        if len(packet) < ASKED.size:
+        if len(packet) < REQUEST_HEADER.size:
             return None
-        name, cdb, _, writes, _, length = ASKED.unpack_from(packet)
+        name, cdb, _, writes, _, length = REQUEST_HEADER.unpack_from(packet)
         disk = os.path.basename(name.rstrip(b"\0").decode("ascii", "replace"))
-        return disk, cdb, packet[ASKED.size :] if writes else b"", 0 if writes else min(length, LARGEST)
+        return disk, cdb, packet[REQUEST_HEADER.size :] if writes else b"", 0 if writes else min(length, MAX_TRANSFER)
 
-    def tell(self, result: Answer) -> None:
+    def send_result(self, result: ScsiResult) -> None:
         """Send the result of a command to the program."""
         status = LOST if result.status is None else result.status
         sense = result.sense[:252]
-        data = result.data[:LARGEST]
+        data = result.data[:MAX_TRANSFER]
         try:
-            self.connection.send(TOLD.pack(status, len(sense), 0, len(data)) + sense + data)
+            self.connection.send(REPLY_HEADER.pack(status, len(sense), 0, len(data)) + sense + data)
         except OSError:
             return  # the program has disconnected
 
 
-def sessions(luns: dict[str, Lun], poll: "select.poll") -> dict[tuple[str, str], Session]:
+def create_sessions(luns: dict[str, Lun], poll: "select.poll") -> dict[tuple[str, str], IscsiSession]:
     """Return one session for each target, by address and target name."""
-    return {(lun.address, lun.target): Session(lun.address, lun.target, lun.initiator, poll) for lun in luns.values()}
+    return {
+        (lun.address, lun.target): IscsiSession(lun.address, lun.target, lun.initiator, poll) for lun in luns.values()
+    }

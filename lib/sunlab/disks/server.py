@@ -24,21 +24,21 @@ from typing import Callable, Collection
 from sunlab import cgroups, linux
 from sunlab.disks import lun as luns
 from sunlab.disks import wire
-from sunlab.disks.fault import OK, Fault, fault_of
-from sunlab.disks.iscsi import Answer, Session
+from sunlab.disks.fault import OK, Fault, parse_fault
+from sunlab.disks.iscsi import IscsiSession, ScsiResult
 
 #: The path of the control socket in the node. A message is `fault DISK FAULT`, or `serve DISK` with a descriptor of
 #: /dev/fuse. The reply is empty, or an error message.
 SOCKET = "/run/sunlab-disks"
 PR_SET_NAME = 15
 FLAGS = wire.ASYNC_READ | wire.BIG_WRITES | wire.ASYNC_DIO
-OPENED = struct.pack("<QII", 0, wire.FOPEN_DIRECT_IO | wire.FOPEN_PARALLEL_DIRECT_WRITES, 0)
-ATTRIBUTES_LAST_S = 3600
+OPEN_REPLY = struct.pack("<QII", 0, wire.FOPEN_DIRECT_IO | wire.FOPEN_PARALLEL_DIRECT_WRITES, 0)
+ATTRIBUTE_CACHE_S = 3600
 #: The space that a pool reserves at the start of a disk (vdev_impl.h), and the magic number of a block with an embedded
 #: checksum (zio_checksum.h).
-LABELS = 4 << 20
-SEALED = struct.pack("<Q", 0x210DA7AB10C7A11)
-MEDIUM = (wire.READ, wire.WRITE, wire.FSYNC)
+LABEL_AREA_SIZE = 4 << 20
+EMBEDDED_CHECKSUM_MAGIC = struct.pack("<Q", 0x210DA7AB10C7A11)
+MEDIA_OPCODES = (wire.READ, wire.WRITE, wire.FSYNC)
 
 
 class Disk:
@@ -48,7 +48,7 @@ class Disk:
     has the previous contents of each range that this node has written since the last flush.
     """
 
-    def __init__(self, image: str, fault: Fault = OK, unit: luns.Unit | None = None) -> None:
+    def __init__(self, image: str, fault: Fault = OK, unit: luns.LogicalUnit | None = None) -> None:
         self.descriptor = os.open(image, os.O_RDWR | os.O_CLOEXEC)
         self.fault = fault
         self.unit = unit
@@ -59,28 +59,28 @@ class Disk:
             self.cached.append((offset, os.pread(self.descriptor, len(data), offset)))
         return os.pwrite(self.descriptor, data, offset)
 
-    def lose(self) -> None:
+    def lose_cache(self) -> None:
         """Simulate a short power loss: undo the writes since the last flush."""
         while self.cached:
             offset, before = self.cached.pop()
             os.pwrite(self.descriptor, before, offset)
 
 
-class Waiting:
+class DelayedRequest:
     """A request that a fault has delayed.
 
     `act` is called at `due`, a value of time.monotonic() that is infinite while the disk hangs. `mount` is the FUSE
     mount that made the request, or None for a SCSI command.
     """
 
-    def __init__(self, disk: Disk, mount: wire.Mount | None, act: Callable[[], None], due: float) -> None:
+    def __init__(self, disk: Disk, mount: wire.FuseMount | None, act: Callable[[], None], due: float) -> None:
         self.disk = disk
         self.mount = mount
         self.act = act
         self.due = due
 
 
-class Server:
+class DiskDriver:
     """The driver's event loop. It serves FUSE mounts, SCSI commands, iSCSI sessions and the control socket."""
 
     def __init__(
@@ -89,15 +89,15 @@ class Server:
         control_socket: socket.socket,
         poll: select.poll,
         commands: socket.socket | None = None,
-        sessions: Collection[Session] = (),
+        sessions: Collection[IscsiSession] = (),
     ) -> None:
         self.disks = disks
-        self.door = control_socket
+        self.control_socket = control_socket
         self.commands = commands
         self.sessions = sessions
-        self.mounts: dict[int, tuple[Disk, wire.Mount]] = {}
-        self.callers: dict[int, luns.Caller] = {}
-        self.waiting: list[Waiting] = []
+        self.mounts: dict[int, tuple[Disk, wire.FuseMount]] = {}
+        self.callers: dict[int, luns.SgioClient] = {}
+        self.waiting: list[DelayedRequest] = []
         self.poll = poll
         self.poll.register(control_socket, select.POLLIN)
         if commands is not None:
@@ -106,7 +106,7 @@ class Server:
     def serve(self, disk: str, descriptor: int) -> None:
         """Start to serve the disk on this descriptor of /dev/fuse."""
         os.set_blocking(descriptor, False)
-        self.mounts[descriptor] = self.disks[disk], wire.Mount(descriptor)
+        self.mounts[descriptor] = self.disks[disk], wire.FuseMount(descriptor)
         self.poll.register(descriptor, select.POLLIN)
 
     def run(self) -> None:
@@ -115,10 +115,10 @@ class Server:
             timeout = None if due == float("inf") else max(0.0, due - time.monotonic()) * 1000
             for ready, events in self.poll.poll(timeout):
                 self.on_ready(ready, events)
-            self.carry_out_due()
+            self.execute_due()
 
     def on_ready(self, ready: int, events: int) -> None:
-        if ready == self.door.fileno():
+        if ready == self.control_socket.fileno():
             self.on_message()
         elif ready in self.mounts:
             self.on_request(ready)
@@ -126,7 +126,7 @@ class Server:
             self.on_command(ready)
         elif self.commands is not None and ready == self.commands.fileno():
             connection, _ = self.commands.accept()
-            self.callers[connection.fileno()] = luns.Caller(connection)
+            self.callers[connection.fileno()] = luns.SgioClient(connection)
             self.poll.register(connection, select.POLLIN)
         for session in self.sessions:
             if ready == session.fileno():
@@ -138,24 +138,24 @@ class Server:
         disk, mount = self.mounts[ready]
         try:
             request = mount.receive()
-        except wire.Gone:
-            self.forget(ready)
+        except wire.UnmountedError:
+            self.drop_mount(ready)
             return
         if request is not None:
-            self.do(disk, mount, request)
+            self.submit(disk, mount, request)
 
-    def do(self, disk: Disk, mount: wire.Mount, request: wire.Request) -> None:
+    def submit(self, disk: Disk, mount: wire.FuseMount, request: wire.FuseRequest) -> None:
         """Execute a request now, or queue it if the disk's fault delays it."""
-        if request.opcode in MEDIUM and disk.fault.delay_s:
+        if request.opcode in MEDIA_OPCODES and disk.fault.delay_s:
             due = time.monotonic() + disk.fault.delay_s
-            self.waiting.append(Waiting(disk, mount, lambda: carry_out(disk, mount, request), due))
+            self.waiting.append(DelayedRequest(disk, mount, lambda: execute_request(disk, mount, request), due))
         else:
-            carry_out(disk, mount, request)
+            execute_request(disk, mount, request)
 
     def on_command(self, ready: int) -> None:
         """Handle a SCSI command from a program."""
         caller = self.callers[ready]
-        request = caller.asked()
+        request = caller.receive_request()
         if request is None:
             self.poll.unregister(ready)
             self.callers.pop(ready).connection.close()
@@ -163,26 +163,26 @@ class Server:
         name, cdb, out, read_length = request
         disk = self.disks.get(name)
         if disk is None or disk.unit is None:
-            caller.tell(Answer(None))
+            caller.send_result(ScsiResult(None))
         elif disk.fault.delay_s:
             self.waiting.append(
-                Waiting(
+                DelayedRequest(
                     disk,
                     None,
-                    lambda: command(disk, caller, cdb, out, read_length),
+                    lambda: forward_scsi_command(disk, caller, cdb, out, read_length),
                     time.monotonic() + disk.fault.delay_s,
                 )
             )
         else:
-            command(disk, caller, cdb, out, read_length)
+            forward_scsi_command(disk, caller, cdb, out, read_length)
 
-    def carry_out_due(self) -> None:
+    def execute_due(self) -> None:
         now = time.monotonic()
         for delayed in [delayed for delayed in self.waiting if delayed.due <= now]:
             self.waiting.remove(delayed)
             delayed.act()
 
-    def forget(self, descriptor: int) -> None:
+    def drop_mount(self, descriptor: int) -> None:
         """Drop a mount that was unmounted, and its delayed requests."""
         self.poll.unregister(descriptor)
         _, mount = self.mounts.pop(descriptor)
@@ -192,16 +192,16 @@ class Server:
     # ---- the control socket
 
     def on_message(self) -> None:
-        caller, _ = self.door.accept()
+        caller, _ = self.control_socket.accept()
         with caller:
             caller.settimeout(5.0)  # a client that connects and sends nothing must not block the disks
             try:
                 text, descriptors, _, _ = socket.recv_fds(caller, 4096, 1)
-                caller.send(self.order(text.decode().split(" ", 2), descriptors).encode())
+                caller.send(self.execute_message(text.decode().split(" ", 2), descriptors).encode())
             except OSError:
                 return
 
-    def order(self, fields: list[str], descriptors: list[int]) -> str:
+    def execute_message(self, fields: list[str], descriptors: list[int]) -> str:
         """Execute a control message. Return the error message, or ""."""
         if len(fields) < 2 or fields[1] not in self.disks:
             return f"this node has no disk {' '.join(fields[1:2])!r}"
@@ -209,15 +209,15 @@ class Server:
             self.serve(fields[1], descriptors[0])
             return ""
         try:
-            self.become(self.disks[fields[1]], fault_of(" ".join(fields[2:])))
+            self.set_fault(self.disks[fields[1]], parse_fault(" ".join(fields[2:])))
         except ValueError as error:
             return str(error)
         return ""
 
-    def become(self, disk: Disk, fault: Fault) -> None:
+    def set_fault(self, disk: Disk, fault: Fault) -> None:
         """Set the disk's fault, and reschedule its delayed requests accordingly."""
         if fault.loses:
-            disk.lose()
+            disk.lose_cache()
         elif not fault.volatile:
             disk.cached.clear()
         disk.fault = fault
@@ -226,7 +226,7 @@ class Server:
                 delayed.due = time.monotonic() + fault.delay_s
 
 
-def of_log(request: wire.Request) -> bool:
+def is_intent_log_write(request: wire.FuseRequest) -> bool:
     """Return whether the request writes a block of the ZFS intent log.
 
     zfs-fuse confirms an fsync even if this write fails, whereas real ZFS then waits for the transaction group. The
@@ -235,53 +235,53 @@ def of_log(request: wire.Request) -> bool:
     if request.opcode != wire.WRITE:
         return False
     _, offset, _, _, _, _, _ = wire.IO.unpack_from(request.body)
-    return offset >= LABELS and SEALED in request.body
+    return offset >= LABEL_AREA_SIZE and EMBEDDED_CHECKSUM_MAGIC in request.body
 
 
-def carry_out(disk: Disk, mount: wire.Mount, request: wire.Request) -> None:
+def execute_request(disk: Disk, mount: wire.FuseMount, request: wire.FuseRequest) -> None:
     """Execute a FUSE request and send the reply."""
     if request.opcode == wire.INIT:
-        mount.agree(request, FLAGS)
+        mount.reply_to_init(request, FLAGS)
         return
-    if disk.fault.fails and disk.unit is not None and of_log(request):
-        disk.unit.carry_out(request, lambda body, error: mount.answer(request, error=errno.EIO))
+    if disk.fault.fails and disk.unit is not None and is_intent_log_write(request):
+        disk.unit.execute(request, lambda body, error: mount.answer(request, error=errno.EIO))
         return
-    if request.opcode in MEDIUM and disk.unit is not None and not disk.fault.fails:
-        disk.unit.carry_out(request, lambda body, error: mount.answer(request, body, error))
+    if request.opcode in MEDIA_OPCODES and disk.unit is not None and not disk.fault.fails:
+        disk.unit.execute(request, lambda body, error: mount.answer(request, body, error))
         return
     try:
-        mount.answer(request, outcome(disk, request))
+        mount.answer(request, execute_on_image(disk, request))
     except OSError as problem:
         mount.answer(request, error=problem.errno or errno.EIO)
 
 
-def command(disk: Disk, caller: luns.Caller, cdb: bytes, out: bytes, read_length: int) -> None:
+def forward_scsi_command(disk: Disk, caller: luns.SgioClient, cdb: bytes, out: bytes, read_length: int) -> None:
     """Forward a SCSI command to the disk's array."""
     assert disk.unit is not None
     if disk.fault.fails:
-        caller.tell(Answer(None))
+        caller.send_result(ScsiResult(None))
     else:
-        disk.unit.session.do(disk.unit.number, cdb, out, read_length, caller.tell)
+        disk.unit.session.submit(disk.unit.number, cdb, out, read_length, caller.send_result)
 
 
-def outcome(disk: Disk, request: wire.Request) -> bytes:
+def execute_on_image(disk: Disk, request: wire.FuseRequest) -> bytes:
     """Execute a request against the disk's image. Return the body of the reply, or raise OSError."""
-    if request.opcode in MEDIUM:
+    if request.opcode in MEDIA_OPCODES:
         if disk.fault.fails:
-            if of_log(request):
-                moved(disk, request)
+            if is_intent_log_write(request):
+                transfer_data(disk, request)
             raise OSError(errno.EIO, "the lab says so")
-        return moved(disk, request)
+        return transfer_data(disk, request)
     if request.opcode in (wire.GETATTR, wire.SETATTR):  # SETATTR is ignored: a disk cannot be truncated
-        return struct.pack("<QII", ATTRIBUTES_LAST_S, 0, 0) + wire.attributes(os.fstat(disk.descriptor), 1)
+        return struct.pack("<QII", ATTRIBUTE_CACHE_S, 0, 0) + wire.pack_attributes(os.fstat(disk.descriptor), 1)
     if request.opcode == wire.OPEN:
-        return OPENED
-    if request.opcode in (wire.RELEASE, *wire.SILENT):
+        return OPEN_REPLY
+    if request.opcode in (wire.RELEASE, *wire.NO_REPLY_OPCODES):
         return b""
     raise OSError(errno.ENOSYS, "not an operation of a disk")
 
 
-def moved(disk: Disk, request: wire.Request) -> bytes:
+def transfer_data(disk: Disk, request: wire.FuseRequest) -> bytes:
     """Execute a READ, WRITE or FSYNC on the disk's image. Return the body of the reply."""
     descriptor = disk.descriptor
     if request.opcode == wire.FSYNC:
@@ -298,7 +298,7 @@ def moved(disk: Disk, request: wire.Request) -> bytes:
     return struct.pack("<II", disk.write(data, offset), 0)
 
 
-def listening(path: str) -> socket.socket:
+def listen_on(path: str) -> socket.socket:
     control_socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     control_socket.bind(path)
     os.chmod(path, 0o600)
@@ -319,18 +319,18 @@ def start(
     The driver serves the disks in `shimmed` at /dev/dsk/NAME. `faults` gives the initial fault of each disk. `units`
     gives the logical units of those disks in `shimmed` that are on an array.
     """
-    control_socket = listening(f"{root}{SOCKET}")
-    commands = listening(f"{root}{luns.SOCKET}") if units else None
-    served = {name: shim(root, name) for name in shimmed}
+    control_socket = listen_on(f"{root}{SOCKET}")
+    commands = listen_on(f"{root}{luns.SOCKET}") if units else None
+    served = {name: mount_device_files(root, name) for name in shimmed}
     # Open this before the fork, because the child's root changes to the node's root at an unpredictable time.
     procs = os.open(cgroups.create(group) / "cgroup.procs", os.O_WRONLY)
     poll = select.poll()
-    sessions = luns.sessions(units, poll)
+    sessions = luns.create_sessions(units, poll)
     disks = {
-        name: Disk(image, fault_of(faults.get(name, "ok")), unit_of(name, image, units, sessions))
+        name: Disk(image, parse_fault(faults.get(name, "ok")), unit_of(name, image, units, sessions))
         for name, image in images.items()
     }
-    server = Server(disks, control_socket, poll, commands, tuple(sessions.values()))
+    server = DiskDriver(disks, control_socket, poll, commands, tuple(sessions.values()))
     if os.fork() == 0:
         try:
             os.setsid()
@@ -341,7 +341,7 @@ def start(
             for name, descriptor in served.items():
                 server.serve(name, descriptor)
             os.chdir("/")
-            keep_open(
+            close_all_except(
                 {
                     0,
                     1,
@@ -369,25 +369,25 @@ def start(
         os.close(descriptor)
 
 
-def shim(root: str, name: str) -> int:
+def mount_device_files(root: str, name: str) -> int:
     """Mount a FUSE file system on the disk's device files. Return its descriptor of /dev/fuse."""
     for kind in ("dsk", "rdsk"):
         Path(f"{root}/dev/{kind}/{name}").touch()
-    descriptor = wire.attach(f"{root}/dev/dsk/{name}", f"sunlab:{name}", stat.S_IFREG)
+    descriptor = wire.mount_fuse(f"{root}/dev/dsk/{name}", f"sunlab:{name}", stat.S_IFREG)
     linux.mount(f"{root}/dev/dsk/{name}", f"{root}/dev/rdsk/{name}", flags=linux.MS_BIND)
     return descriptor
 
 
 def unit_of(
-    name: str, image: str, units: dict[str, luns.Lun], sessions: dict[tuple[str, str], Session]
-) -> luns.Unit | None:
+    name: str, image: str, units: dict[str, luns.Lun], sessions: dict[tuple[str, str], IscsiSession]
+) -> luns.LogicalUnit | None:
     if name not in units:
         return None
     lun = units[name]
-    return luns.Unit(lun, sessions[lun.address, lun.target], os.stat(image).st_size)
+    return luns.LogicalUnit(lun, sessions[lun.address, lun.target], os.stat(image).st_size)
 
 
-def keep_open(wanted: set[int]) -> None:
+def close_all_except(wanted: set[int]) -> None:
     """Close all other descriptors. The node's power supply waits for EOF on pipes that this fork has inherited."""
     for name in os.listdir("/proc/self/fd"):
         if int(name) not in wanted:
@@ -397,7 +397,7 @@ def keep_open(wanted: set[int]) -> None:
                 pass  # the descriptor that listed the directory is closed already
 
 
-def ask(path: str, message: str, descriptor: int | None = None, within_s: float = 10.0) -> str:
+def send_message(path: str, message: str, descriptor: int | None = None, within_s: float = 10.0) -> str:
     """Send a message to the driver whose socket is at `path`.
 
     Return the error message, or "". Raise OSError on failure.

@@ -43,10 +43,10 @@ DESTROY = 38
 BATCH_FORGET = 42
 RENAME2 = 45
 #: The kernel expects no reply to these requests.
-SILENT = (FORGET, BATCH_FORGET, INTERRUPT, DESTROY)
+NO_REPLY_OPCODES = (FORGET, BATCH_FORGET, INTERRUPT, DESTROY)
 MAX_WRITE = 128 * 1024
 #: The buffer for a read of /dev/fuse must hold the largest request and its headers.
-ROOM = MAX_WRITE + 4096
+READ_BUFFER_SIZE = MAX_WRITE + 4096
 FOPEN_DIRECT_IO = 1
 FOPEN_PARALLEL_DIRECT_WRITES = 64
 ASYNC_READ = 1
@@ -56,16 +56,16 @@ PARALLEL_DIROPS = 1 << 18
 MAJOR = 7
 MINOR = 31
 HEADER = struct.Struct("<IIQQIIIHH")
-ANSWER = struct.Struct("<IiQ")
+REPLY_HEADER = struct.Struct("<IiQ")
 ATTR = struct.Struct("<QQQQQQIIIIIIIIII")
 IO = struct.Struct("<QQIIQII")
 
 
-class Gone(Exception):
+class UnmountedError(Exception):
     """The file system has been unmounted."""
 
 
-class Request:
+class FuseRequest:
     """A request of the kernel: the operation `opcode` on the inode `node`, with its arguments in `body`."""
 
     def __init__(self, packet: bytes) -> None:
@@ -73,35 +73,35 @@ class Request:
         self.body = packet[HEADER.size :]
 
 
-class Mount:
+class FuseMount:
     """The connection to the kernel for one mounted file system. `descriptor` is an open /dev/fuse."""
 
     def __init__(self, descriptor: int) -> None:
         self.descriptor = descriptor
 
-    def receive(self) -> Request | None:
-        """Return the next request, or None if the kernel has withdrawn it. Raise `Gone` after an unmount."""
+    def receive(self) -> FuseRequest | None:
+        """Return the next request, or None if the kernel has withdrawn it. Raise `UnmountedError` after an unmount."""
         try:
-            packet = os.read(self.descriptor, ROOM)
+            packet = os.read(self.descriptor, READ_BUFFER_SIZE)
         except OSError as failure:
             if failure.errno in (errno.ENOENT, errno.EINTR, errno.EAGAIN):
                 return None
-            raise Gone(failure.strerror) from failure
+            raise UnmountedError(failure.strerror) from failure
         if not packet:
-            raise Gone("end of file")
-        return Request(packet)
+            raise UnmountedError("end of file")
+        return FuseRequest(packet)
 
-    def answer(self, request: Request, body: bytes = b"", error: int = 0) -> None:
+    def answer(self, request: FuseRequest, body: bytes = b"", error: int = 0) -> None:
         """Reply to a request. `error` is an errno, or 0. It is harmless if the kernel has abandoned the request."""
-        if request.opcode in SILENT:
+        if request.opcode in NO_REPLY_OPCODES:
             return
         try:
-            os.writev(self.descriptor, (ANSWER.pack(ANSWER.size + len(body), -error, request.unique), body))
+            os.writev(self.descriptor, (REPLY_HEADER.pack(REPLY_HEADER.size + len(body), -error, request.unique), body))
         except OSError as failure:
             if failure.errno not in (errno.ENOENT, errno.ENODEV):
                 raise
 
-    def agree(self, request: Request, flags: int) -> None:
+    def reply_to_init(self, request: FuseRequest, flags: int) -> None:
         """Reply to INIT, and enable those of `flags` that the kernel offers."""
         major, _, readahead, offered = struct.unpack_from("<IIII", request.body)
         if major != MAJOR:
@@ -111,7 +111,7 @@ class Mount:
         self.answer(request, body.ljust(64, b"\0"))
 
 
-def attach(target: str, source: str, mode: int, kind: str = "fuse", options: str = "", flags: int = 0) -> int:
+def mount_fuse(target: str, source: str, mode: int, kind: str = "fuse", options: str = "", flags: int = 0) -> int:
     """Mount a FUSE file system, and return its descriptor of /dev/fuse before the first request is answered.
 
     `mode` is the file type of the root. A root that is a regular file can be mounted on a file.
@@ -131,7 +131,7 @@ def attach(target: str, source: str, mode: int, kind: str = "fuse", options: str
     return descriptor
 
 
-def attributes(status: os.stat_result, inode: int) -> bytes:
+def pack_attributes(status: os.stat_result, inode: int) -> bytes:
     """Return the struct fuse_attr for a file's status."""
     times = [int(moment) for moment in (status.st_atime, status.st_mtime, status.st_ctime)]
     nanoseconds = [moment % 1_000_000_000 for moment in (status.st_atime_ns, status.st_mtime_ns, status.st_ctime_ns)]

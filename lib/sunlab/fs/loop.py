@@ -106,9 +106,9 @@ def served(disk: str, path: str) -> int:
     The FUSE mount behind the descriptor is detached, so it is not visible.
     """
     os.close(os.open(path, os.O_CREAT | os.O_WRONLY, 0o600))
-    fuse_fd = wire.attach(path, f"sunlab:{disk}", stat.S_IFREG)
+    fuse_fd = wire.mount_fuse(path, f"sunlab:{disk}", stat.S_IFREG)
     try:
-        message = server.ask(server.SOCKET, f"serve {disk}", fuse_fd)
+        message = server.send_message(server.SOCKET, f"serve {disk}", fuse_fd)
         if message:
             raise OSError(errno.ENXIO, message)
         return os.open(path, os.O_RDWR | os.O_CLOEXEC)

@@ -196,7 +196,7 @@ def attach(
     root = root_handle(host, path, str(address))
     port = counts.get("port") or port_of(host, str(address), v3.NFS)
     try:
-        descriptor = wire.attach(mount_point, special, stat.S_IFDIR, flags=options.flags(accepted))
+        descriptor = wire.mount_fuse(mount_point, special, stat.S_IFDIR, flags=options.flags(accepted))
     except OSError as error:
         raise Failed(f"mount: {mount_point}: {os.strerror(error.errno or errno.EIO)}") from None
     table.note(mount_point, "nfs", shown(accepted), int(time.time()))

@@ -46,14 +46,14 @@ class Client:
     """Serves one NFS mount."""
 
     def __init__(self, descriptor: int, root: bytes, address: str, port: int, patience_s: float, intr: bool) -> None:
-        self.mount = wire.Mount(descriptor)
+        self.mount = wire.FuseMount(descriptor)
         self.intr = intr
         self.nodes = {ROOT: Node(root)}
         self.numbers = {root: ROOT}
         self.last = ROOT
         self.silly = 0
         # FUSE request ID -> the outstanding request and the time of its call.
-        self.asked: dict[int, tuple[wire.Request, float]] = {}
+        self.asked: dict[int, tuple[wire.FuseRequest, float]] = {}
         self.interrupted: set[int] = set()
         self.poll = select.poll()
         self.link = link.Link(address, port, patience_s, self.poll)
@@ -67,7 +67,7 @@ class Client:
                 if ready == self.mount.descriptor:
                     try:
                         request = self.mount.receive()
-                    except wire.Gone:
+                    except wire.UnmountedError:
                         return
                     if request is not None:
                         self.on_request(request)
@@ -76,7 +76,7 @@ class Client:
             self.link.on_time()
             self.end_interrupted()
 
-    def on_request(self, request: wire.Request) -> None:
+    def on_request(self, request: wire.FuseRequest) -> None:
         handler = ACTS.get(request.opcode)
         if handler is None:
             self.mount.answer(request, error=errno.ENOSYS)
@@ -94,7 +94,7 @@ class Client:
             raise OSError(errno.ESTALE, "forgotten")
         return self.nodes[number].handle
 
-    def ask(self, request: wire.Request, procedure: int, arguments: bytes, done: Done) -> None:
+    def ask(self, request: wire.FuseRequest, procedure: int, arguments: bytes, done: Done) -> None:
         """Call an NFS procedure for a request. `done` receives the data after NFS3_OK, and may raise OSError."""
         self.asked[request.unique] = request, time.monotonic()
 
@@ -112,7 +112,7 @@ class Client:
 
         self.link.ask(procedure, arguments, request.uid, request.gid, answered, failed)
 
-    def nothing(self, request: wire.Request) -> Done:
+    def nothing(self, request: wire.FuseRequest) -> Done:
         """Return a callback that sends an empty reply to the request."""
         return lambda reader: self.mount.answer(request)
 
@@ -138,7 +138,7 @@ class Client:
             self.numbers.pop(node.handle, None)
 
     def entry(
-        self, request: wire.Request, handle: bytes | None, attributes: v3.Attributes | None, more: bytes = b""
+        self, request: wire.FuseRequest, handle: bytes | None, attributes: v3.Attributes | None, more: bytes = b""
     ) -> None:
         """Reply with a directory entry, followed by `more`.
 
@@ -160,15 +160,15 @@ class Client:
         head = struct.pack("<QQQQII", number, 0, 0, ATTRIBUTES_S, 0, 0)
         self.mount.answer(request, head + attributes.fuse() + more)
 
-    def attributes(self, request: wire.Request, attributes: v3.Attributes) -> None:
+    def attributes(self, request: wire.FuseRequest, attributes: v3.Attributes) -> None:
         self.mount.answer(request, struct.pack("<QII", ATTRIBUTES_S, 0, 0) + attributes.fuse())
 
     # ---- handlers of FUSE requests
 
-    def on_init(self, request: wire.Request) -> None:
-        self.mount.agree(request, FLAGS)
+    def on_init(self, request: wire.FuseRequest) -> None:
+        self.mount.reply_to_init(request, FLAGS)
 
-    def on_lookup(self, request: wire.Request) -> None:
+    def on_lookup(self, request: wire.FuseRequest) -> None:
         name = request.body.rstrip(b"\0")
         self.ask(
             request,
@@ -177,15 +177,15 @@ class Client:
             lambda reader: self.entry(request, reader.opaque(), v3.after(reader)),
         )
 
-    def on_forget(self, request: wire.Request) -> None:
+    def on_forget(self, request: wire.FuseRequest) -> None:
         self.forget(request.node, struct.unpack_from("<Q", request.body)[0])
 
-    def on_batch_forget(self, request: wire.Request) -> None:
+    def on_batch_forget(self, request: wire.FuseRequest) -> None:
         count = struct.unpack_from("<I", request.body)[0]
         for index in range(count):
             self.forget(*struct.unpack_from("<QQ", request.body, 8 + 16 * index))
 
-    def on_getattr(self, request: wire.Request) -> None:
+    def on_getattr(self, request: wire.FuseRequest) -> None:
         self.ask(
             request,
             v3.GETATTR,
@@ -193,7 +193,7 @@ class Client:
             lambda reader: self.attributes(request, v3.Attributes(reader)),
         )
 
-    def on_setattr(self, request: wire.Request) -> None:
+    def on_setattr(self, request: wire.FuseRequest) -> None:
         self.ask(
             request,
             v3.SETATTR,
@@ -201,19 +201,19 @@ class Client:
             lambda reader: self.on_getattr(request),
         )
 
-    def on_readlink(self, request: wire.Request) -> None:
+    def on_readlink(self, request: wire.FuseRequest) -> None:
         def done(reader: Reader) -> None:
             v3.after(reader)
             self.mount.answer(request, reader.opaque())
 
         self.ask(request, v3.READLINK, opaque(self.handle(request.node)), done)
 
-    def on_open(self, request: wire.Request) -> None:
+    def on_open(self, request: wire.FuseRequest) -> None:
         self.handle(request.node)
         self.nodes[request.node].opened += 1
         self.mount.answer(request, struct.pack("<QII", 0, 0, 0))
 
-    def on_release(self, request: wire.Request) -> None:
+    def on_release(self, request: wire.FuseRequest) -> None:
         node = self.nodes.get(request.node)
         self.mount.answer(request)
         if node is None:
@@ -224,11 +224,11 @@ class Client:
             node.silly = None
             self.link.ask(v3.REMOVE, opaque(directory) + opaque(name), 0, 0, lambda reader: None, lambda number: None)
 
-    def on_read(self, request: wire.Request) -> None:
+    def on_read(self, request: wire.FuseRequest) -> None:
         _, offset, size, *_ = wire.IO.unpack_from(request.body)
         self.read(request, offset, size, b"")
 
-    def read(self, request: wire.Request, offset: int, size: int, before: bytes) -> None:
+    def read(self, request: wire.FuseRequest, offset: int, size: int, before: bytes) -> None:
         """Read from a file. If the server returns less than was requested, request the rest."""
 
         def done(reader: Reader) -> None:
@@ -242,11 +242,11 @@ class Client:
 
         self.ask(request, v3.READ, opaque(self.handle(request.node)) + long(offset) + numbers(size), done)
 
-    def on_write(self, request: wire.Request) -> None:
+    def on_write(self, request: wire.FuseRequest) -> None:
         _, offset, size, *_ = wire.IO.unpack_from(request.body)
         self.write(request, offset, request.body[wire.IO.size : wire.IO.size + size], size)
 
-    def write(self, request: wire.Request, offset: int, data: bytes, total: int) -> None:
+    def write(self, request: wire.FuseRequest, offset: int, data: bytes, total: int) -> None:
         def done(reader: Reader) -> None:
             v3.skip_change(reader)
             count = reader.number()
@@ -262,13 +262,13 @@ class Client:
             done,
         )
 
-    def on_done(self, request: wire.Request) -> None:
+    def on_done(self, request: wire.FuseRequest) -> None:
         """Reply with success at once. Data is written through, so there is nothing to flush."""
         self.mount.answer(request)
 
     # ---- directories
 
-    def make(self, request: wire.Request, procedure: int, name: bytes, rest: bytes, more: bytes = b"") -> None:
+    def make(self, request: wire.FuseRequest, procedure: int, name: bytes, rest: bytes, more: bytes = b"") -> None:
         self.ask(
             request,
             procedure,
@@ -276,7 +276,7 @@ class Client:
             lambda reader: self.found_or_made(request, name, reader, more),
         )
 
-    def found_or_made(self, request: wire.Request, name: bytes, reader: Reader, more: bytes) -> None:
+    def found_or_made(self, request: wire.FuseRequest, name: bytes, reader: Reader, more: bytes) -> None:
         """Reply with the entry of a newly created file. Look the file up if the server did not return its handle."""
         handle, attributes = v3.made(reader)
         if handle is not None:
@@ -289,7 +289,7 @@ class Client:
                 lambda lookup_reader: self.entry(request, lookup_reader.opaque(), v3.after(lookup_reader), more),
             )
 
-    def on_create(self, request: wire.Request) -> None:
+    def on_create(self, request: wire.FuseRequest) -> None:
         flags, mode, _, _ = struct.unpack_from("<IIII", request.body)
         create_mode = v3.GUARDED if flags & os.O_EXCL else v3.UNCHECKED
         settings = v3.settings(mode=mode & 0o7777, size=0 if flags & os.O_TRUNC else None)
@@ -301,11 +301,11 @@ class Client:
             struct.pack("<QII", 0, 0, 0),
         )
 
-    def on_mkdir(self, request: wire.Request) -> None:
+    def on_mkdir(self, request: wire.FuseRequest) -> None:
         mode, _ = struct.unpack_from("<II", request.body)
         self.make(request, v3.MKDIR, request.body[8:].rstrip(b"\0"), v3.settings(mode=mode & 0o7777))
 
-    def on_mknod(self, request: wire.Request) -> None:
+    def on_mknod(self, request: wire.FuseRequest) -> None:
         mode, device, _, _ = struct.unpack_from("<IIII", request.body)
         name = request.body[16:].rstrip(b"\0")
         settings = v3.settings(mode=mode & 0o7777)
@@ -316,11 +316,11 @@ class Client:
             rest = numbers(device >> 8 & 0xFFF, device & 255) if kind in (3, 4) else b""
             self.make(request, v3.MKNOD, name, numbers(kind) + settings + rest)
 
-    def on_symlink(self, request: wire.Request) -> None:
+    def on_symlink(self, request: wire.FuseRequest) -> None:
         name, target = request.body.rstrip(b"\0").split(b"\0", 1)
         self.make(request, v3.SYMLINK, name, v3.settings(mode=0o777) + opaque(target))
 
-    def on_link(self, request: wire.Request) -> None:
+    def on_link(self, request: wire.FuseRequest) -> None:
         old = self.handle(struct.unpack_from("<Q", request.body)[0])
         self.ask(
             request,
@@ -329,7 +329,7 @@ class Client:
             lambda reader: self.entry(request, old, v3.after(reader)),
         )
 
-    def on_unlink(self, request: wire.Request) -> None:
+    def on_unlink(self, request: wire.FuseRequest) -> None:
         """Remove a file. An open file is only renamed until it is closed, because the server does not know that it is
         open.
         """
@@ -353,7 +353,7 @@ class Client:
 
         self.ask(request, v3.LOOKUP, opaque(directory) + opaque(name), on_lookup_reply)
 
-    def on_rmdir(self, request: wire.Request) -> None:
+    def on_rmdir(self, request: wire.FuseRequest) -> None:
         self.ask(
             request,
             v3.RMDIR,
@@ -361,16 +361,16 @@ class Client:
             self.nothing(request),
         )
 
-    def on_rename(self, request: wire.Request) -> None:
+    def on_rename(self, request: wire.FuseRequest) -> None:
         self.rename(request, struct.unpack_from("<Q", request.body)[0], request.body[8:])
 
-    def on_rename2(self, request: wire.Request) -> None:
+    def on_rename2(self, request: wire.FuseRequest) -> None:
         new_parent, flags, _ = struct.unpack_from("<QII", request.body)
         if flags:
             raise OSError(errno.EINVAL, "NFS has no such rename")
         self.rename(request, new_parent, request.body[16:])
 
-    def rename(self, request: wire.Request, new_parent: int, names: bytes) -> None:
+    def rename(self, request: wire.FuseRequest, new_parent: int, names: bytes) -> None:
         old, new = names.rstrip(b"\0").split(b"\0", 1)
         self.ask(
             request,
@@ -379,10 +379,10 @@ class Client:
             self.nothing(request),
         )
 
-    def on_opendir(self, request: wire.Request) -> None:
+    def on_opendir(self, request: wire.FuseRequest) -> None:
         self.mount.answer(request, struct.pack("<QII", 0, 0, 0))
 
-    def on_readdir(self, request: wire.Request) -> None:
+    def on_readdir(self, request: wire.FuseRequest) -> None:
         _, cookie, size, *_ = wire.IO.unpack_from(request.body)
 
         def done(reader: Reader) -> None:
@@ -395,7 +395,7 @@ class Client:
             done,
         )
 
-    def on_statfs(self, request: wire.Request) -> None:
+    def on_statfs(self, request: wire.FuseRequest) -> None:
         def done(reader: Reader) -> None:
             v3.after(reader)
             total, free, available, files, free_files, _ = reader.take(">6Q")
@@ -409,7 +409,7 @@ class Client:
 
         self.ask(request, v3.FSSTAT, opaque(self.handle(request.node)), done)
 
-    def on_interrupt(self, request: wire.Request) -> None:
+    def on_interrupt(self, request: wire.FuseRequest) -> None:
         """Mark a request as interrupted. It fails only if the server has not answered within `INTERRUPTIBLE_S`."""
         unique = struct.unpack_from("<Q", request.body)[0]
         if self.intr and unique in self.asked:
@@ -425,7 +425,7 @@ class Client:
             self.mount.answer(self.asked.pop(unique)[0], error=errno.EINTR)
 
 
-ACTS: dict[int, Callable[[Client, wire.Request], None]] = {
+ACTS: dict[int, Callable[[Client, wire.FuseRequest], None]] = {
     wire.INIT: Client.on_init,
     wire.LOOKUP: Client.on_lookup,
     wire.FORGET: Client.on_forget,

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from sunlab.disks import server, wire
-from sunlab.disks.fault import fault_of
+from sunlab.disks.fault import parse_fault
 
 
 @pytest.mark.parametrize(
@@ -15,14 +15,14 @@ from sunlab.disks.fault import fault_of
     [("ok", 0.0, False), ("fail", 0.0, True), ("hang", math.inf, False), ("slow 250", 0.25, False)],
 )
 def test_a_fault_is_read(text: str, delay_s: float, fails: bool) -> None:
-    fault = fault_of(text)
+    fault = parse_fault(text)
     assert (fault.delay_s, fault.fails, fault.hangs) == (delay_s, fails, text == "hang")
 
 
 @pytest.mark.parametrize("text", ["", "slow", "slow 0", "slow -1", "slow 1 2", "hang 3", "burn"])
 def test_what_is_no_fault_is_told(text: str) -> None:
     with pytest.raises(ValueError, match="say slow MILLISECONDS, hang, fail, volatile, lose or ok"):
-        fault_of(text)
+        parse_fault(text)
 
 
 class Asked:
@@ -32,18 +32,18 @@ class Asked:
         image = folder / "image"
         image.write_bytes(b"0123" * 1024)
         self.disk = server.Disk(str(image))
-        self.server = server.Server.__new__(server.Server)
+        self.server = server.DiskDriver.__new__(server.DiskDriver)
         self.server.disks = {"c0t1d0s0": self.disk}
         self.server.waiting = []
         self.said: "list[tuple[int, bytes, int]]" = []
 
-    def answer(self, request: wire.Request, body: bytes = b"", error: int = 0) -> None:
+    def answer(self, request: wire.FuseRequest, body: bytes = b"", error: int = 0) -> None:
         self.said.append((request.unique, body, error))
 
     def read(self, unique: int, offset: int, size: int) -> None:
         body = wire.IO.pack(0, offset, size, 0, 0, 0, 0)
         packet = wire.HEADER.pack(wire.HEADER.size + len(body), wire.READ, unique, 1, 0, 0, 0, 0, 0) + body
-        self.server.do(self.disk, self, wire.Request(packet))  # type: ignore[arg-type]
+        self.server.submit(self.disk, self, wire.FuseRequest(packet))  # type: ignore[arg-type]
 
 
 @pytest.fixture
@@ -57,36 +57,38 @@ def test_a_disk_that_is_well_answers_at_once(asked: Asked) -> None:
 
 
 def test_what_hangs_is_answered_when_the_disk_is_healed(asked: Asked) -> None:
-    asked.server.order(["fault", "c0t1d0s0", "hang"], [])
+    asked.server.execute_message(["fault", "c0t1d0s0", "hang"], [])
     asked.read(7, 0, 4)
-    asked.server.carry_out_due()
+    asked.server.execute_due()
     assert asked.said == []
-    assert asked.server.order(["fault", "c0t1d0s0", "ok"], []) == ""
-    asked.server.carry_out_due()
+    assert asked.server.execute_message(["fault", "c0t1d0s0", "ok"], []) == ""
+    asked.server.execute_due()
     assert asked.said == [(7, b"0123", 0)]
 
 
 def test_what_hangs_fails_when_the_disk_fails(asked: Asked) -> None:
-    asked.server.order(["fault", "c0t1d0s0", "hang"], [])
+    asked.server.execute_message(["fault", "c0t1d0s0", "hang"], [])
     asked.read(7, 0, 4)
-    asked.server.order(["fault", "c0t1d0s0", "fail"], [])
-    asked.server.carry_out_due()
+    asked.server.execute_message(["fault", "c0t1d0s0", "fail"], [])
+    asked.server.execute_due()
     assert asked.said == [(7, b"", 5)]
 
 
 def test_an_order_that_cannot_be_carried_out_is_answered(asked: Asked) -> None:
-    assert asked.server.order(["fault", "c9t9d9s9", "ok"], []) == "this node has no disk 'c9t9d9s9'"
-    assert "is no fault of a disk" in asked.server.order(["fault", "c0t1d0s0", "purple"], [])
-    assert "is no fault of a disk" in asked.server.order(["fault", "c0t1d0s0"], [])
+    assert asked.server.execute_message(["fault", "c9t9d9s9", "ok"], []) == "this node has no disk 'c9t9d9s9'"
+    assert "is no fault of a disk" in asked.server.execute_message(["fault", "c0t1d0s0", "purple"], [])
+    assert "is no fault of a disk" in asked.server.execute_message(["fault", "c0t1d0s0"], [])
 
 
 def test_the_kernel_is_told_no_more_than_it_offered() -> None:
     sent: "list[bytes]" = []
 
-    class Kernel(wire.Mount):
-        def answer(self, request: wire.Request, body: bytes = b"", error: int = 0) -> None:
+    class Kernel(wire.FuseMount):
+        def answer(self, request: wire.FuseRequest, body: bytes = b"", error: int = 0) -> None:
             sent.append(body)
 
     body = struct.pack("<IIII", 7, 40, 65536, wire.BIG_WRITES)
-    Kernel(-1).agree(wire.Request(wire.HEADER.pack(56, wire.INIT, 1, 0, 0, 0, 0, 0, 0) + body), server.FLAGS)
+    Kernel(-1).reply_to_init(
+        wire.FuseRequest(wire.HEADER.pack(56, wire.INIT, 1, 0, 0, 0, 0, 0, 0) + body), server.FLAGS
+    )
     assert struct.unpack_from("<IIII", sent[0]) == (7, wire.MINOR, 65536, wire.BIG_WRITES)

@@ -22,9 +22,9 @@ def test_a_fault_that_is_set_while_another_reads_it_is_the_one_before_or_the_one
     with open(places.faults("n1") / "c0t1d0s0", encoding="ascii") as reader:
         drives.set_fault(places, "n1", "c0t1d0s0", "fail", 0)
         assert reader.read() == "slow 5"
-    assert drives.faults(places, "n1") == {"c0t1d0s0": "fail"}
+    assert drives.read_faults(places, "n1") == {"c0t1d0s0": "fail"}
 
 
 def test_a_fault_that_is_healed_while_another_lists_them_is_none(places: LabPaths) -> None:
     (places.faults("n1") / "c0t1d0s0").symlink_to("healed")
-    assert drives.faults(places, "n1") == {}
+    assert drives.read_faults(places, "n1") == {}

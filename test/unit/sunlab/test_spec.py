@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from sunlab.disks.array import units
+from sunlab.disks.array import luns_of_node
 from sunlab.disks.lun import Lun
 from sunlab.spec import BmcSpec, Spec, SpecError, parse
 
@@ -120,8 +120,8 @@ def test_a_disk_of_an_array_takes_faults_and_has_a_number_there(folder: Path) ->
     assert spec.arrays == {"c0t2d0s0": "client", "c0t3d0s0": "client"} and spec.faulty == ("c0t2d0s0", "c0t3d0s0")
     assert Spec.load(spec.dump()) == spec
     target = "iqn.2026-01.lab.sundog:client"
-    assert units(spec, "n1")["c0t3d0s0"] == Lun("10.0.0.200", target, 2, "iqn.2026-01.lab.sundog:n1")
-    assert list(units(spec, "n2")) == ["c0t2d0s0"]
+    assert luns_of_node(spec, "n1")["c0t3d0s0"] == Lun("10.0.0.200", target, 2, "iqn.2026-01.lab.sundog:n1")
+    assert list(luns_of_node(spec, "n2")) == ["c0t2d0s0"]
 
 
 def test_serial_lines_are_read(folder: Path) -> None:
