@@ -48,7 +48,7 @@ def current_faults() -> list[log.Fault]:
     for fmri in fmris:
         timestamp_reply = call("svcprop", ["-p", "restarter/state_timestamp", fmri]) or []
         rows.append((fmri, float(next((text for key, text in timestamp_reply if key == "out"), "0"))))
-    faults = [fault for fault in log.kept() if fault.status == "faulty"] + log.in_maintenance(rows)
+    faults = [fault for fault in log.load_faults() if fault.status == "faulty"] + log.maintenance_defects(rows)
     return sorted(faults, key=lambda fault: fault.at)
 
 
@@ -123,11 +123,11 @@ def resolve_faults(command: str, argv: list[str]) -> int:
             f"fmadm: failed to record {command} to {argv[0]}: specified resource is not known to be faulty\n"
         )
         return 1
-    all_faults = log.kept()
+    all_faults = log.load_faults()
     for fault in all_faults:
         if fault.uuid in [other.uuid for other in chosen]:
             fault.status = "repaired" if command == "repaired" else "acquitted"
-    log.keep(all_faults)
+    log.save_faults(all_faults)
     for fault in chosen:
         if fault.kind == log.SMF_CLASS:
             call("svcadm", ["clear", fault.resource])

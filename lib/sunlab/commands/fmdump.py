@@ -16,7 +16,7 @@ def main(argv: list[str]) -> int:
         sys.stderr.write(f"fmdump: -{sorted(set(letters) - set('vu'))[0]}: not modelled in this lab\n{USAGE}")
         return 2
     wanted = argv[argv.index("-u") + 1 :][:1] if "-u" in argv else []
-    faults = [fault for fault in log.kept() if not wanted or fault.uuid in wanted]
+    faults = [fault for fault in log.load_faults() if not wanted or fault.uuid in wanted]
     if not faults:
         sys.stderr.write("fmdump: warning: /var/fm/fmd/fltlog is empty\n")
         return 0

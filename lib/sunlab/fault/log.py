@@ -40,13 +40,13 @@ class Fault:
         )
 
 
-def uuid_of(resource: str, at: float) -> str:
+def fault_uuid(resource: str, at: float) -> str:
     """Return a UUID that is the same each time that this fault is listed."""
     digits = md5(f"{resource} {at:.4f}".encode(), usedforsecurity=False).hexdigest()
     return "-".join((digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]))
 
 
-def kept() -> list[Fault]:
+def load_faults() -> list[Fault]:
     try:
         with open(PATH, encoding="utf-8") as file:
             return [Fault(*line.rstrip("\n").split("\t")) for line in file]
@@ -54,7 +54,7 @@ def kept() -> list[Fault]:
         return []
 
 
-def keep(faults: list[Fault]) -> None:
+def save_faults(faults: list[Fault]) -> None:
     os.makedirs(os.path.dirname(PATH), exist_ok=True)
     with open(PATH + ".new", "w", encoding="utf-8") as file:
         file.writelines(fault.line() for fault in faults)
@@ -63,16 +63,16 @@ def keep(faults: list[Fault]) -> None:
 
 def add(kind: str, code: str, severity: str, resource: str, text: str) -> Fault:
     now = time.time()
-    fault = Fault(uuid_of(resource, now), str(now), code, severity, kind, resource, text, "faulty")
-    keep([*kept(), fault])
+    fault = Fault(fault_uuid(resource, now), str(now), code, severity, kind, resource, text, "faulty")
+    save_faults([*load_faults(), fault])
     return fault
 
 
-def in_maintenance(rows: list[tuple[str, float]]) -> list[Fault]:
+def maintenance_defects(rows: list[tuple[str, float]]) -> list[Fault]:
     """Return a defect for each service in maintenance. Each row has the FMRI and the time of the state change."""
     return [
         Fault(
-            uuid_of(fmri, at),
+            fault_uuid(fmri, at),
             str(at),
             SMF_CODE,
             "major",
