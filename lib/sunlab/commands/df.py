@@ -23,7 +23,7 @@ def main(argv: list[str]) -> int:
             sys.stderr.write(f"df: sunlab: {name} is not modelled in this lab\n")
             return 1
     mounts = table.read()
-    chosen: list[table.Mounted] = []
+    chosen: list[table.MnttabEntry] = []
     errors = 0
     for operand in operands:
         match = find_mount(mounts, operand)
@@ -45,9 +45,9 @@ def main(argv: list[str]) -> int:
     return errors + print_mounts(included, opts)
 
 
-def find_mount(mounts: list[table.Mounted], operand: str) -> table.Mounted | None:
+def find_mount(mounts: list[table.MnttabEntry], operand: str) -> table.MnttabEntry | None:
     """Return the mount that an operand names, or None. The operand is a device, a resource, or a path in the mount."""
-    match = table.last(mounts, special=operand)
+    match = table.find_newest(mounts, special=operand)
     if match is not None or operand.startswith(("/dev/dsk/", "/dev/rdsk/")):
         return match
     try:
@@ -63,14 +63,14 @@ def find_mount(mounts: list[table.Mounted], operand: str) -> table.Mounted | Non
     )
 
 
-def exclusion_warning(mount: table.Mounted, opts: dict[str, str]) -> str:
+def exclusion_warning(mount: table.MnttabEntry, opts: dict[str, str]) -> str:
     """Return the warning if the options exclude this mount, or "" if they include it."""
     if opts.get("-F", mount.kind) != mount.kind:
         return f"{mount.point} mounted as a {mount.kind} file system"
-    return f"{mount.point} is not a local file system" if "-l" in opts and mount.kind in vfstab.remote_kinds() else ""
+    return f"{mount.point} is not a local file system" if "-l" in opts and mount.kind in vfstab.remote_types() else ""
 
 
-def print_mounts(mounts: list[table.Mounted], opts: dict[str, str]) -> int:
+def print_mounts(mounts: list[table.MnttabEntry], opts: dict[str, str]) -> int:
     """Print the header and a row for each mount. Return the number of mounts for which statvfs(2) failed."""
     posix = platform.here().df_posix
     errors = 0
@@ -92,7 +92,7 @@ def print_mounts(mounts: list[table.Mounted], opts: dict[str, str]) -> int:
     return errors
 
 
-def format_mount(mount: table.Mounted, space: usage.Space, opts: dict[str, str], posix: bool) -> tuple[str, str]:
+def format_mount(mount: table.MnttabEntry, space: usage.Space, opts: dict[str, str], posix: bool) -> tuple[str, str]:
     """Return the header and the row for a mount. If several formats are requested, the first one tested here wins."""
     if "-h" in opts:
         return usage.header_h(posix), usage.row_h(mount.special, mount.point, space, posix)
@@ -108,4 +108,4 @@ def format_mount(mount: table.Mounted, space: usage.Space, opts: dict[str, str],
         return f"{'Filesystem':<20} {'avail':>8}\n", f"{mount.special:<20} {free_kb:>8}\n"
     if "-e" in opts:
         return f"{'Filesystem':<20} {'ifree':>8}\n", f"{mount.special:<20} {space.free_files:>8}\n"
-    return "", usage.row(mount.special, mount.point, space)
+    return "", usage.default_row(mount.special, mount.point, space)

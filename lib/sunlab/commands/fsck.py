@@ -64,7 +64,7 @@ def resolve_operand(special: str, kind: str) -> tuple[str, str]:
     if entry is not None:
         return entry.raw or special, entry.kind
     entry = vfstab.match(entries, raw=special) or vfstab.match(entries, special=special)
-    return special, entry.kind if entry else vfstab.default_kind(special)
+    return special, entry.kind if entry else vfstab.default_type(special)
 
 
 def check_one(special: str, kind: str, names: list[str], suboptions: str) -> int:
@@ -84,13 +84,13 @@ def check_one(special: str, kind: str, names: list[str], suboptions: str) -> int
             sys.stderr.write("fsck: sunlab: -o b= is not modelled in this lab\n")
         else:
             sys.stderr.write(check.USAGE)
-        return check.BAD_USE
+        return check.USAGE_ERROR
     if "w" in suboption_list and not is_writable(special):
         sys.stderr.write(f"not writeable '{special}'\n")
-        return check.BAD_USE
+        return check.USAGE_ERROR
     answers = [name for name in names if name in ("-n", "-N", "-y", "-Y")]
     answer = {"n": "no", "y": "yes"}[answers[-1][1].lower()] if answers else ""
-    return check.Check(special, answer, "-m" in names, "p" in suboption_list, "f" in suboption_list).run()
+    return check.UfsCheck(special, answer, "-m" in names, "p" in suboption_list, "f" in suboption_list).run()
 
 
 def is_writable(special: str) -> bool:

@@ -44,7 +44,7 @@ def identify(device: str) -> tuple[int, str]:
     except OSError:
         return CANNOT_OPEN, ""
     try:
-        if superblock.decode(os.pread(descriptor, superblock.SIZE, superblock.AT)):
+        if superblock.decode(os.pread(descriptor, superblock.SIZE, superblock.OFFSET)):
             return 0, "ufs"
         return (0, "zfs") if has_pool(os.pread(descriptor, LABEL_SIZE, LABEL_OFFSET)) else (NO_MATCH, "")
     except OSError:

@@ -18,7 +18,7 @@ LETTER_ORDER = "crtom"
 
 def read_mount_points() -> list[str]:
     with open("/proc/mounts", encoding="utf-8") as file:
-        return [table.plain(line.split()[1]) for line in file]
+        return [table.unescape(line.split()[1]) for line in file]
 
 
 def mount_point_of(path: str, mounted: list[str]) -> str:

@@ -65,7 +65,7 @@ def check_arguments(opts: dict[str, str], operands: list[str]) -> None:
 
 def print_mounts(long: bool, as_vfstab: bool) -> None:
     """Print the mount table: in the format of -v if `long`, and in that of -p if `as_vfstab`."""
-    remote = vfstab.remote_kinds()
+    remote = vfstab.remote_types()
     for mounted in table.read():
         when = time.strftime("%a %b %e %H:%M:%S %Y", time.localtime(mounted.time))
         remote_flag = "remote/" if mounted.kind in remote else ""
@@ -74,14 +74,17 @@ def print_mounts(long: bool, as_vfstab: bool) -> None:
         elif long:
             line = (
                 f"{mounted.special} on {mounted.point} type {mounted.kind} "
-                f"{remote_flag}{options.told(mounted.options, True)} on {when}"
+                f"{remote_flag}{options.format_for_listing(mounted.options, True)} on {when}"
             )
         else:
-            line = f"{mounted.point} on {mounted.special} {remote_flag}{options.told(mounted.options, False)} on {when}"
+            line = (
+                f"{mounted.point} on {mounted.special} "
+                f"{remote_flag}{options.format_for_listing(mounted.options, False)} on {when}"
+            )
         sys.stdout.write(line + "\n")
 
 
-def read_vfstab() -> list[vfstab.Entry]:
+def read_vfstab() -> list[vfstab.VfstabEntry]:
     """Return the entries of vfstab, and warn about malformed lines. Raise `MountError` if the file cannot be read."""
     try:
         entries, malformed = vfstab.read()
@@ -118,7 +121,7 @@ def mount_one(opts: dict[str, str], operands: list[str]) -> int:
             special = special or entry.special
             point = point or entry.point
             option_text = option_text or entry.options
-    kind = kind or vfstab.default_kind(special)
+    kind = kind or vfstab.default_type(special)
     return mount_by_type(kind, special, resolve_mount_point(kind, point), option_text, opts)
 
 
@@ -176,13 +179,13 @@ def mount_lofs_or_tmpfs(kind: str, special: str, mount_point: str, mount_opts: l
     try:
         if kind == "lofs":
             linux.mount(os.path.realpath(special), mount_point, "", linux.MS_BIND)
-        flags = options.flags(mount_opts)
+        flags = options.mount_flags(mount_opts)
         if kind == "tmpfs":
             sizes = [f"size={word[5:]}" for word in mount_opts if word.startswith("size=")]
             linux.mount(special, mount_point, "tmpfs", flags, ",".join(sizes))
         elif flags:
             linux.mount("none", mount_point, "", flags | linux.MS_BIND | linux.MS_REMOUNT)
-        table.note(
+        table.save_note(
             mount_point,
             kind,
             ",".join(

@@ -27,7 +27,7 @@ def main(argv: list[str]) -> int:
     if operands:
         sys.stderr.write("mountall: sunlab: another file than /etc/vfstab is not modelled in this lab\n")
         return 1
-    remote = vfstab.remote_kinds()
+    remote = vfstab.remote_types()
     entries = [
         item
         for item in vfstab.read()[0]
@@ -39,7 +39,7 @@ def main(argv: list[str]) -> int:
     ]
     status = 0
     for item in sorted(entries, key=lambda entry: entry.point.count("/")):
-        if not table.last(table.read(), special=item.special, point=item.point):
+        if not table.find_newest(table.read(), special=item.special, point=item.point):
             status = (
                 fsck_if_needed(item)
                 or mount.main(
@@ -49,7 +49,7 @@ def main(argv: list[str]) -> int:
     return status
 
 
-def fsck_if_needed(entry: vfstab.Entry) -> int:
+def fsck_if_needed(entry: vfstab.VfstabEntry) -> int:
     """Run fsck on a UFS that needs it. Return 0, or the exit status of a failed check."""
     if entry.kind != "ufs" or not entry.raw:
         return 0

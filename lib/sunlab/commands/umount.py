@@ -58,10 +58,10 @@ def main(argv: list[str]) -> int:
         return unmount_all(mounts, operands, flags)
     name = operands[0]
     # Try the literal name first. Resolving links accesses the file system, which hangs if its server is down.
-    mounted = table.last(mounts, point=name) or table.last(mounts, point=os.path.realpath(name))
+    mounted = table.find_newest(mounts, point=name) or table.find_newest(mounts, point=os.path.realpath(name))
     if mounted is None:
-        mounted = table.last(mounts, special=name)
-        topmost = table.last(mounts, point=mounted.point) if mounted else None
+        mounted = table.find_newest(mounts, special=name)
+        topmost = table.find_newest(mounts, point=mounted.point) if mounted else None
         if mounted and topmost and topmost.special != mounted.special:
             return report_error(errno.EBUSY, name)
     if mounted is None:
@@ -70,7 +70,7 @@ def main(argv: list[str]) -> int:
     return unmount_one(mounted, flags)
 
 
-def unmount_all(mounts: list[table.Mounted], points: list[str], flags: list[str]) -> int:
+def unmount_all(mounts: list[table.MnttabEntry], points: list[str], flags: list[str]) -> int:
     """Run `umount -a`, the deepest mount points first. Return the exit status."""
     chosen = [
         mounted
@@ -86,13 +86,13 @@ def unmount_all(mounts: list[table.Mounted], points: list[str], flags: list[str]
     return status
 
 
-def unmount_one(mounted: table.Mounted, flags: list[str]) -> int:
+def unmount_one(mounted: table.MnttabEntry, flags: list[str]) -> int:
     """Unmount one file system. Return the exit status."""
     if "-V" in flags:
         sys.stdout.write(f"umount {'-f ' if '-f' in flags else ''}{mounted.point}\n")
         return 0
     if (
-        mounted.place in table.OWN
+        mounted.place in table.SYSTEM_MOUNTS
         or "-f" not in flags
         and smbserver.holds(mounted.point, [other.point for other in table.read()])
     ):
@@ -109,18 +109,18 @@ def unmount_one(mounted: table.Mounted, flags: list[str]) -> int:
             sys.stderr.write(f"nfs umount: {mounted.point}: is busy\n")
             return 32
         return report_error(error.errno or errno.EIO, mounted.point)
-    table.forget(mounted.number)
+    table.delete_note(mounted.number)
     return 0
 
 
-def unmount_zfs(mounted: table.Mounted, by_force: bool) -> None:
+def unmount_zfs(mounted: table.MnttabEntry, by_force: bool) -> None:
     """Unmount a ZFS file system. Raise OSError on failure.
 
     As on Solaris, the call returns when the file system is written and closed, so it can be destroyed at once.
     """
     served = Served()
     try:
-        if mounted.device in table.in_zones():
+        if mounted.device in table.devices_in_zones():
             raise OSError(errno.EBUSY, mounted.point)
         linux.umount(mounted.place)
     except OSError as error:
@@ -133,7 +133,7 @@ def unmount_zfs(mounted: table.Mounted, by_force: bool) -> None:
         served.await_fewer(1)
 
 
-def force_unmount(mounted: table.Mounted) -> None:
+def force_unmount(mounted: table.MnttabEntry) -> None:
     """Force an unmount, after which processes with open files get EIO. Raise OSError on failure."""
     if mounted.kind == "ufs":
         descriptor = os.open(mounted.place, os.O_RDONLY | os.O_DIRECTORY)

@@ -238,8 +238,10 @@ def unmount_pools(pools: list[str]) -> tuple[str, str] | None:
     ]
     if not pool_mounts:
         return None
-    shown_elsewhere = {mount.device for mount in mounted if mount.kind == "lofs" and mount.place not in table.OWN}
-    shown_elsewhere |= table.in_zones()
+    shown_elsewhere = {
+        mount.device for mount in mounted if mount.kind == "lofs" and mount.place not in table.SYSTEM_MOUNTS
+    }
+    shown_elsewhere |= table.devices_in_zones()
     shares.unshare([mount.point for _, mount in pool_mounts])
     served = mounts.Served()
     for pool, mount in reversed(pool_mounts):

@@ -36,10 +36,10 @@ def mount(disk: str, mount_point: str, kind: str, flags: int, options: str) -> N
     device = f"{root}/dev/dsk/{disk}"
     os.makedirs(os.path.dirname(device))
     try:
-        loop_fd = attach(disk, f"{root}/file", f"{root}/node", bool(flags & linux.MS_RDONLY))
+        loop_fd = attach_loop_device(disk, f"{root}/file", f"{root}/node", bool(flags & linux.MS_RDONLY))
         try:
             os.mknod(device, stat.S_IFBLK | 0o600, os.fstat(loop_fd).st_rdev)
-            inside(root, f"/dev/dsk/{disk}", mount_point, kind, flags, options)
+            mount_in_chroot(root, f"/dev/dsk/{disk}", mount_point, kind, flags, options)
         finally:
             os.close(loop_fd)
     finally:
@@ -50,7 +50,7 @@ def mount(disk: str, mount_point: str, kind: str, flags: int, options: str) -> N
             os.rmdir(directory)
 
 
-def inside(root: str, source: str, mount_point: str, kind: str, flags: int, options: str) -> None:
+def mount_in_chroot(root: str, source: str, mount_point: str, kind: str, flags: int, options: str) -> None:
     """Call mount(2) in a child whose root is `root`, so that the mount table shows `source`.
 
     Raise OSError on failure.
@@ -73,18 +73,18 @@ def inside(root: str, source: str, mount_point: str, kind: str, flags: int, opti
         raise OSError(number, f"mount {source} on {mount_point}")
 
 
-def attach(disk: str, path: str, device_file: str, read_only: bool) -> int:
+def attach_loop_device(disk: str, path: str, device_file: str, read_only: bool) -> int:
     """Attach a loop device to the disk and return its descriptor. The device exists for as long as it has a user.
 
     Raise OSError on failure.
     """
-    file = served(disk, path)
+    file = open_through_driver(disk, path)
     try:
         with open("/proc/self/cgroup", encoding="ascii") as group:
             name = f"{group.read().split('sunlab.')[-1].split('/')[0].strip()}:{disk}"
         for _ in range(TRIES):
-            number = control(device_file)
-            loop_fd = opened(device_file, stat.S_IFBLK, os.makedev(7, number))
+            number = find_free_device(device_file)
+            loop_fd = open_device(device_file, stat.S_IFBLK, os.makedev(7, number))
             config = CONFIG.pack(
                 file, SECTOR, 0, 0, 0, 0, 0, 0, 0, 0, AUTOCLEAR | (READ_ONLY if read_only else 0), name.encode()[:63]
             )
@@ -100,7 +100,7 @@ def attach(disk: str, path: str, device_file: str, read_only: bool) -> int:
         os.close(file)
 
 
-def served(disk: str, path: str) -> int:
+def open_through_driver(disk: str, path: str) -> int:
     """Return a descriptor of the disk as the node's driver serves it. Raise OSError on failure.
 
     The FUSE mount behind the descriptor is detached, so it is not visible.
@@ -117,16 +117,16 @@ def served(disk: str, path: str) -> int:
         linux.umount(path, linux.MNT_DETACH)
 
 
-def control(node: str) -> int:
+def find_free_device(node: str) -> int:
     """Return the number of a free loop device."""
-    descriptor = opened(node, stat.S_IFCHR, CONTROL)
+    descriptor = open_device(node, stat.S_IFCHR, CONTROL)
     try:
         return fcntl.ioctl(descriptor, GET_FREE)
     finally:
         os.close(descriptor)
 
 
-def opened(device_file: str, kind: int, device: int) -> int:
+def open_device(device_file: str, kind: int, device: int) -> int:
     """Open a device that has no name in this node, through the temporary device file `device_file`. Return the
     descriptor.
     """

@@ -24,10 +24,10 @@ from sunlab.nfs.client import Client
 from sunlab.nfs.xdr import numbers, opaque
 
 FAILED = 33
-AGAIN = 32
+RETRY = 32
 FIRST_DELAY_S = 5
 LAST_DELAY_S = 120
-PLAIN = (
+FLAG_OPTIONS = (
     "quota",
     "noquota",
     "soft",
@@ -51,7 +51,7 @@ PLAIN = (
     "xattr",
     "noxattr",
 )
-COUNTED = (
+NUMERIC_OPTIONS = (
     "port",
     "rsize",
     "wsize",
@@ -68,14 +68,14 @@ COUNTED = (
 TIMEOUT_TENTHS = 600
 RETRANSMISSIONS = 5
 RETRIES = 10000
-GROUP = "/system/contract/nfs"
+CGROUP = "/system/contract/nfs"
 PR_SET_NAME = 15
 
 
-class Failed(Exception):
+class NfsMountError(Exception):
     """The mount failed. The message follows `nfs mount: `.
 
-    `status` is `AGAIN` if a retry may help, or else `FAILED`.
+    `status` is `RETRY` if a retry may help, or else `FAILED`.
     """
 
     def __init__(self, text: str, status: int = FAILED) -> None:
@@ -83,7 +83,7 @@ class Failed(Exception):
         self.status = status
 
 
-def say(text: str) -> None:
+def print_error(text: str) -> None:
     sys.stderr.write(f"nfs mount: {text}\n")
     sys.stderr.flush()
 
@@ -91,50 +91,50 @@ def say(text: str) -> None:
 def mount(special: str, mount_point: str, opts: list[str], overlay: bool, quiet: bool) -> int:
     """Run `mount -F nfs`. Return the exit status."""
     try:
-        accepted, numeric = sorted_out(special, mount_point, opts, quiet)
-        host, path = split(special)
-    except Failed as error:
-        say(str(error))
+        accepted, numeric = parse_options(special, mount_point, opts, quiet)
+        host, path = split_resource(special)
+    except NfsMountError as error:
+        print_error(str(error))
         return error.status
 
     def attempt() -> int:
         try:
-            attach(special, host, path, mount_point, accepted, numeric, overlay)
-        except Failed as error:
-            say(str(error))
+            try_mount(special, host, path, mount_point, accepted, numeric, overlay)
+        except NfsMountError as error:
+            print_error(str(error))
             return error.status
         return 0
 
     status = attempt()
     tries = numeric.get("retry", RETRIES)
-    return again(mount_point, attempt, tries, "bg" in opts) if status == AGAIN and tries else status
+    return retry_mount(mount_point, attempt, tries, "bg" in opts) if status == RETRY and tries else status
 
 
-def again(mount_point: str, attempt: Callable[[], int], tries: int, background: bool) -> int:
+def retry_mount(mount_point: str, attempt: Callable[[], int], tries: int, background: bool) -> int:
     """Retry a mount whose server did not answer, with growing delays. Return the exit status."""
     if background and os.fork() > 0:
         return 0
-    say(f"{'backgrounding' if background else 'retrying'}: {mount_point}")
+    print_error(f"{'backgrounding' if background else 'retrying'}: {mount_point}")
     delay = FIRST_DELAY_S
     for left in range(tries - 1, -1, -1):
         status = attempt()
         if status == 0:
-            say(f"{mount_point}: mounted OK")
+            print_error(f"{mount_point}: mounted OK")
             return 0
-        if status != AGAIN:
+        if status != RETRY:
             break
         if left:
             time.sleep(delay)
             delay = min(delay * 2, LAST_DELAY_S)
-    say(f"giving up on: {mount_point}")
+    print_error(f"giving up on: {mount_point}")
     return FAILED
 
 
-def split(special: str) -> tuple[str, str]:
-    """Split HOST:PATH or [IPv6]:PATH into the host and the path. Raise `Failed` for any other form."""
+def split_resource(special: str) -> tuple[str, str]:
+    """Split HOST:PATH or [IPv6]:PATH into the host and the path. Raise `NfsMountError` for any other form."""
     host, colon, path = special.partition("]:") if special.startswith("[") else special.partition(":")
     if not colon or not host or "," in host or host == "nfs" and path.startswith("//"):
-        raise Failed(
+        raise NfsMountError(
             "nfs file system; use [host:]path"
             if not colon
             else "sunlab: replicas and URLs are not modelled in this lab"
@@ -142,96 +142,96 @@ def split(special: str) -> tuple[str, str]:
     return host.lstrip("["), path or "/"
 
 
-def sorted_out(special: str, mount_point: str, opts: list[str], quiet: bool) -> tuple[list[str], dict[str, int]]:
-    """Validate the options. Return those for mnttab and the values of the numeric ones, or raise `Failed`."""
+def parse_options(special: str, mount_point: str, opts: list[str], quiet: bool) -> tuple[list[str], dict[str, int]]:
+    """Validate the options. Return those for mnttab and the values of the numeric ones, or raise `NfsMountError`."""
     accepted = []
     numeric = {}
     for option in opts:
         name = option.partition("=")[0]
-        if name in COUNTED:
+        if name in NUMERIC_OPTIONS:
             try:
-                numeric[name] = options.number(option)
+                numeric[name] = options.numeric_value(option)
             except ValueError:
-                raise Failed(f'invalid option: "{option}"') from None
+                raise NfsMountError(f'invalid option: "{option}"') from None
         elif name == "nolargefiles":
-            raise Failed('NFS can\'t support "nolargefiles"')
+            raise NfsMountError('NFS can\'t support "nolargefiles"')
         elif name == "proto" and option not in ("proto=tcp", "proto=tcp6") or name == "sec" and option != "sec=sys":
-            raise Failed(f"sunlab: {option} is not modelled in this lab")
-        elif option not in PLAIN and option not in options.GENERIC and name not in ("proto", "sec"):
+            raise NfsMountError(f"sunlab: {option} is not modelled in this lab")
+        elif option not in FLAG_OPTIONS and option not in options.GENERIC and name not in ("proto", "sec"):
             if not quiet:
                 sys.stderr.write(f'mount: {special} on {mount_point} - WARNING unknown option "{option}"\n')
             continue
         accepted.append(option)
     if numeric.get("vers", 3) != 3:
-        raise Failed(f"sunlab: version {numeric['vers']} is not modelled in this lab; 3 is")
+        raise NfsMountError(f"sunlab: version {numeric['vers']} is not modelled in this lab; 3 is")
     if "remount" in opts:
-        raise Failed("sunlab: remount is not modelled in this lab")
+        raise NfsMountError("sunlab: remount is not modelled in this lab")
     return accepted, numeric
 
 
-def shown(accepted: list[str]) -> str:
+def mnttab_options(accepted: list[str]) -> str:
     """Return the options as mnttab shows them."""
     access = "ro" if options.last_of(accepted, "ro", "rw") == "ro" else "rw"
     rest = [option for option in accepted if option not in ("ro", "rw")]
     return ",".join([access, *rest, *([] if {"xattr", "noxattr"} & set(accepted) else ["xattr"])])
 
 
-def patience(opts: list[str], numeric: dict[str, int]) -> float:
+def operation_timeout(opts: list[str], numeric: dict[str, int]) -> float:
     """Return the time in seconds for which an operation waits for the server. It is infinite for a hard mount."""
     if options.last_of(opts, "soft", "hard", "semisoft") in ("soft", "semisoft"):
         return numeric.get("timeo", TIMEOUT_TENTHS) / 10 * numeric.get("retrans", RETRANSMISSIONS)
     return math.inf
 
 
-def attach(
+def try_mount(
     special: str, host: str, path: str, mount_point: str, accepted: list[str], counts: dict[str, int], overlay: bool
 ) -> None:
-    """Make one attempt to mount the file system and start its client process. Raise `Failed` on error."""
+    """Make one attempt to mount the file system and start its client process. Raise `NfsMountError` on error."""
     try:
         address = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)[0][4][0]
     except socket.gaierror:
-        raise Failed(f"{host}: Unknown host") from None
+        raise NfsMountError(f"{host}: Unknown host") from None
     if not overlay and any(mounted.place == mount_point for mounted in table.read()):
-        raise Failed(f"mount: {mount_point}: Device busy")
-    root = root_handle(host, path, str(address))
-    port = counts.get("port") or port_of(host, str(address), v3.NFS)
+        raise NfsMountError(f"mount: {mount_point}: Device busy")
+    root = fetch_root_handle(host, path, str(address))
+    port = counts.get("port") or query_port(host, str(address), v3.NFS)
     try:
-        descriptor = wire.mount_fuse(mount_point, special, stat.S_IFDIR, flags=options.flags(accepted))
+        descriptor = wire.mount_fuse(mount_point, special, stat.S_IFDIR, flags=options.mount_flags(accepted))
     except OSError as error:
-        raise Failed(f"mount: {mount_point}: {os.strerror(error.errno or errno.EIO)}") from None
-    table.note(mount_point, "nfs", shown(accepted), int(time.time()))
+        raise NfsMountError(f"mount: {mount_point}: {os.strerror(error.errno or errno.EIO)}") from None
+    table.save_note(mount_point, "nfs", mnttab_options(accepted), int(time.time()))
     intr = options.last_of(accepted, "intr", "nointr") != "nointr"
-    begin(Client(descriptor, root, str(address), port, patience(accepted, counts), intr))
+    start_client(Client(descriptor, root, str(address), port, operation_timeout(accepted, counts), intr))
 
 
-def root_handle(host: str, path: str, address: str) -> bytes:
-    """Return the file handle of the path, from the server's mountd. Raise `Failed` on error."""
-    port = port_of(host, address, v3.MOUNT)
+def fetch_root_handle(host: str, path: str, address: str) -> bytes:
+    """Return the file handle of the path, from the server's mountd. Raise `NfsMountError` on error."""
+    port = query_port(host, address, v3.MOUNT)
     try:
         reader = rpc.ask(address, port, v3.MOUNT, 3, v3.MNT, opaque(path.encode()))
         status = reader.number()
     except (OSError, rpc.RpcFailed) as error:
-        raise Failed(f"{host}:{path}: server not responding : {error}", AGAIN) from None
+        raise NfsMountError(f"{host}:{path}: server not responding : {error}", RETRY) from None
     if status:
         texts = {63: "path name is too long", 10004: "operation not supported", 10006: "server fault"}
-        raise Failed(f"{host}:{path}: {texts.get(status) or os.strerror(status)}")
+        raise NfsMountError(f"{host}:{path}: {texts.get(status) or os.strerror(status)}")
     return reader.opaque()
 
 
-def port_of(host: str, address: str, program: int) -> int:
-    """Return the TCP port of version 3 of an RPC program, from the server's rpcbind. Raise `Failed` on error."""
+def query_port(host: str, address: str, program: int) -> int:
+    """Return the TCP port of version 3 of an RPC program, from the server's rpcbind. Raise `NfsMountError` on error."""
     try:
         port = rpc.ask(address, v3.PORTMAP_PORT, v3.PORTMAP, 2, v3.GETPORT, numbers(program, 3, v3.TCP, 0)).number()
     except TimeoutError:
-        raise Failed(f"{host}: : RPC: Rpcbind failure - RPC: Timed out", AGAIN) from None
+        raise NfsMountError(f"{host}: : RPC: Rpcbind failure - RPC: Timed out", RETRY) from None
     except (OSError, rpc.RpcFailed):
-        raise Failed(f"{host}: : RPC: Rpcbind failure - RPC: Unable to receive", AGAIN) from None
+        raise NfsMountError(f"{host}: : RPC: Rpcbind failure - RPC: Unable to receive", RETRY) from None
     if not port:
-        raise Failed(f"{host}: : RPC: Program not registered", AGAIN)
+        raise NfsMountError(f"{host}: : RPC: Program not registered", RETRY)
     return port
 
 
-def begin(client: Client) -> None:
+def start_client(client: Client) -> None:
     """Fork the process that serves the mount. It belongs to the system, not to the caller's session or contract."""
     sys.stdout.flush()
     sys.stderr.flush()
@@ -240,8 +240,8 @@ def begin(client: Client) -> None:
         return
     try:
         os.setsid()
-        os.makedirs(GROUP, exist_ok=True)
-        with open(f"{GROUP}/cgroup.procs", "w", encoding="ascii") as procs:
+        os.makedirs(CGROUP, exist_ok=True)
+        with open(f"{CGROUP}/cgroup.procs", "w", encoding="ascii") as procs:
             procs.write("0")
         ctypes.CDLL(None).prctl(PR_SET_NAME, b"sunlab-nfs", 0, 0, 0)
         for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):

@@ -34,7 +34,7 @@ FLAGS = {
 SHOWN = {"ro": "", "rw": "", "suid": "", "nosuid": "", "setuid": "", "nosetuid": "", "devices": "", "nodevices": ""}
 
 
-def number(option: str) -> int:
+def numeric_value(option: str) -> int:
     """Return the number N of an option NAME=N. Raise ValueError if N is not a number."""
     value = option.partition("=")[2]
     if not value.isdigit():
@@ -46,7 +46,7 @@ def split(text: str) -> list[str]:
     return [option for option in text.split(",") if option]
 
 
-def flags(opts: list[str]) -> int:
+def mount_flags(opts: list[str]) -> int:
     """Return the flags of mount(2) for the options."""
     bits = 0
     for option in opts:
@@ -59,7 +59,7 @@ def last_of(opts: list[str], *pair: str) -> str:
     return next((option for option in reversed(opts) if option in pair), "")
 
 
-def told(options: str, verbose: bool) -> str:
+def format_for_listing(options: str, verbose: bool) -> str:
     """Format the options as mount(8) lists them, such as read/write/setuid/devices.
 
     `verbose` selects the form of `mount -v`, which writes read-only with a hyphen.

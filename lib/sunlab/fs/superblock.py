@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import struct
 
-AT = 1024
+OFFSET = 1024
 SIZE = 1024
 MAGIC = 0xEF53
 VALID = 1
@@ -26,17 +26,17 @@ class Superblock:
         state = struct.unpack_from("<H", data, 58)[0]
         compatible, incompatible = struct.unpack_from("<II", data, 92)
         self.last_mounted = data[136:200].split(b"\0")[0].decode(errors="replace")
-        self.logs = bool(compatible & HAS_JOURNAL)
-        self.unrolled = bool(incompatible & RECOVER)
+        self.has_log = bool(compatible & HAS_JOURNAL)
+        self.needs_log_replay = bool(incompatible & RECOVER)
         if state & ERRORS:
             self.state = "bad"
-        elif self.logs and (self.unrolled or state & VALID):
+        elif self.has_log and (self.needs_log_replay or state & VALID):
             self.state = "logging"
         else:
             self.state = "clean" if state & VALID else "active"
 
     @property
-    def okay(self) -> bool:
+    def is_mountable(self) -> bool:
         """Whether the file system may be mounted read/write (ufs_vfsops.c, mountfs())."""
         return self.state in ("clean", "logging")
 
@@ -52,6 +52,6 @@ def read(device: str) -> Superblock | None:
     """Return the superblock of the device, or None if it has no UFS. Raise OSError if the device cannot be read."""
     descriptor = os.open(device, os.O_RDONLY | os.O_CLOEXEC)
     try:
-        return decode(os.pread(descriptor, SIZE, AT))
+        return decode(os.pread(descriptor, SIZE, OFFSET))
     finally:
         os.close(descriptor)

@@ -9,7 +9,7 @@ import os
 
 NOTES = "/run/sunlab-mounts"
 #: Mount point -> special and type, for the system mounts that Solaris also has. Linux does not know these specials.
-OWN = {
+SYSTEM_MOUNTS = {
     "/": ("sunlab", "lofs"),
     "/proc": ("proc", "proc"),
     "/dev": ("/devices", "dev"),
@@ -22,7 +22,7 @@ ZFS_OPTIONS = "devices,setuid,nonbmand,exec,xattr,atime"
 ESCAPES = (("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\"))
 
 
-class Mounted:
+class MnttabEntry:
     """An entry of the mount table.
 
     `options` is comma-separated as in mnttab, and `device` is st_dev. `point` is the mount point as Solaris shows it,
@@ -46,61 +46,61 @@ class Mounted:
         return "ro" in self.options.split(",")
 
 
-def plain(text: str) -> str:
+def unescape(text: str) -> str:
     """Decode the octal escapes in a field of mountinfo."""
     for escape, char in ESCAPES:
         text = text.replace(escape, char)
     return text
 
 
-def rows(text: str, notes: dict[str, str], boot_time: int) -> list[Mounted]:
+def parse_mountinfo(text: str, notes: dict[str, str], boot_time: int) -> list[MnttabEntry]:
     """Return the entries of mnttab, oldest first, from the text of mountinfo (proc(5)) and the notes."""
     entries = []
     for line in text.splitlines():
         before, _, after = line.partition(" - ")
         number, _, device, _, path, flags = before.split(" ")[:6]
         kind, source = after.split(" ")[:2]
-        description = shown(plain(path), kind, plain(source), notes.get(number, ""))
+        description = describe_mount(unescape(path), kind, unescape(source), notes.get(number, ""))
         if description is None:
             continue
         major, minor = (int(part) for part in device.split(":"))
         dev = os.makedev(major, minor)
         special, kind, options, time = description
         options = options or f"{'ro' if 'ro' in flags.split(',') else 'rw'},{ZFS_OPTIONS}"
-        point = SHOWN_AS.get(plain(path), plain(path))
+        point = SHOWN_AS.get(unescape(path), unescape(path))
         entries.append(
-            Mounted(special, point, kind, f"{options},dev={dev:x}", time or boot_time, dev, plain(path), number)
+            MnttabEntry(special, point, kind, f"{options},dev={dev:x}", time or boot_time, dev, unescape(path), number)
         )
     return entries
 
 
-def shown(path: str, kind: str, source: str, note: str) -> tuple[str, str, str, int] | None:
+def describe_mount(path: str, kind: str, source: str, note: str) -> tuple[str, str, str, int] | None:
     """Return the special, type, options and time of a mount, or None if it is one of the lab's hidden mounts."""
     if note:
         header, _, special = note.partition("\n")
         kind, time, options = header.split(" ", 2)
         return special or source, kind, options, int(time)
-    if path in OWN:
-        special, kind = OWN[path]
+    if path in SYSTEM_MOUNTS:
+        special, kind = SYSTEM_MOUNTS[path]
         return special, kind, "", 0
     if kind in ("fuse", "fuse.zfs") and not source.startswith("/") and ":" not in source:
         return source, "zfs", "", 0
     return None
 
 
-def note(path: str, kind: str, options: str, now: int, special: str = "") -> None:
+def save_note(path: str, kind: str, options: str, now: int, special: str = "") -> None:
     """Store a note for the newest mount on `path`. Raise OSError on failure.
 
     `special` is needed only if the kernel does not report it.
     """
     os.makedirs(NOTES, exist_ok=True)
-    number = newest(path)
+    number = newest_mount_id(path)
     with open(f"{NOTES}/{number}.new", "w", encoding="utf-8") as file:
         file.write(f"{kind} {now} {options}" + (f"\n{special}" if special else ""))
     os.replace(f"{NOTES}/{number}.new", f"{NOTES}/{number}")
 
 
-def forget(number: str) -> None:
+def delete_note(number: str) -> None:
     """Delete the note of an unmounted file system, because the kernel may reuse its mount ID."""
     try:
         os.unlink(f"{NOTES}/{number}")
@@ -108,14 +108,14 @@ def forget(number: str) -> None:
         pass
 
 
-def newest(path: str) -> str:
+def newest_mount_id(path: str) -> str:
     """Return the kernel's ID of the newest mount on `path`. Raise OSError, or LookupError if there is none."""
     with open("/proc/self/mountinfo", encoding="utf-8") as file:
-        numbers = [line.split(" ")[0] for line in file if plain(line.split(" ")[4]) == path]
+        numbers = [line.split(" ")[0] for line in file if unescape(line.split(" ")[4]) == path]
     return numbers[-1]
 
 
-def read() -> list[Mounted]:
+def read() -> list[MnttabEntry]:
     """Return this node's mount table. Raise OSError on failure."""
     notes = {}
     if os.path.isdir(NOTES):
@@ -124,10 +124,10 @@ def read() -> list[Mounted]:
                 with open(f"{NOTES}/{name}", encoding="utf-8") as file:
                     notes[name] = file.read()
     with open("/proc/self/mountinfo", encoding="utf-8") as file:
-        return rows(file.read(), notes, int(os.stat("/proc/1").st_ctime))
+        return parse_mountinfo(file.read(), notes, int(os.stat("/proc/1").st_ctime))
 
 
-def in_zones() -> set[int]:
+def devices_in_zones() -> set[int]:
     """Return the devices of the file systems that running zones have mounted: their roots and their lofs mounts."""
     from sunlab.zones import registry
 
@@ -143,7 +143,7 @@ def in_zones() -> set[int]:
     return devices
 
 
-def last(mounts: list[Mounted], special: str = "", point: str = "") -> Mounted | None:
+def find_newest(mounts: list[MnttabEntry], special: str = "", point: str = "") -> MnttabEntry | None:
     """Return the newest mount that matches the given special and mount point, or None."""
     return next(
         (mounted for mounted in reversed(mounts) if special in ("", mounted.special) and point in ("", mounted.point)),

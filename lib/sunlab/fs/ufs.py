@@ -17,7 +17,7 @@ from sunlab.fs import loop, options, superblock, table
 DSK = "/dev/dsk/"
 RDSK = "/dev/rdsk/"
 REFUSED = 32
-KNOWN = (
+UFS_OPTIONS = (
     "dfratime",
     "nodfratime",
     "forcedirectio",
@@ -52,16 +52,16 @@ mount [-F ufs] [generic options] [-o suboptions] {special | mount_point}
 """
 
 
-def known(option: str) -> bool:
-    return option in KNOWN or option in options.GENERIC or option.partition("=")[0] == "onerror"
+def is_known_option(option: str) -> bool:
+    return option in UFS_OPTIONS or option in options.GENERIC or option.partition("=")[0] == "onerror"
 
 
-def wrong_value(opts: list[str]) -> bool:
+def has_invalid_onerror(opts: list[str]) -> bool:
     """Return whether onerror has a value other than panic, lock or umount."""
     return any(option.startswith("onerror=") and option[8:] not in ("panic", "lock", "umount") for option in opts)
 
 
-def kept(opts: list[str], is_logging: bool) -> str:
+def mnttab_options(opts: list[str], is_logging: bool) -> str:
     """Return the options of the mount as mnttab shows them."""
     read_only = options.last_of(opts, "ro", "rw") == "ro"
     shown = ["ro" if read_only else "rw"]
@@ -79,7 +79,7 @@ def kept(opts: list[str], is_logging: bool) -> str:
     return ",".join([*shown, next((option for option in opts if option.startswith("onerror=")), "onerror=panic")])
 
 
-def sentences(number: int, special: str, mount_point: str) -> tuple[str, str]:
+def failure_messages(number: int, special: str, mount_point: str) -> tuple[str, str]:
     """Return the text for standard error and for standard output when a mount fails with this errno (rpterr())."""
     if number == errno.ENOSPC:
         return (
@@ -101,7 +101,7 @@ def sentences(number: int, special: str, mount_point: str) -> tuple[str, str]:
 
 def mount(special: str, mount_point: str, opts: list[str], overlay: bool, quiet: bool) -> int:
     """Run `mount -F ufs`. Return the exit status."""
-    if wrong_value(opts):
+    if has_invalid_onerror(opts):
         sys.stdout.write(USAGE)
         return REFUSED
     try:
@@ -109,9 +109,9 @@ def mount(special: str, mount_point: str, opts: list[str], overlay: bool, quiet:
         if "remount" in opts:
             is_logging = remount(special, mount_point, opts)
         else:
-            is_logging = attach(special, mount_point, opts, overlay)
+            is_logging = mount_device(special, mount_point, opts, overlay)
     except OSError as error:
-        err, out = sentences(error.errno or errno.EIO, special, mount_point)
+        err, out = failure_messages(error.errno or errno.EIO, special, mount_point)
         sys.stderr.write(err)
         sys.stdout.write(out)
         return REFUSED
@@ -120,14 +120,14 @@ def mount(special: str, mount_point: str, opts: list[str], overlay: bool, quiet:
             f"{mount_point}: No space left on device\nCould not enable logging for {mount_point} on {special}.\n"
         )
     for option in () if quiet else opts:
-        if not known(option):
+        if not is_known_option(option):
             sys.stderr.write(
                 f'mount: {special} on {mount_point} - WARNING ignoring option "{option.partition("=")[0]}"\n'
             )
     return 0
 
 
-def attach(special: str, mount_point: str, opts: list[str], overlay: bool) -> bool | None:
+def mount_device(special: str, mount_point: str, opts: list[str], overlay: bool) -> bool | None:
     """Mount the file system. Return whether it is logging, or None if there is no space for a log.
 
     Raise OSError with the errno that Solaris would give.
@@ -142,40 +142,44 @@ def attach(special: str, mount_point: str, opts: list[str], overlay: bool) -> bo
     os.stat(special)
     if not special.startswith(DSK):
         raise OSError(errno.ENOTBLK, "sunlab: only the node's disks are modelled")
-    if table.last(mounts, special=special) or not overlay and any(mounted.place == mount_point for mounted in mounts):
+    if (
+        table.find_newest(mounts, special=special)
+        or not overlay
+        and any(mounted.place == mount_point for mounted in mounts)
+    ):
         raise OSError(errno.EBUSY, special)
     sblock = superblock.read(special)
     if sblock is None:
         raise OSError(errno.EINVAL, "not a UFS")
     read_only = options.last_of(opts, "ro", "rw") == "ro"
-    if not sblock.okay and not read_only:
+    if not sblock.is_mountable and not read_only:
         raise OSError(errno.ENOSPC, sblock.state)
     is_logging = (
-        sblock.logs if read_only else log_as_asked(special, sblock, options.last_of(opts, "logging", "nologging"))
+        sblock.has_log if read_only else set_logging(special, sblock, options.last_of(opts, "logging", "nologging"))
     )
-    flags = options.flags(opts)
+    flags = options.mount_flags(opts)
     # A dirty file system may be mounted read-only. Its log, if it has one, is not replayed.
     loop.mount(
         os.path.basename(special),
         mount_point,
         "ext4",
         flags,
-        "errors=continue" + (",noload" if read_only and sblock.unrolled else ""),
+        "errors=continue" + (",noload" if read_only and sblock.needs_log_replay else ""),
     )
-    table.note(mount_point, "ufs", kept(opts, bool(is_logging)), int(time.time()))
+    table.save_note(mount_point, "ufs", mnttab_options(opts, bool(is_logging)), int(time.time()))
     return is_logging
 
 
-def log_as_asked(special: str, sblock: superblock.Superblock, requested: str) -> bool | None:
+def set_logging(special: str, sblock: superblock.Superblock, requested: str) -> bool | None:
     """Create or remove the log of an unmounted file system, as requested.
 
     Return whether the file system is logging, or None if the log could not be created.
     """
     wanted = requested != "nologging"
-    if sblock.logs == wanted:
+    if sblock.has_log == wanted:
         return wanted
     raw = RDSK + os.path.basename(special)
-    if sblock.unrolled and spawn.run(["/usr/sbin/e2fsck", "-p", "-E", "journal_only", raw])[0] > 1:
+    if sblock.needs_log_replay and spawn.run(["/usr/sbin/e2fsck", "-p", "-E", "journal_only", raw])[0] > 1:
         raise OSError(errno.EIO, "the log cannot be rolled")
     status, _ = spawn.run(["/usr/sbin/tune2fs", "-O", "has_journal" if wanted else "^has_journal", raw])
     if status != 0 and not wanted:
@@ -185,7 +189,7 @@ def log_as_asked(special: str, sblock: superblock.Superblock, requested: str) ->
 
 def remount(special: str, mount_point: str, opts: list[str]) -> bool:
     """Change the options of a mounted file system. Return whether it is logging, or raise OSError."""
-    mounted = table.last(table.read(), point=mount_point)
+    mounted = table.find_newest(table.read(), point=mount_point)
     if mounted is None or mounted.kind != "ufs" or mounted.special != special:
         raise OSError(errno.ENOENT if mounted is None else errno.EINVAL, mount_point)
     is_logging = "logging" in mounted.options.split(",")
@@ -195,6 +199,6 @@ def remount(special: str, mount_point: str, opts: list[str]) -> bool:
         raise OSError(errno.ENOTSUP, mount_point)
     # As on Solaris, a remount can only change read-only to read/write.
     rest = [option for option in opts if option != "ro"]
-    linux.mount("none", mount_point, "", options.flags([*rest, "remount"]))
-    table.note(mount_point, "ufs", kept(rest, is_logging), int(time.time()))
+    linux.mount("none", mount_point, "", options.mount_flags([*rest, "remount"]))
+    table.save_note(mount_point, "ufs", mnttab_options(rest, is_logging), int(time.time()))
     return is_logging

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-SPECIAL = 20
-POINT = 19
-DEVICE = 18
-BLOCKS = 8
-CAPACITY = 9
+SPECIAL_WIDTH = 20
+POINT_WIDTH = 19
+DEVICE_WIDTH = 18
+BLOCKS_WIDTH = 8
+CAPACITY_WIDTH = 9
 
 
 class Space:
@@ -37,7 +37,7 @@ class Space:
         return number * self.unit // 512
 
 
-def scaled(number: int, unit: int) -> str:
+def format_size(number: int, unit: int) -> str:
     """Format a size with a unit letter, and with one decimal if it is below 10."""
     number = number * unit // 1024
     before = 0
@@ -54,45 +54,57 @@ def scaled(number: int, unit: int) -> str:
 def header_k(posix: bool) -> str:
     if posix:
         return (
-            f"{'Filesystem':<{SPECIAL}} {'1024-blocks':>11} {'Used':>11} {'Available':>10} {'Capacity':<9} Mounted on\n"
+            f"{'Filesystem':<{SPECIAL_WIDTH}} {'1024-blocks':>11} {'Used':>11} {'Available':>10} {'Capacity':<9} "
+            "Mounted on\n"
         )
-    return f"{'Filesystem':<{SPECIAL}} {'kbytes':>7} {'used':>7} {'avail':>6} {'capacity':<{CAPACITY}} Mounted on\n"
+    return (
+        f"{'Filesystem':<{SPECIAL_WIDTH}} {'kbytes':>7} {'used':>7} {'avail':>6} {'capacity':<{CAPACITY_WIDTH}} "
+        "Mounted on\n"
+    )
 
 
 def header_h(posix: bool) -> str:
     if posix:
         return (
-            f"{'Filesystem':<{SPECIAL}} {'Size':>6} {'Used':>6} {'Available':>10} {'Capacity':<{CAPACITY}} Mounted on\n"
+            f"{'Filesystem':<{SPECIAL_WIDTH}} {'Size':>6} {'Used':>6} {'Available':>10} "
+            f"{'Capacity':<{CAPACITY_WIDTH}} Mounted on\n"
         )
-    return f"{'Filesystem':<{SPECIAL}} {'size':>6} {'used':>6} {'avail':>6} {'capacity':<{CAPACITY}} Mounted on\n"
+    return (
+        f"{'Filesystem':<{SPECIAL_WIDTH}} {'size':>6} {'used':>6} {'avail':>6} {'capacity':<{CAPACITY_WIDTH}} "
+        "Mounted on\n"
+    )
 
 
 def row_k(special: str, point: str, space: Space, posix: bool) -> str:
     width, avail = (11, 10) if posix else (7, 6)
     size, used, available = (space.kilobytes(blocks) for blocks in (space.blocks, space.used, space.available))
     return (
-        f"{special:<{SPECIAL}} {size:>{width}} {used:>{width}} {available:>{avail}} {space.capacity:<{CAPACITY}} "
+        f"{special:<{SPECIAL_WIDTH}} {size:>{width}} {used:>{width}} {available:>{avail}} "
+        f"{space.capacity:<{CAPACITY_WIDTH}} "
         f"{point}\n"
     )
 
 
 def row_h(special: str, point: str, space: Space, posix: bool) -> str:
     avail = 10 if posix else 6
-    size, used, available = (scaled(blocks, space.unit) for blocks in (space.blocks, space.used, space.available))
-    return f"{special:<{SPECIAL}} {size:>6} {used:>6} {available:>{avail}} {space.capacity:<{CAPACITY}} {point}\n"
+    size, used, available = (format_size(blocks, space.unit) for blocks in (space.blocks, space.used, space.available))
+    return (
+        f"{special:<{SPECIAL_WIDTH}} {size:>6} {used:>6} {available:>{avail}} {space.capacity:<{CAPACITY_WIDTH}} "
+        f"{point}\n"
+    )
 
 
-def row(special: str, point: str, space: Space) -> str:
+def default_row(special: str, point: str, space: Space) -> str:
     """Return the row that df prints without options."""
     return (
-        f"{point:<{POINT}}({special:<{DEVICE}}):{space.sectors(space.free):>{BLOCKS}} blocks "
-        f"{space.free_files:>{BLOCKS}} files\n"
+        f"{point:<{POINT_WIDTH}}({special:<{DEVICE_WIDTH}}):{space.sectors(space.free):>{BLOCKS_WIDTH}} blocks "
+        f"{space.free_files:>{BLOCKS_WIDTH}} files\n"
     )
 
 
 def rows_t(special: str, point: str, space: Space) -> str:
     return (
-        f"{point:<{POINT}}({special:<{DEVICE}}): {space.sectors(space.free):>{BLOCKS}} blocks "
-        f"{space.free_files:>{BLOCKS}} files\n{'total':>{POINT + DEVICE + 2}}: "
-        f"{space.sectors(space.blocks):>{BLOCKS}} blocks {space.files:>{BLOCKS}} files\n"
+        f"{point:<{POINT_WIDTH}}({special:<{DEVICE_WIDTH}}): {space.sectors(space.free):>{BLOCKS_WIDTH}} blocks "
+        f"{space.free_files:>{BLOCKS_WIDTH}} files\n{'total':>{POINT_WIDTH + DEVICE_WIDTH + 2}}: "
+        f"{space.sectors(space.blocks):>{BLOCKS_WIDTH}} blocks {space.files:>{BLOCKS_WIDTH}} files\n"
     )

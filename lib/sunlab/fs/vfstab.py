@@ -7,7 +7,7 @@ REMOTE = "/etc/dfs/fstypes"
 LOCAL = "/etc/default/fs"
 
 
-class Entry:
+class VfstabEntry:
     """A line of vfstab. `raw` is the device to fsck. A field that is `-` in the file is "" here."""
 
     def __init__(
@@ -22,7 +22,7 @@ class Entry:
         self.options = options
 
 
-def entries(text: str) -> tuple[list[Entry], list[tuple[str, str]]]:
+def parse_vfstab(text: str) -> tuple[list[VfstabEntry], list[tuple[str, str]]]:
     """Parse a vfstab. Return its entries and its malformed lines.
 
     Each malformed line is given as its first field, and "few" or "many" for its number of fields.
@@ -36,11 +36,13 @@ def entries(text: str) -> tuple[list[Entry], list[tuple[str, str]]]:
         if len(fields) != 7:
             malformed.append((fields[0], "few" if len(fields) < 7 else "many"))
             continue
-        parsed.append(Entry(*("" if field == "-" else field for field in fields)))
+        parsed.append(VfstabEntry(*("" if field == "-" else field for field in fields)))
     return parsed, malformed
 
 
-def match(candidates: list[Entry], special: str = "", point: str = "", kind: str = "", raw: str = "") -> Entry | None:
+def match(
+    candidates: list[VfstabEntry], special: str = "", point: str = "", kind: str = "", raw: str = ""
+) -> VfstabEntry | None:
     """Return the first entry that matches all the given fields, or None (getvfsany(3C))."""
     return next(
         (
@@ -55,19 +57,19 @@ def match(candidates: list[Entry], special: str = "", point: str = "", kind: str
     )
 
 
-def read(path: str = FILE) -> tuple[list[Entry], list[tuple[str, str]]]:
+def read(path: str = FILE) -> tuple[list[VfstabEntry], list[tuple[str, str]]]:
     """Return the entries and the malformed lines of the file. Raise OSError if it cannot be read."""
     with open(path, encoding="utf-8") as file:
-        return entries(file.read())
+        return parse_vfstab(file.read())
 
 
-def default_kind(special: str) -> str:
+def default_type(special: str) -> str:
     """Return the type for a special that is not in vfstab (default_fs(5)).
 
     HOST:PATH has the first remote type, and any other special has the default local type.
     """
     if ":" in special:
-        return (remote_kinds() or ["nfs"])[0]
+        return (remote_types() or ["nfs"])[0]
     try:
         with open(LOCAL, encoding="utf-8") as file:
             return next((line.strip()[6:] for line in file if line.startswith("LOCAL=")), "ufs")
@@ -75,7 +77,7 @@ def default_kind(special: str) -> str:
         return "ufs"
 
 
-def remote_kinds() -> list[str]:
+def remote_types() -> list[str]:
     """Return the types of remote file systems."""
     try:
         with open(REMOTE, encoding="utf-8") as file:

@@ -13,7 +13,7 @@ from sunlab.spawn import run
 
 SOCKET = "/run/zfs/zfs_socket"
 MOUNT = 6  # MOUNT_REQ of zfsfuse_cmdtype_t
-REFUSED = """filesystem '{name}' cannot be mounted using 'mount -F zfs'
+NOT_LEGACY_MESSAGE = """filesystem '{name}' cannot be mounted using 'mount -F zfs'
 Use 'zfs set mountpoint={place}' instead.
 If you must use 'mount -F zfs' or /etc/vfstab, use 'zfs set mountpoint=legacy'.
 See zfs(8) for more information.
@@ -27,18 +27,18 @@ def mount(name: str, place: str) -> int:
         sys.stderr.write(output)
         return 1
     if output.strip() != "legacy":
-        sys.stderr.write(REFUSED.format(name=name, place=place))
+        sys.stderr.write(NOT_LEGACY_MESSAGE.format(name=name, place=place))
         return 1
     if os.listdir(place):
         sys.stderr.write(f"cannot mount '{name}': directory is not empty\n")
         return 1
-    error_number = ask(name, place)
+    error_number = request_mount(name, place)
     if error_number:
         sys.stderr.write(f"mount failed: {os.strerror(error_number)}\n")
     return 1 if error_number else 0
 
 
-def ask(name: str, place: str) -> int:
+def request_mount(name: str, place: str) -> int:
     """Ask zfs-fuse to mount the file system. Return 0 or an errno. Raise OSError if zfs-fuse cannot be reached."""
     import _socket
 

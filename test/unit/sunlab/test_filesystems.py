@@ -26,7 +26,7 @@ def test_the_mount_table_has_what_solaris_has_and_nothing_of_the_lab() -> None:
         "36": "nfs 1700000001 rw,hard",
         "37": "lofs 1700000002 rw\n/tank/my home/ann",
     }
-    found = table.rows(MOUNTINFO, notes, 5)
+    found = table.parse_mountinfo(MOUNTINFO, notes, 5)
     assert [(one.special, one.point, one.kind) for one in found] == [
         ("sunlab", "/", "lofs"),
         ("proc", "/proc", "proc"),
@@ -38,12 +38,12 @@ def test_the_mount_table_has_what_solaris_has_and_nothing_of_the_lab() -> None:
     ]
     assert (found[4].options, found[4].time, found[4].read_only) == ("rw,intr,logging,dev=700", 1700000000, False)
     assert found[3].read_only
-    assert table.last(found, special="nas:/export") is found[5]
-    assert table.last(found, point="/nowhere") is None
+    assert table.find_newest(found, special="nas:/export") is found[5]
+    assert table.find_newest(found, point="/nowhere") is None
 
 
 def test_vfstab_is_read_and_lines_of_another_length_are_told() -> None:
-    found, wrong = vfstab.entries(
+    found, wrong = vfstab.parse_vfstab(
         "#device x\n\n/dev/dsk/a /dev/rdsk/a /mnt ufs 2 yes logging\nfd - /dev/fd\n"
         "a b c d e f g h\nnas:/x - /far nfs - no -\n"
     )
@@ -67,23 +67,23 @@ def test_vfstab_is_read_and_lines_of_another_length_are_told() -> None:
     ],
 )
 def test_options_are_shown_as_mount_does(said: str, shown: str) -> None:
-    assert options.told(said, False) == shown
+    assert options.format_for_listing(said, False) == shown
 
 
 def test_mount_v_writes_read_only_with_a_hyphen() -> None:
-    assert options.told("ro", True) == "read-only/setuid/devices"
+    assert options.format_for_listing("ro", True) == "read-only/setuid/devices"
     assert options.without_device("rw,dev=700,x") == "rw,x"
 
 
 def test_the_later_of_two_options_counts() -> None:
-    assert options.flags(["ro", "rw"]) == 0
-    assert options.flags(["rw", "ro", "noexec"]) == 9
+    assert options.mount_flags(["ro", "rw"]) == 0
+    assert options.mount_flags(["rw", "ro", "noexec"]) == 9
 
 
 def test_what_is_kept_of_a_ufs_mount() -> None:
-    assert ufs.kept([], True) == "rw,intr,largefiles,logging,xattr,onerror=panic"
-    assert ufs.kept(["ro"], True) == "ro,intr,largefiles,xattr,onerror=panic"
-    assert ufs.kept(["noatime", "onerror=lock"], False) == "rw,noatime,intr,largefiles,xattr,onerror=lock"
+    assert ufs.mnttab_options([], True) == "rw,intr,largefiles,logging,xattr,onerror=panic"
+    assert ufs.mnttab_options(["ro"], True) == "ro,intr,largefiles,xattr,onerror=panic"
+    assert ufs.mnttab_options(["noatime", "onerror=lock"], False) == "rw,noatime,intr,largefiles,xattr,onerror=lock"
 
 
 def block(state: int = 1, compatible: int = 4, incompatible: int = 0) -> bytes:
@@ -108,7 +108,7 @@ def block(state: int = 1, compatible: int = 4, incompatible: int = 0) -> bytes:
 def test_the_state_of_a_ufs_says_whether_it_may_be_mounted(data: bytes, state: str, okay: bool) -> None:
     found = superblock.decode(data)
     assert found is not None
-    assert (found.state, found.okay, found.last_mounted) == (state, okay, "/mnt")
+    assert (found.state, found.is_mountable, found.last_mounted) == (state, okay, "/mnt")
 
 
 def test_something_else_is_no_ufs() -> None:
@@ -129,7 +129,7 @@ def test_something_else_is_no_ufs() -> None:
     ],
 )
 def test_a_number_is_scaled_as_df_h_does(number: int, unit: int, shown: str) -> None:
-    assert usage.scaled(number, unit) == shown
+    assert usage.format_size(number, unit) == shown
 
 
 def test_rows_of_df_have_each_systems_widths() -> None:
@@ -138,7 +138,7 @@ def test_rows_of_df_have_each_systems_widths() -> None:
     assert usage.row_k("tank", "/tank", space, True) == (
         "tank                        1000         600        300    67%    /tank\n"
     )
-    assert usage.row("tank", "/tank", space) == (
+    assert usage.default_row("tank", "/tank", space) == (
         "/tank              (tank              ):     800 blocks       40 files\n"
     )
     assert usage.header_h(False).split() == ["Filesystem", "size", "used", "avail", "capacity", "Mounted", "on"]
@@ -146,8 +146,8 @@ def test_rows_of_df_have_each_systems_widths() -> None:
 
 def test_the_sums_of_fsck_are_in_kilobytes() -> None:
     said = "e2fsck 1.47\nPass 1\n/dev/rdsk/c0: 12/16384 files (8.3% non-contiguous), 100/1000 blocks\n"
-    assert check.sums_of(said, 4) == "3 files, 400 used, 3600 free (0 frags, 450 blocks, 8.3% fragmentation)\n"
-    assert check.own_words(said + "Inode 12 is bad\n", "/dev/rdsk/c0") == ["Inode 12 is bad"]
+    assert check.format_summary(said, 4) == "3 files, 400 used, 3600 free (0 frags, 450 blocks, 8.3% fragmentation)\n"
+    assert check.problem_lines(said + "Inode 12 is bad\n", "/dev/rdsk/c0") == ["Inode 12 is bad"]
 
 
 def test_newfs_shows_the_geometry_of_an_efi_label() -> None:

@@ -75,11 +75,11 @@ def test_a_directory_is_told_as_far_as_there_is_room() -> None:
 
 
 def test_the_options_of_a_mount_say_how_long_it_waits() -> None:
-    assert nfs.patience([], {}) == float("inf")
-    assert nfs.patience(["soft"], {}) == 300.0
-    assert nfs.patience(["soft", "hard"], {}) == float("inf")
-    assert nfs.patience(["soft"], {"timeo": 5, "retrans": 2}) == 1.0
-    assert nfs.shown(["ro", "soft"]) == "ro,soft,xattr"
+    assert nfs.operation_timeout([], {}) == float("inf")
+    assert nfs.operation_timeout(["soft"], {}) == 300.0
+    assert nfs.operation_timeout(["soft", "hard"], {}) == float("inf")
+    assert nfs.operation_timeout(["soft"], {"timeo": 5, "retrans": 2}) == 1.0
+    assert nfs.mnttab_options(["ro", "soft"]) == "ro,soft,xattr"
 
 
 @pytest.mark.parametrize(
@@ -87,13 +87,13 @@ def test_the_options_of_a_mount_say_how_long_it_waits() -> None:
     [("filer:/export", ("filer", "/export")), ("filer:", ("filer", "/")), ("[fd00::1]:/x", ("fd00::1", "/x"))],
 )
 def test_a_resource_is_a_host_and_a_path(special: str, found: "tuple[str, str]") -> None:
-    assert nfs.split(special) == found
+    assert nfs.split_resource(special) == found
 
 
 @pytest.mark.parametrize("special", ["/export", "a,b:/x", "nfs://filer/x"])
 def test_what_is_no_resource_is_refused(special: str) -> None:
-    with pytest.raises(nfs.Failed):
-        nfs.split(special)
+    with pytest.raises(nfs.NfsMountError):
+        nfs.split_resource(special)
 
 
 def test_a_lab_file_has_a_nas(tmp_path: Path) -> None:
