@@ -24,7 +24,7 @@ from typing import Callable, Iterator, Optional, Sequence
 
 from sunlab.holdlwps import add_fork_model
 from sunlab.ips.installation import Installation
-from sunlab.ips.installation import merged as merged
+from sunlab.ips.installation import to_merged_usr as to_merged_usr
 from sunlab.ips.manifest import Action, Manifest
 from sunlab.platform import PLATFORMS
 from sunlab.standin import build as standin

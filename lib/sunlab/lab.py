@@ -431,7 +431,7 @@ def _build(spec: Spec, places: LabPaths) -> None:
         (directory / "upper/etc/ipadm/ipadm.conf").write_text(init.initial_ipadm_conf(node.addresses))
         image.add_platform(node.platform, directory / "upper")
         for file in spec.files:
-            target = directory / "upper" / image.merged(file.target.lstrip("/"))
+            target = directory / "upper" / image.to_merged_usr(file.target.lstrip("/"))
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(file.source, target)
             target.chmod(file.mode)

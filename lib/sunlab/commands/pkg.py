@@ -64,7 +64,7 @@ def uninstall(argv: list[str]) -> int:
     with _lock_image() as installation:
         if "-I" not in options:
             plan.check_children(installation, has_temporary_origins=False)
-        return _execute(installation, options, [], plan.to_uninstall(installation, patterns), lambda _: b"")
+        return _execute(installation, options, [], plan.plan_uninstall(installation, patterns), lambda _: b"")
 
 
 def _execute(
@@ -82,9 +82,9 @@ def _execute(
     if "-n" in options:
         return 0
     actuators = Actuators(installation.difference(install, remove))
-    actuators.before()
+    actuators.run_before()
     salvaged = installation.change(install, remove, payload)
-    actuators.after()
+    actuators.run_after()
     if salvaged:
         _print_unless_quiet(options, "The following unexpected or editable files and directories were salvaged:")
     for path, destination in salvaged:
@@ -100,7 +100,7 @@ def _print_unless_quiet(options: Options, text: str) -> None:
 def _select_installed(patterns: Sequence[str], subcommand: str) -> tuple[list[Manifest], int]:
     """Return the installed packages that match the patterns, and the exit status."""
     installation = Installation()
-    matches = {pattern: plan.installed_matching(installation, pattern) for pattern in patterns or ["*"]}
+    matches = {pattern: plan.find_installed(installation, pattern) for pattern in patterns or ["*"]}
     names = sorted({fmri.name for fmris in matches.values() for fmri in fmris})
     unmatched = [pattern for pattern, fmris in matches.items() if not fmris]
     if unmatched:

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from sunlab.ips.command import USAGE, parse, required, run
+from sunlab.ips.command import USAGE, parse, require_option, run
 from sunlab.ips.manifest import PkgError
 from sunlab.ips.repository import Repository
 
@@ -11,8 +11,8 @@ def receive(argv: list[str]) -> int:
     options, patterns = parse(argv, "ad:s:")
     if "-a" not in options or not patterns:
         raise PkgError("sunlab: only pkgrecv -s SOURCE -a -d ARCHIVE PATTERN… is modelled in this lab", USAGE)
-    repository = Repository(required(options, "-s"))
-    target = Path(required(options, "-d"))
+    repository = Repository(require_option(options, "-s"))
+    target = Path(require_option(options, "-d"))
     if target.exists():
         raise PkgError(f"Target archive '{target}' already exists.")
     matches = {pattern: [fmri for fmri in repository.fmris() if fmri.matches(pattern)] for pattern in patterns}

@@ -1,6 +1,6 @@
 """pkgrepo(1): creates a repository, and sets its default publisher."""
 
-from sunlab.ips.command import USAGE, dispatch, parse, required
+from sunlab.ips.command import USAGE, dispatch, parse, require_option
 from sunlab.ips.manifest import PkgError
 from sunlab.ips.repository import Repository
 
@@ -17,7 +17,7 @@ def set_property(argv: list[str]) -> int:
     options, operands = parse(argv, "s:")
     if len(operands) != 1 or not operands[0].startswith("publisher/prefix="):
         raise PkgError("sunlab: only publisher/prefix=NAME is modelled in this lab", USAGE)
-    Repository(required(options, "-s")).set_publisher(operands[0].partition("=")[2])
+    Repository(require_option(options, "-s")).set_publisher(operands[0].partition("=")[2])
     return 0
 
 

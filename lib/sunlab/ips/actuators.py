@@ -7,7 +7,7 @@ from sunlab.ips.installation import Difference
 from sunlab.ips.manifest import Action, PkgError
 
 
-def _enabled(fmri: str) -> str:
+def _read_enabled_state(fmri: str) -> str:
     """Return how an instance is enabled: "permanently", "temporarily", or "" if it is disabled, in maintenance or
     unknown.
     """
@@ -20,9 +20,13 @@ def _enabled(fmri: str) -> str:
     return "permanently" if values.get("general/enabled") == "true" else ""
 
 
-def _named(actions: Iterable[Action], actuator: str) -> list[str]:
+def _find_enabled_targets(actions: Iterable[Action], actuator: str) -> list[str]:
     """Return the enabled instances that these actions name in this actuator."""
-    return [fmri for fmri in sorted({fmri for action in actions for fmri in action.values(actuator)}) if _enabled(fmri)]
+    return [
+        fmri
+        for fmri in sorted({fmri for action in actions for fmri in action.values(actuator)})
+        if _read_enabled_state(fmri)
+    ]
 
 
 def _svcadm(subcommand: str, fmris: list[str]) -> None:
@@ -45,12 +49,16 @@ class Actuators:
         self._all = [*difference.removed, *difference.added, *self._updated]
         self._suspended: list[str] = []
 
-    def before(self) -> None:
-        self._suspended = [fmri for fmri in _named(self._updated, "suspend_fmri") if _enabled(fmri) == "permanently"]
+    def run_before(self) -> None:
+        self._suspended = [
+            fmri
+            for fmri in _find_enabled_targets(self._updated, "suspend_fmri")
+            if _read_enabled_state(fmri) == "permanently"
+        ]
         _svcadm("disable -s -t", self._suspended)
-        _svcadm("disable -s", _named(self._removed, "disable_fmri"))
+        _svcadm("disable -s", _find_enabled_targets(self._removed, "disable_fmri"))
 
-    def after(self) -> None:
-        _svcadm("refresh", _named(self._all, "refresh_fmri"))
-        _svcadm("restart", _named(self._all, "restart_fmri"))
+    def run_after(self) -> None:
+        _svcadm("refresh", _find_enabled_targets(self._all, "refresh_fmri"))
+        _svcadm("restart", _find_enabled_targets(self._all, "restart_fmri"))
         _svcadm("enable", self._suspended)

@@ -23,7 +23,7 @@ def parse(argv: Sequence[str], letters: str, long_options: Sequence[str] = ()) -
     return options, operands
 
 
-def required(options: Options, name: str) -> str:
+def require_option(options: Options, name: str) -> str:
     if name not in options:
         raise PkgError(f"the option {name} must be provided", USAGE)
     return options[name][-1]

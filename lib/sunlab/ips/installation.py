@@ -16,7 +16,7 @@ from sunlab.ips.manifest import Action, Manifest
 NOACCESS = 60002
 
 
-def merged(path: str) -> str:
+def to_merged_usr(path: str) -> str:
     """Map a path to Debian's merged /usr, where lib/svc is usr/lib/svc."""
     return f"usr/{path}" if path.split("/")[0] in ("lib", "bin", "sbin") else path
 
@@ -40,11 +40,11 @@ class Installation:
         #: Name -> its "origins" and "properties". The publisher of the operating system is not among them.
         self.publishers: dict[str, dict[str, Any]] = state.get("publishers", {})
         #: The directories that exist only for these packages. All others belong to the operating system.
-        self._own_folders: set[str] = set(state.get("folders", ()))
+        self._own_directories: set[str] = set(state.get("folders", ()))
 
     def save(self) -> None:
         self.folder.mkdir(parents=True, exist_ok=True)
-        state = {"publishers": self.publishers, "folders": sorted(self._own_folders)}
+        state = {"publishers": self.publishers, "folders": sorted(self._own_directories)}
         (self.folder / "state").write_text(json.dumps(state))
 
     def difference(self, install: Sequence[Manifest], remove: Sequence[str]) -> Difference:
@@ -77,7 +77,7 @@ class Installation:
             (self.folder / "installed" / quote(manifest.fmri.name, safe="")).write_text(str(manifest), encoding="utf-8")
             if manifest.fmri.publisher:  # a temporary origin's publisher is kept, without the origin (client/image.py)
                 self.publishers.setdefault(manifest.fmri.publisher, {"origins": [], "properties": {}})
-        salvaged = self._remove_unused_folders() if difference.removed else []
+        salvaged = self._remove_unused_directories() if difference.removed else []
         self.save()
         return salvaged
 
@@ -86,9 +86,9 @@ class Installation:
             self._add_user(action)
         if action.kind not in ("file", "dir", "link"):
             return
-        path = merged(action.get("path"))
+        path = to_merged_usr(action.get("path"))
         target = self.root / path
-        self._make_folder(path if action.kind == "dir" else os.path.dirname(path))
+        self._make_directory(path if action.kind == "dir" else os.path.dirname(path))
         if action.kind == "link":
             target.unlink(missing_ok=True)
             target.symlink_to(action.get("target"))
@@ -107,36 +107,36 @@ class Installation:
         if action.kind == "user":
             self._write_accounts(self._accounts_without(action.get("username")))
         elif action.kind in ("file", "link"):
-            (self.root / merged(action.get("path"))).unlink(missing_ok=True)
+            (self.root / to_merged_usr(action.get("path"))).unlink(missing_ok=True)
 
-    def _make_folder(self, path: str) -> None:
+    def _make_directory(self, path: str) -> None:
         directory = self.root / path
         parent = os.path.dirname(path)
-        if path in self._own_folders and directory.is_dir():
+        if path in self._own_directories and directory.is_dir():
             return
         if path:
-            self._make_folder(parent)
+            self._make_directory(parent)
         is_new = not directory.is_dir()
-        if parent in self._own_folders or is_new and not Path("/", path).exists():
-            self._own_folders.add(path)
+        if parent in self._own_directories or is_new and not Path("/", path).exists():
+            self._own_directories.add(path)
         if is_new:
             directory.mkdir(parents=True)
             directory.chmod(0o755)
 
-    def _remove_unused_folders(self) -> list[tuple[str, Path]]:
+    def _remove_unused_directories(self) -> list[tuple[str, Path]]:
         """Remove the directories that no package needs.
 
         One with unpackaged content is moved to lost+found (actions/directory.py).
         """
         needed: set[str] = set()
         for action in _by_key(self.packages.values()).values():
-            path = merged(action.get("path"))
+            path = to_merged_usr(action.get("path"))
             while path and path not in needed:
                 needed.add(path)
                 path = os.path.dirname(path)
         salvaged = []
-        for path in sorted(self._own_folders - needed, reverse=True):
-            self._own_folders.remove(path)
+        for path in sorted(self._own_directories - needed, reverse=True):
+            self._own_directories.remove(path)
             directory = self.root / path
             if not directory.is_dir() or directory.is_mount():
                 continue

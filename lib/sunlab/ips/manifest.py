@@ -93,7 +93,9 @@ class Fmri(NamedTuple):
 class Manifest:
     def __init__(self, actions: Iterable[Action]) -> None:
         self.actions = list(actions)
-        self.settings: dict[str, str] = {action.get("name"): action.get("value") for action in self.of("set")}
+        self.settings: dict[str, str] = {
+            action.get("name"): action.get("value") for action in self.actions_of_type("set")
+        }
         if "pkg.fmri" not in self.settings:
             raise PkgError("Manifest does not set pkg.fmri")
         self.fmri = Fmri.parse(self.settings["pkg.fmri"])
@@ -101,16 +103,16 @@ class Manifest:
     @classmethod
     def parse(cls, text: str) -> "Manifest":
         lines = (line.strip() for line in text.replace("\\\n", " ").splitlines())
-        return cls(_action(line) for line in lines if line and not line.startswith("#"))
+        return cls(_parse_action(line) for line in lines if line and not line.startswith("#"))
 
-    def of(self, kind: str) -> list[Action]:
+    def actions_of_type(self, kind: str) -> list[Action]:
         return [action for action in self.actions if action.kind == kind]
 
     def __str__(self) -> str:
         return "".join(f"{action}\n" for action in self.actions)
 
 
-def _action(line: str) -> Action:
+def _parse_action(line: str) -> Action:
     kind, *words = (word.replace('"', "") for word in _WORD.findall(line))
     if kind not in _REQUIRED:
         raise PkgError(f"sunlab: the action type '{kind}' is unknown, or not modelled in this lab: {line}")

@@ -7,14 +7,14 @@ from typing import Sequence
 from sunlab import platform
 from sunlab.ips.installation import Installation
 from sunlab.ips.manifest import Fmri, Manifest, PkgError
-from sunlab.ips.repository import Repository, newest
+from sunlab.ips.repository import Repository, find_newest
 
 #: Zones of these brands are linked images, children of the global zone (pkg5, client/linkedimage/zone.py).
 LINKED_BRANDS = ("lipkg", "sparse", "pkgsrc", "solaris")
 INSTALLED_STATES = ("installed", "ready", "mounted", "running", "shutting_down", "down")
 
 
-def linked_zones() -> list[str]:
+def list_linked_zones() -> list[str]:
     output = subprocess.run(["/usr/sbin/zoneadm", "list", "-cp"], capture_output=True, text=True, check=False).stdout
     rows = (line.replace("\\:", "").split(":") for line in output.splitlines())
     return [row[1] for row in rows if row[1] != "global" and row[2] in INSTALLED_STATES and row[5] in LINKED_BRANDS]
@@ -25,7 +25,7 @@ def check_children(installation: Installation, has_temporary_origins: bool) -> N
 
     The option -I skips this check (client/linkedimage/common.py: api_recurse_init, pubcheck).
     """
-    zones = linked_zones()
+    zones = list_linked_zones()
     if zones and has_temporary_origins:
         raise PkgError(
             "The proposed operation on this parent image can not be performed because\n"
@@ -45,13 +45,13 @@ def check_children(installation: Installation, has_temporary_origins: bool) -> N
         )
 
 
-def system_packages() -> list[str]:
+def list_system_packages() -> list[str]:
     """Return the package names of the node's Python versions."""
     paths = glob.glob("/usr/bin/python3.[0-9]") + glob.glob("/usr/bin/python3.[0-9][0-9]")
     return [f"runtime/python-3{path.rpartition('.')[2]}" for path in paths]
 
 
-def installed_matching(installation: Installation, pattern: str) -> list[Fmri]:
+def find_installed(installation: Installation, pattern: str) -> list[Fmri]:
     return [manifest.fmri for manifest in installation.packages.values() if manifest.fmri.matches(pattern)]
 
 
@@ -68,7 +68,7 @@ class Planner:
 
     def install(self, pattern: str) -> None:
         known = [*self.sources, *(manifest.fmri for manifest in self.installation.packages.values())]
-        candidates = newest(known, pattern)
+        candidates = find_newest(known, pattern)
         if not candidates:
             raise PkgError(f"The following pattern(s) did not match any allowable packages:\n\t{pattern}")
         if len(candidates) > 1 and "*" not in pattern:
@@ -88,11 +88,11 @@ class Planner:
     def update(self, pattern: str) -> None:
         """Plan an update. Only a pattern with a version can select an earlier one."""
         name, _, version = pattern.partition("@")
-        installed = installed_matching(self.installation, name)
+        installed = find_installed(self.installation, name)
         if not installed and pattern != "*":
             raise PkgError(f"'{pattern}' matches no installed packages")
         for fmri in installed:
-            candidates = newest([*self.sources, fmri], f"/{fmri.name}@{version}")
+            candidates = find_newest([*self.sources, fmri], f"/{fmri.name}@{version}")
             if not candidates:
                 raise PkgError(f"The following pattern(s) did not match any allowable packages:\n\t{pattern}")
             self._choose(candidates[0])
@@ -102,13 +102,13 @@ class Planner:
         if installed and installed.fmri == fmri:
             return
         manifest = self.chosen[fmri.name] = self.sources[fmri].manifest(fmri)
-        for dependency in manifest.of("depend"):
+        for dependency in manifest.actions_of_type("depend"):
             if dependency.get("type") not in ("require", "require-any"):
                 raise PkgError(f"sunlab: dependencies of type {dependency.get('type')} are not modelled in this lab")
             names = [Fmri.parse(value).name for value in dependency.values("fmri")]
-            if set(names) & {*self.installation.packages, *self.chosen, *system_packages()}:
+            if set(names) & {*self.installation.packages, *self.chosen, *list_system_packages()}:
                 continue
-            candidates = [candidate for name in names for candidate in newest(self.sources, f"/{name}")]
+            candidates = [candidate for name in names for candidate in find_newest(self.sources, f"/{name}")]
             if not candidates:
                 raise PkgError(
                     f"No matching version of {fmri.name} can be installed:\n  Reject:  {fmri}\n"
@@ -126,17 +126,17 @@ class Planner:
         raise PkgError(f"no origin has the file {digest}")
 
 
-def to_uninstall(installation: Installation, patterns: Sequence[str]) -> list[str]:
+def plan_uninstall(installation: Installation, patterns: Sequence[str]) -> list[str]:
     names: set[str] = set()
     for pattern in patterns:
-        matching = installed_matching(installation, pattern)
+        matching = find_installed(installation, pattern)
         if not matching:
             raise PkgError(f"'{pattern}' matches no installed packages")
         names.update(fmri.name for fmri in matching)
     for name, manifest in installation.packages.items():
         required = {
             Fmri.parse(dependency.get("fmri")).name
-            for dependency in manifest.of("depend")
+            for dependency in manifest.actions_of_type("depend")
             if dependency.get("type") == "require"
         }
         if name not in names and required & names:

@@ -70,7 +70,7 @@ class Repository:
         stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         fmri = Fmri(publisher, manifest.fmri.name, f"{manifest.fmri.version.partition(':')[0]}:{stamp}")
         _ = fmri.order  # refuses a bad version
-        paths = [action.get("path") for action in manifest.of("file")]
+        paths = [action.get("path") for action in manifest.actions_of_type("file")]
         if len(set(paths)) < len(paths):
             raise PkgError(f"{fmri} delivers a path twice")
         actions = [Action("set", "", (("name", "pkg.fmri"), ("value", str(fmri))))]
@@ -110,7 +110,7 @@ class Repository:
                 archive.addfile(member, io.BytesIO(content))
 
 
-def newest(fmris: Iterable[Fmri], pattern: str) -> list[Fmri]:
+def find_newest(fmris: Iterable[Fmri], pattern: str) -> list[Fmri]:
     """Return the latest version of each package that matches."""
     matching = sorted((fmri for fmri in fmris if fmri.matches(pattern)), key=lambda fmri: fmri.order)
     return list({fmri.name: fmri for fmri in matching}.values())
