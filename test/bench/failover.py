@@ -42,7 +42,7 @@ class Bench:
         found: list[float] = []
 
         def look() -> bool:
-            at = answers.first_answer(answers.read(self.polls), "tcp", moment)
+            at = answers.first_response_time(answers.read(self.polls), "tcp", moment)
             if at is not None:
                 found.append(at)
             return at is not None

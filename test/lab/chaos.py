@@ -351,7 +351,7 @@ class Chaos:
         responses = answers.read(self.polls)
         for group in WRITTEN:
             owner = owners(self.lab, "n1")[group.name]
-            acknowledged = answers.acknowledged(responses, group.name)
+            acknowledged = answers.acknowledged_writes(responses, group.name)
             lost = sorted(acknowledged - set(shop.stored_writes(self.lab, owner, group.name)))
             report.acknowledged += len(acknowledged)
             if lost:

@@ -70,7 +70,7 @@ class Demo:
     def first_response_after(self, group: str, moment: float) -> Optional[float]:
         if not self.polls.exists():
             return None
-        return answers.first_answer(answers.read(self.polls), group, moment)
+        return answers.first_response_time(answers.read(self.polls), group, moment)
 
     def cut_power(self) -> str:
         """Cut the power of web's owner, and measure the time until web responds again. Return the name of that node."""
@@ -112,9 +112,9 @@ class Demo:
         moments = [
             ("detected", detected),
             ("ledger changed", ledger),
-            ("pool imported", self.observer.gained(owner, MOUNTS["web"], cut)),
+            ("pool imported", self.observer.first_active_time(owner, MOUNTS["web"], cut)),
             ("zone booted", self.online_since(owner, "svc:/system/sundog/resource/zone:web,zone")),
-            ("address up", self.observer.gained(owner, ADDRESSES["web"], cut)),
+            ("address up", self.observer.first_active_time(owner, ADDRESSES["web"], cut)),
         ]
         return [(event, None if at is None else at - cut) for event, at in moments]
 
@@ -183,7 +183,7 @@ class Demo:
         online = shop.groups_online(self.lab, "n2")
         lost = 0
         for group in ADDRESSES:
-            acknowledged = answers.acknowledged(polls, group)
+            acknowledged = answers.acknowledged_writes(polls, group)
             # If a group is not online, all its writes count as lost.
             stored = set(shop.stored_writes(self.lab, online[group], group)) if group in online else set()
             self.report.acknowledged += len(acknowledged)

@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Callable, Mapping, Optional
 
 LOCAL = re.compile(r"\|-- (\S+)\n\s+/32 host LOCAL")
-Holdings = frozenset[str]
+ActiveResources = frozenset[str]
 
 
-def holdings(pid: int, watched: set[str]) -> Optional[Holdings]:
+def active_resources(pid: int, watched: set[str]) -> Optional[ActiveResources]:
     """Return the watched mount points and addresses that are active on this init's node, or None if the node is not
     running.
     """
@@ -51,19 +51,21 @@ class Observer:
             self.thread.join()
 
     def watch(self) -> None:
-        last: dict[str, Holdings] = {}
+        last: dict[str, ActiveResources] = {}
         while not self.stopping.wait(self.every_s):
             now = time.time()
-            seen: dict[str, Holdings] = {}
+            seen: dict[str, ActiveResources] = {}
             for node, pid in self.pids().items():
-                held = holdings(pid, self.watched)
+                held = active_resources(pid, self.watched)
                 if held is not None:
                     seen[node] = held
-            self.note(now, last, seen)
+            self.record_sample(now, last, seen)
             last = seen
             self.samples += 1
 
-    def note(self, now: float, last: Mapping[str, Holdings], seen: Mapping[str, Holdings]) -> None:
+    def record_sample(
+        self, now: float, last: Mapping[str, ActiveResources], seen: Mapping[str, ActiveResources]
+    ) -> None:
         for what in self.watched:
             nodes = sorted(node for node, held in seen.items() if what in held)
             if len(nodes) > 1:
@@ -74,7 +76,7 @@ class Observer:
             self.changes += [(now, node, what, True) for what in after - before]
             self.changes += [(now, node, what, False) for what in before - after]
 
-    def gained(self, node: str, what: str, after: float) -> Optional[float]:
+    def first_active_time(self, node: str, what: str, after: float) -> Optional[float]:
         """Return the first time after `after` at which the resource was seen to become active on `node`."""
         return next(
             (

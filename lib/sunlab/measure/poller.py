@@ -16,10 +16,10 @@ import signal
 import time
 from typing import IO, Optional
 
-PATIENCE_S = 0.5  # A later response counts as a failure.
+RESPONSE_TIMEOUT_S = 0.5  # A later response counts as a failure.
 
 
-async def ask(host: str, port: int, number: Optional[int]) -> str:
+async def send_request(host: str, port: int, number: Optional[int]) -> str:
     """Send one request on a new connection, and return the response body.
 
     Raises OSError, ValueError or asyncio.TimeoutError.
@@ -73,7 +73,7 @@ class Poller:
         at = time.time()
         host, port = self.services[service]
         try:
-            by = await asyncio.wait_for(ask(host, port, number), PATIENCE_S)
+            by = await asyncio.wait_for(send_request(host, port, number), RESPONSE_TIMEOUT_S)
             ok = True
         except (OSError, ValueError, asyncio.TimeoutError) as error:
             by = str(error) or type(error).__name__
@@ -83,7 +83,7 @@ class Poller:
         self.out.flush()
 
 
-def services_of(args: list[str]) -> dict[str, tuple[str, int]]:
+def parse_services(args: list[str]) -> dict[str, tuple[str, int]]:
     """Parse arguments of the form `name=host:port`. Raises ValueError for any other form."""
     services = {}
     for arg in args:
@@ -97,7 +97,7 @@ def services_of(args: list[str]) -> dict[str, tuple[str, int]]:
 
 async def poll_all(options: argparse.Namespace) -> None:
     with open(options.out, "w", encoding="utf-8") as out:
-        await Poller(services_of(options.service), options.every, options.write_each, out).run()
+        await Poller(parse_services(options.service), options.every, options.write_each, out).run()
 
 
 def main() -> None:

@@ -39,7 +39,7 @@ class Compare:
         self.contestants = contestants
         self.polls = polls
         self.offset = 0
-        self.heard: list[answers.Answer] = []
+        self.heard: list[answers.PollResult] = []
         self.found: dict[str, dict[str, Any]] = {
             one.name: {
                 "settings": one.settings,
@@ -51,7 +51,7 @@ class Compare:
             for one in contestants
         }
 
-    def listen(self) -> list[answers.Answer]:
+    def listen(self) -> list[answers.PollResult]:
         """Read the new polls, and return the successful ones since the last power cut."""
         with open(self.polls, encoding="utf-8") as file:
             file.seek(self.offset)
@@ -62,13 +62,13 @@ class Compare:
             fact = json.loads(line)
             if fact["ok"]:
                 self.heard.append(
-                    answers.Answer(fact["at"], fact["done"], fact["service"], fact["n"], True, fact["by"])
+                    answers.PollResult(fact["at"], fact["done"], fact["service"], fact["n"], True, fact["by"])
                 )
         return self.heard
 
-    def answer(self, service: str, after: float, but: str = "") -> answers.Answer:
+    def answer(self, service: str, after: float, but: str = "") -> answers.PollResult:
         """Wait for the first reply to a poll sent after `after`, from a host other than `but`."""
-        found: list[answers.Answer] = []
+        found: list[answers.PollResult] = []
 
         def look() -> bool:
             found[:] = [one for one in self.listen() if one.service == service and one.at > after and one.by != but]

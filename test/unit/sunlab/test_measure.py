@@ -8,13 +8,13 @@ import sys
 import time
 from pathlib import Path
 
-from sunlab.measure.answers import Answer, acknowledged, downtime, first_answer, read
+from sunlab.measure.answers import PollResult, acknowledged_writes, downtime, first_response_time, read
 from sunlab.measure.cost import children_cpu_s, cpu_s, memory_mb, resident_mb
 from sunlab.measure.observer import Observer
 
 
-def answer(at: float, ok: bool = True, number: int = 0) -> Answer:
-    return Answer(at, at + 0.002, "web", number, ok, "n1")
+def answer(at: float, ok: bool = True, number: int = 0) -> PollResult:
+    return PollResult(at, at + 0.002, "web", number, ok, "n1")
 
 
 def test_downtime_is_the_longest_gap_between_good_answers() -> None:
@@ -27,13 +27,13 @@ def test_a_service_that_never_answers_is_down_for_the_whole_time() -> None:
 
 
 def test_the_first_answer_counts_only_polls_sent_after_the_event() -> None:
-    sent_before = Answer(0.9, 1.4, "web", None, True, "n1")
-    assert first_answer([sent_before, answer(1.6)], "web", after=1.0) == 1.602
+    sent_before = PollResult(0.9, 1.4, "web", None, True, "n1")
+    assert first_response_time([sent_before, answer(1.6)], "web", after=1.0) == 1.602
 
 
 def test_only_answered_writes_are_acknowledged() -> None:
-    polls = [answer(1, number=5), answer(2, ok=False, number=10), Answer(3, 3.1, "web", None, True, "n1")]
-    assert acknowledged(polls, "web") == {5}
+    polls = [answer(1, number=5), answer(2, ok=False, number=10), PollResult(3, 3.1, "web", None, True, "n1")]
+    assert acknowledged_writes(polls, "web") == {5}
 
 
 def test_a_line_still_being_written_is_left_out(tmp_path: Path) -> None:
@@ -44,15 +44,15 @@ def test_a_line_still_being_written_is_left_out(tmp_path: Path) -> None:
 
 def test_the_same_address_on_two_nodes_is_seen_as_double() -> None:
     observer = Observer(dict, {"10.0.0.1", "/pool"})
-    observer.note(1.0, {}, {"n1": frozenset({"10.0.0.1"}), "n2": frozenset({"10.0.0.1", "/pool"})})
+    observer.record_sample(1.0, {}, {"n1": frozenset({"10.0.0.1"}), "n2": frozenset({"10.0.0.1", "/pool"})})
     assert observer.doubles == [(1.0, "10.0.0.1", ["n1", "n2"])]
 
 
 def test_the_observer_knows_when_a_node_got_something() -> None:
     observer = Observer(dict, {"/pool"})
-    observer.note(1.0, {}, {"n1": frozenset({"/pool"})})
-    observer.note(2.0, {"n1": frozenset({"/pool"})}, {"n2": frozenset({"/pool"})})
-    assert observer.gained("n2", "/pool", after=0.5) == 2.0
+    observer.record_sample(1.0, {}, {"n1": frozenset({"/pool"})})
+    observer.record_sample(2.0, {"n1": frozenset({"/pool"})}, {"n2": frozenset({"/pool"})})
+    assert observer.first_active_time("n2", "/pool", after=0.5) == 2.0
     assert (2.0, "n1", "/pool", False) in observer.changes
 
 
