@@ -6,7 +6,7 @@ import sys
 
 from sunlab import platform
 from sunlab.net import interfaces, loans, netlink, objects, persistent, vnic
-from sunlab.net.columns import Refused, Usage, options, show
+from sunlab.net.columns import NetCommandError, NetUsageError, parse_options, print_table
 
 LINK_COLUMNS = {"LINK": 11, "CLASS": 9, "MTU": 7, "STATE": 9, "BRIDGE": 11, "OVER": 11}
 PHYS_COLUMNS = {"LINK": 13, "MEDIA": 21, "STATE": 11, "SPEED": 7, "DUPLEX": 10, "DEVICE": 13}
@@ -15,17 +15,17 @@ VNIC_COLUMNS = {"LINK": 13, "OVER": 13, "SPEED": 7, "MACADDRESS": 18, "MACADDRTY
 
 
 def data_links(names: list[str]) -> dict[str, netlink.Link]:
-    """Return the named datalinks, or all of them if `names` is empty. Raise `Refused` for an unknown name.
+    """Return the named datalinks, or all of them if `names` is empty. Raise `NetCommandError` for an unknown name.
 
     Links that are assigned to zones are included. The loopback interface is not a datalink.
     """
-    before = loans.read()  # Read before and after: a link may move to or from a zone in between.
+    before = loans.read_assignments()  # Read before and after: a link may move to or from a zone in between.
     links = {name: link for name, link in objects.links().items() if name != "lo0"}
-    for name, (_, link) in {**before, **loans.read()}.items():
+    for name, (_, link) in {**before, **loans.read_assignments()}.items():
         links.setdefault(name, link)
     for name in names:
         if name not in links:
-            raise Refused(f"invalid link '{name}': link does not exist")
+            raise NetCommandError(f"invalid link '{name}': link does not exist")
     return {name: link for name, link in links.items() if not names or name in names}
 
 
@@ -35,7 +35,7 @@ def link_state(link: netlink.Link, under: netlink.Link | None = None) -> str:
     The state of a link that is not open is unknown. A VNIC that is not open, or is in a zone, has the state of the
     underlying link.
     """
-    if under is not None and (not link.up or link.name in loans.read()):
+    if under is not None and (not link.up or link.name in loans.read_assignments()):
         return link_state(under)
     if link.running:
         return "up"
@@ -43,16 +43,16 @@ def link_state(link: netlink.Link, under: netlink.Link | None = None) -> str:
 
 
 def require_at_most_one(names: list[str], verb: str) -> list[str]:
-    """Return `names`. Raise `Usage` if there is more than one."""
+    """Return `names`. Raise `NetUsageError` if there is more than one."""
     if len(names) > 1:
-        raise Usage(f"{verb} [-p] [-o <field>,...] [<link>]")
+        raise NetUsageError(f"{verb} [-p] [-o <field>,...] [<link>]")
     return names
 
 
 def show_link(args: list[str]) -> None:
-    opts, names = options(args, "o", "pP")
+    opts, names = parse_options(args, "o", "pP")
     if "P" in opts:
-        raise Refused("sunlab: show-link -P: not modelled in this lab")
+        raise NetCommandError("sunlab: show-link -P: not modelled in this lab")
     by_index = {link.index: name for name, link in data_links([]).items()}
     links = data_links([])
     under = {
@@ -71,16 +71,16 @@ def show_link(args: list[str]) -> None:
         }
         for name, link in data_links(require_at_most_one(names, "show-link")).items()
     ]
-    in_zones = loans.read() if platform.here().zone_links and not names else {}
+    in_zones = loans.read_assignments() if platform.here().zone_links and not names else {}
     rows += [{**row, "LINK": f"{in_zones[row['LINK']][0]}/{row['LINK']}"} for row in rows if row["LINK"] in in_zones]
-    show(LINK_COLUMNS, platform.here().link_columns, rows, opts)
+    print_table(LINK_COLUMNS, platform.here().link_columns, rows, opts)
 
 
 def show_phys(args: list[str]) -> None:
-    opts, names = options(args, "o", "p")
+    opts, names = parse_options(args, "o", "p")
     links = data_links(require_at_most_one(names, "show-phys"))
     if names and links[names[0]].kind in CLASSES:
-        raise Refused(f"invalid link name '{names[0]}': not a physical link")
+        raise NetCommandError(f"invalid link name '{names[0]}': not a physical link")
     rows = [
         {
             "LINK": name,
@@ -93,7 +93,7 @@ def show_phys(args: list[str]) -> None:
         for name, link in links.items()
         if link.kind not in CLASSES
     ]
-    show(PHYS_COLUMNS, ",".join(PHYS_COLUMNS), rows, opts)
+    print_table(PHYS_COLUMNS, ",".join(PHYS_COLUMNS), rows, opts)
 
 
 def format_mac(raw: bytes) -> str:
@@ -102,10 +102,10 @@ def format_mac(raw: bytes) -> str:
 
 
 def show_vnic(args: list[str]) -> None:
-    opts, names = options(args, "ol", "p")
+    opts, names = parse_options(args, "ol", "p")
     links = data_links(require_at_most_one(names, "show-vnic"))
     if names and links[names[0]].kind != vnic.KIND:
-        raise Refused(f"invalid vnic name '{names[0]}': object not found")
+        raise NetCommandError(f"invalid vnic name '{names[0]}': object not found")
     by_index = {link.index: name for name, link in data_links([]).items()}
     rows = [
         {
@@ -119,22 +119,22 @@ def show_vnic(args: list[str]) -> None:
         for name, link in links.items()
         if link.kind == vnic.KIND and opts.get("l", by_index.get(link.over)) == by_index.get(link.over)
     ]
-    show(VNIC_COLUMNS, ",".join(VNIC_COLUMNS), rows, opts)
+    print_table(VNIC_COLUMNS, ",".join(VNIC_COLUMNS), rows, opts)
 
 
 def parse_mac_option(text: str) -> bytes:
-    """Parse the value of -m. Return b"" if a random address is wanted. Raise `Refused` for an invalid value."""
+    """Parse the value of -m. Return b"" if a random address is wanted. Raise `NetCommandError` for an invalid value."""
     if text in ("", "random"):
         return b""
     if text in ("auto", "factory", "vrrp"):
-        raise Refused(f"sunlab: create-vnic -m {text}: not modelled in this lab")
+        raise NetCommandError(f"sunlab: create-vnic -m {text}: not modelled in this lab")
     parts = text.split(":")
     try:
         raw = bytes(int(part, 16) for part in parts)
     except ValueError:
         raw = b""
     if len(raw) != 6 or raw[0] & 1:
-        raise Refused("invalid MAC address")
+        raise NetCommandError("invalid MAC address")
     return raw
 
 
@@ -151,23 +151,23 @@ def vnic_refusal_reason(lower: netlink.Link, address: bytes, temporary: bool) ->
 
 
 def create_vnic(args: list[str]) -> None:
-    opts, names = options(args, "lmvpR", "tf")
+    opts, names = parse_options(args, "lmvpR", "tf")
     if len(names) != 1 or "l" not in opts:
-        raise Usage("create-vnic [-t] -l <link> [-m <value>] <vnic-link>")
+        raise NetUsageError("create-vnic [-t] -l <link> [-m <value>] <vnic-link>")
     for letter in "vpR":
         if letter in opts:
-            raise Refused(f"sunlab: create-vnic -{letter}: not modelled in this lab")
+            raise NetCommandError(f"sunlab: create-vnic -{letter}: not modelled in this lab")
     check_link_name(names[0])
     over = opts["l"]
     data_links([over])
     if names[0] in data_links([]):
-        raise Refused(f"vnic creation over {over} failed: object already exists")
-    if over in loans.read():
-        raise Refused("sunlab: create-vnic over a link that is lent to a zone: not modelled in this lab")
+        raise NetCommandError(f"vnic creation over {over} failed: object already exists")
+    if over in loans.read_assignments():
+        raise NetCommandError("sunlab: create-vnic over a link that is lent to a zone: not modelled in this lab")
     requested_mac = parse_mac_option(opts.get("m", ""))
     reason = vnic_refusal_reason(data_links([])[over], requested_mac, "t" in opts)
     if reason:
-        raise Refused(f"vnic creation over {over} failed: {reason}")
+        raise NetCommandError(f"vnic creation over {over} failed: {reason}")
     vnic_mac = vnic.create(names[0], over, mac=requested_mac)
     if "t" not in opts:
         persistent.put("vnic", names[0], over, vnic_mac.hex(":"))
@@ -175,82 +175,82 @@ def create_vnic(args: list[str]) -> None:
 
 def is_busy(name: str) -> bool:
     """Return whether the link is assigned to a zone or has an IP interface."""
-    return name in loans.read() or name in interfaces.plumbed(objects.links())
+    return name in loans.read_assignments() or name in interfaces.plumbed_links(objects.links())
 
 
 def check_link_name(name: str) -> None:
-    """Raise `Refused` unless the name is a valid link name.
+    """Raise `NetCommandError` unless the name is a valid link name.
 
     A name must end with a number without leading zeros (dladm_valid_linkname). Linux limits it to 15 characters.
     """
     number = name[len(name.rstrip("0123456789")) :]
     is_well_formed = name.isascii() and name.replace("_", "a").isalnum() and name[0].isalpha()
     if not is_well_formed or not number or number != str(int(number)) or len(name) > 15:
-        raise Refused(f"invalid link name '{name}'")
+        raise NetCommandError(f"invalid link name '{name}'")
 
 
 def delete_vnic(args: list[str]) -> None:
-    opts, names = options(args, "", "t")
+    opts, names = parse_options(args, "", "t")
     if len(names) != 1:
-        raise Usage("delete-vnic [-t] <vnic-link>")
+        raise NetUsageError("delete-vnic [-t] <vnic-link>")
     link = data_links(names)[names[0]]
     if link.kind != vnic.KIND:
-        raise Refused(f"invalid vnic name '{names[0]}': object not found")
+        raise NetCommandError(f"invalid vnic name '{names[0]}': object not found")
     if is_busy(names[0]):
-        raise Refused("vnic deletion failed: link busy")
+        raise NetCommandError("vnic deletion failed: link busy")
     netlink.delete_link(link.index)
     if "t" not in opts:
         persistent.drop("vnic", names[0])
 
 
 def show_etherstub(args: list[str]) -> None:
-    _, names = options(args, "", "")
+    _, names = parse_options(args, "", "")
     links = data_links(require_at_most_one(names, "show-etherstub"))
     stubs = [name for name, link in links.items() if link.kind == vnic.STUB]
     if names and not stubs:
-        raise Refused(f"invalid etherstub name '{names[0]}': object not found")
+        raise NetCommandError(f"invalid etherstub name '{names[0]}': object not found")
     sys.stdout.write("".join(f"{row}\n" for row in ["LINK", *stubs]) if stubs else "")
 
 
 def create_etherstub(args: list[str]) -> None:
-    opts, names = options(args, "", "t")
+    opts, names = parse_options(args, "", "t")
     if len(names) != 1:
-        raise Usage("create-etherstub [-t] <link>")
+        raise NetUsageError("create-etherstub [-t] <link>")
     if "t" not in opts:
-        raise Refused("sunlab: create-etherstub without -t: not modelled in this lab")
+        raise NetCommandError("sunlab: create-etherstub without -t: not modelled in this lab")
     check_link_name(names[0])
     if names[0] in data_links([]):
-        raise Refused("etherstub creation failed: object already exists")
+        raise NetCommandError("etherstub creation failed: object already exists")
     netlink.add_bridge(names[0])
 
 
 def delete_etherstub(args: list[str]) -> None:
-    _, names = options(args, "", "t")
+    _, names = parse_options(args, "", "t")
     if len(names) != 1:
-        raise Usage("delete-etherstub [-t] <link>")
+        raise NetUsageError("delete-etherstub [-t] <link>")
     link = objects.links().get(names[0])
     if link is None or link.kind != vnic.STUB:
-        raise Refused(f"invalid etherstub name '{names[0]}': object not found")
+        raise NetCommandError(f"invalid etherstub name '{names[0]}': object not found")
     if any(other.kind == vnic.KIND and other.over == link.index for other in data_links([]).values()):
-        raise Refused("etherstub deletion failed: link busy")
+        raise NetCommandError("etherstub deletion failed: link busy")
     netlink.delete_link(link.index)
 
 
 def rename_link(args: list[str]) -> None:
     """Rename a VNIC. Physical links cannot be renamed, because the lab names them at every boot."""
-    _, names = options(args, "", "")
+    _, names = parse_options(args, "", "")
     if len(names) != 2:
-        raise Usage("rename-link <oldlink> <newlink>")
+        raise NetUsageError("rename-link <oldlink> <newlink>")
     link = data_links(names[:1])[names[0]]
     check_link_name(names[1])
     if link.kind != vnic.KIND:
-        raise Refused("sunlab: rename-link of a physical link: not modelled in this lab")
+        raise NetCommandError("sunlab: rename-link of a physical link: not modelled in this lab")
     if names[1] in data_links([]):
-        raise Refused("rename operation failed: object already exists")
+        raise NetCommandError("rename operation failed: object already exists")
     if is_busy(names[0]):
-        raise Refused("rename operation failed: link busy")
+        raise NetCommandError("rename operation failed: link busy")
     netlink.rename(link.index, names[1])
-    stored = persistent.of_kind("vnic").get(names[0])
+    stored = persistent.entries_of_kind("vnic").get(names[0])
     if stored:
         persistent.drop("vnic", names[0])
         persistent.put("vnic", names[1], *stored)
@@ -277,10 +277,10 @@ def main(argv: list[str]) -> int:
         return 1
     try:
         handler(args)
-    except Usage as error:
+    except NetUsageError as error:
         sys.stderr.write(f"dladm: {error}\nusage: dladm {error.form}\n")
         return 1
-    except (Refused, netlink.KernelRefused) as refused:
+    except (NetCommandError, netlink.NetlinkError) as refused:
         sys.stderr.write(f"dladm: {refused}\n")
         return 1
     return 0

@@ -9,8 +9,8 @@ from __future__ import annotations
 import sys
 
 from sunlab.net import addresses, interfaces, netlink, objects
-from sunlab.net.columns import Refused, Usage
-from sunlab.net.objects import Address
+from sunlab.net.columns import NetCommandError, NetUsageError
+from sunlab.net.objects import AddressObject
 
 #: The flags of <net/if.h>, in the order in which they are printed.
 FLAGS = (
@@ -33,7 +33,7 @@ class LogicalInterface:
 
     __slots__ = ("name", "family", "addrobj")
 
-    def __init__(self, name: str, family: str, addrobj: "Address | None") -> None:
+    def __init__(self, name: str, family: str, addrobj: "AddressObject | None") -> None:
         self.name = name
         self.family = family
         self.addrobj = addrobj
@@ -46,7 +46,7 @@ def logical_interfaces(links: dict[str, netlink.Link], family: str) -> list[Logi
     """
     all_addrobjs = objects.all_addresses(links)
     rows = []
-    for name in interfaces.plumbed(links):
+    for name in interfaces.plumbed_links(links):
         on_interface = [
             addrobj
             for addrobj in all_addrobjs
@@ -86,7 +86,7 @@ def format_interface(row: LogicalInterface, links: dict[str, netlink.Link]) -> s
     text = f"{row.name}: flags={format_flags(link, name, row)} mtu {mtu} index {link.index}\n"
     from sunlab.net import apart
 
-    zone = apart.read().get(row.addrobj.address) if row.addrobj else None
+    zone = apart.read_assignments().get(row.addrobj.address) if row.addrobj else None
     text += f"\tzone {zone}\n" if zone else ""
     if row.family == "inet6":
         text += f"\tinet6 {row.addrobj.cidr if row.addrobj else '::/0'} \n"
@@ -104,21 +104,23 @@ def format_netmask(prefix: int) -> str:
     return f"{(0xFFFFFFFF << (32 - prefix)) & 0xFFFFFFFF:08x}"
 
 
-def broadcast_address(addrobj: Address) -> str:
+def broadcast_address(addrobj: AddressObject) -> str:
     from sunlab.net import properties
 
-    return properties.broadcast(addrobj)
+    return properties.broadcast_address(addrobj)
 
 
 def parse_netmask(netmask: str) -> int:
-    """Return the prefix length of a netmask such as 255.255.255.0 or ffffff00. Raise `Refused` if it is invalid."""
+    """Return the prefix length of a netmask such as 255.255.255.0 or ffffff00. Raise `NetCommandError` if it is
+    invalid.
+    """
     try:
-        number = int.from_bytes(netlink.packed(netmask)[1], "big") if "." in netmask else int(netmask, 16)
+        number = int.from_bytes(netlink.pack_address(netmask)[1], "big") if "." in netmask else int(netmask, 16)
     except (OSError, ValueError):
-        raise Refused(f"{netmask}: bad address") from None
+        raise NetCommandError(f"{netmask}: bad address") from None
     bits = f"{number:032b}"
     if "01" in bits or len(bits) > 32:
-        raise Refused(f"{netmask}: bad address")
+        raise NetCommandError(f"{netmask}: bad address")
     return bits.count("1")
 
 
@@ -137,8 +139,8 @@ def pop_address(args: list[str]) -> tuple[str, int]:
     """
     text = args.pop(0)
     if "/" in text or ":" in text:
-        return addresses.read_address(text)
-    address, _ = addresses.read_address(text)
+        return addresses.parse_address(text)
+    address, _ = addresses.parse_address(text)
     if args[:1] == ["netmask"] and len(args) > 1:
         prefix = parse_netmask(args[1])
         del args[:2]
@@ -150,18 +152,18 @@ def find_logical(name: str, family: str, links: dict[str, netlink.Link]) -> Logi
     for row in logical_interfaces(links, family):
         if row.name == name:
             return row
-    raise Refused(f"status: SIOCGLIFFLAGS: {name}: no such interface")
+    raise NetCommandError(f"status: SIOCGLIFFLAGS: {name}: no such interface")
 
 
-def add_address(interface: str, args: list[str], links: dict[str, netlink.Link]) -> Address:
+def add_address(interface: str, args: list[str], links: dict[str, netlink.Link]) -> AddressObject:
     """Create an address object in the state `down`. Its name is generated, and only ipadm shows it."""
     address, prefix = pop_address(args)
     taken = objects.all_addresses(links)
     if any(addrobj.address == address for addrobj in taken):
-        raise Refused(f"{address}: address already in use")
+        raise NetCommandError(f"{address}: address already in use")
     name = addresses.free_name(interface, address, {addrobj.name for addrobj in taken})
-    addrobj = Address(name, address, prefix, "down")
-    objects.remember(addrobj)
+    addrobj = AddressObject(name, address, prefix, "down")
+    objects.save_object(addrobj)
     return addrobj
 
 
@@ -183,12 +185,12 @@ def unplumb(row: LogicalInterface, links: dict[str, netlink.Link]) -> None:
     if ":" in row.name:
         remove_address(row, links)
         return
-    interfaces.drop_active(row.name, links)
+    interfaces.deactivate_addresses(row.name, links)
     interfaces.unplumb(row.name, links)
 
 
 def configure(row: LogicalInterface, args: list[str], links: dict[str, netlink.Link]) -> None:
-    """Apply the arguments in order, each to the result of the previous one. Raise `Refused` if one fails."""
+    """Apply the arguments in order, each to the result of the previous one. Raise `NetCommandError` if one fails."""
     name = row.name
     family = row.family
     addrobj = row.addrobj
@@ -230,56 +232,56 @@ def configure(row: LogicalInterface, args: list[str], links: dict[str, netlink.L
             del args[:2]
         elif word[0].isdigit() or ":" in word:
             if addrobj is not None:
-                raise Refused("sunlab: another address instead of the one there: not modelled in this lab")
+                raise NetCommandError("sunlab: another address instead of the one there: not modelled in this lab")
             addrobj = add_address(interface, args, links)
         else:
-            raise Refused(f"sunlab: {word}: not modelled in this lab")
+            raise NetCommandError(f"sunlab: {word}: not modelled in this lab")
 
 
-def set_state(name: str, addrobj: Address | None, up: bool, links: dict[str, netlink.Link]) -> Address:
+def set_state(name: str, addrobj: AddressObject | None, up: bool, links: dict[str, netlink.Link]) -> AddressObject:
     if addrobj is None:
-        raise Refused(f"sunlab: {name} has no address to bring up or down: not modelled in this lab")
+        raise NetCommandError(f"sunlab: {name} has no address to bring up or down: not modelled in this lab")
     if up and addrobj.state in ("down", "duplicate"):
-        addrobj.state = objects.put_up(addrobj, links)
+        addrobj.state = objects.bring_object_up(addrobj, links)
         if addrobj.state == "duplicate":
-            raise Refused(f"setifflags: SIOCSLIFFLAGS: {name}: Duplicate address detected")
+            raise NetCommandError(f"setifflags: SIOCSLIFFLAGS: {name}: Duplicate address detected")
     elif not up:
-        objects.put_down(addrobj, links)
+        objects.bring_object_down(addrobj, links)
         addrobj.state = "down"
-    objects.remember(addrobj)
+    objects.save_object(addrobj)
     return addrobj
 
 
-def assign_to_zone(name: str, addrobj: Address, zone: str) -> None:
+def assign_to_zone(name: str, addrobj: AddressObject, zone: str) -> None:
     """Assign the address to the zone, or to the global zone if `zone` is empty."""
     from sunlab.net import apart
 
     if zone and not apart.is_up(zone):
-        raise Refused(f"unknown zone '{zone}'")
+        raise NetCommandError(f"unknown zone '{zone}'")
     if zone and ":" not in name and ":" not in addrobj.address:
-        raise Refused(f"SIOCSLIFZONE: {name}: Operation not supported")
-    apart.place(zone, addrobj.address)
+        raise NetCommandError(f"SIOCSLIFZONE: {name}: Operation not supported")
+    apart.assign_addresses(zone, addrobj.address)
 
 
 def remove_address(row: LogicalInterface, links: dict[str, netlink.Link]) -> None:
     if row.addrobj is None:
-        raise Refused("removeif: no such logical interface")
-    objects.put_down(row.addrobj, links)
-    objects.forget(row.addrobj.name)
+        raise NetCommandError("removeif: no such logical interface")
+    objects.bring_object_down(row.addrobj, links)
+    objects.delete_object(row.addrobj.name)
 
 
 def main(argv: list[str]) -> int:
     args = list(argv)
     try:
         if not args:
-            raise Usage(SYNOPSIS)
+            raise NetUsageError(SYNOPSIS)
         name, links = args.pop(0), objects.links()
         family = args.pop(0) if args[:1] in (["inet"], ["inet6"]) else ""
         if args and name != "-a":
             change_interface(name, family or "inet", args)
             return 0
         if args or name.startswith("-") and name != "-a":
-            raise Usage(SYNOPSIS)
+            raise NetUsageError(SYNOPSIS)
         if family:
             families = [family]
         else:
@@ -291,12 +293,12 @@ def main(argv: list[str]) -> int:
             if name in ("-a", row.name)
         ]
         if not chosen:
-            raise Refused(f"status: SIOCGLIFFLAGS: {name}: no such interface")
+            raise NetCommandError(f"status: SIOCGLIFFLAGS: {name}: no such interface")
         sys.stdout.write("".join(format_interface(row, links) for row in chosen))
-    except Usage as error:
+    except NetUsageError as error:
         sys.stderr.write(f"usage: {error.form}\n")
         return 1
-    except (Refused, netlink.KernelRefused) as refused:
+    except (NetCommandError, netlink.NetlinkError) as refused:
         sys.stderr.write(f"ifconfig: {refused}\n")
         return 1
     return 0

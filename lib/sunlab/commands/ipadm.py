@@ -10,8 +10,8 @@ import os
 import sys
 
 from sunlab.net import addresses
-from sunlab.net.columns import Refused, Usage
-from sunlab.net.netlink import KernelRefused
+from sunlab.net.columns import NetCommandError, NetUsageError
+from sunlab.net.netlink import NetlinkError
 
 #: Subcommand -> the module of sunlab.net that implements it, in a function that is named after the subcommand. These
 #: modules are loaded on demand, so that the address subcommands start quickly.
@@ -38,30 +38,30 @@ def run_subcommand(verb: str, args: list[str]) -> None:
     if verb in LEGACY_SUBCOMMANDS and addresses.here().create_if:
         verb = LEGACY_SUBCOMMANDS[verb]
     if verb in NOT_MODELLED:
-        raise Refused(f"sunlab: {verb}: not modelled in this lab")
+        raise NetCommandError(f"sunlab: {verb}: not modelled in this lab")
     if verb in ADDRESS_SUBCOMMANDS:
         ADDRESS_SUBCOMMANDS[verb](args)
     elif verb in LAZY_SUBCOMMANDS:
         module = __import__(f"sunlab.net.{LAZY_SUBCOMMANDS[verb]}", fromlist=["*"])
         getattr(module, verb.replace("-", "_"))(args)
     else:
-        raise Usage("ipadm <subcommand> <args> ...", f"unknown subcommand '{verb}'")
+        raise NetUsageError("ipadm <subcommand> <args> ...", f"unknown subcommand '{verb}'")
 
 
 def main(argv: list[str]) -> int:
     try:
         if argv:
             if not argv[0].startswith("show-") and os.geteuid() != 0:
-                raise Refused("Insufficient user authorizations")
+                raise NetCommandError("Insufficient user authorizations")
             run_subcommand(argv[0], argv[1:])
         elif addresses.here().tree:
-            addresses.tree()
+            addresses.show_tree()
         else:
             addresses.show_addr([])
-    except Usage as error:
+    except NetUsageError as error:
         sys.stderr.write(f"ipadm: {error}\nusage: {error.form}\n")
         return 1
-    except (Refused, KernelRefused, PermissionError) as refused:
+    except (NetCommandError, NetlinkError, PermissionError) as refused:
         sys.stderr.write(f"ipadm: {refused}\n")
         return 1
     return 0

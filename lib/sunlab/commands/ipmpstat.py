@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 
 from sunlab.net import groups, mpathd, netlink, objects
-from sunlab.net.columns import Refused, Usage, options, show
+from sunlab.net.columns import NetCommandError, NetUsageError, parse_options, print_table
 
 ADDRESS_COLUMNS = {"ADDRESS": 26, "STATE": 7, "GROUP": 12, "INBOUND": 12, "OUTBOUND": 23}
 GROUP_COLUMNS = {"GROUP": 12, "GROUPNAME": 12, "STATE": 10, "FDT": 10, "INTERFACES": 30}
@@ -21,7 +21,7 @@ def address_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     for addrobj in objects.all_addresses(links):
         if addrobj.interface not in groups_by_name or addrobj.state == "disabled":
             continue
-        active = groups.active(groups_by_name[addrobj.interface], links)
+        active = groups.active_members(groups_by_name[addrobj.interface], links)
         up = addrobj.state in ("ok", "inaccessible")
         bound = link_of.get(addrobj.address, "")
         inbound = bound if up and bound in active else ""
@@ -40,14 +40,14 @@ def address_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
 def group_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     rows = []
     for group in groups.read().values():
-        active = groups.active(group, links)
-        idle = [f"({name})" for name in group.members if name not in active and groups.works(links.get(name))]
-        failed = [f"[{name}]" for name in group.members if not groups.works(links.get(name))]
+        active = groups.active_members(group, links)
+        idle = [f"({name})" for name in group.members if name not in active and groups.is_usable(links.get(name))]
+        failed = [f"[{name}]" for name in group.members if not groups.is_usable(links.get(name))]
         rows.append(
             {
                 "GROUP": group.name,
                 "GROUPNAME": group.name,
-                "STATE": groups.state(group, links),
+                "STATE": groups.group_state(group, links),
                 "FDT": "",
                 "INTERFACES": " ".join([*active, *idle, *failed]),
             }
@@ -58,10 +58,10 @@ def group_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
 def interface_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     rows = []
     for group in groups.read().values():
-        active = groups.active(group, links)
+        active = groups.active_members(group, links)
         for name in group.members:
             link = links.get(name)
-            is_usable = groups.works(link)
+            is_usable = groups.is_usable(link)
             standby = "s" if name in group.standby else "-"
             inactive = "i" if is_usable and name not in active else "-"
             multicast_flags = "mbM" if name in active[:1] else "---"
@@ -88,22 +88,22 @@ MODES = {
 
 def main(argv: list[str]) -> int:
     try:
-        opts, rest = options(argv, "o", "nLPagipt")
+        opts, rest = parse_options(argv, "o", "nLPagipt")
         modes = [letter for letter in "agipt" if letter in opts]
         if len(modes) > 1:
-            raise Refused("only one output format may be specified")
+            raise NetCommandError("only one output format may be specified")
         if rest or not modes:
-            raise Usage(SYNOPSIS)
+            raise NetUsageError(SYNOPSIS)
         if modes[0] in "pt":
-            raise Refused(f"sunlab: -{modes[0]}: not modelled in this lab")
-        if not mpathd.running():
-            raise Refused("cannot contact in.mpathd(1M) -- is IPMP in use?")
+            raise NetCommandError(f"sunlab: -{modes[0]}: not modelled in this lab")
+        if not mpathd.is_running():
+            raise NetCommandError("cannot contact in.mpathd(1M) -- is IPMP in use?")
         columns, rows = MODES[modes[0]]
-        show(columns, ",".join(columns), rows(objects.links()), opts, "P")
-    except Usage as error:
+        print_table(columns, ",".join(columns), rows(objects.links()), opts, "P")
+    except NetUsageError as error:
         sys.stderr.write(f"usage: ipmpstat {error.form}\n")
         return 1
-    except Refused as refused:
+    except NetCommandError as refused:
         sys.stderr.write(f"ipmpstat: {refused}\n")
         return 1
     return 0

@@ -8,12 +8,12 @@ from __future__ import annotations
 import sys
 
 from sunlab.net import profile
-from sunlab.net.columns import Refused, Usage, options
+from sunlab.net.columns import NetCommandError, NetUsageError, parse_options
 
 
 def main(argv: list[str]) -> int:
     try:
-        opts, names = options(argv[1:], "p", "x")
+        opts, names = parse_options(argv[1:], "p", "x")
         if argv[:1] == ["list"] and opts == {"p": "ncp"} and not names:
             active = profile.active()
             sys.stdout.write(
@@ -26,8 +26,8 @@ def main(argv: list[str]) -> int:
             profile.enable(names[0])
             sys.stdout.write(f"Enabling ncp '{names[0]}'\n")
         else:
-            raise Refused("sunlab: only list -p ncp and enable -p ncp: the rest is not modelled in this lab")
-    except (Refused, Usage) as refused:
+            raise NetCommandError("sunlab: only list -p ncp and enable -p ncp: the rest is not modelled in this lab")
+    except (NetCommandError, NetUsageError) as refused:
         sys.stderr.write(f"netadm: {refused}\n")
         return 1
     return 0

@@ -32,7 +32,7 @@ def main(argv: list[str]) -> int:
             ("UG" if route.gateway else "U") + ("H" if route.prefix == 32 else ""),
             "" if route.gateway else route.interface,
         )
-        for route in routes.table()
+        for route in routes.read_routes()
     ]
     rows.append(("127.0.0.1", "127.0.0.1", "UH", "lo0"))
     for destination, gateway, flags, interface in rows:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 
-from sunlab.net.columns import Usage, options
+from sunlab.net.columns import NetUsageError, parse_options
 from sunlab.zones import registry
 
 USAGE = "usage: zlogin [ -nQCES ] [ -e cmdchar ] [-l user] zonename [command [args ...] ]\n"
@@ -48,8 +48,8 @@ def escape_character(opts: dict[str, str]) -> bytes:
 
 def main(argv: list[str]) -> int:
     try:
-        opts, operands = options(argv, "el", "nECSQ")
-    except Usage:
+        opts, operands = parse_options(argv, "el", "nECSQ")
+    except NetUsageError:
         return usage_error()
     conflict = option_conflict(opts, operands)
     if conflict or not operands:

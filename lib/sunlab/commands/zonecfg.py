@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import sys
 
-from sunlab.net.columns import Usage, options
+from sunlab.net.columns import NetUsageError, parse_options
 from sunlab.zones import registry
 from sunlab.zones.editor.editing import Leave, Wrong
 from sunlab.zones.editor.language import VERBS, SyntaxWrong, statement, words_of
@@ -179,8 +179,8 @@ def main(argv: list[str]) -> int:
         sys.stdout.write("".join(f"{text}\n" for text in VERBS.values()))
         return 0
     try:
-        opts, rest = options(argv, "zfR", "r")
-    except Usage:
+        opts, rest = parse_options(argv, "zfR", "r")
+    except NetUsageError:
         opts = {}
         rest = []
     if "z" not in opts or "f" in opts and rest:

@@ -6,13 +6,13 @@ import sys
 
 from sunlab import platform
 from sunlab.net import groups, netlink, objects, persistent
-from sunlab.net.columns import Refused, Usage, options, show
-from sunlab.net.objects import Address
+from sunlab.net.columns import NetCommandError, NetUsageError, parse_options, print_table
+from sunlab.net.objects import AddressObject
 from sunlab.platform import Platform
 
 COLUMNS = {"ADDROBJ": 18, "TYPE": 9, "STATE": 13, "CURRENT": 8, "PERSISTENT": 11, "ADDR": 46}
-CREATE = "create-addr [-t] -T static [-d] -a{local|remote}=addr[/prefixlen] <addrobj>"
-TEMPORARY = "Persistent operation on temporary object"
+CREATE_SYNOPSIS = "create-addr [-t] -T static [-d] -a{local|remote}=addr[/prefixlen] <addrobj>"
+TEMPORARY_OBJECT_ERROR = "Persistent operation on temporary object"
 
 
 def here() -> Platform:
@@ -20,36 +20,36 @@ def here() -> Platform:
 
 
 def show_addr(args: list[str]) -> None:
-    opts, names = options(args, "o", "p")
+    opts, names = parse_options(args, "o", "p")
     if "p" in opts and "o" not in opts:
-        raise Refused("-p requires -o")
+        raise NetCommandError("-p requires -o")
     if len(names) > 1:
-        raise Usage("show-addr [[-p] -o <field>,...] [<addrobj>]")
+        raise NetUsageError("show-addr [[-p] -o <field>,...] [<addrobj>]")
     name = names[0] if names else ""
     if name and "/" not in name and not here().guesses_address:
-        raise Refused("Invalid address object name provided")
+        raise NetCommandError("Invalid address object name provided")
     links = objects.links()
     addrobjs = objects.all_addresses(links)
     interface, slash, label = name.partition("/")
-    if interface and not label and not there(interface, links):
-        raise Refused("Could not get address: Interface does not exist")
+    if interface and not label and not has_interface(interface, links):
+        raise NetCommandError("Could not get address: Interface does not exist")
     rows = [
-        row(addrobj)
+        address_row(addrobj)
         for addrobj in addrobjs
         if not name or addrobj.name == name or not label and addrobj.interface == interface
     ]
-    show(COLUMNS, "ADDROBJ,TYPE,STATE,ADDR", rows, opts)
+    print_table(COLUMNS, "ADDROBJ,TYPE,STATE,ADDR", rows, opts)
     if label and not rows:
-        raise Refused("Address object not found")
+        raise NetCommandError("Address object not found")
 
 
-def there(interface: str, links: dict[str, netlink.Link]) -> bool:
+def has_interface(interface: str, links: dict[str, netlink.Link]) -> bool:
     from sunlab.net import interfaces
 
     return interfaces.exists(interface, links)
 
 
-def row(addrobj: Address) -> dict[str, str]:
+def address_row(addrobj: AddressObject) -> dict[str, str]:
     return {
         "ADDROBJ": addrobj.name,
         "TYPE": addrobj.kind,
@@ -67,36 +67,36 @@ def free_name(interface: str, address: str, taken: set[str]) -> str:
     for name in names:
         if name not in taken:
             return name
-    raise Refused("Could not create address: Already exists")
+    raise NetCommandError("Could not create address: Already exists")
 
 
 def create_addr(args: list[str]) -> None:
-    opts, names = options(args, "Taipwh", "td1")
+    opts, names = parse_options(args, "Taipwh", "td1")
     system = here()
     kind = opts.get("T", "static" if system.guesses_address else "")
     if not kind or len(names) != 1:
-        raise Usage(CREATE, "Invalid arguments")
+        raise NetUsageError(CREATE_SYNOPSIS, "Invalid arguments")
     name = names[0]
     interface, slash, label = name.partition("/")
     if not label and (slash or not system.guesses_address):
-        raise Usage(CREATE, f"invalid address object name: {name}")
+        raise NetUsageError(CREATE_SYNOPSIS, f"invalid address object name: {name}")
     if kind not in ("static", "dhcp", "addrconf", *(["vrrp"] if system.guesses_address else [])):
-        raise Refused(f"Invalid address type {kind}")
+        raise NetCommandError(f"Invalid address type {kind}")
     if kind in ("dhcp", "vrrp") or any(letter in opts for letter in "iwh1") or kind == "static" and "p" in opts:
-        raise Refused(f"sunlab: create-addr -T {kind}: not modelled in this lab")
+        raise NetCommandError(f"sunlab: create-addr -T {kind}: not modelled in this lab")
     if kind == "static" and "a" not in opts or kind == "addrconf" and ("a" in opts or "d" in opts):
-        raise Usage(CREATE, f"Invalid arguments for type {kind}")
-    address, prefix = read_address(opts["a"]) if kind == "static" else ("::", 0)
-    if label and not valid_label(label):
-        raise Refused("Error in creating address object: Invalid argument provided")
+        raise NetUsageError(CREATE_SYNOPSIS, f"Invalid arguments for type {kind}")
+    address, prefix = parse_address(opts["a"]) if kind == "static" else ("::", 0)
+    if label and not is_valid_label(label):
+        raise NetCommandError("Error in creating address object: Invalid argument provided")
     links = objects.links()
     addrobjs = objects.all_addresses(links)
     if not label:
         name = free_name(interface, address, {addrobj.name for addrobj in addrobjs})
-    ready(interface, links, system.plumbs_for_address)
+    ensure_interface(interface, links, system.plumbs_for_address)
     is_group_member = any(interface in group.members for group in groups.read().values())
     if is_group_member and not system.test_addresses:
-        raise Refused("Could not create address: Operation not supported")
+        raise NetCommandError("Could not create address: Operation not supported")
     if (
         kind == "static"
         and ":" in address
@@ -104,19 +104,19 @@ def create_addr(args: list[str]) -> None:
         and not any(addrobj.interface == interface and ":" in addrobj.address for addrobj in addrobjs)
     ):
         # The first logical interface accepts only the link-local address (ip_if.c, ip_sioctl_addr).
-        raise Refused("Could not create address: Can't assign requested address")
-    if any(addrobj.name == name for addrobj in [*addrobjs, *objects.gone()]):
-        raise Refused("Could not create address: Address object already exists")
+        raise NetCommandError("Could not create address: Can't assign requested address")
+    if any(addrobj.name == name for addrobj in [*addrobjs, *objects.orphaned_objects()]):
+        raise NetCommandError("Could not create address: Address object already exists")
     if kind == "static" and any(
         addrobj.address == address and addrobj.state not in ("disabled", "duplicate") for addrobj in addrobjs
     ):
-        raise Refused("Could not create address: Address already in use")
+        raise NetCommandError("Could not create address: Address already in use")
     # A duplicate address is a soft error: the command succeeds, and the object's state is `duplicate`
     # (IPADM_DAD_FOUND).
-    addrobj = Address(name, address, prefix, "down", kind, deprecated=is_group_member)
+    addrobj = AddressObject(name, address, prefix, "down", kind, deprecated=is_group_member)
     if "d" not in opts:
-        addrobj.state = objects.put_up(addrobj, links)
-    objects.remember(addrobj)
+        addrobj.state = objects.bring_object_up(addrobj, links)
+    objects.save_object(addrobj)
     if "t" not in opts:
         persistent.put_address(name, kind, addrobj.cidr, "d" not in opts)
     from sunlab.net import profile
@@ -127,163 +127,169 @@ def create_addr(args: list[str]) -> None:
         sys.stdout.write(f"{name}\n")
 
 
-def ready(interface: str, links: dict[str, netlink.Link], may_plumb: bool) -> None:
-    """Ensure that the IP interface exists, and create it if `may_plumb`. Raise `Refused` otherwise."""
+def ensure_interface(interface: str, links: dict[str, netlink.Link], may_plumb: bool) -> None:
+    """Ensure that the IP interface exists, and create it if `may_plumb`. Raise `NetCommandError` otherwise."""
     from sunlab.net import interfaces
 
     if interfaces.exists(interface, links):
         return
     if not may_plumb:
-        raise Refused("Could not create address: Interface does not exist")
+        raise NetCommandError("Could not create address: Interface does not exist")
     try:
         interfaces.plumb(interface, links)
-    except Refused as error:
-        raise Refused(f"Could not create address: {error}") from None
+    except NetCommandError as error:
+        raise NetCommandError(f"Could not create address: {error}") from None
 
 
-def valid_label(label: str) -> bool:
+def is_valid_label(label: str) -> bool:
     """Return whether the label is up to 31 letters and digits and begins with a letter
     (i_ipadm_is_user_aobjname_valid).
     """
     return label.isascii() and label.isalnum() and label[0].isalpha() and len(label) < 32
 
 
-def read_address(text: str) -> tuple[str, int]:
-    """Parse [local=]ADDRESS[/PREFIX]. Return the canonical address and the prefix length, or raise `Refused`."""
+def parse_address(text: str) -> tuple[str, int]:
+    """Parse [local=]ADDRESS[/PREFIX]. Return the canonical address and the prefix length, or raise
+    `NetCommandError`.
+    """
     key, equals, value = text.rpartition("=")
     if equals and key != "local":
-        raise Refused(f"sunlab: -a {key}=: not modelled in this lab")
+        raise NetCommandError(f"sunlab: -a {key}=: not modelled in this lab")
     address, slash, prefix = value.partition("/")
     max_prefix = 128 if ":" in address else 32
     try:
-        family, raw = netlink.packed(address)
+        family, raw = netlink.pack_address(address)
         bits = int(prefix) if slash else max_prefix
     except (OSError, ValueError):
-        raise Refused("Error in setting local address: Invalid address") from None
+        raise NetCommandError("Error in setting local address: Invalid address") from None
     if not 0 <= bits <= max_prefix:
-        raise Refused("Error in setting local address: Invalid address")
+        raise NetCommandError("Error in setting local address: Invalid address")
     from _socket import inet_ntop
 
     return inet_ntop(family, raw), bits
 
 
-def the_object(text: str, name: str, links: dict[str, netlink.Link]) -> Address:
-    """Return the address object with this name. If there is none, raise `Refused` with `text` before the reason."""
-    for addrobj in [*objects.all_addresses(links), *objects.gone()]:
+def find_address_object(text: str, name: str, links: dict[str, netlink.Link]) -> AddressObject:
+    """Return the address object with this name. If there is none, raise `NetCommandError` with `text` before the
+    reason.
+    """
+    for addrobj in [*objects.all_addresses(links), *objects.orphaned_objects()]:
         if addrobj.name == name and not name.endswith("/?"):
             return addrobj
-    raise Refused(f"{text}: Object not found")
+    raise NetCommandError(f"{text}: Object not found")
 
 
 def delete_addr(args: list[str]) -> None:
-    opts, names = options(args, "", "r")
+    opts, names = parse_options(args, "", "r")
     if len(names) != 1:
-        raise Usage("delete-addr [-r] <addrobj>")
+        raise NetUsageError("delete-addr [-r] <addrobj>")
     links = objects.links()
-    addrobj = the_object("could not delete address", names[0], links)
+    addrobj = find_address_object("could not delete address", names[0], links)
     if "r" in opts:
-        raise Refused("could not delete address: Operation not supported")  # there is no lease to release
+        raise NetCommandError("could not delete address: Operation not supported")  # there is no lease to release
     if addrobj.state not in ("duplicate", "disabled", "down", objects.GONE):
-        objects.put_down(addrobj, links)
-    objects.forget(addrobj.name)
-    in_zone(addrobj.address, "")
+        objects.bring_object_down(addrobj, links)
+    objects.delete_object(addrobj.name)
+    assign_to_zone(addrobj.address, "")
     if addrobj.up_at_boot is not None:
         persistent.drop("addr", addrobj.name)
 
 
-def in_zone(address: str, zone: str) -> None:
+def assign_to_zone(address: str, zone: str) -> None:
     """Assign the address to the zone, or to the global zone if `zone` is empty."""
     from sunlab.net import apart  # imported late: few addresses are in a zone
 
-    if zone or address in apart.read():
-        apart.place(zone, address)
+    if zone or address in apart.read_assignments():
+        apart.assign_addresses(zone, address)
 
 
-def chosen(args: list[str], verb: str, text: str, only_temporary: bool = False) -> tuple[bool, Address]:
+def parse_address_operand(
+    args: list[str], verb: str, text: str, only_temporary: bool = False
+) -> tuple[bool, AddressObject]:
     """Parse `[-t] <addrobj>`.
 
-    Return whether -t is given, and the address object. Raise `Usage` or `Refused` on error.
+    Return whether -t is given, and the address object. Raise `NetUsageError` or `NetCommandError` on error.
     """
     from sunlab.net import interfaces
 
-    temporary, name = interfaces.one_name(args, f"{verb} [-t] <addrobj>")
+    temporary, name = interfaces.parse_single_operand(args, f"{verb} [-t] <addrobj>")
     if only_temporary and not temporary:
-        raise Refused(f"persistent operation not supported for {verb}")
-    return temporary, the_object(text, name, objects.links())
+        raise NetCommandError(f"persistent operation not supported for {verb}")
+    return temporary, find_address_object(text, name, objects.links())
 
 
-def mark(args: list[str], up: bool) -> None:
+def mark_up_or_down(args: list[str], up: bool) -> None:
     """Run up-addr or down-addr."""
     word = "up" if up else "down"
     text = f"Could not mark the address {word}"
-    temporary, addrobj = chosen(args, f"{word}-addr", text)
+    temporary, addrobj = parse_address_operand(args, f"{word}-addr", text)
     if addrobj.state == "disabled":
-        raise Refused(f"{text}: Operation not supported on disabled object")
+        raise NetCommandError(f"{text}: Operation not supported on disabled object")
     if not temporary and addrobj.up_at_boot is None:
-        raise Refused(f"{text}: {TEMPORARY}")
+        raise NetCommandError(f"{text}: {TEMPORARY_OBJECT_ERROR}")
     links = objects.links()
     if not up:
-        objects.put_down(addrobj, links)
+        objects.bring_object_down(addrobj, links)
         addrobj.state = "down"
     elif addrobj.state in ("down", "duplicate"):
-        addrobj.state = objects.put_up(addrobj, links)
+        addrobj.state = objects.bring_object_up(addrobj, links)
     else:
         addrobj.state = "ok"
-    objects.remember(addrobj)
+    objects.save_object(addrobj)
     if up and addrobj.state == "duplicate":
-        raise Refused(f"{text}: Duplicate address detected")
+        raise NetCommandError(f"{text}: Duplicate address detected")
     if not temporary:
         persistent.put_address(addrobj.name, addrobj.kind, addrobj.cidr, up, addrobj.deprecated_at_boot)
 
 
 def up_addr(args: list[str]) -> None:
-    mark(args, True)
+    mark_up_or_down(args, True)
 
 
 def down_addr(args: list[str]) -> None:
-    mark(args, False)
+    mark_up_or_down(args, False)
 
 
 def disable_addr(args: list[str]) -> None:
     text = "could not disable address"
-    _, addrobj = chosen(args, "disable-addr", text, True)
+    _, addrobj = parse_address_operand(args, "disable-addr", text, True)
     if addrobj.up_at_boot is None:
-        raise Refused(f"{text}: {TEMPORARY}")
+        raise NetCommandError(f"{text}: {TEMPORARY_OBJECT_ERROR}")
     if addrobj.state == "disabled":
-        raise Refused(f"{text}: Operation not supported on disabled object")
-    objects.put_down(addrobj, objects.links())
-    objects.forget(addrobj.name)
+        raise NetCommandError(f"{text}: Operation not supported on disabled object")
+    objects.bring_object_down(addrobj, objects.links())
+    objects.delete_object(addrobj.name)
 
 
 def enable_addr(args: list[str]) -> None:
     text = "could not enable address"
-    _, addrobj = chosen(args, "enable-addr", text, True)
+    _, addrobj = parse_address_operand(args, "enable-addr", text, True)
     if addrobj.state != "disabled":
-        raise Refused(f"{text}: Address object already exists")
+        raise NetCommandError(f"{text}: Address object already exists")
     links = objects.links()
-    ready(addrobj.interface, links, True)
-    addrobj.state = objects.put_up(addrobj, links) if addrobj.up_at_boot else "down"
-    objects.remember(addrobj)
+    ensure_interface(addrobj.interface, links, True)
+    addrobj.state = objects.bring_object_up(addrobj, links) if addrobj.up_at_boot else "down"
+    objects.save_object(addrobj)
 
 
 def refresh_addr(args: list[str]) -> None:
     """Repeat duplicate address detection. A duplicate address comes up if the other machine no longer has it."""
-    opts, names = options(args, "", "i")
+    opts, names = parse_options(args, "", "i")
     if len(names) != 1:
-        raise Usage("refresh-addr [-i] <addrobj>")
+        raise NetUsageError("refresh-addr [-i] <addrobj>")
     links = objects.links()
-    addrobj = the_object("could not refresh address", names[0], links)
+    addrobj = find_address_object("could not refresh address", names[0], links)
     if addrobj.state == "disabled":
-        raise Refused("could not refresh address Operation not supported on disabled object")
+        raise NetCommandError("could not refresh address Operation not supported on disabled object")
     if addrobj.kind == "static" and addrobj.state in ("ok", "duplicate"):
-        objects.put_down(addrobj, links)
-        addrobj.state = objects.put_up(addrobj, links)
-        objects.remember(addrobj)
+        objects.bring_object_down(addrobj, links)
+        addrobj.state = objects.bring_object_up(addrobj, links)
+        objects.save_object(addrobj)
         if addrobj.state == "duplicate":
-            raise Refused("could not refresh address Duplicate address detected")
+            raise NetCommandError("could not refresh address Duplicate address detected")
 
 
-def tree() -> None:
+def show_tree() -> None:
     """Print every interface with its addresses below it, as `ipadm` without arguments does on Solaris 11.4."""
     from sunlab.net import interfaces
 
@@ -312,4 +318,4 @@ def tree() -> None:
             for addrobj in addrobjs
             if addrobj.interface == interface.name
         ]
-    show(columns, ",".join(columns), rows, {})
+    print_table(columns, ",".join(columns), rows, {})

@@ -17,7 +17,7 @@ CONTRACTS = "/system/contract"
 NFT = "/usr/sbin/nft"
 
 
-def read() -> dict[str, str]:
+def read_assignments() -> dict[str, str]:
     """Return the zone of each address that is assigned to a non-global zone."""
     try:
         with open(FILE) as file:
@@ -26,37 +26,37 @@ def read() -> dict[str, str]:
         return {}
 
 
-def place(zone: str, *addresses: str) -> None:
+def assign_addresses(zone: str, *addresses: str) -> None:
     """Assign the addresses to the zone, or to the global zone if `zone` is empty."""
-    with objects.Exclusively():
-        zone_of = read()
+    with objects.AddressObjectLock():
+        zone_of = read_assignments()
         for address in addresses:
             zone_of.pop(address, None)
             if zone:
                 zone_of[address] = zone
         _write(zone_of)
-        _filter()
+        _load_filter()
 
 
 def is_up(zone: str) -> bool:
     """Return whether the zone is ready or running, so that an address can be assigned to it."""
-    return os.path.exists(f"/var/run/zones/{zone}") and os.path.isdir(group(zone))
+    return os.path.exists(f"/var/run/zones/{zone}") and os.path.isdir(zone_cgroup(zone))
 
 
-def end(zone: str) -> None:
+def release_addresses(zone: str) -> None:
     """Remove the addresses of a zone that halts (unconfigure_shared_network_interfaces). ipadm keeps their names."""
-    zone_addresses = [address for address, owner in read().items() if owner == zone]
+    zone_addresses = [address for address, owner in read_assignments().items() if owner == zone]
     links = objects.links() if zone_addresses else {}
     for addrobj in objects.all_addresses(links) if zone_addresses else []:
         if addrobj.address in zone_addresses:
-            objects.put_down(addrobj, links)
+            objects.bring_object_down(addrobj, links)
             if not addrobj.name.endswith("/?"):
                 addrobj.state = objects.GONE
-                objects.remember(addrobj)
-    place("", *zone_addresses)
+                objects.save_object(addrobj)
+    assign_addresses("", *zone_addresses)
 
 
-def group(zone: str) -> str:
+def zone_cgroup(zone: str) -> str:
     """Return the path of the zone's control group."""
     return f"{CONTRACTS}/zone.{zone}"
 
@@ -67,14 +67,16 @@ def _write(zone_of: dict[str, str]) -> None:
     os.replace(f"{FILE}.new", FILE)
 
 
-def enforce() -> None:
+def update_filter() -> None:
     """Update the packet filter to match the current zones. Raise OSError on failure."""
-    with objects.Exclusively():
-        _filter()
+    with objects.AddressObjectLock():
+        _load_filter()
 
 
-def _filter() -> None:
-    rules = table(read(), [name[5:] for name in os.listdir(CONTRACTS) if name.startswith("zone.")], depth())
+def _load_filter() -> None:
+    rules = build_ruleset(
+        read_assignments(), [name[5:] for name in os.listdir(CONTRACTS) if name.startswith("zone.")], cgroup_level()
+    )
     from sunlab import linux
 
     child = os.fork()
@@ -95,14 +97,14 @@ def _filter() -> None:
         raise OSError(5, "sunlab: the packet filter does not keep the zones apart")
 
 
-def depth() -> int:
+def cgroup_level() -> int:
     """Return the level of the control groups in /system/contract, counted from the root of the hierarchy."""
     with open("/proc/self/mountinfo") as file:
         root = next(line.split()[3] for line in file if line.split()[4] == CONTRACTS)
     return len([part for part in root.split("/") if part]) + 1
 
 
-def table(zone_of: dict[str, str], zones: list[str], level: int) -> str:
+def build_ruleset(zone_of: dict[str, str], zones: list[str], level: int) -> str:
     """Return the nftables rule set, which applies to new TCP connections.
 
     A connection is accepted if its address and its listener are in the same zone. Any other connection to a zone's
@@ -116,21 +118,21 @@ def table(zone_of: dict[str, str], zones: list[str], level: int) -> str:
     ]
     for zone in zones:
         lines += [
-            f"{kind(address)} daddr {address} {within(zone, level)} accept"
+            f"{nft_family(address)} daddr {address} {match_zone_socket(zone, level)} accept"
             for address, owner in zone_of.items()
             if owner == zone
         ]
-    lines += [f"{within(zone, level)} reject with tcp reset" for zone in zones]
-    lines += [f"{kind(address)} daddr {address} reject with tcp reset" for address in zone_of]
+    lines += [f"{match_zone_socket(zone, level)} reject with tcp reset" for zone in zones]
+    lines += [f"{nft_family(address)} daddr {address} reject with tcp reset" for address in zone_of]
     chain = "; ".join(["type filter hook input priority 0", *lines])
     return f"table inet zones {{ }}; delete table inet zones; table inet zones {{ chain input {{ {chain}; }}; }}"
 
 
-def kind(address: str) -> str:
+def nft_family(address: str) -> str:
     """Return the nftables name of the address's family."""
-    return "ip6" if netlink.packed(address)[0] == netlink.FAMILIES[1] else "ip"
+    return "ip6" if netlink.pack_address(address)[0] == netlink.FAMILIES[1] else "ip"
 
 
-def within(zone: str, level: int) -> str:
+def match_zone_socket(zone: str, level: int) -> str:
     """Return the nftables expression that matches sockets in the zone."""
     return f'socket cgroupv2 level {level} "zone.{zone}"'

@@ -6,7 +6,7 @@ import os
 import sys
 
 from sunlab.net import groups, netlink, objects, persistent, vnic
-from sunlab.net.columns import Refused, Usage, options, show
+from sunlab.net.columns import NetCommandError, NetUsageError, parse_options, print_table
 
 #: A directory with a file for each link whose IP interface was deleted or not yet created. The link itself remains.
 UNPLUMBED = f"{objects.STATE}/unplumbed"
@@ -29,7 +29,7 @@ class Interface:
         self.kind = kind  # loopback | ip | ipmp
 
 
-def plumbed(links: dict[str, netlink.Link]) -> list[str]:
+def plumbed_links(links: dict[str, netlink.Link]) -> list[str]:
     """Return the links that have an IP interface.
 
     A physical link has one unless it was deleted. A VNIC must also be up, and an etherstub never has one.
@@ -44,13 +44,13 @@ def plumbed(links: dict[str, netlink.Link]) -> list[str]:
 
 
 def exists(name: str, links: dict[str, netlink.Link]) -> bool:
-    return name in plumbed(links) or name in groups.read()
+    return name in plumbed_links(links) or name in groups.read()
 
 
 def plumb(name: str, links: dict[str, netlink.Link]) -> None:
-    """Create the IP interface of a link, unless it exists. Raise `Refused` if there is no such link."""
+    """Create the IP interface of a link, unless it exists. Raise `NetCommandError` if there is no such link."""
     if name not in links:
-        raise Refused(NO_LINK)
+        raise NetCommandError(NO_LINK)
     netlink.set_up(links[name].index, True)
     if os.path.exists(f"{UNPLUMBED}/{name}"):
         os.unlink(f"{UNPLUMBED}/{name}")
@@ -69,27 +69,27 @@ def all_interfaces() -> list[Interface]:
     groups_by_name = groups.read()
     result = []
     up = {item.interface for item in objects.all_addresses(links) if item.state in ("ok", "inaccessible", "tentative")}
-    persistent_names = {*persistent.of_kind("if"), *persistent.of_kind("ipmp")}
+    persistent_names = {*persistent.entries_of_kind("if"), *persistent.entries_of_kind("ipmp")}
     member_of = {name: group for group in groups_by_name.values() for name in group.members}
-    for name in plumbed(links):
+    for name in plumbed_links(links):
         link = links[name]
         group = member_of.get(name)
         standby = "s" if group and name in group.standby else "-"
-        inactive = "i" if group and name not in groups.active(group, links) and groups.works(link) else "-"
+        inactive = "i" if group and name not in groups.active_members(group, links) and groups.is_usable(link) else "-"
         current = "-m-v------46" if name == "lo0" else f"bm---{standby}{inactive}---46"
         at_boot = f"{standby}46" if name in persistent_names else "---"
         result.append(
             Interface(
                 name,
                 "loopback" if name == "lo0" else "ip",
-                link_state(name, link, up, bool(group)),
+                interface_state(name, link, up, bool(group)),
                 current,
                 at_boot,
                 "",
             )
         )
     for group in groups_by_name.values():
-        condition = groups.state(group, links)
+        condition = groups.group_state(group, links)
         if group.members and condition == "failed":
             state = "failed"
         else:
@@ -107,13 +107,13 @@ def all_interfaces() -> list[Interface]:
     listed = {item.name for item in result}
     result += [
         Interface(name, "ip", "disabled", "-" * 12, "-46", "")
-        for name in persistent.of_kind("if")
+        for name in persistent.entries_of_kind("if")
         if name in links and name not in listed
     ]
     return result
 
 
-def link_state(name: str, link: netlink.Link, up: set[str], in_group: bool) -> str:
+def interface_state(name: str, link: netlink.Link, up: set[str], in_group: bool) -> str:
     """Return the state of a link's IP interface. It is down without an address that is up, unless it is in a group."""
     if name == "lo0":
         return "ok"
@@ -125,13 +125,13 @@ def link_state(name: str, link: netlink.Link, up: set[str], in_group: bool) -> s
 def show_if(args: list[str]) -> None:
     from sunlab import platform
 
-    opts, wanted = options(args, "o", "p")
+    opts, wanted = parse_options(args, "o", "p")
     if len(wanted) > 1:
-        raise Usage("show-if [[-p] -o <field>,...] [<interface>]")
+        raise NetUsageError("show-if [[-p] -o <field>,...] [<interface>]")
     interfaces = all_interfaces()
     system = platform.here()
     if wanted and wanted[0] not in [interface.name for interface in interfaces]:
-        raise Refused("Could not get interface(s): Interface does not exist")
+        raise NetCommandError("Could not get interface(s): Interface does not exist")
     classes = {"loopback": "VIRTUAL", "ip": "IP", "ipmp": "IPMP"} if "current" in system.if_columns else {}
     rows = [
         {
@@ -146,94 +146,96 @@ def show_if(args: list[str]) -> None:
         for interface in interfaces
         if not wanted or interface.name == wanted[0]
     ]
-    show(COLUMNS, system.if_columns, rows, opts)
+    print_table(COLUMNS, system.if_columns, rows, opts)
 
 
-def one_name(args: list[str], usage: str, flags: str = "t") -> tuple[bool, str]:
-    """Parse a command line with one operand. Return whether -t is given, and the operand. Raise `Usage` on error."""
-    opts, operands = options(args, "", flags)
+def parse_single_operand(args: list[str], usage: str, flags: str = "t") -> tuple[bool, str]:
+    """Parse a command line with one operand. Return whether -t is given, and the operand. Raise `NetUsageError` on
+    error.
+    """
+    opts, operands = parse_options(args, "", flags)
     if len(operands) != 1:
-        raise Usage(usage)
+        raise NetUsageError(usage)
     return "t" in opts, operands[0]
 
 
 def create_ip(args: list[str]) -> None:
-    temporary, name = one_name(args, "create-ip [-t] <interface>")
+    temporary, name = parse_single_operand(args, "create-ip [-t] <interface>")
     links = objects.links()
     if exists(name, links):
-        raise Refused(f"Could not create {name} : Interface already exists")
+        raise NetCommandError(f"Could not create {name} : Interface already exists")
     if name not in links:
-        raise Refused(f"Could not create {name} : {NO_LINK}")
+        raise NetCommandError(f"Could not create {name} : {NO_LINK}")
     plumb(name, links)
     if not temporary:
         persistent.put("if", name)
 
 
 def delete_ip(args: list[str]) -> None:
-    _, name = one_name(args, "delete-ip <interface>", "")
+    _, name = parse_single_operand(args, "delete-ip <interface>", "")
     links = objects.links()
-    if name == "lo0" or name not in plumbed(links) and name not in persistent.of_kind("if"):
-        raise Refused(f"Could not delete {name}: Interface does not exist")
+    if name == "lo0" or name not in plumbed_links(links) and name not in persistent.entries_of_kind("if"):
+        raise NetCommandError(f"Could not delete {name}: Interface does not exist")
     if any(name in group.members for group in groups.read().values()):
-        raise Refused(f"Could not delete {name}: Interface already in use")
-    drop_addresses(name, links)
+        raise NetCommandError(f"Could not delete {name}: Interface already in use")
+    delete_addresses(name, links)
     persistent.drop("if", name)
     if name in links:
         unplumb(name, links)
 
 
-def drop_addresses(name: str, links: dict[str, netlink.Link]) -> None:
+def delete_addresses(name: str, links: dict[str, netlink.Link]) -> None:
     """Delete the interface's addresses, including their persistent configuration."""
     for addrobj in objects.all_addresses(links):
         if addrobj.interface == name:
-            objects.put_down(addrobj, links)
-            objects.forget(addrobj.name)
+            objects.bring_object_down(addrobj, links)
+            objects.delete_object(addrobj.name)
             persistent.drop("addr", addrobj.name)
 
 
 def disable_if(args: list[str]) -> None:
-    temporary, name = one_name(args, "disable-if -t <interface>")
+    temporary, name = parse_single_operand(args, "disable-if -t <interface>")
     if not temporary:
-        raise Refused("persistent operation not supported for disable-if")
+        raise NetCommandError("persistent operation not supported for disable-if")
     links = objects.links()
-    if name == "lo0" or name not in plumbed(links):
-        raise Refused(f"Could not disable {name}: Interface does not exist")
-    if name not in persistent.of_kind("if"):
-        raise Refused(f"Could not disable {name}: Persistent operation on temporary object")
-    drop_active(name, links)
+    if name == "lo0" or name not in plumbed_links(links):
+        raise NetCommandError(f"Could not disable {name}: Interface does not exist")
+    if name not in persistent.entries_of_kind("if"):
+        raise NetCommandError(f"Could not disable {name}: Persistent operation on temporary object")
+    deactivate_addresses(name, links)
     unplumb(name, links)
 
 
-def drop_active(name: str, links: dict[str, netlink.Link]) -> None:
+def deactivate_addresses(name: str, links: dict[str, netlink.Link]) -> None:
     """Remove the interface's addresses from the running system. The persistent ones return at the next boot."""
     for addrobj in objects.all_addresses(links):
         if addrobj.interface == name:
-            objects.put_down(addrobj, links)
-            objects.forget(addrobj.name)
+            objects.bring_object_down(addrobj, links)
+            objects.delete_object(addrobj.name)
 
 
 def enable_if(args: list[str]) -> None:
-    temporary, name = one_name(args, "enable-if -t <interface>")
+    temporary, name = parse_single_operand(args, "enable-if -t <interface>")
     if not temporary:
-        raise Refused("persistent operation not supported for enable-if")
+        raise NetCommandError("persistent operation not supported for enable-if")
     links = objects.links()
-    if name in plumbed(links):
-        raise Refused(f"Could not enable {name} : Interface already exists")
-    if name not in persistent.of_kind("if"):
-        raise Refused(f"Could not enable {name} : Interface does not exist")
+    if name in plumbed_links(links):
+        raise NetCommandError(f"Could not enable {name} : Interface already exists")
+    if name not in persistent.entries_of_kind("if"):
+        raise NetCommandError(f"Could not enable {name} : Interface does not exist")
     plumb(name, links)
-    restore(name)
+    restore_addresses(name)
 
 
-def restore(interface: str = "") -> None:
+def restore_addresses(interface: str = "") -> None:
     """Configure the addresses that are in ipadm.conf but not in the kernel, on one interface or on all."""
     for addrobj in objects.all_addresses(objects.links()):
         if addrobj.state != "disabled" or interface not in ("", addrobj.interface) or addrobj.up_at_boot is None:
             continue
         try:
-            addrobj.state = objects.put_up(addrobj, objects.links()) if addrobj.up_at_boot else "down"
-            objects.remember(addrobj)
-        except netlink.KernelRefused as error:
+            addrobj.state = objects.bring_object_up(addrobj, objects.links()) if addrobj.up_at_boot else "down"
+            objects.save_object(addrobj)
+        except netlink.NetlinkError as error:
             sys.stderr.write(f"ipadm: {addrobj.name}: {error}\n")
 
 
@@ -242,28 +244,28 @@ def at_boot() -> None:
 
     The start method of network/physical calls this function by name.
     """
-    for name, (over, mac) in persistent.of_kind("vnic").items():
+    for name, (over, mac) in persistent.entries_of_kind("vnic").items():
         vnic.create(name, over, mac=bytes.fromhex(mac.replace(":", "")))
     links = objects.links()
-    if not os.path.exists(objects.ZONE):  # the links that a zone sees may belong to the global zone
+    if not os.path.exists(objects.ZONE_MARKER):  # the links that a zone sees may belong to the global zone
         for name in links:
-            if name not in ("lo0", *persistent.of_kind("if")):
+            if name not in ("lo0", *persistent.entries_of_kind("if")):
                 unplumb(name, links)
-    for name in persistent.of_kind("if"):
+    for name in persistent.entries_of_kind("if"):
         if name in links:
             plumb(name, links)
-    stored_groups = persistent.of_kind("ipmp")
+    stored_groups = persistent.entries_of_kind("ipmp")
     if stored_groups:
         from sunlab.net import mpathd
 
         groups.write(
             {
-                name: groups.Group(name, groups.names(members), groups.names(standby))
+                name: groups.IpmpGroup(name, groups.split_names(members), groups.split_names(standby))
                 for name, (members, standby) in stored_groups.items()
             }
         )
-        mpathd.ensure()
-    restore()
+        mpathd.ensure_running()
+    restore_addresses()
     if os.path.exists(ROUTES):
         from sunlab.net import routes
 

@@ -14,29 +14,29 @@ from _struct import unpack_from
 from sunlab.net import netlink, objects
 
 # sizeof (rt_msghdr_t), ifa_msghdr_t, if_msghdr_t
-ROUTE = 76
-ADDRESS = 20
-LINK = 84
-PLACE = {AF_INET: 16, AF_INET6: 32}  # sockaddr_in, sockaddr_in6
-CARD = 252  # sockaddr_dl
+RT_MSGHDR_SIZE = 76
+IFA_MSGHDR_SIZE = 20
+IF_MSGHDR_SIZE = 84
+SOCKADDR_SIZES = {AF_INET: 16, AF_INET6: 32}  # sockaddr_in, sockaddr_in6
+SOCKADDR_DL_SIZE = 252  # sockaddr_dl
 MULTICAST = "MULTICAST,IPv4"
 
 
-def card(name: str, mac: bytes) -> str:
+def format_link_address(name: str, mac: bytes) -> str:
     """Format a link's name and MAC address as link_ntoa of route.c does."""
     return f"{name}:{'.'.join(f'{byte:x}' for byte in mac)}" if mac else name
 
 
-def mask(family: int, prefix: int) -> str:
+def format_netmask(family: int, prefix: int) -> str:
     length = 4 if family == AF_INET else 16
-    return named(family, ((1 << 8 * length) - (1 << 8 * length - prefix)).to_bytes(length, "big"))
+    return format_address(family, ((1 << 8 * length) - (1 << 8 * length - prefix)).to_bytes(length, "big"))
 
 
-def named(family: int, raw: bytes) -> str:
+def format_address(family: int, raw: bytes) -> str:
     return inet_ntop(family, raw) if any(raw) else "default"
 
 
-def said(kind: str, size: int, details: str, kinds: str, *values: str) -> str:
+def format_message(kind: str, size: int, details: str, kinds: str, *values: str) -> str:
     """Format one routing message. `kinds` names the socket addresses whose `values` follow."""
     return (
         f"got message of size {size}\n{kind}: len {size}, {details}\nsockaddrs: <{kinds}>\n"
@@ -45,18 +45,18 @@ def said(kind: str, size: int, details: str, kinds: str, *values: str) -> str:
     )
 
 
-def address(added: bool, family: int, raw: bytes, prefix: int, interface: str) -> str:
+def address_messages(added: bool, family: int, raw: bytes, prefix: int, interface: str) -> str:
     """Return the two messages for an address that was added or removed (ip_rts_newaddrmsg).
 
     An added address is reported before its route, and a removed address after its route.
     """
-    size = PLACE[family]
-    address_text = named(family, raw)
-    netmask = mask(family, prefix)
+    size = SOCKADDR_SIZES[family]
+    address_text = format_address(family, raw)
+    netmask = format_netmask(family, prefix)
     title = "RTM_NEWADDR: address being brought up" if added else "RTM_DELADDR: address being brought down"
-    message = said(
+    message = format_message(
         f"{title} on iface",
-        ADDRESS + CARD + 3 * size,
+        IFA_MSGHDR_SIZE + SOCKADDR_DL_SIZE + 3 * size,
         f"metric 0, flags:{'<UP>' if added else ''}",
         "NETMASK,IFP,IFA,BRD",
         netmask,
@@ -64,9 +64,9 @@ def address(added: bool, family: int, raw: bytes, prefix: int, interface: str) -
         address_text,
         "default",
     )
-    route = said(
+    route = format_message(
         "RTM_ADD: Add Route" if added else "RTM_DELETE: Delete Route",
-        ROUTE + 2 * size,
+        RT_MSGHDR_SIZE + 2 * size,
         f"pid: 0, seq 0, errno 0, flags:{'<UP,DONE>' if added else '<DONE>'}\nlocks:  inits: ",
         "DST,NETMASK",
         address_text,
@@ -75,53 +75,61 @@ def address(added: bool, family: int, raw: bytes, prefix: int, interface: str) -
     return message + route if added else route + message
 
 
-def link(index: int, up: bool, running: bool, interface: str) -> str:
+def link_message(index: int, up: bool, running: bool, interface: str) -> str:
     flags = ",".join([*["UP"] * up, "BROADCAST", *["RUNNING"] * running, MULTICAST])
-    return said("RTM_IFINFO: iface status change", LINK + CARD, f"if# {index}, flags:<{flags}>", "IFP", interface)
+    return format_message(
+        "RTM_IFINFO: iface status change",
+        IF_MSGHDR_SIZE + SOCKADDR_DL_SIZE,
+        f"if# {index}, flags:<{flags}>",
+        "IFP",
+        interface,
+    )
 
 
-class Listener:
+class RouteEventTranslator:
     """Translates netlink events into Solaris routing messages, for the address families in `families`."""
 
     def __init__(self, families: tuple[int, ...]) -> None:
         self.families = families
-        self.cards: dict[int, str] = {}
+        self.link_addresses: dict[int, str] = {}
         self.states: dict[int, tuple[bool, bool]] = {}
         for datalink in netlink.links():
-            self.know(datalink)
+            self.update_link(datalink)
 
-    def know(self, datalink: netlink.Link) -> bool:
+    def update_link(self, datalink: netlink.Link) -> bool:
         """Record the link's name and state. Return whether the state has changed."""
-        self.cards[datalink.index] = card(objects.solaris(datalink.name), datalink.mac)
+        self.link_addresses[datalink.index] = format_link_address(objects.solaris_name(datalink.name), datalink.mac)
         before = self.states.get(datalink.index)
         self.states[datalink.index] = (datalink.up, datalink.running)
         return before != self.states[datalink.index]
 
-    def told(self, kind: int, body: bytes) -> str:
+    def translate(self, kind: int, body: bytes) -> str:
         """Return the Solaris messages for a netlink event, or "" if there are none."""
         if kind == netlink.NEWLINK:
-            datalink = netlink.read_link(body)
-            if self.know(datalink):
-                return link(datalink.index, datalink.up, datalink.running, self.cards[datalink.index])
+            datalink = netlink.parse_link(body)
+            if self.update_link(datalink):
+                return link_message(datalink.index, datalink.up, datalink.running, self.link_addresses[datalink.index])
         elif kind in (netlink.NEWADDR, netlink.DELADDR):
             family, prefix, _, _, index = unpack_from("BBBBi", body)
-            values = netlink.attributes(body, 8)
+            values = netlink.parse_attributes(body, 8)
             raw = values.get(netlink.IFA_LOCAL, values.get(netlink.IFA_ADDRESS, b""))
             # Linux adds link-local addresses by itself, so they are not reported (see `objects.all_addresses`).
             if family in self.families and not (family == AF_INET6 and raw[:2] == b"\xfe\x80"):
-                return address(kind == netlink.NEWADDR, family, raw, prefix, self.cards.get(index, "?"))
+                return address_messages(
+                    kind == netlink.NEWADDR, family, raw, prefix, self.link_addresses.get(index, "?")
+                )
         return ""
 
 
 def run(families: tuple[int, ...]) -> int:
     """Print routing messages until the process is killed."""
-    events = netlink.events(netlink.LINK_GROUP | netlink.ADDRESS_GROUPS)
-    listener = Listener(families)
+    events = netlink.open_event_socket(netlink.LINK_GROUP | netlink.ADDRESS_GROUPS)
+    listener = RouteEventTranslator(families)
     while True:
         try:
-            messages = netlink.messages(events.recv(1 << 17))
+            messages = netlink.split_messages(events.recv(1 << 17))
         except OSError:  # the socket buffer overflowed and events are lost, as on Solaris
             continue
         for kind, body in messages:
-            sys.stdout.write(listener.told(kind, body))
+            sys.stdout.write(listener.translate(kind, body))
         sys.stdout.flush()

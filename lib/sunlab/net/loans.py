@@ -11,28 +11,28 @@ from _struct import pack
 
 from sunlab.net import netlink
 
-FOLDER = "/var/run/dladm"
+DIRECTORY = "/var/run/dladm"
 
 
-def lend(zone: str, link: netlink.Link) -> None:
+def record_assignment(zone: str, link: netlink.Link) -> None:
     """Record that the link is assigned to the zone. Call this before the link moves, so that it is always listed."""
-    os.makedirs(FOLDER, exist_ok=True)
-    with open(f"{FOLDER}/{zone}", "a") as file:
+    os.makedirs(DIRECTORY, exist_ok=True)
+    with open(f"{DIRECTORY}/{zone}", "a") as file:
         file.write(f"{link.name} {link.index} {link.kind} {link.mtu} {link.mac.hex()} {link.over}\n")
 
 
-def end(zone: str) -> None:
+def clear_assignments(zone: str) -> None:
     """Delete the zone's records. Call this after its links have returned."""
-    if os.path.exists(f"{FOLDER}/{zone}"):
-        os.unlink(f"{FOLDER}/{zone}")
+    if os.path.exists(f"{DIRECTORY}/{zone}"):
+        os.unlink(f"{DIRECTORY}/{zone}")
 
 
-def read() -> dict[str, tuple[str, netlink.Link]]:
+def read_assignments() -> dict[str, tuple[str, netlink.Link]]:
     """Return the zone and the link for the name of each assigned link. Every such link is assumed to be up."""
     assignments = {}
-    for zone in os.listdir(FOLDER) if os.path.isdir(FOLDER) else ():
+    for zone in os.listdir(DIRECTORY) if os.path.isdir(DIRECTORY) else ():
         try:
-            with open(f"{FOLDER}/{zone}") as file:
+            with open(f"{DIRECTORY}/{zone}") as file:
                 rows = [line[:-1].split(" ") for line in file if line.endswith("\n")]
         except FileNotFoundError:  # the zone has just halted
             continue

@@ -11,14 +11,14 @@ import sys
 
 from sunlab.net import groups, netlink, objects
 
-PID = "/var/run/ipadm/mpathd.pid"
+PID_FILE = "/var/run/ipadm/mpathd.pid"
 LOG = "/var/log/mpathd.log"
 #: With these sysctls a member answers ARP only for its own addresses, and nothing is routed over a member whose link is
 #: down.
-SETTINGS = (("arp_ignore", "1"), ("arp_announce", "2"), ("ignore_routes_with_linkdown", "1"))
+SYSCTLS = (("arp_ignore", "1"), ("arp_announce", "2"), ("ignore_routes_with_linkdown", "1"))
 
 
-def settle() -> None:
+def rebind_addresses() -> None:
     """Bind each address of each group to the right member, and announce the addresses that have moved."""
     links = objects.links()
     by_index = {link.index: name for name, link in links.items()}
@@ -31,19 +31,19 @@ def settle() -> None:
             if addrobj.interface == group.name and addrobj.state in ("ok", "inaccessible")
         }
         bound = {address: link_of.get(address, "") for address in group_addresses}
-        for address, member in groups.bindings(group, links, bound).items():
+        for address, member in groups.choose_bindings(group, links, bound).items():
             if member == bound[address]:
                 continue
             if bound[address]:
-                objects.take_down(links[bound[address]], address)
+                objects.remove_from_link(links[bound[address]], address)
             addrobj = group_addresses[address]
-            addrobj.state = objects.bring_up(links[member], address, addrobj.prefix, addrobj.deprecated)
-            objects.remember(addrobj)
+            addrobj.state = objects.add_to_link(links[member], address, addrobj.prefix, addrobj.deprecated)
+            objects.save_object(addrobj)
 
 
-def running() -> bool:
+def is_running() -> bool:
     try:
-        with open(PID) as file:
+        with open(PID_FILE) as file:
             pid = int(file.read())
         os.kill(pid, 0)
     except (OSError, ValueError):
@@ -51,11 +51,11 @@ def running() -> bool:
     return True
 
 
-def ensure() -> None:
+def ensure_running() -> None:
     """Start the daemon unless it is running. Return when it is listening for events."""
-    if running():
+    if is_running():
         return
-    for name, value in SETTINGS:
+    for name, value in SYSCTLS:
         with open(f"/proc/sys/net/ipv4/conf/all/{name}", "w") as file:
             file.write(value)
     ready_read, ready_write = os.pipe()
@@ -77,7 +77,7 @@ def _become_daemon(ready_write: int) -> None:
     os.setsid()
     if os.fork() != 0:
         os._exit(0)
-    _leave_the_callers_contract()
+    _leave_caller_contract()
     os.chdir("/")
     null = os.open("/dev/null", os.O_RDWR)
     log = os.open(LOG, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
@@ -87,7 +87,7 @@ def _become_daemon(ready_write: int) -> None:
     os.closerange(ready_write + 1, 256)
 
 
-def _leave_the_callers_contract() -> None:
+def _leave_caller_contract() -> None:
     """Move to a contract of its own, so that the daemon outlives the method or command that created the group."""
     contract = "/system/contract/in.mpathd"
     os.makedirs(contract, exist_ok=True)
@@ -97,16 +97,16 @@ def _leave_the_callers_contract() -> None:
 
 def serve(ready_write: int) -> None:
     """Run the daemon's loop. A byte on the descriptor `ready_write` reports that the daemon is ready."""
-    events = netlink.link_events()
-    with open(PID, "w") as file:
+    events = netlink.open_link_event_socket()
+    with open(PID_FILE, "w") as file:
         file.write(str(os.getpid()))
     os.write(ready_write, b"x")
     os.close(ready_write)
     while True:
         try:
-            settle()
+            rebind_addresses()
             events.recv(1 << 16)
         # This includes ENOBUFS, which means that events were lost, so the links are checked again at once.
-        except (OSError, netlink.KernelRefused) as error:
+        except (OSError, netlink.NetlinkError) as error:
             sys.stderr.write(f"in.mpathd: {error}\n")
             sys.stderr.flush()

@@ -24,10 +24,10 @@ OVERRIDE = 0x20000000
 ALL_NODES = _socket.inet_pton(_socket.AF_INET6, "ff02::1")
 #: The time to wait for a reply. The kernel at the other end of a bridge replies in well under a millisecond. illumos
 #: sends three probes 150 ms apart (ip_tunables.c, _arp_fastprobe_interval), so a real host is slower.
-PATIENCE_S = 0.01
+PROBE_TIMEOUT_S = 0.01
 
 
-def arp(mac: bytes, kind: int, sender: bytes, target_mac: bytes, target: bytes) -> bytes:
+def arp_frame(mac: bytes, kind: int, sender: bytes, target_mac: bytes, target: bytes) -> bytes:
     return BROADCAST + mac + pack("!HHHBBH", ARP, 1, 0x0800, 6, 4, kind) + mac + sender + target_mac + target
 
 
@@ -58,14 +58,14 @@ def neighbour_message(
     )
 
 
-def claimed(frame: bytes, address: bytes, mac: bytes) -> bool:
+def is_conflicting_claim(frame: bytes, address: bytes, mac: bytes) -> bool:
     """Return whether the frame shows that a machine with another MAC address has the address."""
     if len(address) == 4:
         return frame[28:32] == address and frame[22:28] != mac
     return frame[20] == ICMPV6 and frame[54] == ADVERTISEMENT and frame[62:78] == address and frame[6:12] != mac
 
 
-class Wire:
+class AddressProbe:
     """A packet socket on an interface, for probing and announcing one address of 4 or 16 bytes."""
 
     def __init__(self, interface: str, address: bytes) -> None:
@@ -77,24 +77,24 @@ class Wire:
         self.mac = self.socket.getsockname()[4]
         self.address = address
 
-    def in_use(self) -> bool:
+    def is_in_use(self) -> bool:
         """Return whether another machine answers for the address.
 
         The probe has no sender address, so it changes no cache.
         """
         if len(self.address) == 4:
-            self.socket.send(arp(self.mac, ARP_REQUEST, b"\0" * 4, b"\0" * 6, self.address))
+            self.socket.send(arp_frame(self.mac, ARP_REQUEST, b"\0" * 4, b"\0" * 6, self.address))
         else:
             solicited_node = ALL_NODES[:11] + b"\x01\xff" + self.address[13:]
             self.socket.send(
                 neighbour_message(self.mac, SOLICITATION, 0, b"\0" * 16, solicited_node, self.address, b"")
             )
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + PROBE_TIMEOUT_S
         while True:
             remaining_s = deadline - time.monotonic()
             if remaining_s <= 0 or not select.select([self.socket], [], [], remaining_s)[0]:
                 return False
-            if claimed(self.socket.recv(1514), self.address, self.mac):
+            if is_conflicting_claim(self.socket.recv(1514), self.address, self.mac):
                 return True
 
     def announce(self) -> None:
@@ -106,8 +106,8 @@ class Wire:
         address = self.address
         mac = self.mac
         if len(address) == 4:
-            self.socket.send(arp(mac, ARP_REQUEST, address, b"\0" * 6, address))
-            self.socket.send(arp(mac, ARP_REPLY, address, BROADCAST, address))
+            self.socket.send(arp_frame(mac, ARP_REQUEST, address, b"\0" * 6, address))
+            self.socket.send(arp_frame(mac, ARP_REPLY, address, BROADCAST, address))
         else:
             option = b"\x02\x01" + mac
             self.socket.send(neighbour_message(mac, ADVERTISEMENT, OVERRIDE, address, ALL_NODES, address, option))

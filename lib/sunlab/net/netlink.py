@@ -49,7 +49,7 @@ TENTATIVE = 0x40
 FAMILIES = (2, 10)  # AF_INET, AF_INET6
 
 
-class KernelRefused(Exception):
+class NetlinkError(Exception):
     """The kernel rejected a request. `number` is the errno."""
 
     def __init__(self, number: int) -> None:
@@ -73,7 +73,7 @@ class Link:
         self.over = unpack_from("I", values[IFLA_LINK])[0] if IFLA_LINK in values else 0
 
 
-class Held:
+class KernelAddress:
     """An address that is assigned to a link in the kernel."""
 
     __slots__ = ("index", "address", "prefix", "flags")
@@ -85,11 +85,11 @@ class Held:
         self.flags = flags
 
 
-def attribute(kind: int, value: bytes) -> bytes:
+def pack_attribute(kind: int, value: bytes) -> bytes:
     return pack("HH", len(value) + 4, kind) + value + b"\0" * (-len(value) % 4)
 
 
-def attributes(message: bytes, offset: int) -> dict[int, bytes]:
+def parse_attributes(message: bytes, offset: int) -> dict[int, bytes]:
     result = {}
     while offset + 4 <= len(message):
         size, kind = unpack_from("HH", message, offset)
@@ -100,8 +100,8 @@ def attributes(message: bytes, offset: int) -> dict[int, bytes]:
     return result
 
 
-def _ask(kind: int, flags: int, body: bytes) -> list[bytes]:
-    """Send a request and return the bodies of the replies. Raise `KernelRefused` on error."""
+def _request(kind: int, flags: int, body: bytes) -> list[bytes]:
+    """Send a request and return the bodies of the replies. Raise `NetlinkError` on error."""
     with_header = pack("IHHII", 16 + len(body), kind, REQUEST | flags, 1, 0) + body
     kernel = _socket.socket(_socket.AF_NETLINK, _socket.SOCK_RAW, 0)
     try:
@@ -118,7 +118,7 @@ def _ask(kind: int, flags: int, body: bytes) -> list[bytes]:
                 if message_type == ERROR:
                     number = -unpack_from("i", data, offset + 16)[0]
                     if number:
-                        raise KernelRefused(number)
+                        raise NetlinkError(number)
                     return bodies
                 bodies.append(data[offset + 16 : offset + size])
                 offset += (size + 3) & ~3
@@ -126,32 +126,32 @@ def _ask(kind: int, flags: int, body: bytes) -> list[bytes]:
         kernel.close()
 
 
-def read_link(body: bytes) -> Link:
+def parse_link(body: bytes) -> Link:
     index, flags = unpack_from("iI", body, 4)
-    values = attributes(body, 16)
-    link_info = attributes(values.get(IFLA_LINKINFO, b""), 0)
+    values = parse_attributes(body, 16)
+    link_info = parse_attributes(values.get(IFLA_LINKINFO, b""), 0)
     return Link(index, flags, values, link_info.get(KIND, b"").rstrip(b"\0").decode())
 
 
 def links() -> list[Link]:
-    return [read_link(body) for body in _ask(GETLINK, DUMP, pack("BBHiII", 0, 0, 0, 0, 0, 0))]
+    return [parse_link(body) for body in _request(GETLINK, DUMP, pack("BBHiII", 0, 0, 0, 0, 0, 0))]
 
 
-def addresses() -> list[Held]:
+def addresses() -> list[KernelAddress]:
     result = []
-    for body in _ask(GETADDR, DUMP, pack("BBBBi", 0, 0, 0, 0, 0)):
+    for body in _request(GETADDR, DUMP, pack("BBBBi", 0, 0, 0, 0, 0)):
         family, prefix, flags, _, index = unpack_from("BBBBi", body)
         if family not in FAMILIES:
             continue
-        values = attributes(body, 8)
+        values = parse_attributes(body, 8)
         if IFA_FLAGS in values:
             flags = unpack_from("I", values[IFA_FLAGS])[0]
         raw = values.get(IFA_LOCAL, values.get(IFA_ADDRESS, b""))
-        result.append(Held(index, _socket.inet_ntop(family, raw), prefix, flags))
+        result.append(KernelAddress(index, _socket.inet_ntop(family, raw), prefix, flags))
     return result
 
 
-def packed(address: str) -> tuple[int, bytes]:
+def pack_address(address: str) -> tuple[int, bytes]:
     """Return the family and the bytes of an address. Raise OSError if the address is invalid."""
     family = FAMILIES[":" in address]
     return family, _socket.inet_pton(family, address)
@@ -160,65 +160,71 @@ def packed(address: str) -> tuple[int, bytes]:
 def add_address(index: int, address: str, prefix: int, deprecated: bool = False) -> None:
     """Add an address, which is usable at once because the kernel does not probe for duplicates.
 
-    A deprecated address is not chosen as the source of outgoing connections. Raise `KernelRefused` on error.
+    A deprecated address is not chosen as the source of outgoing connections. Raise `NetlinkError` on error.
     """
-    family, raw = packed(address)
-    body = pack("BBBBi", family, prefix, NODAD, 0, index) + attribute(IFA_LOCAL, raw) + attribute(IFA_ADDRESS, raw)
+    family, raw = pack_address(address)
+    body = (
+        pack("BBBBi", family, prefix, NODAD, 0, index)
+        + pack_attribute(IFA_LOCAL, raw)
+        + pack_attribute(IFA_ADDRESS, raw)
+    )
     if deprecated:
-        body += attribute(IFA_CACHEINFO, pack("IIII", 0, FOREVER, 0, 0))
-    _ask(NEWADDR, ACK | CREATE | EXCL, body)
+        body += pack_attribute(IFA_CACHEINFO, pack("IIII", 0, FOREVER, 0, 0))
+    _request(NEWADDR, ACK | CREATE | EXCL, body)
 
 
 def delete_address(index: int, address: str, prefix: int) -> None:
-    """Delete an address. Raise `KernelRefused` on error."""
-    family, raw = packed(address)
-    _ask(DELADDR, ACK, pack("BBBBi", family, prefix, 0, 0, index) + attribute(IFA_LOCAL, raw))
+    """Delete an address. Raise `NetlinkError` on error."""
+    family, raw = pack_address(address)
+    _request(DELADDR, ACK, pack("BBBBi", family, prefix, 0, 0, index) + pack_attribute(IFA_LOCAL, raw))
 
 
 def set_up(index: int, up: bool) -> None:
-    _ask(NEWLINK, ACK, pack("BBHiII", 0, 0, 0, index, IFF_UP if up else 0, IFF_UP))
+    _request(NEWLINK, ACK, pack("BBHiII", 0, 0, 0, index, IFF_UP if up else 0, IFF_UP))
 
 
 def add_macvlan(name: str, over: int, mac: bytes, namespace: int = -1) -> None:
-    """Create a link with its own MAC address over another link. Raise `KernelRefused` on error.
+    """Create a link with its own MAC address over another link. Raise `NetlinkError` on error.
 
     `namespace` is a descriptor of the network namespace for the new link. The default is the current namespace.
     """
-    link_info = attribute(KIND, b"macvlan") + attribute(KIND_DATA, attribute(MACVLAN_MODE, pack("I", MACVLAN_BRIDGE)))
-    namespace_attribute = attribute(IFLA_NET_NS_FD, pack("I", namespace)) if namespace >= 0 else b""
+    link_info = pack_attribute(KIND, b"macvlan") + pack_attribute(
+        KIND_DATA, pack_attribute(MACVLAN_MODE, pack("I", MACVLAN_BRIDGE))
+    )
+    namespace_attribute = pack_attribute(IFLA_NET_NS_FD, pack("I", namespace)) if namespace >= 0 else b""
     body = (
         pack("BBHiII", 0, 0, 0, 0, 0, 0)
-        + attribute(IFLA_IFNAME, name.encode() + b"\0")
-        + attribute(IFLA_LINK, pack("I", over))
-        + attribute(IFLA_ADDRESS, mac)
+        + pack_attribute(IFLA_IFNAME, name.encode() + b"\0")
+        + pack_attribute(IFLA_LINK, pack("I", over))
+        + pack_attribute(IFLA_ADDRESS, mac)
         + namespace_attribute
     )
-    _ask(NEWLINK, ACK | CREATE | EXCL, body + attribute(IFLA_LINKINFO, link_info))
+    _request(NEWLINK, ACK | CREATE | EXCL, body + pack_attribute(IFLA_LINKINFO, link_info))
 
 
 def add_bridge(name: str) -> None:
-    """Create a bridge without ports. Raise `KernelRefused` on error."""
-    body = pack("BBHiII", 0, 0, 0, 0, IFF_UP, IFF_UP) + attribute(IFLA_IFNAME, name.encode() + b"\0")
-    _ask(NEWLINK, ACK | CREATE | EXCL, body + attribute(IFLA_LINKINFO, attribute(KIND, b"bridge")))
+    """Create a bridge without ports. Raise `NetlinkError` on error."""
+    body = pack("BBHiII", 0, 0, 0, 0, IFF_UP, IFF_UP) + pack_attribute(IFLA_IFNAME, name.encode() + b"\0")
+    _request(NEWLINK, ACK | CREATE | EXCL, body + pack_attribute(IFLA_LINKINFO, pack_attribute(KIND, b"bridge")))
 
 
 def delete_link(index: int) -> None:
-    _ask(DELLINK, ACK, pack("BBHiII", 0, 0, 0, index, 0, 0))
+    _request(DELLINK, ACK, pack("BBHiII", 0, 0, 0, index, 0, 0))
 
 
-def events(groups: int) -> _socket.socket:
+def open_event_socket(groups: int) -> _socket.socket:
     """Return a socket that receives the events of this network namespace for the given multicast groups."""
     kernel = _socket.socket(_socket.AF_NETLINK, _socket.SOCK_RAW | _socket.SOCK_CLOEXEC, 0)
     kernel.bind((0, groups))
     return kernel
 
 
-def link_events() -> _socket.socket:
+def open_link_event_socket() -> _socket.socket:
     """Return a socket that becomes readable whenever a link of this network namespace changes."""
-    return events(LINK_GROUP)
+    return open_event_socket(LINK_GROUP)
 
 
-def messages(data: bytes) -> list[tuple[int, bytes]]:
+def split_messages(data: bytes) -> list[tuple[int, bytes]]:
     """Split received data into messages. Return the type and the body of each."""
     result = []
     offset = 0
@@ -230,5 +236,5 @@ def messages(data: bytes) -> list[tuple[int, bytes]]:
 
 
 def rename(index: int, name: str) -> None:
-    """Rename a link, which must be down. Raise `KernelRefused` on error."""
-    _ask(NEWLINK, ACK, pack("BBHiII", 0, 0, 0, index, 0, 0) + attribute(IFLA_IFNAME, name.encode() + b"\0"))
+    """Rename a link, which must be down. Raise `NetlinkError` on error."""
+    _request(NEWLINK, ACK, pack("BBHiII", 0, 0, 0, index, 0, 0) + pack_attribute(IFLA_IFNAME, name.encode() + b"\0"))

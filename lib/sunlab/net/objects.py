@@ -14,12 +14,12 @@ from sunlab.net.netlink import Link
 STATE = "/var/run/ipadm"
 LINK_LOCAL = "fe80:"
 #: This file exists only in a zone. There, the first address of an interface is the one that the global zone set.
-ZONE = "/run/zonename"
+ZONE_MARKER = "/run/zonename"
 #: The state of an object whose address was removed with its zone. ipmgmtd keeps the name until it is deleted.
 GONE = "gone"
 
 
-class Address:
+class AddressObject:
     """An address object, with its current state and its persistent settings."""
 
     __slots__ = ("name", "kind", "address", "prefix", "state", "deprecated", "up_at_boot", "deprecated_at_boot")
@@ -56,16 +56,16 @@ class Address:
         return f"{'U' if self.up_at_boot else '-'}-{'d' if self.deprecated_at_boot else '-'}"
 
 
-def solaris(interface: str) -> str:
+def solaris_name(interface: str) -> str:
     return "lo0" if interface == "lo" else interface
 
 
 def links() -> dict[str, Link]:
     """Return the kernel's links by their Solaris names."""
-    return {solaris(link.name): link for link in netlink.links()}
+    return {solaris_name(link.name): link for link in netlink.links()}
 
 
-def _named() -> list[Address]:
+def _read_objects() -> list[AddressObject]:
     """Return the stored objects in the order in which they were saved, each with its last recorded state."""
     try:
         with open(f"{STATE}/objects") as file:
@@ -73,12 +73,12 @@ def _named() -> list[Address]:
     except FileNotFoundError:
         return []
     return [
-        Address(name, address, int(prefix), state, kind, flag == "d")
+        AddressObject(name, address, int(prefix), state, kind, flag == "d")
         for name, address, prefix, state, kind, flag in rows
     ]
 
 
-def _keep(named: list[Address]) -> None:
+def _write_objects(named: list[AddressObject]) -> None:
     os.makedirs(STATE, exist_ok=True)
     temp_path = f"{STATE}/objects.{os.getpid()}"
     with open(temp_path, "w") as file:
@@ -88,7 +88,7 @@ def _keep(named: list[Address]) -> None:
     os.replace(temp_path, f"{STATE}/objects")
 
 
-class Exclusively:
+class AddressObjectLock:
     """A context manager that keeps other commands from changing the address objects."""
 
     def __enter__(self) -> None:
@@ -102,27 +102,27 @@ class Exclusively:
         os.close(self.lock)
 
 
-def remember(addrobj: Address) -> None:
+def save_object(addrobj: AddressObject) -> None:
     """Store the object, and replace any object of the same name."""
-    with Exclusively():
-        _keep([other for other in _named() if other.name != addrobj.name] + [addrobj])
+    with AddressObjectLock():
+        _write_objects([other for other in _read_objects() if other.name != addrobj.name] + [addrobj])
 
 
-def forget(name: str) -> None:
-    with Exclusively():
-        _keep([other for other in _named() if other.name != name])
+def delete_object(name: str) -> None:
+    with AddressObjectLock():
+        _write_objects([other for other in _read_objects() if other.name != name])
 
 
-def all_addresses(links_by_name: dict[str, Link]) -> list[Address]:
+def all_addresses(links_by_name: dict[str, Link]) -> list[AddressObject]:
     """Return the named address objects and the kernel's unnamed addresses, ordered by interface."""
     by_index = {link.index: name for name, link in links_by_name.items()}
     in_kernel = {(by_index[assigned.index], assigned.address): assigned for assigned in netlink.addresses()}
-    named = [addrobj for addrobj in _named() if addrobj.state != GONE]
+    named = [addrobj for addrobj in _read_objects() if addrobj.state != GONE]
     stored = persistent.addresses()
     groups_by_name = groups.read()
     active = {addrobj.name for addrobj in named}
     result = [
-        Address(name, entry.address, entry.prefix, "ok", entry.kind, entry.deprecated)
+        AddressObject(name, entry.address, entry.prefix, "ok", entry.kind, entry.deprecated)
         for name, entry in stored.items()
         if name not in active
     ] + named
@@ -132,7 +132,7 @@ def all_addresses(links_by_name: dict[str, Link]) -> list[Address]:
             addrobj.up_at_boot = entry.up
             addrobj.deprecated_at_boot = entry.deprecated
         if addrobj.kind == "addrconf":
-            _link_local(addrobj, in_kernel, links_by_name)
+            _fill_link_local(addrobj, in_kernel, links_by_name)
         elif addrobj.state == "ok":
             members = (
                 groups_by_name[addrobj.interface].members
@@ -151,10 +151,10 @@ def all_addresses(links_by_name: dict[str, Link]) -> list[Address]:
             continue  # Solaris has a link-local address only if an addrconf object requests it
         name = f"{interface}/{'v6' if ':' in address else 'v4'}"
         has_default_name = (
-            interface == "lo0" or os.path.exists(ZONE) and name not in {addrobj.name for addrobj in result}
+            interface == "lo0" or os.path.exists(ZONE_MARKER) and name not in {addrobj.name for addrobj in result}
         )
         result.append(
-            Address(
+            AddressObject(
                 name if has_default_name else f"{interface}/?",
                 address,
                 assigned.prefix,
@@ -165,13 +165,13 @@ def all_addresses(links_by_name: dict[str, Link]) -> list[Address]:
     return sorted(result, key=lambda addrobj: order.get(addrobj.interface, len(order)))
 
 
-def gone() -> list[Address]:
+def orphaned_objects() -> list[AddressObject]:
     """Return the objects whose address was removed with its zone."""
-    return [addrobj for addrobj in _named() if addrobj.state == GONE]
+    return [addrobj for addrobj in _read_objects() if addrobj.state == GONE]
 
 
-def _link_local(
-    addrobj: Address, in_kernel: dict[tuple[str, str], netlink.Held], links_by_name: dict[str, Link]
+def _fill_link_local(
+    addrobj: AddressObject, in_kernel: dict[tuple[str, str], netlink.KernelAddress], links_by_name: dict[str, Link]
 ) -> None:
     """Give an addrconf object the link-local address that the kernel derived from the MAC address."""
     for (interface, address), assigned in in_kernel.items():
@@ -182,7 +182,7 @@ def _link_local(
             return
 
 
-def state_of(assigned: netlink.Held | None, link: Link | None) -> str:
+def state_of(assigned: netlink.KernelAddress | None, link: Link | None) -> str:
     """Return ipadm's state for a kernel address on a link."""
     if assigned is None or link is None:
         return "inaccessible"
@@ -195,7 +195,7 @@ def state_of(assigned: netlink.Held | None, link: Link | None) -> str:
     return "ok" if link.running or link.name == "lo" else "inaccessible"
 
 
-def carrier(interface: str, links_by_name: dict[str, Link]) -> Link | None:
+def choose_link(interface: str, links_by_name: dict[str, Link]) -> Link | None:
     """Return the link for a new address of the interface, or None if no link is usable.
 
     For an IPMP group this is the active member with the fewest addresses.
@@ -203,33 +203,33 @@ def carrier(interface: str, links_by_name: dict[str, Link]) -> Link | None:
     group = groups.read().get(interface)
     if group is None:
         return links_by_name.get(interface)
-    name = groups.emptiest(group, links_by_name, netlink.addresses())
+    name = groups.least_loaded_member(group, links_by_name, netlink.addresses())
     return links_by_name[name] if name else None
 
 
-def put_down(addrobj: Address, links_by_name: dict[str, Link]) -> None:
+def bring_object_down(addrobj: AddressObject, links_by_name: dict[str, Link]) -> None:
     """Remove an object's address from whichever link has it."""
     group = groups.read().get(addrobj.interface)
     for name in group.members if group else (addrobj.interface,):
         if name in links_by_name:
-            take_down(links_by_name[name], addrobj.address)
+            remove_from_link(links_by_name[name], addrobj.address)
 
 
-def put_up(addrobj: Address, links_by_name: dict[str, Link]) -> str:
+def bring_object_up(addrobj: AddressObject, links_by_name: dict[str, Link]) -> str:
     """Bring an object's address up, and return its state.
 
     If all links of an IPMP group have failed, the address is bound later, when one recovers.
     """
     if addrobj.kind == "addrconf":
         return "ok"
-    link = carrier(addrobj.interface, links_by_name)
-    return bring_up(link, addrobj.address, addrobj.prefix, addrobj.deprecated) if link else "ok"
+    link = choose_link(addrobj.interface, links_by_name)
+    return add_to_link(link, addrobj.address, addrobj.prefix, addrobj.deprecated) if link else "ok"
 
 
-def bring_up(link: Link, address: str, prefix: int, deprecated: bool = False) -> str:
+def add_to_link(link: Link, address: str, prefix: int, deprecated: bool = False) -> str:
     """Add the address to the link and announce it, unless another machine has it.
 
-    Return the state, `ok` or `duplicate`. Raise `KernelRefused` on error.
+    Return the state, `ok` or `duplicate`. Raise `NetlinkError` on error.
     """
     if link.name == "lo":
         netlink.add_address(link.index, address, prefix, deprecated)
@@ -238,9 +238,9 @@ def bring_up(link: Link, address: str, prefix: int, deprecated: bool = False) ->
         netlink.set_up(link.index, True)
     from sunlab.net import neighbours  # imported late: most commands only read
 
-    probe = neighbours.Wire(link.name, netlink.packed(address)[1])
+    probe = neighbours.AddressProbe(link.name, netlink.pack_address(address)[1])
     try:
-        if probe.in_use():
+        if probe.is_in_use():
             return "duplicate"
         netlink.add_address(link.index, address, prefix, deprecated)
         probe.announce()
@@ -249,7 +249,7 @@ def bring_up(link: Link, address: str, prefix: int, deprecated: bool = False) ->
         probe.close()
 
 
-def take_down(link: Link, address: str) -> None:
+def remove_from_link(link: Link, address: str) -> None:
     """Remove the address from the link, if the link has it."""
     for assigned in netlink.addresses():
         if assigned.index == link.index and assigned.address == address:

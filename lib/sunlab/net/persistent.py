@@ -11,7 +11,7 @@ import os
 FILE = "/etc/ipadm/ipadm.conf"
 
 
-class Entry:
+class PersistentAddress:
     """An address that is configured at boot."""
 
     __slots__ = ("kind", "address", "prefix", "up", "deprecated")
@@ -24,7 +24,7 @@ class Entry:
         self.deprecated = deprecated == "d"
 
 
-def lines() -> list[list[str]]:
+def read_lines() -> list[list[str]]:
     try:
         with open(FILE) as file:
             return [line.split() for line in file if line.strip()]
@@ -32,19 +32,19 @@ def lines() -> list[list[str]]:
         return []
 
 
-def of_kind(kind: str) -> dict[str, list[str]]:
+def entries_of_kind(kind: str) -> dict[str, list[str]]:
     """Return the fields of each entry of this kind, by name."""
-    return {line[1]: line[2:] for line in lines() if line[0] == kind}
+    return {line[1]: line[2:] for line in read_lines() if line[0] == kind}
 
 
-def addresses() -> dict[str, Entry]:
+def addresses() -> dict[str, PersistentAddress]:
     """Return the persistent addresses by the names of their address objects."""
-    return {name: Entry(*fields) for name, fields in of_kind("addr").items()}
+    return {name: PersistentAddress(*fields) for name, fields in entries_of_kind("addr").items()}
 
 
 def put(kind: str, name: str, *fields: str) -> None:
     """Store an entry, and replace any entry of the same kind and name."""
-    old = lines()
+    old = read_lines()
     line = [kind, name, *fields]
     index = next((number for number, other in enumerate(old) if other[:2] == line[:2]), len(old))
     _write(old[:index] + [line] + old[index + 1 :])
@@ -52,7 +52,7 @@ def put(kind: str, name: str, *fields: str) -> None:
 
 def drop(kind: str, name: str) -> None:
     """Delete an entry if it exists."""
-    _write([line for line in lines() if line[:2] != [kind, name]])
+    _write([line for line in read_lines() if line[:2] != [kind, name]])
 
 
 def put_address(name: str, kind: str, cidr: str, up: bool, deprecated: bool = False) -> None:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from sunlab.net import groups, interfaces, multipath, objects, persistent
-from sunlab.net.columns import Refused, Usage, options, show
+from sunlab.net.columns import NetCommandError, NetUsageError, parse_options, print_table
 from sunlab.net.netlink import Link
-from sunlab.net.objects import Address
+from sunlab.net.objects import AddressObject
 
 COLUMNS = {"ADDROBJ": 18, "PROPERTY": 11, "PERM": 5, "CURRENT": 16, "PERSISTENT": 16, "DEFAULT": 16, "POSSIBLE": 15}
 IF_COLUMNS = {
@@ -22,7 +22,7 @@ KNOWN = ("broadcast", "deprecated", "prefixlen", "private", "transmit", "zone")
 MODELLED = ("broadcast", "deprecated", "prefixlen", "zone")
 
 
-def broadcast(addrobj: Address) -> str:
+def broadcast_address(addrobj: AddressObject) -> str:
     """Return the broadcast address as Solaris sets it, which is the last address of the network. IPv6 has none."""
     if ":" in addrobj.address:
         return ""
@@ -32,7 +32,7 @@ def broadcast(addrobj: Address) -> str:
     return ".".join(str(part) for part in number.to_bytes(4, "big"))
 
 
-def row(addrobj: Address, name: str) -> dict[str, str]:
+def property_row(addrobj: AddressObject, name: str) -> dict[str, str]:
     """Return the row of `show-addrprop` for one property of an address object."""
     is_persistent = addrobj.up_at_boot is not None
     max_prefix = 128 if ":" in addrobj.address else 32
@@ -40,7 +40,7 @@ def row(addrobj: Address, name: str) -> dict[str, str]:
     from sunlab.net import apart
 
     values = {
-        "broadcast": ("r-", broadcast(addrobj), "", broadcast(addrobj), ""),
+        "broadcast": ("r-", broadcast_address(addrobj), "", broadcast_address(addrobj), ""),
         "deprecated": (
             "rw",
             "on" if addrobj.deprecated else "off",
@@ -49,7 +49,7 @@ def row(addrobj: Address, name: str) -> dict[str, str]:
             "on,off",
         ),
         "prefixlen": ("rw", str(addrobj.prefix), str(addrobj.prefix) if is_persistent else "", "", f"1-{max_prefix}"),
-        "zone": ("rw", apart.read().get(addrobj.address, "global"), "", "global", ""),
+        "zone": ("rw", apart.read_assignments().get(addrobj.address, "global"), "", "global", ""),
     }
     perm, current, at_boot, default, possible = values[name]
     if addrobj.state == "disabled":
@@ -66,14 +66,14 @@ def row(addrobj: Address, name: str) -> dict[str, str]:
 
 
 def show_addrprop(args: list[str]) -> None:
-    opts, names = options(args, "po", "c")
+    opts, names = parse_options(args, "po", "c")
     if len(names) > 1:
-        raise Usage("show-addrprop [[-c] -o <field>,...] [-p <prop>,...] <addrobj>")
+        raise NetUsageError("show-addrprop [[-c] -o <field>,...] [-p <prop>,...] <addrobj>")
     if names and "/" not in names[0]:
-        raise Refused("invalid addrobj name provided")
+        raise NetCommandError("invalid addrobj name provided")
     wanted = opts["p"].split(",") if "p" in opts else list(MODELLED)
     for name in wanted:
-        modelled(name, "show-addrprop")
+        require_modelled(name, "show-addrprop")
     addrobjs = [
         addrobj
         for addrobj in objects.all_addresses(objects.links())
@@ -83,69 +83,73 @@ def show_addrprop(args: list[str]) -> None:
         addrobj for addrobj in addrobjs if not names or names[0] == addrobj.name or names[0] == f"{addrobj.interface}/"
     ]
     if names and not chosen and not names[0].endswith("/"):
-        raise Refused(f"addrobj not found: {names[0]}")
-    show(COLUMNS, ",".join(COLUMNS), [row(addrobj, name) for addrobj in chosen for name in wanted], opts, "c")
+        raise NetCommandError(f"addrobj not found: {names[0]}")
+    print_table(
+        COLUMNS, ",".join(COLUMNS), [property_row(addrobj, name) for addrobj in chosen for name in wanted], opts, "c"
+    )
 
 
-def modelled(name: str, verb: str) -> None:
-    """Raise `Refused` if the property is unknown or not modelled."""
+def require_modelled(name: str, verb: str) -> None:
+    """Raise `NetCommandError` if the property is unknown or not modelled."""
     if name not in KNOWN:
-        raise Refused(f"{verb}: {name}: Unknown property")
+        raise NetCommandError(f"{verb}: {name}: Unknown property")
     if name not in MODELLED:
-        raise Refused(f"sunlab: {verb} -p {name}: not modelled in this lab")
+        raise NetCommandError(f"sunlab: {verb} -p {name}: not modelled in this lab")
 
 
 def set_addrprop(args: list[str]) -> None:
-    opts, names = options(args, "p", "t")
+    opts, names = parse_options(args, "p", "t")
     name, equals, value = opts.get("p", "").partition("=")
     if len(names) != 1 or not name:
-        raise Usage("set-addrprop [-t] -p <prop>=<value[,...]> <addrobj>")
+        raise NetUsageError("set-addrprop [-t] -p <prop>=<value[,...]> <addrobj>")
     if not value:
-        raise Refused("please specify the value to be set.")
-    assign("set-addrprop", names[0], name, value, "t" in opts)
+        raise NetCommandError("please specify the value to be set.")
+    set_address_property("set-addrprop", names[0], name, value, "t" in opts)
 
 
 def reset_addrprop(args: list[str]) -> None:
-    opts, names = options(args, "p", "t")
+    opts, names = parse_options(args, "p", "t")
     name = opts.get("p", "")
     if len(names) != 1 or not name:
-        raise Usage("reset-addrprop [-t] -p <prop> <addrobj>")
+        raise NetUsageError("reset-addrprop [-t] -p <prop> <addrobj>")
     if name == "prefixlen":
-        raise Refused("reset-addrprop: prefixlen: Operation not supported")
-    assign("reset-addrprop", names[0], name, "global" if name == "zone" else "off", "t" in opts)
+        raise NetCommandError("reset-addrprop: prefixlen: Operation not supported")
+    set_address_property("reset-addrprop", names[0], name, "global" if name == "zone" else "off", "t" in opts)
 
 
-def assign(verb: str, object_name: str, name: str, value: str, temporary: bool) -> None:
-    """Set a property of an address object. Raise `Refused` on error."""
-    modelled(name, verb)
+def set_address_property(verb: str, object_name: str, name: str, value: str, temporary: bool) -> None:
+    """Set a property of an address object. Raise `NetCommandError` on error."""
+    require_modelled(name, verb)
     links = objects.links()
     addrobj = next((addrobj for addrobj in objects.all_addresses(links) if addrobj.name == object_name), None)
     if addrobj is None:
-        raise Refused(f"{verb}: {name}: Object not found")
+        raise NetCommandError(f"{verb}: {name}: Object not found")
     if addrobj.kind != "static" or name == "broadcast":
-        raise Refused(f"{verb}: {name}: Operation not supported")
+        raise NetCommandError(f"{verb}: {name}: Operation not supported")
     if addrobj.state == "disabled":
-        raise Refused(f"{verb}: {name}: Operation not supported on disabled object")
+        raise NetCommandError(f"{verb}: {name}: Operation not supported on disabled object")
     if not temporary and addrobj.up_at_boot is None:
-        raise Refused(f"{verb}: {name}: Persistent operation on temporary object")
+        raise NetCommandError(f"{verb}: {name}: Persistent operation on temporary object")
     if name == "zone":
-        into_zone(f"{verb}: {name}", addrobj, value, temporary, links)
+        set_zone_property(f"{verb}: {name}", addrobj, value, temporary, links)
         return
     check_value(addrobj, f"{verb}: {name}", name, value)
     old_state = addrobj.state
     if old_state not in ("down", "duplicate"):
-        objects.put_down(addrobj, links)
+        objects.bring_object_down(addrobj, links)
     if name == "deprecated":
         addrobj.deprecated = value == "on"
     else:
         addrobj.prefix = int(value)
-    addrobj.state = old_state if old_state in ("down", "duplicate") else objects.put_up(addrobj, links)
-    objects.remember(addrobj)
+    addrobj.state = old_state if old_state in ("down", "duplicate") else objects.bring_object_up(addrobj, links)
+    objects.save_object(addrobj)
     if not temporary:
         persistent.put_address(addrobj.name, addrobj.kind, addrobj.cidr, bool(addrobj.up_at_boot), addrobj.deprecated)
 
 
-def into_zone(error_prefix: str, addrobj: Address, zone: str, temporary: bool, links: dict[str, Link]) -> None:
+def set_zone_property(
+    error_prefix: str, addrobj: AddressObject, zone: str, temporary: bool, links: dict[str, Link]
+) -> None:
     """Set the property `zone` (i_ipadm_set_zone of libipadm).
 
     The first IPv4 address of an interface (ipif_id 0) cannot move to a zone (ip_sioctl_slifzone of the kernel).
@@ -153,57 +157,57 @@ def into_zone(error_prefix: str, addrobj: Address, zone: str, temporary: bool, l
     from sunlab.net import apart
 
     if not temporary:
-        raise Refused(f"{error_prefix}: Operation not supported")
+        raise NetCommandError(f"{error_prefix}: Operation not supported")
     if zone != "global" and not apart.is_up(zone):
-        raise Refused(f"{error_prefix}: Invalid argument provided")
+        raise NetCommandError(f"{error_prefix}: Invalid argument provided")
     on_interface = [
         other
         for other in objects.all_addresses(links)
         if other.interface == addrobj.interface and ":" not in other.address and other.state != "disabled"
     ]
     if zone != "global" and ":" not in addrobj.address and on_interface[0].name == addrobj.name:
-        raise Refused(f"{error_prefix}: Operation not supported")
-    apart.place("" if zone == "global" else zone, addrobj.address)
+        raise NetCommandError(f"{error_prefix}: Operation not supported")
+    apart.assign_addresses("" if zone == "global" else zone, addrobj.address)
 
 
-def check_value(addrobj: Address, error_prefix: str, name: str, value: str) -> None:
+def check_value(addrobj: AddressObject, error_prefix: str, name: str, value: str) -> None:
     if name == "deprecated":
         if value not in ("on", "off"):
-            raise Refused(f"{error_prefix}: Invalid argument provided")
+            raise NetCommandError(f"{error_prefix}: Invalid argument provided")
         return
     if not value.isdigit():
-        raise Refused(f"{error_prefix}: Invalid argument provided")
+        raise NetCommandError(f"{error_prefix}: Invalid argument provided")
     if not 1 <= int(value) <= (128 if ":" in addrobj.address else 32):
-        raise Refused(f"{error_prefix}: Value is outside the allowed range")
+        raise NetCommandError(f"{error_prefix}: Value is outside the allowed range")
 
 
 def set_ifprop(args: list[str]) -> None:
-    opts, names = options(args, "pm", "t")
+    opts, names = parse_options(args, "pm", "t")
     name, _, value = opts.get("p", "").partition("=")
     if len(names) != 1 or "m" not in opts or not name:
-        raise Usage("set-ifprop [-t] -p <prop>=<value[,...]> -m <protocol> <interface>")
+        raise NetUsageError("set-ifprop [-t] -p <prop>=<value[,...]> -m <protocol> <interface>")
     if name != "standby":
-        raise Refused(f"sunlab: set-ifprop -p {name}: not modelled in this lab")
+        raise NetCommandError(f"sunlab: set-ifprop -p {name}: not modelled in this lab")
     if value not in ("on", "off"):
-        raise Refused("set-ifprop: standby: Invalid argument provided")
+        raise NetCommandError("set-ifprop: standby: Invalid argument provided")
     group = next((group for group in groups.read().values() if names[0] in group.members), None)
     if group is None:
-        raise Refused("sunlab: set-ifprop -p standby of an interface without a group: not modelled in this lab")
+        raise NetCommandError("sunlab: set-ifprop -p standby of an interface without a group: not modelled in this lab")
     others = tuple(member for member in group.standby if member != names[0])
     standby = (*others, names[0]) if value == "on" else others
-    multipath.change(groups.Group(group.name, group.members, standby), "t" in opts)
+    multipath.update_group(groups.IpmpGroup(group.name, group.members, standby), "t" in opts)
 
 
 def show_ifprop(args: list[str]) -> None:
-    opts, names = options(args, "pmo", "c")
+    opts, names = parse_options(args, "pmo", "c")
     if len(names) > 1:
-        raise Usage("show-ifprop [[-c] -o <field>,...] [-p <prop>,...] [-m <protocol>] [interface]")
+        raise NetUsageError("show-ifprop [[-c] -o <field>,...] [-p <prop>,...] [-m <protocol>] [interface]")
     for name in opts.get("p", "standby").split(","):
         if name != "standby":
-            raise Refused(f"sunlab: show-ifprop -p {name}: not modelled in this lab")
+            raise NetCommandError(f"sunlab: show-ifprop -p {name}: not modelled in this lab")
     selected = [interface for interface in interfaces.all_interfaces() if not names or interface.name == names[0]]
     if names and not selected:
-        raise Refused(f"no such object '{names[0]}': Interface does not exist")
+        raise NetCommandError(f"no such object '{names[0]}': Interface does not exist")
     rows = [
         {
             "IFNAME": interface.name,
@@ -217,4 +221,4 @@ def show_ifprop(args: list[str]) -> None:
         }
         for interface in selected
     ]
-    show(IF_COLUMNS, ",".join(IF_COLUMNS), rows, opts, "c")
+    print_table(IF_COLUMNS, ",".join(IF_COLUMNS), rows, opts, "c")

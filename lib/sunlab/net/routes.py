@@ -29,12 +29,12 @@ class Route:
         return "default" if not self.prefix else self.network
 
 
-def dotted(text: str) -> str:
+def parse_hex_address(text: str) -> str:
     """Convert an address from the format of /proc/net/route, hexadecimal in host byte order, to dotted decimal."""
     return ".".join(str(byte) for byte in bytes.fromhex(text)[::-1])
 
 
-def table() -> list[Route]:
+def read_routes() -> list[Route]:
     """Return the kernel's routes that are up, the default routes first."""
     rows = []
     with open("/proc/net/route") as file:
@@ -45,28 +45,28 @@ def table() -> list[Route]:
             if bits & UP:
                 rows.append(
                     Route(
-                        dotted(fields[1]),
+                        parse_hex_address(fields[1]),
                         bin(int(fields[7], 16)).count("1"),
-                        dotted(fields[2]) if bits & GATEWAY else "",
-                        objects.solaris(fields[0]),
+                        parse_hex_address(fields[2]) if bits & GATEWAY else "",
+                        objects.solaris_name(fields[0]),
                     )
                 )
     return sorted(rows, key=lambda route: route.prefix != 0)
 
 
-def toward(address: str) -> Route | None:
+def find_route(address: str) -> Route | None:
     """Return the route with the longest prefix that matches the address, or None."""
-    number = int.from_bytes(netlink.packed(address)[1], "big")
+    number = int.from_bytes(netlink.pack_address(address)[1], "big")
     matching = [
         route
-        for route in table()
+        for route in read_routes()
         if number >> (32 - route.prefix)
-        == int.from_bytes(netlink.packed(route.network)[1], "big") >> (32 - route.prefix)
+        == int.from_bytes(netlink.pack_address(route.network)[1], "big") >> (32 - route.prefix)
     ]
     return max(matching, key=lambda route: route.prefix, default=None)
 
 
-def change(verb: str, network: str, prefix: int, gateway: str) -> int:
+def change_route(verb: str, network: str, prefix: int, gateway: str) -> int:
     """Add or delete a route in the kernel, as `verb` specifies. Return the exit status of ip(8)."""
     null = os.open("/dev/null", os.O_RDWR)
     child = os.posix_spawn(
@@ -78,7 +78,7 @@ def change(verb: str, network: str, prefix: int, gateway: str) -> int:
     return os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
 
 
-def kept() -> list[str]:
+def read_persistent() -> list[str]:
     """Return the persistent routes, each as "NETWORK PREFIX GATEWAY"."""
     try:
         with open(KEPT) as file:
@@ -87,7 +87,7 @@ def kept() -> list[str]:
         return []
 
 
-def keep(lines: list[str]) -> None:
+def write_persistent(lines: list[str]) -> None:
     os.makedirs(os.path.dirname(KEPT), exist_ok=True)
     with open(f"{KEPT}.new", "w") as file:
         file.writelines(f"{line}\n" for line in lines)
@@ -96,6 +96,6 @@ def keep(lines: list[str]) -> None:
 
 def restore() -> None:
     """Add the persistent routes to the kernel."""
-    for line in kept():
+    for line in read_persistent():
         network, prefix, gateway = line.split()
-        change("add", network, int(prefix), gateway)
+        change_route("add", network, int(prefix), gateway)

@@ -10,7 +10,7 @@ KIND = "macvlan"
 #: The Linux link type of an etherstub, which is a switch for VNICs inside the host. It cannot have an IP interface.
 STUB = "bridge"
 #: The prefix of the MAC addresses that Solaris generates.
-SOLARIS = b"\x02\x08\x20"
+MAC_PREFIX = b"\x02\x08\x20"
 
 
 class NoSuchLink(Exception):
@@ -25,13 +25,13 @@ def create(name: str, over: str, *, mac: bytes = b"", pid: int = 0) -> bytes:
     disappears with the namespace's last process. A process in the namespace must bring it up, with `ipadm create-ip` or
     `netlink.set_up`. A VNIC receives frames from everything on the link's network except the underlying link itself.
 
-    The caller must be root in the namespace that has `over`. Raise `NoSuchLink`, `netlink.KernelRefused` (EEXIST if the
+    The caller must be root in the namespace that has `over`. Raise `NoSuchLink`, `netlink.NetlinkError` (EEXIST if the
     name is taken), or FileNotFoundError if there is no such process.
     """
     link = objects.links().get(over)
     if link is None:
         raise NoSuchLink(f"there is no link {over}")
-    address = mac or SOLARIS + os.urandom(3)
+    address = mac or MAC_PREFIX + os.urandom(3)
     if not pid:
         netlink.add_macvlan(name, link.index, address)
         return address

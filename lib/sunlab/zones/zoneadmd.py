@@ -242,7 +242,7 @@ class Daemon:
             os.makedirs(group(self.zone, directory), exist_ok=True)
         addresses = [address for _, address in links.bring_up(self.own, messages)]
         registry.record(self.zone, Running(registry.next_number(), 0, os.getpid(), "ready"))
-        apart.place(self.zone, *addresses)
+        apart.assign_addresses(self.zone, *addresses)
 
     def mount(self) -> None:
         zone_config = config.load(self.zone) or config.blank()
@@ -398,9 +398,9 @@ class Daemon:
             os.close(self.network)
             self.network = -1
             self.lent = []
-        loans.end(self.zone)
+        loans.clear_assignments(self.zone)
         ondemand.delete(self.own)
-        apart.end(self.zone)
+        apart.release_addresses(self.zone)
         links.take_down(self.own)
         for directory, _, _ in sorted(os.walk(group(self.zone)), key=lambda entry: len(entry[0]), reverse=True):
             while True:
@@ -411,7 +411,7 @@ class Daemon:
                     break
                 except OSError:  # A process has died but is still counted in the group.
                     select.select([], [], [], 0.001)
-        apart.enforce()
+        apart.update_filter()
         self.owes_script = not again and root.dataset_at(registry.index()[self.zone].path) != ""
         if self.owes_script:
             registry.replace(registry.script(self.zone), "")

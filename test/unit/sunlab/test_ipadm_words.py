@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 from sundog.solaris.columns import split_fields
 from sunlab.commands import ifconfig, route
 from sunlab.net import columns, groups, neighbours
-from sunlab.net.addresses import free_name, read_address
-from sunlab.net.columns import Refused, Usage
+from sunlab.net.addresses import free_name, parse_address
+from sunlab.net.columns import NetCommandError, NetUsageError
 from sunlab.net.netlink import IFF_RUNNING, IFF_UP, Link
 
 OURS = b"\x02\0\0\0\0\1"
@@ -22,22 +22,22 @@ SIX = socket.inet_pton(socket.AF_INET6, "fd00::9")
 
 @given(st.lists(st.text(st.sampled_from("a:\\/ 1"), max_size=6), min_size=2, max_size=5))
 def test_what_p_prints_is_read_back_by_the_product(values: "list[str]") -> None:
-    assert split_fields(columns.escaped(values)) == values
+    assert split_fields(columns.format_parsable(values)) == values
 
 
 def test_a_single_field_is_not_escaped() -> None:
-    assert columns.escaped(["fd00::9/64"]) == "fd00::9/64"
+    assert columns.format_parsable(["fd00::9/64"]) == "fd00::9/64"
 
 
 def test_options_are_read_as_getopt_does() -> None:
-    assert columns.options(["-tT", "static", "-a10.0.0.1/24", "net0/a"], "Ta", "t") == (
+    assert columns.parse_options(["-tT", "static", "-a10.0.0.1/24", "net0/a"], "Ta", "t") == (
         {"t": "", "T": "static", "a": "10.0.0.1/24"},
         ["net0/a"],
     )
-    with pytest.raises(Usage, match="requires a value"):
-        columns.options(["-T"], "T", "")
-    with pytest.raises(Usage, match="unrecognized option '-x'"):
-        columns.options(["-x"], "T", "")
+    with pytest.raises(NetUsageError, match="requires a value"):
+        columns.parse_options(["-T"], "T", "")
+    with pytest.raises(NetUsageError, match="unrecognized option '-x'"):
+        columns.parse_options(["-x"], "T", "")
 
 
 @pytest.mark.parametrize(
@@ -51,29 +51,35 @@ def test_options_are_read_as_getopt_does() -> None:
     ],
 )
 def test_an_address_is_read_in_the_kernels_spelling(text: str, address: "tuple[str, int]") -> None:
-    assert read_address(text) == address
+    assert parse_address(text) == address
 
 
 @pytest.mark.parametrize(
     "text", ["", "10.0.0", "10.0.0.1/33", "10.0.0.1/-1", "10.0.0.1/x", "fd00::9/129", "web", "remote=10.0.0.1/24"]
 )
 def test_what_is_no_address_is_refused(text: str) -> None:
-    with pytest.raises(Refused):
-        read_address(text)
+    with pytest.raises(NetCommandError):
+        parse_address(text)
 
 
 def test_a_gratuitous_arp_names_the_sender_twice_and_goes_to_everybody() -> None:
-    frame = neighbours.arp(OURS, neighbours.ARP_REPLY, FOUR, neighbours.BROADCAST, FOUR)
+    frame = neighbours.arp_frame(OURS, neighbours.ARP_REPLY, FOUR, neighbours.BROADCAST, FOUR)
     assert frame[:6] == b"\xff" * 6
     assert frame[12:22] == bytes.fromhex("0806 0001 0800 0604 0002")
     assert (frame[22:28], frame[28:32], frame[38:42]) == (OURS, FOUR, FOUR)
 
 
 def test_an_arp_answer_of_another_machine_is_a_claim_and_our_own_is_not() -> None:
-    assert neighbours.claimed(neighbours.arp(THEIRS, neighbours.ARP_REPLY, FOUR, OURS, FOUR), FOUR, OURS)
-    assert not neighbours.claimed(neighbours.arp(OURS, neighbours.ARP_REPLY, FOUR, OURS, FOUR), FOUR, OURS)
+    assert neighbours.is_conflicting_claim(
+        neighbours.arp_frame(THEIRS, neighbours.ARP_REPLY, FOUR, OURS, FOUR), FOUR, OURS
+    )
+    assert not neighbours.is_conflicting_claim(
+        neighbours.arp_frame(OURS, neighbours.ARP_REPLY, FOUR, OURS, FOUR), FOUR, OURS
+    )
     other = socket.inet_aton("10.0.0.8")
-    assert not neighbours.claimed(neighbours.arp(THEIRS, neighbours.ARP_REPLY, other, OURS, FOUR), FOUR, OURS)
+    assert not neighbours.is_conflicting_claim(
+        neighbours.arp_frame(THEIRS, neighbours.ARP_REPLY, other, OURS, FOUR), FOUR, OURS
+    )
 
 
 def message(mac: bytes, kind: int) -> bytes:
@@ -82,9 +88,9 @@ def message(mac: bytes, kind: int) -> bytes:
 
 
 def test_a_neighbour_advertisement_is_a_claim_and_a_solicitation_is_not() -> None:
-    assert neighbours.claimed(message(THEIRS, neighbours.ADVERTISEMENT), SIX, OURS)
-    assert not neighbours.claimed(message(THEIRS, neighbours.SOLICITATION), SIX, OURS)
-    assert not neighbours.claimed(message(OURS, neighbours.ADVERTISEMENT), SIX, OURS)
+    assert neighbours.is_conflicting_claim(message(THEIRS, neighbours.ADVERTISEMENT), SIX, OURS)
+    assert not neighbours.is_conflicting_claim(message(THEIRS, neighbours.SOLICITATION), SIX, OURS)
+    assert not neighbours.is_conflicting_claim(message(OURS, neighbours.ADVERTISEMENT), SIX, OURS)
 
 
 @given(st.binary(min_size=16, max_size=16), st.binary(min_size=16, max_size=16), st.binary(min_size=16, max_size=16))
@@ -106,16 +112,19 @@ def present(**works: bool) -> "dict[str, Link]":
 
 
 def test_a_standby_link_is_used_while_another_has_failed_and_only_then() -> None:
-    group = groups.Group("ipmp0", ("net0", "net1", "net2"), ("net2",))
-    assert groups.active(group, present(net0=True, net1=True, net2=True)) == ("net0", "net1")
-    assert groups.active(group, present(net0=False, net1=True, net2=True)) == ("net1", "net2")
+    group = groups.IpmpGroup("ipmp0", ("net0", "net1", "net2"), ("net2",))
+    assert groups.active_members(group, present(net0=True, net1=True, net2=True)) == ("net0", "net1")
+    assert groups.active_members(group, present(net0=False, net1=True, net2=True)) == ("net1", "net2")
 
 
 def test_addresses_leave_a_failed_link_and_stay_where_they_are_when_none_works() -> None:
-    group = groups.Group("ipmp0", ("net0", "net1"))
+    group = groups.IpmpGroup("ipmp0", ("net0", "net1"))
     bound = {"10.0.0.8": "net0", "10.0.0.9": "net1"}
-    assert groups.bindings(group, present(net0=False, net1=True), bound) == {"10.0.0.8": "net1", "10.0.0.9": "net1"}
-    assert groups.bindings(group, present(net0=False, net1=False), bound) == bound
+    assert groups.choose_bindings(group, present(net0=False, net1=True), bound) == {
+        "10.0.0.8": "net1",
+        "10.0.0.9": "net1",
+    }
+    assert groups.choose_bindings(group, present(net0=False, net1=False), bound) == bound
 
 
 @given(st.lists(st.booleans(), min_size=1, max_size=4), st.lists(st.integers(0, 4), max_size=8))
@@ -123,10 +132,10 @@ def test_every_address_is_on_a_working_link_evenly_and_deciding_again_changes_no
     works: "list[bool]", at: "list[int]"
 ) -> None:
     here = present(**{f"net{number}": up for number, up in enumerate(works)})
-    group = groups.Group("ipmp0", tuple(here))
+    group = groups.IpmpGroup("ipmp0", tuple(here))
     bound = {f"10.0.0.{number}": f"net{place}" if f"net{place}" in here else "" for number, place in enumerate(at)}
-    wanted = groups.bindings(group, here, bound)
-    assert groups.bindings(group, here, wanted) == wanted
+    wanted = groups.choose_bindings(group, here, bound)
+    assert groups.choose_bindings(group, here, wanted) == wanted
     if any(works):
         load = [list(wanted.values()).count(name) for name in here if here[name].running]
         assert sum(load) == len(bound)
@@ -134,10 +143,10 @@ def test_every_address_is_on_a_working_link_evenly_and_deciding_again_changes_no
 
 
 def test_a_group_is_degraded_when_a_link_has_failed_and_failed_when_all_have() -> None:
-    group = groups.Group("ipmp0", ("net0", "net1"))
-    assert groups.state(group, present(net0=True, net1=True)) == "ok"
-    assert groups.state(group, present(net0=False, net1=True)) == "degraded"
-    assert groups.state(group, present(net0=False, net1=False)) == "failed"
+    group = groups.IpmpGroup("ipmp0", ("net0", "net1"))
+    assert groups.group_state(group, present(net0=True, net1=True)) == "ok"
+    assert groups.group_state(group, present(net0=False, net1=True)) == "degraded"
+    assert groups.group_state(group, present(net0=False, net1=False)) == "failed"
 
 
 def test_a_name_is_invented_after_those_that_are_taken() -> None:
@@ -156,7 +165,7 @@ def test_a_netmask_is_read_in_dots_and_in_hexadecimal(prefix: int) -> None:
 
 @pytest.mark.parametrize("text", ["255.0.255.0", "ff00ff00", "web", "1ffffffff"])
 def test_what_is_no_netmask_is_refused(text: str) -> None:
-    with pytest.raises(Refused):
+    with pytest.raises(NetCommandError):
         ifconfig.parse_netmask(text)
 
 
@@ -174,8 +183,8 @@ def test_a_destination_is_a_net_or_a_host(text: str, found: "tuple[str, int]") -
 
 
 def test_an_unknown_field_is_refused_with_p_and_only_warned_of_without(capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(Refused, match="unknown output field `b'"):
-        columns.show({"A": 5}, "a", [], {"p": "", "o": "a,b"})
-    columns.show({"A": 5}, "a", [{"A": "x"}], {"o": "a,b"})
+    with pytest.raises(NetCommandError, match="unknown output field `b'"):
+        columns.print_table({"A": 5}, "a", [], {"p": "", "o": "a,b"})
+    columns.print_table({"A": 5}, "a", [{"A": "x"}], {"o": "a,b"})
     shown = capsys.readouterr()
     assert (shown.out, shown.err) == ("A\nx\n", "warning: unknown output field `b'\n")

@@ -58,7 +58,7 @@ def bring_up(zone_config: ZoneConfig, messages: list[str]) -> list[tuple[str, st
         plain, bits = split(net.get("address"))
         if interface not in present:
             messages.append(f"WARNING: {interface}: no such interface")
-        elif objects.bring_up(present[interface], plain, bits) == "ok":
+        elif objects.add_to_link(present[interface], plain, bits) == "ok":
             result.append((interface, plain))
         else:
             messages.append(f"WARNING: {interface}: {plain} is in use by another machine")
@@ -72,7 +72,7 @@ def take_down(zone_config: ZoneConfig) -> None:
     present = objects.links() if nets else {}
     for net in nets:
         if net.get("physical") in present:
-            objects.take_down(present[net.get("physical")], split(net.get("address"))[0])
+            objects.remove_from_link(present[net.get("physical")], split(net.get("address"))[0])
 
 
 # --- exclusive
@@ -88,7 +88,7 @@ def unusable(zone_config: ZoneConfig) -> str:
     for name in names:
         if name not in present:
             return f"WARNING: skipping network interface '{name}': object not found"
-        if name in interfaces.plumbed(present):
+        if name in interfaces.plumbed_links(present):
             return f"WARNING: skipping network interface '{name}' which is used in the global zone"
     return ""
 
@@ -111,7 +111,7 @@ def lend(zone: str, uuid: str, zone_config: ZoneConfig, namespace: int, messages
         if result is not None:
             link, inside, outside = result
             if outside:
-                loans.lend(zone, link)
+                loans.record_assignment(zone, link)
             move(link, inside, namespace)
             zone_links.append(Lent(inside, outside, addresses))
     return zone_links
@@ -157,29 +157,29 @@ def mac_of(resource: Resource, uuid: str, inside: str) -> bytes:
 
 
 def add_vnic(name: str, over: int, mac: bytes) -> None:
-    """Create a VNIC as `netlink.add_macvlan` does, but with a given MAC address. Raises KernelRefused."""
-    link_info = netlink.attribute(netlink.KIND, b"macvlan") + netlink.attribute(
-        netlink.KIND_DATA, netlink.attribute(netlink.MACVLAN_MODE, pack("I", netlink.MACVLAN_BRIDGE))
+    """Create a VNIC as `netlink.add_macvlan` does, but with a given MAC address. Raises NetlinkError."""
+    link_info = netlink.pack_attribute(netlink.KIND, b"macvlan") + netlink.pack_attribute(
+        netlink.KIND_DATA, netlink.pack_attribute(netlink.MACVLAN_MODE, pack("I", netlink.MACVLAN_BRIDGE))
     )
-    netlink._ask(
+    netlink._request(
         netlink.NEWLINK,
         netlink.ACK | netlink.CREATE | netlink.EXCL,
         pack("BBHiII", 0, 0, 0, 0, 0, 0)
-        + netlink.attribute(netlink.IFLA_IFNAME, name.encode() + b"\0")
-        + netlink.attribute(netlink.IFLA_LINK, pack("I", over))
-        + netlink.attribute(netlink.IFLA_ADDRESS, mac)
-        + netlink.attribute(netlink.IFLA_LINKINFO, link_info),
+        + netlink.pack_attribute(netlink.IFLA_IFNAME, name.encode() + b"\0")
+        + netlink.pack_attribute(netlink.IFLA_LINK, pack("I", over))
+        + netlink.pack_attribute(netlink.IFLA_ADDRESS, mac)
+        + netlink.pack_attribute(netlink.IFLA_LINKINFO, link_info),
     )
 
 
 def move(link: netlink.Link, name: str, namespace: int) -> None:
-    """Move a link into another network namespace, and give it `name` there. Raises KernelRefused."""
-    netlink._ask(
+    """Move a link into another network namespace, and give it `name` there. Raises NetlinkError."""
+    netlink._request(
         netlink.NEWLINK,
         netlink.ACK,
         pack("BBHiII", 0, 0, 0, link.index, 0, 0)
-        + netlink.attribute(netlink.IFLA_IFNAME, name.encode() + b"\0")
-        + netlink.attribute(IFLA_NET_NS_FD, pack("I", namespace)),
+        + netlink.pack_attribute(netlink.IFLA_IFNAME, name.encode() + b"\0")
+        + netlink.pack_attribute(IFLA_NET_NS_FD, pack("I", namespace)),
     )
 
 
@@ -193,7 +193,7 @@ def settle(zone_links: list[Lent]) -> None:
     for link in zone_links:
         netlink.set_up(present[link.inside].index, True)
         for address in link.addresses:
-            objects.bring_up(present[link.inside], *split(address))
+            objects.add_to_link(present[link.inside], *split(address))
             os.wait()  # Reap the child that closes the announcement socket. A guest's init would not.
 
 

@@ -27,7 +27,7 @@ def lower_link(net: Resource) -> str:
         return net.get("global-nic")
     if not net.get("allowed-address"):
         raise OSError("ERROR: Cannot use 'auto' global NIC without allowed-address.")
-    route = routes.toward(net.get("allowed-address").partition("/")[0])
+    route = routes.find_route(net.get("allowed-address").partition("/")[0])
     if route is None:
         raise OSError(f"ERROR: Could not determine global-nic for {net.get('physical')}")
     return route.interface
