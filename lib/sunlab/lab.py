@@ -240,7 +240,7 @@ class Lab:
         if node in self.spec.nas:
             if not nas.is_on(self.places, node):
                 raise LabError(f"NAS {node} is off; to power it on, run `sunlab boot {node}`")
-            nas.cut(self.places, node)
+            nas.cut_power(self.places, node)
             return
         if not plug:
             self.pid(node)

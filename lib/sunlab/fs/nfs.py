@@ -20,7 +20,7 @@ from typing import Callable
 from sunlab.disks import wire
 from sunlab.fs import options, table
 from sunlab.nfs import rpc, v3
-from sunlab.nfs.client import Client
+from sunlab.nfs.client import NfsClient
 from sunlab.nfs.xdr import numbers, opaque
 
 FAILED = 33
@@ -201,14 +201,14 @@ def try_mount(
         raise NfsMountError(f"mount: {mount_point}: {os.strerror(error.errno or errno.EIO)}") from None
     table.save_note(mount_point, "nfs", mnttab_options(accepted), int(time.time()))
     intr = options.last_of(accepted, "intr", "nointr") != "nointr"
-    start_client(Client(descriptor, root, str(address), port, operation_timeout(accepted, counts), intr))
+    start_client(NfsClient(descriptor, root, str(address), port, operation_timeout(accepted, counts), intr))
 
 
 def fetch_root_handle(host: str, path: str, address: str) -> bytes:
     """Return the file handle of the path, from the server's mountd. Raise `NfsMountError` on error."""
     port = query_port(host, address, v3.MOUNT)
     try:
-        reader = rpc.ask(address, port, v3.MOUNT, 3, v3.MNT, opaque(path.encode()))
+        reader = rpc.call_and_wait(address, port, v3.MOUNT, 3, v3.MNT, opaque(path.encode()))
         status = reader.number()
     except (OSError, rpc.RpcFailed) as error:
         raise NfsMountError(f"{host}:{path}: server not responding : {error}", RETRY) from None
@@ -221,7 +221,9 @@ def fetch_root_handle(host: str, path: str, address: str) -> bytes:
 def query_port(host: str, address: str, program: int) -> int:
     """Return the TCP port of version 3 of an RPC program, from the server's rpcbind. Raise `NfsMountError` on error."""
     try:
-        port = rpc.ask(address, v3.PORTMAP_PORT, v3.PORTMAP, 2, v3.GETPORT, numbers(program, 3, v3.TCP, 0)).number()
+        port = rpc.call_and_wait(
+            address, v3.PORTMAP_PORT, v3.PORTMAP, 2, v3.GETPORT, numbers(program, 3, v3.TCP, 0)
+        ).number()
     except TimeoutError:
         raise NfsMountError(f"{host}: : RPC: Rpcbind failure - RPC: Timed out", RETRY) from None
     except (OSError, rpc.RpcFailed):
@@ -231,7 +233,7 @@ def query_port(host: str, address: str, program: int) -> int:
     return port
 
 
-def start_client(client: Client) -> None:
+def start_client(client: NfsClient) -> None:
     """Fork the process that serves the mount. It belongs to the system, not to the caller's session or contract."""
     sys.stdout.flush()
     sys.stderr.flush()

@@ -19,16 +19,16 @@ from sunlab.nfs import link, v3
 from sunlab.nfs.xdr import Reader, long, numbers, opaque
 
 ROOT = 1
-ATTRIBUTES_S = 3  # acregmin of Solaris
+ATTRIBUTE_CACHE_S = 3  # acregmin of Solaris
 AUTO_INVALIDATE = 1 << 12
 FLAGS = wire.ASYNC_READ | wire.BIG_WRITES | wire.PARALLEL_DIROPS | AUTO_INVALIDATE
-DIRECTORY_ROOM = 8192
+READDIR_SIZE = 8192
 #: On a mount with intr, an operation can be interrupted once it has been outstanding for this long.
 INTERRUPTIBLE_S = 1.0
 Done = Callable[[Reader], None]
 
 
-class Node:
+class NfsNode:
     """A file that the kernel knows.
 
     `lookups` is the kernel's lookup count, and `opened` is the number of open descriptors. If the file was removed
@@ -42,21 +42,21 @@ class Node:
         self.silly: tuple[bytes, bytes] | None = None
 
 
-class Client:
+class NfsClient:
     """Serves one NFS mount."""
 
     def __init__(self, descriptor: int, root: bytes, address: str, port: int, patience_s: float, intr: bool) -> None:
         self.mount = wire.FuseMount(descriptor)
         self.intr = intr
-        self.nodes = {ROOT: Node(root)}
+        self.nodes = {ROOT: NfsNode(root)}
         self.numbers = {root: ROOT}
-        self.last = ROOT
-        self.silly = 0
+        self.last_node_id = ROOT
+        self.silly_count = 0
         # FUSE request ID -> the outstanding request and the time of its call.
-        self.asked: dict[int, tuple[wire.FuseRequest, float]] = {}
+        self.outstanding: dict[int, tuple[wire.FuseRequest, float]] = {}
         self.interrupted: set[int] = set()
         self.poll = select.poll()
-        self.link = link.Link(address, port, patience_s, self.poll)
+        self.link = link.NfsConnection(address, port, patience_s, self.poll)
         os.set_blocking(descriptor, False)
         self.poll.register(descriptor, select.POLLIN)
 
@@ -74,10 +74,10 @@ class Client:
                 elif ready == self.link.fileno():
                     self.link.on_ready(events)
             self.link.on_time()
-            self.end_interrupted()
+            self.fail_interrupted()
 
     def on_request(self, request: wire.FuseRequest) -> None:
-        handler = ACTS.get(request.opcode)
+        handler = HANDLERS.get(request.opcode)
         if handler is None:
             self.mount.answer(request, error=errno.ENOSYS)
             return
@@ -94,37 +94,37 @@ class Client:
             raise OSError(errno.ESTALE, "forgotten")
         return self.nodes[number].handle
 
-    def ask(self, request: wire.FuseRequest, procedure: int, arguments: bytes, done: Done) -> None:
+    def call_server(self, request: wire.FuseRequest, procedure: int, arguments: bytes, done: Done) -> None:
         """Call an NFS procedure for a request. `done` receives the data after NFS3_OK, and may raise OSError."""
-        self.asked[request.unique] = request, time.monotonic()
+        self.outstanding[request.unique] = request, time.monotonic()
 
         def answered(reader: Reader) -> None:
-            if self.asked.pop(request.unique, None) is None:
+            if self.outstanding.pop(request.unique, None) is None:
                 return  # the request was interrupted
             try:
-                done(v3.checked(reader))
+                done(v3.check_status(reader))
             except (OSError, struct.error) as error:
                 self.mount.answer(request, error=getattr(error, "errno", None) or errno.EIO)
 
         def failed(number: int) -> None:
-            if self.asked.pop(request.unique, None) is not None:
+            if self.outstanding.pop(request.unique, None) is not None:
                 self.mount.answer(request, error=number)
 
-        self.link.ask(procedure, arguments, request.uid, request.gid, answered, failed)
+        self.link.submit(procedure, arguments, request.uid, request.gid, answered, failed)
 
-    def nothing(self, request: wire.FuseRequest) -> Done:
+    def empty_reply(self, request: wire.FuseRequest) -> Done:
         """Return a callback that sends an empty reply to the request."""
         return lambda reader: self.mount.answer(request)
 
     # ---- files
 
-    def known(self, handle: bytes) -> int:
+    def register_lookup(self, handle: bytes) -> int:
         """Return the node ID of a file handle, and increment its lookup count."""
         number = self.numbers.get(handle)
         if number is None:
-            self.last += 1
-            number = self.numbers[handle] = self.last
-            self.nodes[number] = Node(handle)
+            self.last_node_id += 1
+            number = self.numbers[handle] = self.last_node_id
+            self.nodes[number] = NfsNode(handle)
         self.nodes[number].lookups += 1
         return number
 
@@ -137,7 +137,7 @@ class Client:
             del self.nodes[number]
             self.numbers.pop(node.handle, None)
 
-    def entry(
+    def reply_with_entry(
         self, request: wire.FuseRequest, handle: bytes | None, attributes: v3.Attributes | None, more: bytes = b""
     ) -> None:
         """Reply with a directory entry, followed by `more`.
@@ -147,21 +147,21 @@ class Client:
         if handle is None:
             raise OSError(errno.EIO, "the server gives no handle")
         if attributes is None:
-            self.ask(
+            self.call_server(
                 request,
                 v3.GETATTR,
                 opaque(handle),
-                lambda reader: self.entry(request, handle, v3.Attributes(reader), more),
+                lambda reader: self.reply_with_entry(request, handle, v3.Attributes(reader), more),
             )
             return
-        number = self.known(handle)
+        number = self.register_lookup(handle)
         if more:
             self.nodes[number].opened += 1
-        head = struct.pack("<QQQQII", number, 0, 0, ATTRIBUTES_S, 0, 0)
+        head = struct.pack("<QQQQII", number, 0, 0, ATTRIBUTE_CACHE_S, 0, 0)
         self.mount.answer(request, head + attributes.fuse() + more)
 
-    def attributes(self, request: wire.FuseRequest, attributes: v3.Attributes) -> None:
-        self.mount.answer(request, struct.pack("<QII", ATTRIBUTES_S, 0, 0) + attributes.fuse())
+    def reply_with_attributes(self, request: wire.FuseRequest, attributes: v3.Attributes) -> None:
+        self.mount.answer(request, struct.pack("<QII", ATTRIBUTE_CACHE_S, 0, 0) + attributes.fuse())
 
     # ---- handlers of FUSE requests
 
@@ -170,11 +170,11 @@ class Client:
 
     def on_lookup(self, request: wire.FuseRequest) -> None:
         name = request.body.rstrip(b"\0")
-        self.ask(
+        self.call_server(
             request,
             v3.LOOKUP,
             opaque(self.handle(request.node)) + opaque(name),
-            lambda reader: self.entry(request, reader.opaque(), v3.after(reader)),
+            lambda reader: self.reply_with_entry(request, reader.opaque(), v3.read_post_op_attr(reader)),
         )
 
     def on_forget(self, request: wire.FuseRequest) -> None:
@@ -186,27 +186,27 @@ class Client:
             self.forget(*struct.unpack_from("<QQ", request.body, 8 + 16 * index))
 
     def on_getattr(self, request: wire.FuseRequest) -> None:
-        self.ask(
+        self.call_server(
             request,
             v3.GETATTR,
             opaque(self.handle(request.node)),
-            lambda reader: self.attributes(request, v3.Attributes(reader)),
+            lambda reader: self.reply_with_attributes(request, v3.Attributes(reader)),
         )
 
     def on_setattr(self, request: wire.FuseRequest) -> None:
-        self.ask(
+        self.call_server(
             request,
             v3.SETATTR,
-            v3.set_attributes(self.handle(request.node), request.body),
+            v3.encode_setattr_arguments(self.handle(request.node), request.body),
             lambda reader: self.on_getattr(request),
         )
 
     def on_readlink(self, request: wire.FuseRequest) -> None:
         def done(reader: Reader) -> None:
-            v3.after(reader)
+            v3.read_post_op_attr(reader)
             self.mount.answer(request, reader.opaque())
 
-        self.ask(request, v3.READLINK, opaque(self.handle(request.node)), done)
+        self.call_server(request, v3.READLINK, opaque(self.handle(request.node)), done)
 
     def on_open(self, request: wire.FuseRequest) -> None:
         self.handle(request.node)
@@ -222,7 +222,9 @@ class Client:
         if node.opened <= 0 and node.silly:
             directory, name = node.silly
             node.silly = None
-            self.link.ask(v3.REMOVE, opaque(directory) + opaque(name), 0, 0, lambda reader: None, lambda number: None)
+            self.link.submit(
+                v3.REMOVE, opaque(directory) + opaque(name), 0, 0, lambda reader: None, lambda number: None
+            )
 
     def on_read(self, request: wire.FuseRequest) -> None:
         _, offset, size, *_ = wire.IO.unpack_from(request.body)
@@ -232,7 +234,7 @@ class Client:
         """Read from a file. If the server returns less than was requested, request the rest."""
 
         def done(reader: Reader) -> None:
-            v3.after(reader)
+            v3.read_post_op_attr(reader)
             _, end = reader.take(">2I")
             data = reader.opaque()
             if end or not data or len(data) >= size:
@@ -240,7 +242,7 @@ class Client:
             else:
                 self.read(request, offset + len(data), size - len(data), before + data)
 
-        self.ask(request, v3.READ, opaque(self.handle(request.node)) + long(offset) + numbers(size), done)
+        self.call_server(request, v3.READ, opaque(self.handle(request.node)) + long(offset) + numbers(size), done)
 
     def on_write(self, request: wire.FuseRequest) -> None:
         _, offset, size, *_ = wire.IO.unpack_from(request.body)
@@ -248,14 +250,14 @@ class Client:
 
     def write(self, request: wire.FuseRequest, offset: int, data: bytes, total: int) -> None:
         def done(reader: Reader) -> None:
-            v3.skip_change(reader)
+            v3.skip_wcc_data(reader)
             count = reader.number()
             if count == 0 or count >= len(data):
                 self.mount.answer(request, struct.pack("<II", total - len(data) + count, 0))
             else:
                 self.write(request, offset + count, data[count:], total)
 
-        self.ask(
+        self.call_server(
             request,
             v3.WRITE,
             opaque(self.handle(request.node)) + long(offset) + numbers(len(data), v3.FILE_SYNC) + opaque(data),
@@ -268,32 +270,36 @@ class Client:
 
     # ---- directories
 
-    def make(self, request: wire.FuseRequest, procedure: int, name: bytes, rest: bytes, more: bytes = b"") -> None:
-        self.ask(
+    def create_entry(
+        self, request: wire.FuseRequest, procedure: int, name: bytes, rest: bytes, more: bytes = b""
+    ) -> None:
+        self.call_server(
             request,
             procedure,
             opaque(self.handle(request.node)) + opaque(name) + rest,
-            lambda reader: self.found_or_made(request, name, reader, more),
+            lambda reader: self.reply_with_created(request, name, reader, more),
         )
 
-    def found_or_made(self, request: wire.FuseRequest, name: bytes, reader: Reader, more: bytes) -> None:
+    def reply_with_created(self, request: wire.FuseRequest, name: bytes, reader: Reader, more: bytes) -> None:
         """Reply with the entry of a newly created file. Look the file up if the server did not return its handle."""
-        handle, attributes = v3.made(reader)
+        handle, attributes = v3.read_created(reader)
         if handle is not None:
-            self.entry(request, handle, attributes, more)
+            self.reply_with_entry(request, handle, attributes, more)
         else:
-            self.ask(
+            self.call_server(
                 request,
                 v3.LOOKUP,
                 opaque(self.handle(request.node)) + opaque(name),
-                lambda lookup_reader: self.entry(request, lookup_reader.opaque(), v3.after(lookup_reader), more),
+                lambda lookup_reader: self.reply_with_entry(
+                    request, lookup_reader.opaque(), v3.read_post_op_attr(lookup_reader), more
+                ),
             )
 
     def on_create(self, request: wire.FuseRequest) -> None:
         flags, mode, _, _ = struct.unpack_from("<IIII", request.body)
         create_mode = v3.GUARDED if flags & os.O_EXCL else v3.UNCHECKED
-        settings = v3.settings(mode=mode & 0o7777, size=0 if flags & os.O_TRUNC else None)
-        self.make(
+        settings = v3.encode_sattr(mode=mode & 0o7777, size=0 if flags & os.O_TRUNC else None)
+        self.create_entry(
             request,
             v3.CREATE,
             request.body[16:].rstrip(b"\0"),
@@ -303,30 +309,30 @@ class Client:
 
     def on_mkdir(self, request: wire.FuseRequest) -> None:
         mode, _ = struct.unpack_from("<II", request.body)
-        self.make(request, v3.MKDIR, request.body[8:].rstrip(b"\0"), v3.settings(mode=mode & 0o7777))
+        self.create_entry(request, v3.MKDIR, request.body[8:].rstrip(b"\0"), v3.encode_sattr(mode=mode & 0o7777))
 
     def on_mknod(self, request: wire.FuseRequest) -> None:
         mode, device, _, _ = struct.unpack_from("<IIII", request.body)
         name = request.body[16:].rstrip(b"\0")
-        settings = v3.settings(mode=mode & 0o7777)
-        kind = next(number for number, bits in v3.KINDS.items() if bits == mode & 0o170000)
+        settings = v3.encode_sattr(mode=mode & 0o7777)
+        kind = next(number for number, bits in v3.FILE_TYPES.items() if bits == mode & 0o170000)
         if kind == 1:
-            self.make(request, v3.CREATE, name, numbers(v3.GUARDED) + settings)
+            self.create_entry(request, v3.CREATE, name, numbers(v3.GUARDED) + settings)
         else:
             rest = numbers(device >> 8 & 0xFFF, device & 255) if kind in (3, 4) else b""
-            self.make(request, v3.MKNOD, name, numbers(kind) + settings + rest)
+            self.create_entry(request, v3.MKNOD, name, numbers(kind) + settings + rest)
 
     def on_symlink(self, request: wire.FuseRequest) -> None:
         name, target = request.body.rstrip(b"\0").split(b"\0", 1)
-        self.make(request, v3.SYMLINK, name, v3.settings(mode=0o777) + opaque(target))
+        self.create_entry(request, v3.SYMLINK, name, v3.encode_sattr(mode=0o777) + opaque(target))
 
     def on_link(self, request: wire.FuseRequest) -> None:
         old = self.handle(struct.unpack_from("<Q", request.body)[0])
-        self.ask(
+        self.call_server(
             request,
             v3.LINK,
             opaque(old) + opaque(self.handle(request.node)) + opaque(request.body[8:].rstrip(b"\0")),
-            lambda reader: self.entry(request, old, v3.after(reader)),
+            lambda reader: self.reply_with_entry(request, old, v3.read_post_op_attr(reader)),
         )
 
     def on_unlink(self, request: wire.FuseRequest) -> None:
@@ -339,26 +345,26 @@ class Client:
         def on_lookup_reply(reader: Reader) -> None:
             node = self.nodes.get(self.numbers.get(reader.opaque(), 0))
             if node is None or node.opened <= 0 or node.silly:
-                self.ask(request, v3.REMOVE, opaque(directory) + opaque(name), self.nothing(request))
+                self.call_server(request, v3.REMOVE, opaque(directory) + opaque(name), self.empty_reply(request))
                 return
-            self.silly += 1
-            silly_name = b".nfs%08X" % (os.getpid() << 12 & 0xFFFFF000 | self.silly)
+            self.silly_count += 1
+            silly_name = b".nfs%08X" % (os.getpid() << 12 & 0xFFFFF000 | self.silly_count)
             node.silly = directory, silly_name
-            self.ask(
+            self.call_server(
                 request,
                 v3.RENAME,
                 opaque(directory) + opaque(name) + opaque(directory) + opaque(silly_name),
-                self.nothing(request),
+                self.empty_reply(request),
             )
 
-        self.ask(request, v3.LOOKUP, opaque(directory) + opaque(name), on_lookup_reply)
+        self.call_server(request, v3.LOOKUP, opaque(directory) + opaque(name), on_lookup_reply)
 
     def on_rmdir(self, request: wire.FuseRequest) -> None:
-        self.ask(
+        self.call_server(
             request,
             v3.RMDIR,
             opaque(self.handle(request.node)) + opaque(request.body.rstrip(b"\0")),
-            self.nothing(request),
+            self.empty_reply(request),
         )
 
     def on_rename(self, request: wire.FuseRequest) -> None:
@@ -372,11 +378,11 @@ class Client:
 
     def rename(self, request: wire.FuseRequest, new_parent: int, names: bytes) -> None:
         old, new = names.rstrip(b"\0").split(b"\0", 1)
-        self.ask(
+        self.call_server(
             request,
             v3.RENAME,
             opaque(self.handle(request.node)) + opaque(old) + opaque(self.handle(new_parent)) + opaque(new),
-            self.nothing(request),
+            self.empty_reply(request),
         )
 
     def on_opendir(self, request: wire.FuseRequest) -> None:
@@ -386,18 +392,18 @@ class Client:
         _, cookie, size, *_ = wire.IO.unpack_from(request.body)
 
         def done(reader: Reader) -> None:
-            self.mount.answer(request, v3.listed(v3.entries(reader)[1], size))
+            self.mount.answer(request, v3.pack_dirents(v3.read_directory_entries(reader)[1], size))
 
-        self.ask(
+        self.call_server(
             request,
             v3.READDIR,
-            opaque(self.handle(request.node)) + long(cookie) + bytes(8) + numbers(DIRECTORY_ROOM),
+            opaque(self.handle(request.node)) + long(cookie) + bytes(8) + numbers(READDIR_SIZE),
             done,
         )
 
     def on_statfs(self, request: wire.FuseRequest) -> None:
         def done(reader: Reader) -> None:
-            v3.after(reader)
+            v3.read_post_op_attr(reader)
             total, free, available, files, free_files, _ = reader.take(">6Q")
             unit = 4096
             self.mount.answer(
@@ -407,51 +413,51 @@ class Client:
                 ),
             )
 
-        self.ask(request, v3.FSSTAT, opaque(self.handle(request.node)), done)
+        self.call_server(request, v3.FSSTAT, opaque(self.handle(request.node)), done)
 
     def on_interrupt(self, request: wire.FuseRequest) -> None:
         """Mark a request as interrupted. It fails only if the server has not answered within `INTERRUPTIBLE_S`."""
         unique = struct.unpack_from("<Q", request.body)[0]
-        if self.intr and unique in self.asked:
+        if self.intr and unique in self.outstanding:
             self.interrupted.add(unique)
 
-    def end_interrupted(self) -> None:
+    def fail_interrupted(self) -> None:
         now = time.monotonic()
-        for unique in [request_id for request_id in self.interrupted if request_id not in self.asked]:
+        for unique in [request_id for request_id in self.interrupted if request_id not in self.outstanding]:
             self.interrupted.discard(unique)
         for unique in [
-            request_id for request_id in self.interrupted if now - self.asked[request_id][1] > INTERRUPTIBLE_S
+            request_id for request_id in self.interrupted if now - self.outstanding[request_id][1] > INTERRUPTIBLE_S
         ]:
-            self.mount.answer(self.asked.pop(unique)[0], error=errno.EINTR)
+            self.mount.answer(self.outstanding.pop(unique)[0], error=errno.EINTR)
 
 
-ACTS: dict[int, Callable[[Client, wire.FuseRequest], None]] = {
-    wire.INIT: Client.on_init,
-    wire.LOOKUP: Client.on_lookup,
-    wire.FORGET: Client.on_forget,
-    wire.BATCH_FORGET: Client.on_batch_forget,
-    wire.GETATTR: Client.on_getattr,
-    wire.SETATTR: Client.on_setattr,
-    wire.READLINK: Client.on_readlink,
-    wire.OPEN: Client.on_open,
-    wire.RELEASE: Client.on_release,
-    wire.READ: Client.on_read,
-    wire.WRITE: Client.on_write,
-    wire.FLUSH: Client.on_done,
-    wire.FSYNC: Client.on_done,
-    wire.FSYNCDIR: Client.on_done,
-    wire.CREATE: Client.on_create,
-    wire.MKDIR: Client.on_mkdir,
-    wire.MKNOD: Client.on_mknod,
-    wire.SYMLINK: Client.on_symlink,
-    wire.LINK: Client.on_link,
-    wire.UNLINK: Client.on_unlink,
-    wire.RMDIR: Client.on_rmdir,
-    wire.RENAME: Client.on_rename,
-    wire.RENAME2: Client.on_rename2,
-    wire.OPENDIR: Client.on_opendir,
-    wire.RELEASEDIR: Client.on_done,
-    wire.READDIR: Client.on_readdir,
-    wire.STATFS: Client.on_statfs,
-    wire.INTERRUPT: Client.on_interrupt,
+HANDLERS: dict[int, Callable[[NfsClient, wire.FuseRequest], None]] = {
+    wire.INIT: NfsClient.on_init,
+    wire.LOOKUP: NfsClient.on_lookup,
+    wire.FORGET: NfsClient.on_forget,
+    wire.BATCH_FORGET: NfsClient.on_batch_forget,
+    wire.GETATTR: NfsClient.on_getattr,
+    wire.SETATTR: NfsClient.on_setattr,
+    wire.READLINK: NfsClient.on_readlink,
+    wire.OPEN: NfsClient.on_open,
+    wire.RELEASE: NfsClient.on_release,
+    wire.READ: NfsClient.on_read,
+    wire.WRITE: NfsClient.on_write,
+    wire.FLUSH: NfsClient.on_done,
+    wire.FSYNC: NfsClient.on_done,
+    wire.FSYNCDIR: NfsClient.on_done,
+    wire.CREATE: NfsClient.on_create,
+    wire.MKDIR: NfsClient.on_mkdir,
+    wire.MKNOD: NfsClient.on_mknod,
+    wire.SYMLINK: NfsClient.on_symlink,
+    wire.LINK: NfsClient.on_link,
+    wire.UNLINK: NfsClient.on_unlink,
+    wire.RMDIR: NfsClient.on_rmdir,
+    wire.RENAME: NfsClient.on_rename,
+    wire.RENAME2: NfsClient.on_rename2,
+    wire.OPENDIR: NfsClient.on_opendir,
+    wire.RELEASEDIR: NfsClient.on_done,
+    wire.READDIR: NfsClient.on_readdir,
+    wire.STATFS: NfsClient.on_statfs,
+    wire.INTERRUPT: NfsClient.on_interrupt,
 }

@@ -17,44 +17,44 @@ from sunlab.nfs import rpc, v3
 from sunlab.nfs.xdr import Reader
 
 UNACKNOWLEDGED_MS = 10000
-CONNECT_S = 5.0
-PAUSE_S = 1.0
+CONNECT_TIMEOUT_S = 5.0
+RECONNECT_INTERVAL_S = 1.0
 
 Answered = Callable[[Reader], None]
 Failed = Callable[[int], None]
 
 
-class Call:
-    """An outstanding call. `give_up` is its deadline as a value of time.monotonic(), and may be infinite."""
+class PendingCall:
+    """An outstanding call. `deadline` is its deadline as a value of time.monotonic(), and may be infinite."""
 
     def __init__(self, record: bytes, answered: Answered, failed: Failed, deadline: float) -> None:
         self.record = record
         self.answered = answered
         self.failed = failed
-        self.give_up = deadline
+        self.deadline = deadline
         self.asked = time.monotonic()
 
 
-class Link:
+class NfsConnection:
     def __init__(self, address: str, port: int, timeout_s: float, poll: select.poll) -> None:
         """`timeout_s` is the time for which a call waits for its reply. It is infinite for a hard mount."""
         self.address = address
         self.port = port
-        self.patience_s = timeout_s
+        self.timeout_s = timeout_s
         self.poll = poll
         self.machine = os.uname().nodename
-        self.calls: dict[int, Call] = {}
+        self.calls: dict[int, PendingCall] = {}
         self.socket: socket.socket | None = None
         self.up = False
-        self.since = 0.0  # the time of the last connection attempt
-        self.records = rpc.Records()
+        self.connect_time = 0.0  # the time of the last connection attempt
+        self.records = rpc.RecordAssembler()
         self.unsent = bytearray()
 
-    def ask(self, procedure: int, arguments: bytes, uid: int, gid: int, answered: Answered, failed: Failed) -> int:
+    def submit(self, procedure: int, arguments: bytes, uid: int, gid: int, answered: Answered, failed: Failed) -> int:
         """Send a call and return its transaction ID. `answered` receives the result, or `failed` receives an errno."""
         xid = next(rpc.XIDS) & 0xFFFFFFFF
-        record = rpc.call(xid, v3.NFS, 3, procedure, arguments, uid, gid, self.machine)
-        self.calls[xid] = Call(record, answered, failed, time.monotonic() + self.patience_s)
+        record = rpc.encode_call(xid, v3.NFS, 3, procedure, arguments, uid, gid, self.machine)
+        self.calls[xid] = PendingCall(record, answered, failed, time.monotonic() + self.timeout_s)
         if self.up:
             self.unsent += record
             self.send()
@@ -68,9 +68,9 @@ class Link:
     # ---- the connection
 
     def connect(self) -> None:
-        self.since = time.monotonic()
+        self.connect_time = time.monotonic()
         try:
-            self.socket = rpc.connected(self.address, self.port, None)
+            self.socket = rpc.connect_from_reserved_port(self.address, self.port, None)
             self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, UNACKNOWLEDGED_MS)
             self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             self.poll.register(self.socket, select.POLLOUT | select.POLLIN)
@@ -87,7 +87,7 @@ class Link:
             self.socket.close()
         self.socket = None
         self.up = False
-        self.records = rpc.Records()
+        self.records = rpc.RecordAssembler()
         self.unsent.clear()
 
     def on_ready(self, events: int) -> None:
@@ -120,7 +120,7 @@ class Link:
 
     def on_record(self, record: bytes) -> None:
         try:
-            xid, reader = rpc.results(record)
+            xid, reader = rpc.decode_reply(record)
         except rpc.RpcFailed:
             xid = Reader(record).number()
             reader = None
@@ -152,10 +152,10 @@ class Link:
     def on_time(self) -> None:
         """Fail the calls that have timed out, abandon a slow connection attempt, and reconnect if necessary."""
         now = time.monotonic()
-        for xid, call in [(xid, call) for xid, call in self.calls.items() if call.give_up <= now]:
+        for xid, call in [(xid, call) for xid, call in self.calls.items() if call.deadline <= now]:
             del self.calls[xid]
             call.failed(errno.ETIMEDOUT)
-        if not self.up and self.socket is not None and now - self.since > CONNECT_S:
+        if not self.up and self.socket is not None and now - self.connect_time > CONNECT_TIMEOUT_S:
             self.drop()
-        if self.socket is None and self.calls and now - self.since > PAUSE_S:
+        if self.socket is None and self.calls and now - self.connect_time > RECONNECT_INTERVAL_S:
             self.connect()

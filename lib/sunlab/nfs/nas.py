@@ -15,7 +15,7 @@ from sunlab.spec import NasSpec, Spec
 GANESHA = "/usr/bin/ganesha.nfsd"
 PLUGINS = "/usr/lib/x86_64-linux-gnu/ganesha"
 READY = "NFS SERVER INITIALIZED"
-READY_S = 30.0
+START_TIMEOUT_S = 30.0
 #: The NAS sees its directory as /mnt, because it needs a private /run.
 CONFIGURATION = """NFS_CORE_PARAM {{ Protocols = 3, 4; Enable_UDP = false; MNT_Port = 20048; Enable_NLM = false;
     Enable_RQUOTA = false; Mount_Path_Pseudo = true; Plugins_Dir = "{plugins}"; }}
@@ -35,7 +35,7 @@ exec {ganesha} -F -f /mnt/ganesha.conf -L /mnt/log -p /run/ganesha.pid -N NIV_EV
 """
 #: A command prefix that leaves the caller's session and joins the control group whose cgroup.procs is the next
 #: argument.
-ENTER = ("/usr/bin/setsid", "--fork", "/bin/sh", "-c", 'echo $$ > "$0" && exec "$@"')
+ENTER_CGROUP = ("/usr/bin/setsid", "--fork", "/bin/sh", "-c", 'echo $$ > "$0" && exec "$@"')
 
 
 class NasFailed(RuntimeError):
@@ -56,12 +56,12 @@ def build(spec: Spec, places: LabPaths, nas: NasSpec) -> None:
     directory = places.nas(nas.name)
     (directory / "recovery").mkdir(parents=True)
     for path in nas.exports:
-        exported(places, nas.name, path).mkdir(parents=True)
+        export_directory(places, nas.name, path).mkdir(parents=True)
     (directory / "ganesha.conf").write_text(configuration(nas), encoding="utf-8")
     network.build_host(spec, places, nas.name, nas.addresses)
 
 
-def exported(places: LabPaths, name: str, path: str) -> Path:
+def export_directory(places: LabPaths, name: str, path: str) -> Path:
     """Return the host directory that the NAS exports as `path`."""
     return places.nas(name) / "exports" / path.lstrip("/")
 
@@ -73,7 +73,7 @@ def switch_on(places: LabPaths, name: str) -> None:
     procs = cgroups.create(places.nas_cgroup(name)) / "cgroup.procs"
     subprocess.run(
         [
-            *ENTER,
+            *ENTER_CGROUP,
             str(procs),
             "nsenter",
             f"--net=/run/netns/{places.client_netns(name)}",
@@ -101,7 +101,7 @@ def switch_on(places: LabPaths, name: str) -> None:
 
 def wait_ready(places: LabPaths, name: str) -> None:
     """Wait until the NFS server accepts calls. Raise `NasFailed` after a timeout."""
-    deadline = time.monotonic() + READY_S
+    deadline = time.monotonic() + START_TIMEOUT_S
     log = places.nas(name) / "log"
     while READY not in log.read_text(encoding="utf-8", errors="replace"):
         if time.monotonic() > deadline:
@@ -114,7 +114,7 @@ def is_on(places: LabPaths, name: str) -> bool:
     return group.exists() and "populated 1" in (group / "cgroup.events").read_text()
 
 
-def cut(places: LabPaths, name: str) -> None:
+def cut_power(places: LabPaths, name: str) -> None:
     """Cut the power of the NAS, and return when all its processes are gone. Raise OSError on failure."""
     cgroups.kill(places.nas_cgroup(name))
     cgroups.remove(places.nas_cgroup(name))

@@ -22,7 +22,7 @@ class RpcFailed(Exception):
     """The server did not execute the call. The message is that of clnt_sperrno(3NSL)."""
 
 
-def call(
+def encode_call(
     xid: int, program: int, version: int, procedure: int, arguments: bytes, uid: int, gid: int, machine: str
 ) -> bytes:
     """Return the complete record for a call with AUTH_SYS credentials."""
@@ -36,7 +36,7 @@ def call(
     return xdr.numbers(LAST_FRAGMENT | len(body)) + body
 
 
-def results(reply: bytes) -> tuple[int, xdr.Reader]:
+def decode_reply(reply: bytes) -> tuple[int, xdr.Reader]:
     """Return the transaction ID of a reply and a reader for its results. Raise `RpcFailed` if the call was rejected."""
     reader = xdr.Reader(reply)
     xid, kind, denied = reader.take(">III")
@@ -54,31 +54,31 @@ def results(reply: bytes) -> tuple[int, xdr.Reader]:
     return xid, reader
 
 
-class Records:
+class RecordAssembler:
     """Reassembles complete records from a stream of bytes."""
 
     def __init__(self) -> None:
-        self.kept = bytearray()
+        self.buffer = bytearray()
         self.parts = bytearray()
 
     def feed(self, data: bytes) -> list[bytes]:
         """Add received data. Return the records that are now complete."""
-        self.kept += data
+        self.buffer += data
         records = []
-        while len(self.kept) >= 4:
-            head = struct.unpack_from(">I", self.kept)[0]
+        while len(self.buffer) >= 4:
+            head = struct.unpack_from(">I", self.buffer)[0]
             size = head & ~LAST_FRAGMENT
-            if len(self.kept) < 4 + size:
+            if len(self.buffer) < 4 + size:
                 break
-            self.parts += self.kept[4 : 4 + size]
-            del self.kept[: 4 + size]
+            self.parts += self.buffer[4 : 4 + size]
+            del self.buffer[: 4 + size]
             if head & LAST_FRAGMENT:
                 records.append(bytes(self.parts))
                 self.parts.clear()
         return records
 
 
-def connected(address: str, port: int, timeout_s: float | None) -> socket.socket:
+def connect_from_reserved_port(address: str, port: int, timeout_s: float | None) -> socket.socket:
     """Connect from a reserved port.
 
     If `timeout_s` is None, only start a non-blocking connect. Raise OSError on failure.
@@ -103,17 +103,19 @@ def connected(address: str, port: int, timeout_s: float | None) -> socket.socket
     return connection
 
 
-def ask(
+def call_and_wait(
     address: str, port: int, program: int, version: int, procedure: int, arguments: bytes, timeout_s: float = 25.0
 ) -> xdr.Reader:
     """Make one call and wait for its results. Raise `RpcFailed`, or OSError, which includes a timeout."""
-    with connected(address, port, timeout_s) as server:
-        server.sendall(call(next(XIDS) & 0xFFFFFFFF, program, version, procedure, arguments, 0, 0, os.uname().nodename))
-        records = Records()
+    with connect_from_reserved_port(address, port, timeout_s) as server:
+        server.sendall(
+            encode_call(next(XIDS) & 0xFFFFFFFF, program, version, procedure, arguments, 0, 0, os.uname().nodename)
+        )
+        records = RecordAssembler()
         while True:
             data = server.recv(65536)
             if not data:
                 raise RpcFailed("RPC: Unable to receive")
             complete = records.feed(data)
             if complete:
-                return results(complete[0])[1]
+                return decode_reply(complete[0])[1]

@@ -36,7 +36,7 @@ FSSTAT = 18
 FILE_SYNC = 2
 UNCHECKED = 0
 GUARDED = 1
-KINDS = {
+FILE_TYPES = {
     1: stat.S_IFREG,
     2: stat.S_IFDIR,
     3: stat.S_IFBLK,
@@ -82,7 +82,7 @@ class Attributes:
         self.device = reader.take(">2I")
         _, self.number = reader.take(">2Q")
         self.times = reader.take(">6I")
-        self.mode = KINDS.get(kind, 0) | mode & 0o7777
+        self.mode = FILE_TYPES.get(kind, 0) | mode & 0o7777
 
     def fuse(self) -> bytes:
         """Return the attributes as a struct fuse_attr."""
@@ -107,7 +107,7 @@ class Attributes:
         )
 
 
-def checked(reader: Reader) -> Reader:
+def check_status(reader: Reader) -> Reader:
     """Read the status, and return the reader.
 
     Raise OSError with the corresponding errno unless the status is NFS3_OK.
@@ -118,25 +118,25 @@ def checked(reader: Reader) -> Reader:
     return reader
 
 
-def after(reader: Reader) -> Attributes | None:
+def read_post_op_attr(reader: Reader) -> Attributes | None:
     """Read a post_op_attr. Return None if the server sent no attributes."""
     return Attributes(reader) if reader.number() else None
 
 
-def skip_change(reader: Reader) -> None:
+def skip_wcc_data(reader: Reader) -> None:
     """Skip a wcc_data."""
     if reader.number():
         reader.take(">Q4I")
-    after(reader)
+    read_post_op_attr(reader)
 
 
-def made(reader: Reader) -> tuple[bytes | None, Attributes | None]:
+def read_created(reader: Reader) -> tuple[bytes | None, Attributes | None]:
     """Read the handle and the attributes from the result of CREATE, MKDIR, SYMLINK or MKNOD."""
     handle = reader.opaque() if reader.number() else None
-    return handle, after(reader)
+    return handle, read_post_op_attr(reader)
 
 
-def settings(
+def encode_sattr(
     mode: int | None = None,
     uid: int | None = None,
     gid: int | None = None,
@@ -150,7 +150,7 @@ def settings(
     return encoded + (atime or numbers(0)) + (mtime or numbers(0))
 
 
-def set_attributes(handle: bytes, body: bytes) -> bytes:
+def encode_setattr_arguments(handle: bytes, body: bytes) -> bytes:
     """Convert the body of a FUSE SETATTR request to the arguments of the NFS procedure SETATTR."""
     (valid, _, _, size, _, atime, mtime, _, atime_ns, mtime_ns, _, mode, _, uid, gid, _) = SETATTR_IN.unpack_from(body)
 
@@ -161,7 +161,7 @@ def set_attributes(handle: bytes, body: bytes) -> bytes:
 
     return (
         opaque(handle)
-        + settings(
+        + encode_sattr(
             mode & 0o7777 if valid & MODE else None,
             uid if valid & UID else None,
             gid if valid & GID else None,
@@ -173,9 +173,9 @@ def set_attributes(handle: bytes, body: bytes) -> bytes:
     )
 
 
-def entries(reader: Reader) -> tuple[bytes, list[tuple[int, bytes, int]]]:
+def read_directory_entries(reader: Reader) -> tuple[bytes, list[tuple[int, bytes, int]]]:
     """Read the result of READDIR. Return the cookie verifier, and the file ID, name and cookie of each entry."""
-    after(reader)
+    read_post_op_attr(reader)
     verifier = reader.fixed(8)
     dirents = []
     while reader.number():
@@ -185,7 +185,7 @@ def entries(reader: Reader) -> tuple[bytes, list[tuple[int, bytes, int]]]:
     return verifier, dirents
 
 
-def listed(dirents: list[tuple[int, bytes, int]], max_size: int) -> bytes:
+def pack_dirents(dirents: list[tuple[int, bytes, int]], max_size: int) -> bytes:
     """Encode as many entries as fit in `max_size` bytes, each as a struct fuse_dirent."""
     data = b""
     for number, name, cookie in dirents:

@@ -23,7 +23,7 @@ class Reader:
 
     def __init__(self, data: bytes) -> None:
         self.data = data
-        self.at = 0
+        self.offset = 0
 
     def number(self) -> int:
         return int(self.take(">I")[0])
@@ -32,15 +32,15 @@ class Reader:
         return int(self.take(">Q")[0])
 
     def take(self, form: str) -> tuple[int, ...]:
-        values = struct.unpack_from(form, self.data, self.at)
-        self.at += struct.calcsize(form)
+        values = struct.unpack_from(form, self.data, self.offset)
+        self.offset += struct.calcsize(form)
         return values
 
     def fixed(self, size: int) -> bytes:
-        data = self.data[self.at : self.at + size]
+        data = self.data[self.offset : self.offset + size]
         if len(data) < size:
             raise struct.error("the data is shorter than it says")
-        self.at += size + -size % 4
+        self.offset += size + -size % 4
         return data
 
     def opaque(self) -> bytes:

@@ -66,7 +66,7 @@ def test_what_one_host_has_closed_the_other_sees(lab: Lab) -> None:
     for text in ("paid", "shipped"):
         sh(lab, "n1", f"printf {text} >>/far/order")
         assert sh(lab, "n2", "cat /far/order").endswith(text)
-    assert nas.exported(lab.places, "filer", "/export/home/order").read_text() == "paidshipped"
+    assert nas.export_directory(lab.places, "filer", "/export/home/order").read_text() == "paidshipped"
     assert "filer:/export/home - /far nfs - no rw,xattr\n" in sh(lab, "n1", "mount -p")
     assert "/far on filer:/export/home remote/read/write/setuid/devices/xattr/dev=" in sh(lab, "n1", "mount")
     sh(lab, "n1", "rm /far/order")

@@ -26,18 +26,18 @@ def test_opaque_data_is_filled_up_to_four_bytes() -> None:
 
 
 def test_records_are_found_however_they_arrive() -> None:
-    records = rpc.Records()
+    records = rpc.RecordAssembler()
     whole = numbers(0x80000003) + b"one" + numbers(2) + b"tw" + numbers(0x80000001) + b"o"
     assert [record for byte in whole for record in records.feed(bytes([byte]))] == [b"one", b"two"]
 
 
 def test_a_call_is_answered_by_its_number() -> None:
-    record = rpc.call(5, v3.NFS, 3, v3.GETATTR, opaque(b"handle"), 10, 20, "n1")
+    record = rpc.encode_call(5, v3.NFS, 3, v3.GETATTR, opaque(b"handle"), 10, 20, "n1")
     assert struct.unpack_from(">7I", record, 4) == (5, 0, 2, v3.NFS, 3, v3.GETATTR, 1)
-    xid, reader = rpc.results(numbers(5, 1, 0, 0, 0, 0) + numbers(42))
+    xid, reader = rpc.decode_reply(numbers(5, 1, 0, 0, 0, 0) + numbers(42))
     assert (xid, reader.number()) == (5, 42)
     with pytest.raises(rpc.RpcFailed, match="Program unavailable"):
-        rpc.results(numbers(5, 1, 0, 0, 0, 1))
+        rpc.decode_reply(numbers(5, 1, 0, 0, 0, 1))
 
 
 @pytest.mark.parametrize(
@@ -45,13 +45,13 @@ def test_a_call_is_answered_by_its_number() -> None:
 )
 def test_a_status_of_nfs_is_an_errno(status: int, number: int) -> None:
     with pytest.raises(OSError) as caught:
-        v3.checked(Reader(numbers(status)))
+        v3.check_status(Reader(numbers(status)))
     assert caught.value.errno == number
 
 
 def test_attributes_to_be_set_are_those_that_were_named() -> None:
     body = v3.SETATTR_IN.pack(v3.MODE | v3.SIZE | v3.MTIME, 0, 0, 100, 0, 1, 2, 3, 4, 5, 6, 0o100644, 0, 7, 8, 0)
-    assert v3.set_attributes(b"h", body) == (
+    assert v3.encode_setattr_arguments(b"h", body) == (
         opaque(b"h")
         + numbers(1, 0o644)
         + numbers(0)
@@ -68,10 +68,10 @@ def test_a_directory_is_told_as_far_as_there_is_room() -> None:
     entries = numbers(0) + bytes(8)
     for number in (1, 2):
         entries += numbers(1) + long(number) + opaque(b"name%d" % number) + long(number + 10)
-    verifier, found = v3.entries(Reader(entries + numbers(0, 1)))
+    verifier, found = v3.read_directory_entries(Reader(entries + numbers(0, 1)))
     assert (verifier, found) == (bytes(8), [(1, b"name1", 11), (2, b"name2", 12)])
-    assert len(v3.listed(found, 64)) == 64
-    assert len(v3.listed(found, 63)) == 32
+    assert len(v3.pack_dirents(found, 64)) == 64
+    assert len(v3.pack_dirents(found, 63)) == 32
 
 
 def test_the_options_of_a_mount_say_how_long_it_waits() -> None:
