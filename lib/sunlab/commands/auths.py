@@ -3,8 +3,8 @@
 import os
 import sys
 
-from sunlab.rbac.database import has_account, load, user_named
-from sunlab.rbac.rights import auths_of
+from sunlab.rbac.database import has_account, load, lookup_user_name
+from sunlab.rbac.rights import list_auths
 
 ALL = ("*", "solaris.*")
 
@@ -12,12 +12,12 @@ ALL = ("*", "solaris.*")
 def main(argv: list[str]) -> int:
     database = load()
     status = 0
-    for user in argv or [user_named(os.getuid())]:
+    for user in argv or [lookup_user_name(os.getuid())]:
         if not has_account(user):
             sys.stderr.write(f"auths: {user} : No such user\n")
             status = 1
             continue
-        authorisations = auths_of(database, user)
+        authorisations = list_auths(database, user)
         if not authorisations:
             sys.stderr.write(f"auths: {user} : No authorizations\n")
             status = 1

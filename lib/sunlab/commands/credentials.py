@@ -11,7 +11,7 @@ import pwd
 
 from sunlab.rbac import projects, records
 from sunlab.rbac.database import load
-from sunlab.rbac.rights import Database, profiles_of
+from sunlab.rbac.rights import Database, list_profiles
 
 
 def main(argv: list[str]) -> int:
@@ -21,7 +21,7 @@ def main(argv: list[str]) -> int:
         group = grp.getgrgid(pwd.getpwnam(user).pw_gid).gr_name
     except KeyError:
         group = ""
-    project = projects.default_of(user, group, database.users.get(user, {}).get("project", ""))
+    project = projects.find_default_project(user, group, database.users.get(user, {}).get("project", ""))
     if project is None:
         print("No default project!", end="")
         return 1
@@ -36,13 +36,13 @@ def default_privileges(database: Database, user: str) -> list[str]:
     """Return the first defaultpriv of the user or of the user's profiles, or else that of policy.conf (_enum_attrs)."""
     attribute_sets = [
         database.users.get(user, {}),
-        *(database.profiles.get(name, {}) for name in profiles_of(database, user)),
+        *(database.profiles.get(name, {}) for name in list_profiles(database, user)),
     ]
     privileges = next(
         (attributes["defaultpriv"] for attributes in attribute_sets if "defaultpriv" in attributes),
         database.policy.get("PRIV_DEFAULT"),
     )
-    return records.listed(privileges or "basic")
+    return records.parse_list(privileges or "basic")
 
 
 def has_privilege(names: list[str], privilege: str) -> bool:

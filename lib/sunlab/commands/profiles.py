@@ -4,8 +4,8 @@ import getopt
 import os
 import sys
 
-from sunlab.rbac.database import has_account, load, user_named
-from sunlab.rbac.rights import Database, commands_of, profiles_of
+from sunlab.rbac.database import has_account, load, lookup_user_name
+from sunlab.rbac.rights import Database, list_commands, list_profiles
 
 ATTRIBUTE_COLUMN = 37  # the column in which a command's attributes begin
 
@@ -18,7 +18,7 @@ def main(argv: list[str]) -> int:
         return 1
     database = load()
     status = 0
-    for number, user in enumerate(users or [user_named(os.getuid())]):
+    for number, user in enumerate(users or [lookup_user_name(os.getuid())]):
         if users:
             sys.stdout.write(("\n" if number else "") + f"{user}:\n")
         status = print_profiles(database, user, bool(options), "          " if users else "") or status
@@ -26,8 +26,8 @@ def main(argv: list[str]) -> int:
 
 
 def print_profiles(database: Database, user: str, long: bool, indent: str) -> int:
-    names = profiles_of(database, user)
-    if not has_account(user) or not (commands_of(database, user) if long else names):
+    names = list_profiles(database, user)
+    if not has_account(user) or not (list_commands(database, user) if long else names):
         sys.stderr.write(f"profiles: {user}: {'No profiles' if has_account(user) else 'No such user'}\n")
         return 1
     if long:
@@ -45,7 +45,7 @@ def format_privileges(database: Database, profile: str) -> str:
 def format_commands(database: Database, user: str) -> str:
     text = ""
     current = ""
-    for command in commands_of(database, user):
+    for command in list_commands(database, user):
         if command.profile != current:
             current = command.profile
             text += f"      {current}{format_privileges(database, current)}\n"

@@ -7,7 +7,7 @@ import sys
 from sunlab import platform
 from sunlab.rbac import projects, records
 from sunlab.rbac.database import has_account, load
-from sunlab.rbac.files import FILES, lines_of
+from sunlab.rbac.files import FILES, read_lines
 
 OPTIONS = "A:P:R:K:u:g:c:d:s:m"
 FIRST_UID = 100
@@ -30,21 +30,21 @@ KEYS = (
 )
 
 
-def attribute_line(lines: list[str], user: str, changes: dict[str, str]) -> list[str]:
+def update_user_attr(lines: list[str], user: str, changes: dict[str, str]) -> list[str]:
     """Return the lines of user_attr with the user's attributes changed. An empty value removes an attribute."""
-    old = records.names(lines).get(user, {})
+    old = records.parse_entries(lines).get(user, {})
     new = {key: value for key, value in {**old, **changes}.items() if value}
     text = ";".join(f"{key}={value}" for key, value in new.items())
     kept = [line for line in lines if line.split(":")[0] != user]
     return [*kept, f"{user}::::{text}\n"] if new else kept
 
 
-def combined(old: str, argument: str) -> str:
+def edit_list(old: str, argument: str) -> str:
     """Apply the argument of -A or -P. A list replaces the old one, +list adds to it, and -list removes from it
     (usermod(8) of Solaris 11).
     """
-    names = records.listed(argument.lstrip("+-"))
-    old_names = records.listed(old)
+    names = records.parse_list(argument.lstrip("+-"))
+    old_names = records.parse_list(old)
     if argument.startswith("+"):
         return ",".join(dict.fromkeys(old_names + names))
     if argument.startswith("-"):
@@ -52,17 +52,17 @@ def combined(old: str, argument: str) -> str:
     return ",".join(names)
 
 
-def free_uid(lines: list[str]) -> int:
+def find_free_uid(lines: list[str]) -> int:
     taken = {int(line.split(":")[2]) for line in lines if line.count(":") >= 6 and int(line.split(":")[2]) < 60000}
     return max(taken | {FIRST_UID - 1}) + 1
 
 
-def changes_of(options: dict[str, str], pairs: list[str], old: dict[str, str]) -> dict[str, str]:
+def collect_changes(options: dict[str, str], pairs: list[str], old: dict[str, str]) -> dict[str, str]:
     keys = {"-A": "auths", "-P": "profiles", "-R": "roles"}
-    changes = {key: combined(old.get(key, ""), options[letter]) for letter, key in keys.items() if letter in options}
+    changes = {key: edit_list(old.get(key, ""), options[letter]) for letter, key in keys.items() if letter in options}
     for pair in pairs:
         key, _, value = pair.partition("=")
-        changes[key] = combined(old.get(key, ""), value) if key in keys.values() else value
+        changes[key] = edit_list(old.get(key, ""), value) if key in keys.values() else value
     return changes
 
 
@@ -91,18 +91,18 @@ def run(command: str, argv: list[str]) -> int:
         if "already" in message:
             return 9
         return 6 if "exist" in message else 1
-    message = invalid_argument(options, pairs)
+    message = find_invalid_argument(options, pairs)
     if message:
         sys.stderr.write(f"UX: {command}: ERROR: {message}\n")
         return BAD_ARGUMENT
-    if any(line.split(":")[2:3] == [options.get("-u")] for line in lines_of("/etc/passwd")):
+    if any(line.split(":")[2:3] == [options.get("-u")] for line in read_lines("/etc/passwd")):
         sys.stderr.write(f"UX: {command}: ERROR: uid {options['-u']} is already in use.  Choose another.\n")
         return ID_EXISTS
-    write(user, options, pairs, adds, command.startswith("role"))
+    write_account(user, options, pairs, adds, command.startswith("role"))
     return 0
 
 
-def invalid_argument(options: dict[str, str], pairs: list[str]) -> str:
+def find_invalid_argument(options: dict[str, str], pairs: list[str]) -> str:
     """Return the error message for invalid attributes, or "" if they are valid.
 
     On illumos a leading + or - is part of the name.
@@ -117,37 +117,39 @@ def invalid_argument(options: dict[str, str], pairs: list[str]) -> str:
         return "Invalid key."
     known = [("profiles", "profile name", set(load().profiles)), ("project", "project name", set(projects.load()))]
     if is_strict:
-        known.append(("auths", "authorization", set(records.names(lines_of(f"/{FILES['auth']}")))))
+        known.append(("auths", "authorization", set(records.parse_entries(read_lines(f"/{FILES['auth']}")))))
     for key, title, names in known:
         text = given.get(key, "")
-        for name in records.listed(text if is_strict else text.lstrip("+-")):
+        for name in records.parse_list(text if is_strict else text.lstrip("+-")):
             is_pattern = key == "auths" and name.endswith(".*")
             if name.partition("/")[0] not in names and not is_pattern:
                 return f"{name} is not a valid {title}.  Choose another."
     return ""
 
 
-def write(user: str, options: dict[str, str], pairs: list[str], adds: bool, role: bool) -> None:
+def write_account(user: str, options: dict[str, str], pairs: list[str], adds: bool, role: bool) -> None:
     if adds:
-        accounts = lines_of("/etc/passwd")
+        accounts = read_lines("/etc/passwd")
         home = options.get("-d", f"/export/home/{user}")
-        uid = int(options.get("-u", free_uid(accounts)))
+        uid = int(options.get("-u", find_free_uid(accounts)))
         gid = int(options.get("-g", 10))
         shell = options.get("-s", "/usr/bin/sh")
-        replace("/etc/passwd", [*accounts, f"{user}:x:{uid}:{gid}:{options.get('-c', '')}:{home}:{shell}\n"], 0o644)
-        replace("/etc/shadow", [*lines_of("/etc/shadow"), f"{user}:UP:::::::\n"], 0o600)
+        replace_file(
+            "/etc/passwd", [*accounts, f"{user}:x:{uid}:{gid}:{options.get('-c', '')}:{home}:{shell}\n"], 0o644
+        )
+        replace_file("/etc/shadow", [*read_lines("/etc/shadow"), f"{user}:UP:::::::\n"], 0o600)
         if "-m" in options:
             os.makedirs(home, exist_ok=True)
             os.chown(home, uid, gid)
     path = f"/{FILES['user']}"
-    lines = lines_of(path)
-    changes = changes_of(options, pairs, records.names(lines).get(user, {}))
+    lines = read_lines(path)
+    changes = collect_changes(options, pairs, records.parse_entries(lines).get(user, {}))
     if adds and role:
         changes["type"] = "role"
-    replace(path, attribute_line(lines, user, changes), 0o644)
+    replace_file(path, update_user_attr(lines, user, changes), 0o644)
 
 
-def replace(path: str, lines: list[str], mode: int) -> None:
+def replace_file(path: str, lines: list[str], mode: int) -> None:
     with open(f"{path}.new", "w", encoding="utf-8") as file:
         os.chmod(file.fileno(), mode)
         file.writelines(lines)

@@ -6,7 +6,7 @@ fragments.
 
 from sunlab.platform import here
 from sunlab.rbac import records
-from sunlab.rbac.files import FILES, SECURITY, fragments, lines_of
+from sunlab.rbac.files import FILES, SECURITY, list_fragments, read_lines
 from sunlab.rbac.rights import Database
 
 
@@ -19,22 +19,22 @@ def load(root: str = "/", direct: "bool | None" = None) -> Database:
         direct = here().rbac_reads_fragments
 
     def lines(kind: str) -> list[str]:
-        found = lines_of(root + FILES[kind])  # local lines come first and take precedence
-        for path in fragments(root, kind) if direct else ():
-            found += lines_of(path)
+        found = read_lines(root + FILES[kind])  # local lines come first and take precedence
+        for path in list_fragments(root, kind) if direct else ():
+            found += read_lines(path)
         return found
 
     return Database(
-        records.names(lines("user")),
-        records.names(lines("prof")),
-        records.executions(lines("exec")),
-        records.policy(lines_of(f"{root}{SECURITY}/policy.conf")),
+        records.parse_entries(lines("user")),
+        records.parse_entries(lines("prof")),
+        records.parse_executions(lines("exec")),
+        records.parse_policy(read_lines(f"{root}{SECURITY}/policy.conf")),
     )
 
 
-def user_named(uid: int) -> str:
+def lookup_user_name(uid: int) -> str:
     """Return the account name of a uid, or the uid as text if it is not in /etc/passwd."""
-    for line in lines_of("/etc/passwd"):
+    for line in read_lines("/etc/passwd"):
         parts = line.split(":")
         if len(parts) > 2 and parts[2] == str(uid):
             return parts[0]
@@ -42,4 +42,4 @@ def user_named(uid: int) -> str:
 
 
 def has_account(user: str) -> bool:
-    return any(line.split(":")[0] == user for line in lines_of("/etc/passwd"))
+    return any(line.split(":")[0] == user for line in read_lines("/etc/passwd"))

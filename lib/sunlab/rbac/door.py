@@ -24,14 +24,14 @@ def main() -> None:
         descriptor = listener._accept()[0]  # type: ignore[attr-defined]
         import socket
 
-        from sunlab.rbac.pfexecd import attend
+        from sunlab.rbac.pfexecd import serve_request
 
         with socket.socket(fileno=descriptor) as caller:
             if os.fork() == 0:
                 listener.close()
                 _signal.signal(_signal.SIGCHLD, _signal.SIG_DFL)
                 try:
-                    attend(caller)
+                    serve_request(caller)
                 finally:
                     sys.stderr.flush()
                     os._exit(0)

@@ -12,7 +12,7 @@ FILES = {
 }
 
 
-def lines_of(path: str) -> list[str]:
+def read_lines(path: str) -> list[str]:
     try:
         with open(path, encoding="utf-8", errors="replace") as file:
             return file.readlines()
@@ -20,7 +20,7 @@ def lines_of(path: str) -> list[str]:
         return []
 
 
-def fragments(root: str, kind: str) -> list[str]:
+def list_fragments(root: str, kind: str) -> list[str]:
     """Return the paths of a database's fragments, sorted by name."""
     directory = f"{root}{FILES[kind]}.d"
     try:

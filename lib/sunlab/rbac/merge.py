@@ -7,12 +7,12 @@ The lines above the mark belong to the administrator and are kept. Those below i
 import os
 
 from sunlab.platform import here
-from sunlab.rbac.files import FILES, fragments, lines_of
+from sunlab.rbac.files import FILES, list_fragments, read_lines
 
 MARK = "# Below: merged from the fragments by svc:/system/rbac; changes here are lost.\n"
 
 
-def merged(local: list[str], pieces: list[list[str]]) -> list[str]:
+def merge_lines(local: list[str], pieces: list[list[str]]) -> list[str]:
     """Return the new file: the local lines, the mark, and each fragment line that is not already present."""
     kept: list[str] = []
     for line in local:
@@ -29,8 +29,8 @@ def main(root: str = "/") -> None:
         return
     for kind, name in FILES.items():
         path = root + name
-        old = lines_of(path)
-        new = merged(old, [lines_of(fragment) for fragment in fragments(root, kind)])
+        old = read_lines(path)
+        new = merge_lines(old, [read_lines(fragment) for fragment in list_fragments(root, kind)])
         if new != old:
             os.makedirs(os.path.dirname(path), exist_ok=True)
             with open(f"{path}.new", "w", encoding="utf-8") as file:

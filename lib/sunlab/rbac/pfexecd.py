@@ -16,9 +16,9 @@ import socket
 import struct
 from typing import Any, NamedTuple
 
-from sunlab.rbac.database import load, user_named
-from sunlab.rbac.files import lines_of
-from sunlab.rbac.rights import execution_of
+from sunlab.rbac.database import load, lookup_user_name
+from sunlab.rbac.files import read_lines
+from sunlab.rbac.rights import find_execution
 
 MODELLED = ("uid", "gid", "euid", "egid")
 
@@ -30,54 +30,57 @@ class Ids(NamedTuple):
     egid: int
 
 
-class Refused(Exception):
+class PfexecRefused(Exception):
     """The command is not started. The message is sent to the caller."""
 
 
-def number(text: str, path: str) -> int:
-    """Resolve a uid or gid, given as a number or as a name in the file `path`. Raise `Refused` for an unknown name."""
+def resolve_id(text: str, path: str) -> int:
+    """Resolve a uid or gid, given as a number or as a name in the file `path`. Raise `PfexecRefused` for an unknown
+    name.
+    """
     if text.isdigit():
         return int(text)
-    for line in lines_of(path):
+    for line in read_lines(path):
         parts = line.split(":")
         if parts[0] == text:
             return int(parts[2])
-    raise Refused(f"{text}: no such account in {path}")
+    raise PfexecRefused(f"{text}: no such account in {path}")
 
 
-def ids(attributes: dict[str, str], uid: int, gid: int) -> Ids:
+def compute_ids(attributes: dict[str, str], uid: int, gid: int) -> Ids:
     """Return the caller's ids, overridden by the attributes of exec_attr.
 
-    Raise `Refused` for an attribute that the lab does not model.
+    Raise `PfexecRefused` for an attribute that the lab does not model.
     """
     unmodelled = [key for key in attributes if key not in MODELLED]
     if unmodelled:
-        raise Refused(f"{unmodelled[0]}={attributes[unmodelled[0]]}: not modelled in this lab")
+        raise PfexecRefused(f"{unmodelled[0]}={attributes[unmodelled[0]]}: not modelled in this lab")
     overrides = {
-        key: number(value, "/etc/passwd" if key.endswith("uid") else "/etc/group") for key, value in attributes.items()
+        key: resolve_id(value, "/etc/passwd" if key.endswith("uid") else "/etc/group")
+        for key, value in attributes.items()
     }
     real_uid = overrides.get("uid", uid)
     real_gid = overrides.get("gid", gid)
     return Ids(real_uid, overrides.get("euid", real_uid), real_gid, overrides.get("egid", real_gid))
 
 
-def start(request: dict[str, object], files: list[int], peer: "tuple[int, int, int]") -> int:
-    """Start the command and return its pid. Raise `Refused` or OSError if it cannot be started."""
+def start_command(request: dict[str, object], files: list[int], peer: "tuple[int, int, int]") -> int:
+    """Start the command and return its pid. Raise `PfexecRefused` or OSError if it cannot be started."""
     pid, uid, gid = peer
     path, argv = str(request["path"]), [str(word) for word in request["argv"]]  # type: ignore[attr-defined]
-    execution = execution_of(load(), user_named(uid), path)
+    execution = find_execution(load(), lookup_user_name(uid), path)
     if execution is None:
-        raise Refused(f"{path}: Permission denied")
-    wanted = ids(execution.attributes, uid, gid)
+        raise PfexecRefused(f"{path}: Permission denied")
+    wanted = compute_ids(execution.attributes, uid, gid)
     own_groups = [
-        int(g) for line in lines_of(f"/proc/{pid}/status") if line.startswith("Groups:") for g in line.split()[1:]
+        int(g) for line in read_lines(f"/proc/{pid}/status") if line.startswith("Groups:") for g in line.split()[1:]
     ]
-    cgroup = next((line.strip().partition("::")[2] for line in lines_of(f"/proc/{pid}/cgroup")), "")
+    cgroup = next((line.strip().partition("::")[2] for line in read_lines(f"/proc/{pid}/cgroup")), "")
     child = os.fork()
     if child:
         return child
     try:
-        join(cgroup)
+        join_contract(cgroup)
         for place, descriptor in enumerate(files):
             os.dup2(descriptor, place)
         os.closerange(3, 4096)
@@ -94,7 +97,7 @@ def start(request: dict[str, object], files: list[int], peer: "tuple[int, int, i
         os._exit(1)
 
 
-def join(cgroup: str) -> None:
+def join_contract(cgroup: str) -> None:
     """Join the caller's contract, so that the command belongs to the caller's service."""
     contract = cgroup.rstrip("/").rpartition("/")[2]
     if contract.isdigit():
@@ -102,7 +105,7 @@ def join(cgroup: str) -> None:
             procs.write("0")
 
 
-def receive(caller: socket.socket) -> "tuple[dict[str, object], list[int]]":
+def receive_request(caller: socket.socket) -> "tuple[dict[str, object], list[int]]":
     size = struct.calcsize("3i")
     head, ancillary, _, _ = caller.recvmsg(4, socket.CMSG_SPACE(size))
     files = array.array("i")
@@ -114,32 +117,32 @@ def receive(caller: socket.socket) -> "tuple[dict[str, object], list[int]]":
     while len(body) < length:
         piece = caller.recv(1 << 16)
         if not piece:
-            raise Refused("the request ended early")
+            raise PfexecRefused("the request ended early")
         body += piece
     return json.loads(body), list(files)
 
 
-def attend(caller: socket.socket) -> None:
+def serve_request(caller: socket.socket) -> None:
     """Serve one request until its command has ended. This runs in a process of its own."""
     peer = struct.unpack("3i", caller.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
     try:
-        request, files = receive(caller)
+        request, files = receive_request(caller)
         if len(files) != 3:
-            raise Refused("three descriptors are needed")
-        pid = start(request, files, peer)
-    except (Refused, OSError, ValueError, KeyError, TypeError) as error:
+            raise PfexecRefused("three descriptors are needed")
+        pid = start_command(request, files, peer)
+    except (PfexecRefused, OSError, ValueError, KeyError, TypeError) as error:
         caller.sendall(json.dumps({"error": str(error)}).encode())
         return
     for descriptor in files:
         os.close(descriptor)
-    code = wait(pid, caller)
+    code = wait_for_command(pid, caller)
     try:
         caller.sendall(json.dumps({"exit": code if code >= 0 else 128 - code}).encode())
     except OSError:
         pass  # the caller has gone
 
 
-def wait(pid: int, caller: socket.socket) -> int:
+def wait_for_command(pid: int, caller: socket.socket) -> int:
     """Wait for the command and return its exit code.
 
     Forward the caller's signals, and send SIGHUP if the caller exits first.
@@ -154,11 +157,11 @@ def wait(pid: int, caller: socket.socket) -> int:
             return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
         for byte in caller.recv(64) or b"\x01":  # each byte is a signal that the caller received
             signal.pidfd_send_signal(handle, byte)
-        if ready and not _connected(caller):
+        if ready and not _is_connected(caller):
             waiting.remove(caller)
 
 
-def _connected(caller: socket.socket) -> bool:
+def _is_connected(caller: socket.socket) -> bool:
     try:
         return caller.recv(1, socket.MSG_PEEK | socket.MSG_DONTWAIT) != b""
     except BlockingIOError:

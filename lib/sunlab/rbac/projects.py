@@ -8,7 +8,7 @@ import re
 from typing import NamedTuple
 
 from sunlab.rbac import records
-from sunlab.rbac.files import lines_of
+from sunlab.rbac.files import read_lines
 
 FILE = "/etc/project"
 DESCRIPTORS = "process.max-file-descriptor"
@@ -20,10 +20,13 @@ class Project(NamedTuple):
 
 
 def load() -> dict[str, Project]:
-    return {parts[0]: Project(parts[0], records.attributes(parts[5])) for parts in records.fields(lines_of(FILE), 6)}
+    return {
+        parts[0]: Project(parts[0], records.parse_attributes(parts[5]))
+        for parts in records.split_fields(read_lines(FILE), 6)
+    }
 
 
-def default_of(user: str, group: str, assigned: str) -> Project | None:
+def find_default_project(user: str, group: str, assigned: str) -> Project | None:
     """Return the user's default project, or None. `assigned` is the project that user_attr names, or ""."""
     projects = load()
     return next(

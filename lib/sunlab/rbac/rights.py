@@ -2,7 +2,7 @@
 
 from typing import Iterable, NamedTuple, Optional
 
-from sunlab.rbac.records import Attributes, Execution, listed
+from sunlab.rbac.records import Attributes, Execution, parse_list
 
 STOP = "Stop"  # later profiles and policy.conf are ignored after this profile (prof_attr(5))
 
@@ -14,7 +14,7 @@ class Database(NamedTuple):
     policy: Attributes
 
 
-def matches(pattern: str, name: str) -> bool:
+def matches_auth(pattern: str, name: str) -> bool:
     """Return whether the authorisation `pattern` implies `name` (chkauthattr).
 
     A `*` is a wildcard only at the end, and does not imply the right to grant. A pattern without `/OBJECT` applies to
@@ -27,11 +27,11 @@ def matches(pattern: str, name: str) -> bool:
     return name.startswith(pattern[:-1]) and name.rpartition(".")[2] != "grant"
 
 
-def holds(patterns: Iterable[str], name: str) -> bool:
-    return any(matches(pattern, name) for pattern in patterns)
+def has_auth(patterns: Iterable[str], name: str) -> bool:
+    return any(matches_auth(pattern, name) for pattern in patterns)
 
 
-def profiles_of(database: Database, user: str) -> list[str]:
+def list_profiles(database: Database, user: str) -> list[str]:
     """Return the user's profiles with those that they include, then those of policy.conf.
 
     Each appears once, in pfexec's search order.
@@ -43,43 +43,45 @@ def profiles_of(database: Database, user: str) -> list[str]:
         if name in profiles:
             return STOP not in profiles
         profiles.append(name)
-        return name != STOP and all(add(n) for n in listed(database.profiles.get(name, {}).get("profiles", "")))
+        return name != STOP and all(add(n) for n in parse_list(database.profiles.get(name, {}).get("profiles", "")))
 
     own = database.users.get(user, {}).get("profiles", "")
-    all(add(name) for name in listed(own) + listed(database.policy.get("PROFS_GRANTED", "")))
+    all(add(name) for name in parse_list(own) + parse_list(database.policy.get("PROFS_GRANTED", "")))
     return profiles
 
 
-def auths_of(database: Database, user: str) -> list[str]:
+def list_auths(database: Database, user: str) -> list[str]:
     """Return the authorisations of the user, of the user's profiles and of policy.conf, each once."""
-    profiles = profiles_of(database, user)
-    auths = listed(database.users.get(user, {}).get("auths", ""))
+    profiles = list_profiles(database, user)
+    auths = parse_list(database.users.get(user, {}).get("auths", ""))
     for profile in profiles:
-        auths += listed(database.profiles.get(profile, {}).get("auths", ""))
+        auths += parse_list(database.profiles.get(profile, {}).get("auths", ""))
     if STOP not in profiles:
-        auths += listed(database.policy.get("AUTHS_GRANTED", ""))
+        auths += parse_list(database.policy.get("AUTHS_GRANTED", ""))
     return list(dict.fromkeys(auths))
 
 
-def commands_of(database: Database, user: str) -> list[Execution]:
+def list_commands(database: Database, user: str) -> list[Execution]:
     """Return the commands of the user's profiles, in profile order."""
     return [
         execution
-        for profile in profiles_of(database, user)
+        for profile in list_profiles(database, user)
         for execution in database.executions
         if execution.profile == profile
     ]
 
 
-def plain(path: str) -> str:
+def normalise_path(path: str) -> str:
     """Normalise a path. The lab has a merged /usr, so /usr/sbin/x and /sbin/x are the same file."""
     return path[4:] if path.startswith(("/usr/bin/", "/usr/sbin/", "/usr/lib/")) else path
 
 
-def execution_of(database: Database, user: str, path: str) -> Optional[Execution]:
+def find_execution(database: Database, user: str, path: str) -> Optional[Execution]:
     """Return the first entry of the user's profiles that matches the command by its path, its directory's
     `/*`, or `*`.
     """
-    wanted = plain(path)
+    wanted = normalise_path(path)
     patterns = {wanted, wanted.rpartition("/")[0] + "/*", "*"}
-    return next((execution for execution in commands_of(database, user) if plain(execution.path) in patterns), None)
+    return next(
+        (execution for execution in list_commands(database, user) if normalise_path(execution.path) in patterns), None
+    )

@@ -6,14 +6,14 @@ import pytest
 
 from sunlab.rbac import accounts, merge, records
 from sunlab.rbac.database import load
-from sunlab.rbac.rights import Database, auths_of, execution_of, matches, profiles_of
+from sunlab.rbac.rights import Database, find_execution, list_auths, list_profiles, matches_auth
 from sunlab.smf.configd.authorise import Caller
 from sunlab.smf.configd.properties import Group, Prop
 from sunlab.smf.configd.repository import Instance, Repository
 
 BASE = Database(
-    users=records.names(["ann::::profiles=Operator;auths=solaris.x\n", "bob::::profiles=Stop,Operator\n"]),
-    profiles=records.names(
+    users=records.parse_entries(["ann::::profiles=Operator;auths=solaris.x\n", "bob::::profiles=Stop,Operator\n"]),
+    profiles=records.parse_entries(
         [
             "Operator:::d:auths=solaris.smf.manage.web;profiles=Deep\n",
             "Deep:::d:auths=solaris.deep\n",
@@ -22,7 +22,7 @@ BASE = Database(
             "Stop:::d:\n",
         ]
     ),
-    executions=records.executions(["All:suser:cmd:::*:\n", "Operator:solaris:cmd:::/sbin/zfs:euid=0\n"]),
+    executions=records.parse_executions(["All:suser:cmd:::*:\n", "Operator:solaris:cmd:::/sbin/zfs:euid=0\n"]),
     policy={"AUTHS_GRANTED": "solaris.all", "PROFS_GRANTED": "Basic"},
 )
 
@@ -41,27 +41,27 @@ BASE = Database(
     ],
 )
 def test_a_star_counts_at_the_end_and_gives_no_right_to_grant(pattern: str, name: str, expected: bool) -> None:
-    assert matches(pattern, name) is expected
+    assert matches_auth(pattern, name) is expected
 
 
 def test_profiles_bring_profiles_and_the_policy_s_come_last() -> None:
-    assert profiles_of(BASE, "ann") == ["Operator", "Deep", "Basic", "All"]
-    assert auths_of(BASE, "ann") == ["solaris.x", "solaris.smf.manage.web", "solaris.deep", "solaris.all"]
+    assert list_profiles(BASE, "ann") == ["Operator", "Deep", "Basic", "All"]
+    assert list_auths(BASE, "ann") == ["solaris.x", "solaris.smf.manage.web", "solaris.deep", "solaris.all"]
 
 
 def test_stop_ends_the_list_and_the_policy() -> None:
-    assert profiles_of(BASE, "bob") == ["Stop"]
-    assert auths_of(BASE, "bob") == []
+    assert list_profiles(BASE, "bob") == ["Stop"]
+    assert list_auths(BASE, "bob") == []
 
 
 def test_the_first_profile_that_means_a_command_decides() -> None:
-    found = execution_of(BASE, "ann", "/usr/sbin/zfs")
+    found = find_execution(BASE, "ann", "/usr/sbin/zfs")
     assert found is not None
     assert found.attributes == {"euid": "0"}
-    other = execution_of(BASE, "ann", "/usr/bin/id")
+    other = find_execution(BASE, "ann", "/usr/bin/id")
     assert other is not None
     assert other.profile == "All"
-    assert execution_of(BASE, "bob", "/usr/bin/id") is None
+    assert find_execution(BASE, "bob", "/usr/bin/id") is None
 
 
 def test_fragments_count_directly_or_once_they_are_merged(tmp_path: Path) -> None:
@@ -79,7 +79,7 @@ def test_fragments_count_directly_or_once_they_are_merged(tmp_path: Path) -> Non
 
 
 def test_lists_are_replaced_added_to_and_taken_from() -> None:
-    assert [accounts.combined("a,b", asked) for asked in ("c", "+c", "-a")] == ["c", "a,b,c", "b"]
+    assert [accounts.edit_list("a,b", asked) for asked in ("c", "+c", "-a")] == ["c", "a,b,c", "b"]
 
 
 def instance() -> Instance:

@@ -64,9 +64,9 @@ class Caller:
             return True
         if self.found is None:
             self.found = self.lookup(self.uid)
-        from sunlab.rbac.rights import holds
+        from sunlab.rbac.rights import has_auth
 
-        return any(holds(self.found, name) for name in names)
+        return any(has_auth(self.found, name) for name in names)
 
     def may_act(self, instance: Instance) -> bool:
         return self.holds_one(acting(instance.current()))
@@ -106,7 +106,7 @@ def _view(entity: Entity) -> Groups:
 
 
 def _lookup(uid: int) -> Sequence[str]:
-    from sunlab.rbac.database import load, user_named
-    from sunlab.rbac.rights import auths_of
+    from sunlab.rbac.database import load, lookup_user_name
+    from sunlab.rbac.rights import list_auths
 
-    return auths_of(load(), user_named(uid))
+    return list_auths(load(), lookup_user_name(uid))
