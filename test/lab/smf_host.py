@@ -14,7 +14,7 @@ from sunlab.smf import client
 RUN = """
 import sys
 sys.path.insert(0, sys.argv[1])
-from sunlab.smf.restarter.methods import Paths
+from sunlab.smf.restarter.methods import StartdPaths as Paths
 from sunlab.smf.startd import Startd
 home, contracts = sys.argv[2:]
 Startd(Paths(repository=home + "/etc/repository", door=home + "/run/door", contracts=contracts,

@@ -2,11 +2,11 @@
 
 import sys
 
-from sunlab.smf.client import ask
+from sunlab.smf.client import forward_command
 
 
 def main(argv: "list[str]") -> int:
     if len(argv) != 1:
         sys.stderr.write("Usage: init [0123456SsQqabc]\n")
         return 1
-    return ask("init", argv)
+    return forward_command("init", argv)

@@ -4,7 +4,7 @@ import os
 import sys
 import time
 
-from sunlab.smf.client import ask
+from sunlab.smf.client import forward_command
 
 USAGE = "Usage: shutdown [ -y ] [ -g<grace> ] [ -i<initstate> ] [ message ]\n"
 LEVELS = "0123456sS"
@@ -61,7 +61,7 @@ def run_shutdown(grace: int, level: str, needs_confirmation: bool, message: str)
             return 1
     sys.stdout.write(f"Changing to init state {level} - please wait\n")
     sys.stdout.flush()
-    return ask("init", [level])
+    return forward_command("init", [level])
 
 
 def warn(seconds: int, message: str) -> None:

@@ -3,7 +3,7 @@
 import sys
 import time
 
-from sunlab.smf.client import ask, call, door_of
+from sunlab.smf.client import call, find_door, forward_command
 
 WAIT_INTERVAL_S = 3.0
 TIMED_OUT = 5  # the exit status of Solaris 11.4 when -T expires
@@ -12,7 +12,7 @@ SYNCHRONOUS_SUBCOMMANDS = ("enable", "disable", "restart", "refresh", "clear", "
 
 
 def main(argv: list[str]) -> int:
-    status = ask("svcadm", argv)
+    status = forward_command("svcadm", argv)
     verbs = [arg for arg in argv if arg in SYNCHRONOUS_SUBCOMMANDS]
     if status or not verbs:
         return status
@@ -36,7 +36,7 @@ def main(argv: list[str]) -> int:
         verbs = [after.pop(0)]
     deadline = None if limit is None else time.monotonic() + limit
     while True:
-        reply = call("svcadm-synch", [verbs[0], *after], door=door_of("svcadm", argv))
+        reply = call("svcadm-synch", [verbs[0], *after], door=find_door("svcadm", argv))
         fields = dict(reply or [])
         if fields.get("exit") != "-1":
             sys.stderr.write(fields.get("err", ""))

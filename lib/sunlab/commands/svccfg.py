@@ -3,7 +3,7 @@
 import os
 import sys
 
-from sunlab.smf.client import ask
+from sunlab.smf.client import forward_command
 
 
 def main(argv: list[str]) -> int:
@@ -29,4 +29,6 @@ def main(argv: list[str]) -> int:
             return 1
     elif file == "-" or not rest:
         text = sys.stdin.read()
-    return ask("svccfg", [*(["SVCCFG_CHECKHASH=1"] if os.environ.get("SVCCFG_CHECKHASH") else []), *argv], text)
+    return forward_command(
+        "svccfg", [*(["SVCCFG_CHECKHASH=1"] if os.environ.get("SVCCFG_CHECKHASH") else []), *argv], text
+    )

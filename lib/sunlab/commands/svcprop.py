@@ -1,7 +1,7 @@
 """svcprop(1): sends the request to svc.startd."""
 
-from sunlab.smf.client import ask
+from sunlab.smf.client import forward_command
 
 
 def main(argv: list[str]) -> int:
-    return ask("svcprop", argv)
+    return forward_command("svcprop", argv)

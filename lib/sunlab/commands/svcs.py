@@ -3,13 +3,13 @@
 import sys
 
 from sunlab.platform import here
-from sunlab.smf.client import DOOR, VALUED, ask, call
+from sunlab.smf.client import DOOR, OPTIONS_WITH_VALUE, call, forward_command
 
 
 def main(argv: list[str]) -> int:
     letters = option_letters(argv)
     if "Z" not in letters or "z" in letters or not here().smf_zone_options:
-        return ask("svcs", argv)
+        return forward_command("svcs", argv)
     return query_all_zones(argv, letters)
 
 
@@ -20,7 +20,7 @@ def option_letters(argv: list[str]) -> str:
     while position < len(argv) and argv[position][:1] == "-":
         for number, letter in enumerate(argv[position][1:], 2):
             letters += letter
-            if letter in VALUED["svcs"]:
+            if letter in OPTIONS_WITH_VALUE["svcs"]:
                 position += not argv[position][number:]
                 break
         position += 1

@@ -11,7 +11,7 @@ import json
 from typing import TYPE_CHECKING, Callable
 
 from sunlab.smf.configd.fmri import parse
-from sunlab.smf.restarter.orders import Bound, Reported, Tell, Unbound
+from sunlab.smf.restarter.orders import NotifyRestarter, RestarterBound, RestarterUnbound, StateReported
 
 if TYPE_CHECKING:
     from sunlab.smf.interface import Startd
@@ -20,13 +20,13 @@ if TYPE_CHECKING:
 STATES = ("uninitialized", "disabled", "offline", "online", "degraded", "maintenance")
 
 
-class Bindings:
+class RestarterConnections:
     """The delegated restarters that are connected to the door."""
 
     def __init__(self, startd: "Startd", send: Callable[[int, bytes], None]) -> None:
         self.startd = startd
         self.send = send
-        self.at: dict[int, str] = {}  # descriptor -> the restarter's FMRI
+        self.restarters: dict[int, str] = {}  # descriptor -> the restarter's FMRI
 
     def bind(self, descriptor: int, request: "Request") -> bool:
         """Register a connection as a restarter's.
@@ -38,14 +38,14 @@ class Bindings:
             request.uid != 0
             or name is None
             or self.startd.repository.instance(name) is None
-            or (str(name) in self.at.values())
+            or (str(name) in self.restarters.values())
         ):
             return False
-        self.at[descriptor] = str(name)
-        self.startd.queue.append(Bound(str(name)))
+        self.restarters[descriptor] = str(name)
+        self.startd.queue.append(RestarterBound(str(name)))
         return True
 
-    def heard(self, descriptor: int, lines: bytes) -> None:
+    def receive_reports(self, descriptor: int, lines: bytes) -> None:
         """Queue the state reports in `lines`, which must be complete lines.
 
         Raise ValueError or KeyError for an invalid report.
@@ -54,18 +54,18 @@ class Bindings:
             report = json.loads(line)
             if report["state"] not in STATES or report["next"] not in (*STATES, "none"):
                 raise ValueError(f"no state: {line!r}")
-            self.startd.queue.append(Reported(report["fmri"], report["state"], report["next"], report["aux"]))
+            self.startd.queue.append(StateReported(report["fmri"], report["state"], report["next"], report["aux"]))
 
-    def closed(self, descriptor: int) -> None:
-        restarter = self.at.pop(descriptor, None)
+    def on_closed(self, descriptor: int) -> None:
+        restarter = self.restarters.pop(descriptor, None)
         if restarter is not None:
-            self.startd.queue.append(Unbound(restarter))
+            self.startd.queue.append(RestarterUnbound(restarter))
 
-    def tell(self, order: Tell) -> None:
+    def send_event(self, order: NotifyRestarter) -> None:
         line = (
             json.dumps(
                 {
-                    "event": order.what,
+                    "event": order.event,
                     "fmri": order.fmri,
                     "enabled": order.enabled,
                     "state": order.state,
@@ -74,6 +74,6 @@ class Bindings:
             )
             + "\n"
         )
-        for descriptor, restarter in list(self.at.items()):
+        for descriptor, restarter in list(self.restarters.items()):
             if restarter == order.restarter:
                 self.send(descriptor, line.encode())

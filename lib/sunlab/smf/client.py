@@ -35,25 +35,25 @@ def call(command: str, args: list[str], text: str = "", door: str = DOOR) -> "li
             break
         pieces.append(piece)
     connection.close()
-    return [_parse(line) for line in b"".join(pieces).decode().splitlines()]
+    return [_parse_reply_line(line) for line in b"".join(pieces).decode().splitlines()]
 
 
-def _parse(line: str) -> tuple[str, str]:
+def _parse_reply_line(line: str) -> tuple[str, str]:
     """Parse {"key": "text"} or {"exit": N} into its key and value."""
     key, at = scanstring(line, 2, True)
     rest = line[at:].lstrip(": ")
     return key, rest.rstrip("} ") if key == "exit" else scanstring(rest, 1, True)[0]
 
 
-VALUED = {"svcs": "osSRz", "svcprop": "psz", "svcadm": "zS", "svccfg": "sfz"}  # options that take a value
+OPTIONS_WITH_VALUE = {"svcs": "osSRz", "svcprop": "psz", "svcadm": "zS", "svccfg": "sfz"}  # options that take a value
 
 
-def zone_of(command: str, args: list[str]) -> "str | None":
+def find_zone_option(command: str, args: list[str]) -> "str | None":
     """Return the value of -z among the options before the first operand, or None."""
     at = int(args[:1] == ["SVCCFG_CHECKHASH=1"])
     while at < len(args) and args[at][:1] == "-" and len(args[at]) > 1:
         for number, letter in enumerate(args[at][1:], 2):
-            if letter in VALUED.get(command, "z"):
+            if letter in OPTIONS_WITH_VALUE.get(command, "z"):
                 inline = args[at][number:]
                 at += not inline
                 if letter == "z":
@@ -64,12 +64,12 @@ def zone_of(command: str, args: list[str]) -> "str | None":
     return None
 
 
-def door_of(command: str, args: list[str]) -> str:
+def find_door(command: str, args: list[str]) -> str:
     """Return the door of the zone that -z names, or else the local door.
 
     Raise LookupError if the zone is not running.
     """
-    zone = zone_of(command, args)
+    zone = find_zone_option(command, args)
     if zone is None:
         return DOOR
     from sunlab.platform import here
@@ -89,10 +89,10 @@ def door_of(command: str, args: list[str]) -> str:
         raise LookupError(f"invalid zone '{zone}'") from error
 
 
-def ask(command: str, args: list[str], text: str = "", door: str = "") -> int:
+def forward_command(command: str, args: list[str], text: str = "", door: str = "") -> int:
     """Send a command to svc.startd, print the reply, and return the exit status."""
     try:
-        reply = call(command, args, text, door or door_of(command, args))
+        reply = call(command, args, text, door or find_door(command, args))
     except LookupError as error:
         sys.stderr.write(f"{command}: {error}\n")
         return 1

@@ -12,8 +12,8 @@ if TYPE_CHECKING:
     from sunlab.smf.request import Reply, Request
 
 #: The run levels that end this boot, and the final action of each.
-ENDS = {"0": "halt", "5": "power off", "6": "reboot"}
-LEVELS = {
+FINAL_ACTIONS = {"0": "halt", "5": "power off", "6": "reboot"}
+MILESTONE_BY_RUN_LEVEL = {
     "s": "svc:/milestone/single-user:default",
     "S": "svc:/milestone/single-user:default",
     "1": "svc:/milestone/single-user:default",
@@ -22,43 +22,43 @@ LEVELS = {
 }
 
 
-class ComingDown:
+class HostShutdown:
     """A shutdown in progress, started by init 0, 5 or 6."""
 
     def __init__(self, startd: "Startd", level: str) -> None:
         self.startd = startd
         self.level = level
-        startd.say("svc.startd: The system is coming down.  Please wait.")
-        startd.say(f"svc.startd: {len(self.up())} system services are now being stopped.")
-        go(startd, "none")
+        startd.write_console("svc.startd: The system is coming down.  Please wait.")
+        startd.write_console(f"svc.startd: {len(self.list_active_instances())} system services are now being stopped.")
+        change_run_level(startd, "none")
 
-    def up(self) -> "list[str]":
-        return [f for f, u in self.startd.machine.units.items() if f != MASTER and (u.running or u.moving)]
+    def list_active_instances(self) -> "list[str]":
+        return [f for f, u in self.startd.machine.units.items() if f != MASTER and (u.running or u.in_transition)]
 
-    def look(self) -> None:
+    def finish_if_down(self) -> None:
         """Halt, power off or reboot the host if all services have stopped; the call then does not return.
 
         It is made at the end of every turn of the event loop.
         """
-        if self.up() or self.startd.queue:
+        if self.list_active_instances() or self.startd.queue:
             return
         self.startd.store.commit(self.startd.repository)
-        self.startd.say("svc.startd: The system is down.")
+        self.startd.write_console("svc.startd: The system is down.")
         from sunlab import ending
 
         ending.flush_file_systems()
-        ending.reboot_or_power_off(ENDS[self.level])
+        ending.reboot_or_power_off(FINAL_ACTIONS[self.level])
 
 
-def go(startd: "Startd", name: str) -> None:
+def change_run_level(startd: "Startd", name: str) -> None:
     """Go to a milestone as init does.
 
     The target is recorded first, so that it can be read while services stop (dgraph_set_runlevel).
     """
-    restarter = milestone.master(startd.repository)
+    restarter = milestone.find_master_restarter(startd.repository)
     if restarter is not None:
-        milestone.note(startd.repository, restarter, name)
-    milestone.go(startd, name)
+        milestone.record_milestone(startd.repository, restarter, name)
+    milestone.enter_milestone(startd, name)
 
 
 def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
@@ -67,11 +67,11 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
     if request.uid != 0:
         reply.err("Must be super-user")
         return 1
-    if level in ENDS:
-        if startd.coming_down is None:
-            startd.coming_down = ComingDown(startd, level)
-    elif level in LEVELS:
-        go(startd, LEVELS[level])
+    if level in FINAL_ACTIONS:
+        if startd.shutdown is None:
+            startd.shutdown = HostShutdown(startd, level)
+    elif level in MILESTONE_BY_RUN_LEVEL:
+        change_run_level(startd, MILESTONE_BY_RUN_LEVEL[level])
     elif level not in ("q", "Q"):
         reply.err("Usage: init [0123456SsQqabc]")
         return 1

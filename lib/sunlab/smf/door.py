@@ -14,14 +14,14 @@ import socket
 import struct
 from typing import TYPE_CHECKING, Optional
 
-from sunlab.smf.bindings import Bindings
+from sunlab.smf.bindings import RestarterConnections
 from sunlab.smf.configd.fmri import Fmri
-from sunlab.smf.request import Reply, Request, Waiting
+from sunlab.smf.request import PendingReply, Reply, Request
 
 if TYPE_CHECKING:
     from sunlab.smf.interface import Startd
 
-LONGEST = 8 << 20
+MAX_REQUEST_BYTES = 8 << 20
 
 
 class Door:
@@ -30,9 +30,9 @@ class Door:
         self.startd = startd
         self.listener: Optional[socket.socket] = None
         self.callers: dict[int, socket.socket] = {}
-        self.heard: dict[int, bytes] = {}
-        self.held: dict[int, Waiting] = {}
-        self.bindings = Bindings(startd, self.send)
+        self.received: dict[int, bytes] = {}
+        self.pending: dict[int, PendingReply] = {}
+        self.bindings = RestarterConnections(startd, self.send)
 
     def open(self) -> None:
         if os.path.exists(self.path):
@@ -43,13 +43,13 @@ class Door:
         self.listener.listen(64)
         self.startd.epoll.register(self.listener.fileno(), select.EPOLLIN)
 
-    def ready(self, descriptor: int) -> None:
+    def on_readable(self, descriptor: int) -> None:
         assert self.listener is not None
         if descriptor == self.listener.fileno():
             caller, _ = self.listener.accept()
             caller.setblocking(False)
             self.callers[caller.fileno()] = caller
-            self.heard[caller.fileno()] = b""
+            self.received[caller.fileno()] = b""
             self.startd.epoll.register(caller.fileno(), select.EPOLLIN)
             descriptor = caller.fileno()  # the request has usually arrived already
         if descriptor in self.callers:
@@ -63,21 +63,21 @@ class Door:
             return
         except ConnectionError:
             piece = b""
-        self.heard[descriptor] += piece
-        if not piece or len(self.heard[descriptor]) > LONGEST:
+        self.received[descriptor] += piece
+        if not piece or len(self.received[descriptor]) > MAX_REQUEST_BYTES:
             self.close(descriptor)
-        elif not self.heard[descriptor].endswith(b"\n"):
+        elif not self.received[descriptor].endswith(b"\n"):
             return
-        elif descriptor in self.bindings.at:
-            self.hear_restarter(descriptor)
+        elif descriptor in self.bindings.restarters:
+            self.receive_from_restarter(descriptor)
         else:
-            self.answer(descriptor)
+            self.handle_request(descriptor)
 
-    def hear_restarter(self, descriptor: int) -> None:
-        lines = self.heard[descriptor]
-        self.heard[descriptor] = b""
+    def receive_from_restarter(self, descriptor: int) -> None:
+        lines = self.received[descriptor]
+        self.received[descriptor] = b""
         try:
-            self.bindings.heard(descriptor, lines)
+            self.bindings.receive_reports(descriptor, lines)
         except (ValueError, KeyError, TypeError):
             self.close(descriptor)
 
@@ -93,17 +93,17 @@ class Door:
 
     def close(self, descriptor: int) -> None:
         caller = self.callers.pop(descriptor)
-        self.heard.pop(descriptor)
-        self.held.pop(descriptor, None)
-        self.bindings.closed(descriptor)
+        self.received.pop(descriptor)
+        self.pending.pop(descriptor, None)
+        self.bindings.on_closed(descriptor)
         self.startd.epoll.unregister(descriptor)
         caller.close()
 
-    def answer(self, descriptor: int) -> None:
+    def handle_request(self, descriptor: int) -> None:
         caller = self.callers[descriptor]
         uid = struct.unpack("3i", caller.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[1]
         try:
-            fields = json.loads(self.heard[descriptor])
+            fields = json.loads(self.received[descriptor])
             request = Request(
                 fields["command"], fields["args"], fields["folder"], fields["terminal"], fields["input"], uid
             )
@@ -111,29 +111,29 @@ class Door:
             self.close(descriptor)
             return
         if request.command == "restarter":
-            self.heard[descriptor] = b""
+            self.received[descriptor] = b""
             if not self.bindings.bind(descriptor, request):
                 self.close(descriptor)
             return
         reply = Reply()
-        status = self.carry_out(request, reply)
+        status = self.execute(request, reply)
         if reply.waiting is not None:
-            self.held[descriptor] = reply.waiting
+            self.pending[descriptor] = reply.waiting
             return
         self.finish(descriptor, reply, status)
-        self.answer_waiting()
+        self.answer_pending()
 
-    def carry_out(self, request: Request, reply: Reply) -> int:
+    def execute(self, request: Request, reply: Reply) -> int:
         """Run a command and return its exit status.
 
         A bug in the command is reported to the caller and on the console, and does not take the node down.
         """
         try:
-            return serve(self.startd, request, reply)
+            return dispatch_request(self.startd, request, reply)
         except Exception as bug:  # noqa: BLE001 - pid 1 must outlive a command
             import traceback  # slow to import, and this module is loaded at every zone boot
 
-            self.startd.say(traceback.format_exc())
+            self.startd.write_console(traceback.format_exc())
             reply.err(f"svc.startd: {request.command} failed inside the lab: {bug!r}")
             return 1
 
@@ -150,18 +150,18 @@ class Door:
             pass  # the caller has gone; its request was executed anyway
         self.close(descriptor)
 
-    def group_written(self, name: Fmri, group: str) -> None:
+    def on_group_written(self, name: Fmri, group: str) -> None:
         """Handle a write by svc.startd itself. Writes by commands are noticed after their reply has been sent."""
-        self.answer_waiting()
+        self.answer_pending()
 
-    def answer_waiting(self) -> None:
-        for descriptor, waiting in list(self.held.items()):
-            if waiting.over(self.startd):
+    def answer_pending(self) -> None:
+        for descriptor, waiting in list(self.pending.items()):
+            if waiting.is_due(self.startd):
                 reply = Reply()
                 self.finish(descriptor, reply, waiting.answer(reply))
 
 
-def serve(startd: "Startd", request: Request, reply: Reply) -> int:
+def dispatch_request(startd: "Startd", request: Request, reply: Reply) -> int:
     """Run one command and return its exit status. Each command's module is imported at its first use."""
     if request.command == "svcs":
         from sunlab.smf.tools import svcs
@@ -188,7 +188,7 @@ def serve(startd: "Startd", request: Request, reply: Reply) -> int:
 
         return comedown.run(startd, request, reply)
     if request.command == "ending" and request.uid == 0:
-        startd.machine.ending = True  # halt(8) ends svc.startd first, so that nothing is restarted
+        startd.machine.is_halting = True  # halt(8) ends svc.startd first, so that nothing is restarted
         return 0
     reply.err(f"svc.startd: {request.command}: not modelled in this lab")
     return 1

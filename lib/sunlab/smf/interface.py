@@ -9,8 +9,8 @@ from sunlab.smf.configd.fmri import Fmri
 from sunlab.smf.configd.repository import Repository
 from sunlab.smf.configd.store import Store
 from sunlab.smf.restarter.contracts import Contracts
-from sunlab.smf.restarter.machine import Machine
-from sunlab.smf.restarter.methods import Methods
+from sunlab.smf.restarter.machine import StartdMachine
+from sunlab.smf.restarter.methods import MethodRunner
 from sunlab.smf.restarter.orders import Event
 
 
@@ -22,16 +22,16 @@ class Startd(Protocol):
     repository: Repository
     contracts: Contracts
     queue: deque[Event]
-    methods: Methods
-    machine: Machine
+    methods: MethodRunner
+    machine: StartdMachine
     epoll: select.epoll
-    coming_down: Any  # used only by smf/comedown.py
-    outside: set[str]
+    shutdown: Any  # used only by smf/comedown.py
+    outside_milestone: set[str]
 
-    def say(self, text: str) -> None: ...
+    def write_console(self, text: str) -> None: ...
 
     def load(self, names: Iterable[Fmri]) -> None: ...
 
     def refresh(self, names: Iterable[Fmri]) -> None: ...
 
-    def removed(self, name: Fmri) -> None: ...
+    def remove_instance(self, name: Fmri) -> None: ...

@@ -5,7 +5,7 @@ dgraph_set_milestone).
 from typing import TYPE_CHECKING, Collection, Optional
 
 from sunlab.smf.configd.fmri import GOALS, MASTER, parse
-from sunlab.smf.configd.properties import Group, Prop, first
+from sunlab.smf.configd.properties import Group, Prop, first_value
 from sunlab.smf.configd.repository import Instance, Repository
 from sunlab.smf.restarter import spec
 from sunlab.smf.restarter.graph import RUNNING, Graph, Vertex
@@ -25,7 +25,7 @@ UP = (*RUNNING, "offline")
 INSTALLED_GOALS = ("svc:/milestone/multi-user-server:default",)
 
 
-def named(text: str) -> Optional[str]:
+def resolve_milestone(text: str) -> Optional[str]:
     """Return the milestone that a full or partial FMRI names, or None.
 
     A partial FMRI begins after a slash, and ends before the instance name or at the end.
@@ -37,17 +37,17 @@ def named(text: str) -> Optional[str]:
     return None
 
 
-def master(repository: Repository) -> Optional[Instance]:
+def find_master_restarter(repository: Repository) -> Optional[Instance]:
     name = parse(MASTER)
     return repository.instance(name) if name is not None else None
 
 
-def goals(repository: Repository) -> Optional[Instance]:
+def find_goals_milestone(repository: Repository) -> Optional[Instance]:
     name = parse(GOALS)
     return repository.instance(name) if name is not None else None
 
 
-def kept(graph: Graph, milestone: str) -> Optional[set[str]]:
+def milestone_subgraph(graph: Graph, milestone: str) -> Optional[set[str]]:
     """Return the milestone's subgraph, which is the milestone and all that it depends on. None means every instance."""
     if milestone == "all":
         return None
@@ -57,11 +57,11 @@ def kept(graph: Graph, milestone: str) -> Optional[set[str]]:
         fmri = pending.pop()
         if fmri not in subgraph:
             subgraph.add(fmri)
-            pending += graph.requires(fmri)
+            pending += graph.list_dependencies(fmri)
     return subgraph
 
 
-def without_override(instance: Instance) -> bool:
+def clear_override(instance: Instance) -> bool:
     """Remove the temporary enabled state and its comment, but keep the group.
 
     Return whether the group had any properties.
@@ -82,14 +82,14 @@ def set_override(instance: Instance, keep: bool) -> bool:
     """
     old = instance.groups.get("general_ovr")
     if keep:
-        return without_override(instance)
+        return clear_override(instance)
     comment = {n: p for n, p in old.props.items() if n == "comment"} if old is not None else {}
     props = {"enabled": Prop("boolean", ("false",)), **comment}
     instance.groups["general_ovr"] = Group("framework", props, persistent=False)
     return old != instance.groups["general_ovr"]
 
 
-def note(repository: Repository, restarter: Instance, milestone: str, group: str = "options_ovr") -> None:
+def record_milestone(repository: Repository, restarter: Instance, milestone: str, group: str = "options_ovr") -> None:
     """Record the target milestone, before any instance is changed for it.
 
     In the group `options` it applies to every boot.
@@ -99,14 +99,14 @@ def note(repository: Repository, restarter: Instance, milestone: str, group: str
     repository.put(restarter, group, "milestone", Prop("astring", (milestone,)))
 
 
-def go(startd: "Startd", milestone: str) -> None:
+def enter_milestone(startd: "Startd", milestone: str) -> None:
     """Give the milestone's instances their configured enabled state, and disable the others, leaves first
     (`disable_leaves`).
     """
-    keep = kept(startd.machine.graph, milestone)
+    keep = milestone_subgraph(startd.machine.graph, milestone)
     units = set(startd.machine.units) - {MASTER}
-    startd.outside = set() if keep is None else units - keep
-    override(startd, units - startd.outside, True)
+    startd.outside_milestone = set() if keep is None else units - keep
+    set_overrides(startd, units - startd.outside_milestone, True)
     disable_leaves(startd)
 
 
@@ -117,13 +117,13 @@ def disable_leaves(startd: "Startd") -> None:
     enables is disabled again.
     """
     graph = startd.machine.graph
-    startd.outside.intersection_update(graph.vertices)
-    override(startd, leaves(graph, startd.outside), False)
-    if not any(graph.vertices[fmri].state in UP for fmri in startd.outside):
-        startd.outside.clear()
+    startd.outside_milestone.intersection_update(graph.vertices)
+    set_overrides(startd, find_leaves(graph, startd.outside_milestone), False)
+    if not any(graph.vertices[fmri].state in UP for fmri in startd.outside_milestone):
+        startd.outside_milestone.clear()
 
 
-def leaves(graph: Graph, outside: Collection[str]) -> list[str]:
+def find_leaves(graph: Graph, outside: Collection[str]) -> list[str]:
     """Return the instances in `outside` that have no dependent that is up or waiting to start (is_nonsubgraph_leaf).
     exclude_all dependencies do not count.
     """
@@ -136,37 +136,37 @@ def leaves(graph: Graph, outside: Collection[str]) -> list[str]:
     ]
 
 
-def override(startd: "Startd", fmris: Collection[str], keep: bool) -> None:
+def set_overrides(startd: "Startd", fmris: Collection[str], keep: bool) -> None:
     for fmri in fmris:
         name = parse(fmri)
         instance = startd.repository.instance(name) if name is not None else None
         if instance is not None and set_override(instance, keep):
-            startd.queue.append(Enabled(fmri, enabled(instance)))
+            startd.queue.append(Enabled(fmri, is_enabled(instance)))
 
 
-def at_boot(startd: "Startd") -> None:
+def apply_boot_milestone(startd: "Startd") -> None:
     """Apply the boot milestone before anything starts.
 
     The boot argument `-m milestone=` overrides the restarter's options/milestone.
     """
-    restarter = master(startd.repository)
-    milestone = first(restarter.current(), "options", "milestone", "all") if restarter is not None else "all"
+    restarter = find_master_restarter(startd.repository)
+    milestone = first_value(restarter.current(), "options", "milestone", "all") if restarter is not None else "all"
     if startd.milestone:
-        requested = named(startd.milestone)
+        requested = resolve_milestone(startd.milestone)
         if requested is None:
-            startd.say(f'svc.startd: ignoring unknown milestone "{startd.milestone}"')
+            startd.write_console(f'svc.startd: ignoring unknown milestone "{startd.milestone}"')
         milestone = requested or milestone
     if milestone == "all":
         return
     graph = Graph(lambda path: False)
     for instance in startd.repository.instances():
-        graph.put(Vertex(str(instance.fmri), spec.read(instance.running()), enabled(instance)))
-    keep = kept(graph, milestone) or set()
+        graph.put(Vertex(str(instance.fmri), spec.read_spec(instance.running()), is_enabled(instance)))
+    keep = milestone_subgraph(graph, milestone) or set()
     for instance in startd.repository.instances():
         set_override(instance, str(instance.fmri) in keep)
 
 
-def enabled(instance: Instance) -> bool:
+def is_enabled(instance: Instance) -> bool:
     """Return whether the instance is enabled; general_ovr overrides general (smf(7))."""
-    general = first(instance.groups, "general", "enabled", "false")
-    return first(instance.groups, "general_ovr", "enabled", general) == "true"
+    general = first_value(instance.groups, "general", "enabled", "false")
+    return first_value(instance.groups, "general_ovr", "enabled", general) == "true"

@@ -3,30 +3,30 @@
 import getopt
 from typing import TYPE_CHECKING, Callable, Optional
 
-from sunlab.smf.configd.fmri import glob, is_glob, matches, parse
+from sunlab.smf.configd.fmri import compile_glob, is_glob, matches_instance, parse
 from sunlab.smf.configd.repository import Instance, Repository
 
 if TYPE_CHECKING:
     from sunlab.smf.request import Reply
 
 
-class Usage(Exception):
+class UsageError(Exception):
     """A command line is invalid. The message is getopt's, or empty."""
 
 
-def split(args: list[str], letters: str) -> tuple[list[tuple[str, str]], list[str]]:
-    """Return the options and the operands. Raise `Usage` for an invalid option."""
+def parse_options(args: list[str], letters: str) -> tuple[list[tuple[str, str]], list[str]]:
+    """Return the options and the operands. Raise `UsageError` for an invalid option."""
     try:
         return getopt.getopt(args, letters)
     except getopt.GetoptError as error:
-        raise Usage(str(error)) from error
+        raise UsageError(str(error)) from error
 
 
-def flags(pairs: list[tuple[str, str]]) -> dict[str, str]:
+def options_by_letter(pairs: list[tuple[str, str]]) -> dict[str, str]:
     return {name[1:]: value for name, value in pairs}
 
 
-def find(repository: Repository, pattern: str) -> list[Instance]:
+def find_instances(repository: Repository, pattern: str) -> list[Instance]:
     exact = None if is_glob(pattern) else parse(pattern)
     if exact is not None:
         entity = repository.find(exact)
@@ -34,17 +34,19 @@ def find(repository: Repository, pattern: str) -> list[Instance]:
             return []
         return [entity] if isinstance(entity, Instance) else list(entity.instances.values())
     if is_glob(pattern):
-        fits = glob(pattern)
+        fits = compile_glob(pattern)
         return [i for i in repository.instances() if fits(i.text)]
-    return [i for i in repository.instances() if matches(pattern, i.service.name, i.name)]
+    return [i for i in repository.instances() if matches_instance(pattern, i.service.name, i.name)]
 
 
-def each(repository: Repository, operands: list[str], reply: "Reply", command: str) -> tuple[list[Instance], bool]:
+def resolve_operands(
+    repository: Repository, operands: list[str], reply: "Reply", command: str
+) -> tuple[list[Instance], bool]:
     """Resolve operands as svcs does. Return the matching instances, each once, and whether every operand matched."""
     instances: dict[str, Instance] = {}
     all_matched = True
     for pattern in operands:
-        matching = find(repository, pattern)
+        matching = find_instances(repository, pattern)
         if not matching:
             reply.err(f"{command}: Pattern '{pattern}' doesn't match any instances")
             all_matched = False
@@ -52,7 +54,7 @@ def each(repository: Repository, operands: list[str], reply: "Reply", command: s
     return list(instances.values()), all_matched
 
 
-def act_on(
+def apply_to_operands(
     repository: Repository, operands: list[str], reply: "Reply", command: str, act: Callable[[Instance], Optional[int]]
 ) -> int:
     """Call `act` for each matching instance as svcadm does, and return the exit status.
@@ -61,7 +63,7 @@ def act_on(
     """
     status = 0
     for pattern in operands:
-        instances = find(repository, pattern)
+        instances = find_instances(repository, pattern)
         if not instances:
             reply.err(f"{command}: Pattern '{pattern}' doesn't match any instances")
             status = 1

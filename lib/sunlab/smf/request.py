@@ -18,7 +18,7 @@ class Request(NamedTuple):
     uid: int
 
 
-class Waiting(NamedTuple):
+class PendingReply(NamedTuple):
     """A reply that is held back until a group is written or deleted (svcprop -w).
 
     Groups are never changed in place, so a write is detected by identity.
@@ -29,7 +29,7 @@ class Waiting(NamedTuple):
     seen: "Group"
     answer: "Callable[[Reply], int]"
 
-    def over(self, startd: "Startd") -> bool:
+    def is_due(self, startd: "Startd") -> bool:
         exists = startd.repository.find(self.entity.fmri) is self.entity
         return not exists or self.entity.groups.get(self.group) is not self.seen
 
@@ -39,7 +39,7 @@ class Reply:
 
     def __init__(self) -> None:
         self.lines: list[str] = []
-        self.waiting: Optional[Waiting] = None
+        self.waiting: Optional[PendingReply] = None
 
     def out(self, text: str) -> None:
         self.lines.append(json.dumps({"out": text + "\n"}))

@@ -20,37 +20,37 @@ from sunlab.smf.configd.store import Store
 from sunlab.smf.door import Door
 from sunlab.smf.restarter import notices, spec, throttle
 from sunlab.smf.restarter.contracts import CORE_SIGNALS, Contracts
-from sunlab.smf.restarter.machine import Machine
-from sunlab.smf.restarter.methods import Methods, Paths
+from sunlab.smf.restarter.machine import StartdMachine
+from sunlab.smf.restarter.methods import MethodRunner, StartdPaths
 from sunlab.smf.restarter.orders import (
     Abandon,
-    Broken,
     Configured,
     Delay,
+    DelayExpired,
     DisableTemporarily,
     Event,
     Fault,
+    InstanceBroken,
     Loaded,
     Log,
+    NotifyRestarter,
     Order,
     Removed,
     Run,
     State,
-    TakeStart,
-    Tell,
-    Woken,
+    TakeStartSnapshot,
 )
 
 if TYPE_CHECKING:
-    from sunlab.smf.comedown import ComingDown
+    from sunlab.smf.comedown import HostShutdown
 
 #: Manifests of packages that only the global zone has. A lab zone shares its node's files, so it must skip these.
 GLOBAL_ONLY = ("/system/zones.xml", "/system/stmf.xml")
-LAST_RITES_S = 0.005  # from a contract becoming empty until its last member's death is reported
+REAP_DELAY_S = 0.005  # from a contract becoming empty until its last member's death is reported
 
 
 class Startd:
-    def __init__(self, paths: Paths, zone: str = "global", system: platform.Platform = platform.ILLUMOS) -> None:
+    def __init__(self, paths: StartdPaths, zone: str = "global", system: platform.Platform = platform.ILLUMOS) -> None:
         for directory in (os.path.dirname(paths.repository), os.path.dirname(paths.door), paths.logs):
             os.makedirs(directory, exist_ok=True)
         self.paths = paths
@@ -61,15 +61,17 @@ class Startd:
         self.repository = self.store.load()
         self.contracts = Contracts(paths.contracts)
         self.queue: deque[Event] = deque()
-        self.methods = Methods(self.repository, self.contracts, paths, zone, self.queue.append)
-        self.machine = Machine(throttle.of(system), system.exits, os.path.exists, self.methods.deserted)
+        self.methods = MethodRunner(self.repository, self.contracts, paths, zone, self.queue.append)
+        self.machine = StartdMachine(
+            throttle.throttle_for(system), system.exits, os.path.exists, self.methods.is_contract_empty
+        )
         self.timers: list[tuple[float, int, Callable[[], None]]] = []
         self.watched: dict[int, int] = {}  # descriptor of cgroup.events -> contract
-        self.gone: list[int] = []  # empty contracts that the kernel has not released yet
+        self.unreleased_contracts: list[int] = []  # empty contracts that the kernel has not released yet
         self.epoll = select.epoll()
         self.door = Door(paths.door, self)
-        self.coming_down: "Optional[ComingDown]" = None
-        self.outside: set[str] = set()  # instances outside the milestone, while any of them is up
+        self.shutdown: "Optional[HostShutdown]" = None
+        self.outside_milestone: set[str] = set()  # instances outside the milestone, while any of them is up
 
     # --- boot
 
@@ -78,12 +80,12 @@ class Startd:
         for path in sorted(self.manifest_files()):
             self.import_file(path)
         for instance in self.repository.instances():
-            if "running" not in instance.snapshots and complete.can_be_taken_up(self.platform, instance):
-                self.repository.take(instance, "running")
-        milestone.at_boot(self)
+            if "running" not in instance.snapshots and complete.can_be_managed(self.platform, instance):
+                self.repository.take_snapshot(instance, "running")
+        milestone.apply_boot_milestone(self)
         self.load(i.fmri for i in self.repository.instances())
         self.store.commit(self.repository)
-        self.pump()
+        self.process_queue()
 
     def manifest_files(self) -> list[str]:
         paths = [
@@ -109,20 +111,20 @@ class Startd:
         from sunlab.smf.configd import manifest, upgrade
 
         try:
-            services = manifest.read(text, path)
+            services = manifest.parse_bundle(text, path)
             manifest.check_names(services, self.platform.dotted_names)
-            result = upgrade.apply(self.repository, services, path)
+            result = upgrade.import_services(self.repository, services, path)
         except manifest.ManifestInvalid as error:
-            self.say("\n".join([*error.details, f"svccfg: {path}: {error}"]))
+            self.write_console("\n".join([*error.details, f"svccfg: {path}: {error}"]))
             return
         for name in result.touched:
             instance = self.repository.instance(name)
             if instance is not None:
-                self.repository.take(instance, "running")
+                self.repository.take_snapshot(instance, "running")
         self.repository.manifests[path] = checksum
         self.repository.changed = True
 
-    def say(self, text: str) -> None:
+    def write_console(self, text: str) -> None:
         os.write(2, f"{text}\n".encode())
 
     # --- operations for the door's commands
@@ -132,10 +134,12 @@ class Startd:
         configs = []
         for name in names:
             instance = self.repository.instance(name)
-            if instance is not None and complete.can_be_taken_up(self.platform, instance):
+            if instance is not None and complete.can_be_managed(self.platform, instance):
                 if "running" not in instance.snapshots:
-                    self.repository.take(instance, "running")
-                configs.append(Configured(str(name), spec.read(instance.running()), milestone.enabled(instance)))
+                    self.repository.take_snapshot(instance, "running")
+                configs.append(
+                    Configured(str(name), spec.read_spec(instance.running()), milestone.is_enabled(instance))
+                )
         self.queue.append(Loaded(tuple(configs)))
 
     def refresh(self, names: Iterable[Fmri]) -> None:
@@ -143,30 +147,30 @@ class Startd:
         names = list(names)
         for name in names:
             instance = self.repository.instance(name)
-            if instance is not None and complete.can_be_taken_up(self.platform, instance):
-                self.repository.take(instance, "running")
+            if instance is not None and complete.can_be_managed(self.platform, instance):
+                self.repository.take_snapshot(instance, "running")
         self.load(names)
 
-    def removed(self, name: Fmri) -> None:
+    def remove_instance(self, name: Fmri) -> None:
         self.queue.append(Removed(str(name)))
 
     # --- orders
 
-    def pump(self) -> None:
+    def process_queue(self) -> None:
         """Pass queued events to the state machine and execute its orders, until the queue is empty."""
         while self.queue:
             event = self.queue.popleft()
             for order in self.step(event):
-                self.careful(order.fmri, lambda order=order: self.carry(order))  # type: ignore[misc]
+                self.run_guarded(order.fmri, lambda order=order: self.execute_order(order))  # type: ignore[misc]
             if not self.queue:
                 milestone.disable_leaves(self)
 
     def step(self, event: Event) -> list[Order]:
         orders: list[Order] = []
-        self.careful(event.fmri, lambda: orders.extend(self.machine.step(time.monotonic(), event)))
+        self.run_guarded(event.fmri, lambda: orders.extend(self.machine.step(time.monotonic(), event)))
         return orders
 
-    def careful(self, fmri: str, act: Callable[[], None]) -> None:
+    def run_guarded(self, fmri: str, act: Callable[[], None]) -> None:
         """Run an action for an instance.
 
         If it raises an exception, the instance goes to maintenance, because pid 1 must not die.
@@ -174,33 +178,33 @@ class Startd:
         try:
             act()
         except Exception as bug:  # noqa: BLE001
-            self.say(f"svc.startd: {fmri}: {bug!r}")
+            self.write_console(f"svc.startd: {fmri}: {bug!r}")
             unit = self.machine.units.get(fmri)
             if unit is not None and unit.state != "maintenance":
-                self.queue.append(Broken(fmri))
+                self.queue.append(InstanceBroken(fmri))
 
-    def carry(self, order: Order) -> None:
+    def execute_order(self, order: Order) -> None:
         if isinstance(order, State):
             self.write_state(order)
         elif isinstance(order, Run):
             self.methods.run(order.fmri, order.method, self.machine.units[order.fmri].spec.duration)
-            self.watch()
+            self.watch_contracts()
             self.write_contract(order.fmri)
         elif isinstance(order, Abandon):
             self.methods.abandon(order.fmri)
             self.write_contract(order.fmri)
         elif isinstance(order, Log):
             self.methods.log(order.fmri, order.text)
-        elif isinstance(order, TakeStart):
+        elif isinstance(order, TakeStartSnapshot):
             instance = self.methods.instance(order.fmri)
             if instance is not None and instance.snapshots.get("start") != instance.snapshots.get("running"):
                 instance.snapshots["start"] = instance.snapshots["running"]
         elif isinstance(order, DisableTemporarily):
             self.disable_temporarily(order.fmri)
-        elif isinstance(order, Tell):
-            self.door.bindings.tell(order)
+        elif isinstance(order, NotifyRestarter):
+            self.door.bindings.send_event(order)
         elif isinstance(order, Delay):
-            self.after(order.seconds, lambda: self.queue.append(Woken(order.fmri)))
+            self.call_later(order.seconds, lambda: self.queue.append(DelayExpired(order.fmri)))
 
     def write_state(self, order: State) -> None:
         instance = self.methods.instance(order.fmri)
@@ -210,7 +214,7 @@ class Startd:
         log = os.path.join(self.paths.logs, log_name(instance.service.name, instance.name))
         now = time.time_ns()
         if old is None or order.state not in old.props["state"].values:
-            self.announce(order)
+            self.log_transition(order)
         props = {
             **(old.props if old is not None else {}),
             "logfile": Prop("astring", (log,)),
@@ -221,13 +225,13 @@ class Startd:
         }
         instance.groups["restarter"] = Group("framework", props, persistent=False)
         self.write_contract(order.fmri)
-        self.door.group_written(instance.fmri, "restarter")
+        self.door.on_group_written(instance.fmri, "restarter")
 
-    def announce(self, order: State) -> None:
+    def log_transition(self, order: State) -> None:
         """Log to syslog that an instance enters maintenance. When syslogd comes online, send it the queued messages."""
-        message = notices.in_maintenance(order.aux, self.methods.ended.get(order.fmri))
+        message = notices.describe_maintenance(order.aux, self.methods.last_results.get(order.fmri))
         if order.state == "maintenance" and message is not None:
-            self.methods.notices.tell("err", "%s %s", order.fmri.removeprefix("svc:/"), message)
+            self.methods.notices.log("err", "%s %s", order.fmri.removeprefix("svc:/"), message)
         elif order.state == "online" and order.fmri == "svc:/system/system-log:default":
             self.methods.notices.flush()
 
@@ -235,7 +239,7 @@ class Startd:
         instance = self.methods.instance(fmri)
         if instance is not None:
             milestone.set_override(instance, False)
-            self.door.group_written(instance.fmri, "general_ovr")
+            self.door.on_group_written(instance.fmri, "general_ovr")
 
     def write_contract(self, fmri: str) -> None:
         """Write the contracts and the start method's status to the restarter group, which svcs -p reads
@@ -259,14 +263,14 @@ class Startd:
 
     # --- the event loop
 
-    def watch(self) -> None:
+    def watch_contracts(self) -> None:
         """Register new contracts with epoll, which reports when they become empty."""
         for contract, descriptor in self.contracts.events.items():
             if descriptor not in self.watched:
                 self.watched[descriptor] = contract
                 self.epoll.register(descriptor, select.EPOLLPRI)
 
-    def after(self, seconds: float, act: Callable[[], None]) -> None:
+    def call_later(self, seconds: float, act: Callable[[], None]) -> None:
         heapq.heappush(self.timers, (time.monotonic() + seconds, len(self.timers), act))
 
     def reap(self) -> None:
@@ -280,17 +284,17 @@ class Startd:
                 return
             if dead is None:
                 return
-            contract = self.contracts.of(dead.si_pid)
+            contract = self.contracts.find_by_pid(dead.si_pid)
             group = os.getpgid(dead.si_pid)
             os.waitpid(dead.si_pid, 0)
             killed = dead.si_code != os.CLD_EXITED
-            self.methods.exited(dead.si_pid, 0 if killed else dead.si_status, dead.si_status if killed else 0)
+            self.methods.on_exited(dead.si_pid, 0 if killed else dead.si_status, dead.si_status if killed else 0)
             if contract is not None:
                 if killed:
-                    self.fault(contract, "core" if dead.si_status in CORE_SIGNALS else "signal", group)
-                self.look_at(contract)
+                    self.on_member_killed(contract, "core" if dead.si_status in CORE_SIGNALS else "signal", group)
+                self.check_contract(contract)
 
-    def fault(self, contract: int, kind: str, group: int) -> None:
+    def on_member_killed(self, contract: int, kind: str, group: int) -> None:
         """Handle a member that a signal has killed. This is an event for the service, unless one of its methods is
         running.
 
@@ -304,57 +308,57 @@ class Startd:
             elif kind in self.machine.units[fmri].spec.events:
                 self.contracts.kill_group(contract, group)
 
-    def emptying(self, contract: int) -> None:
+    def on_contract_changed(self, contract: int) -> None:
         """Handle a change of cgroup.events.
 
         An empty contract is checked a moment later, when reaping has shown how its last member died.
         """
-        if not self.contracts.populated(contract):
-            self.after(LAST_RITES_S, lambda: self.look_at(contract))
+        if not self.contracts.is_populated(contract):
+            self.call_later(REAP_DELAY_S, lambda: self.check_contract(contract))
 
-    def look_at(self, contract: int) -> None:
+    def check_contract(self, contract: int) -> None:
         """Remove the contract if it is empty, and queue an exit event if that was unexpected."""
-        if contract not in self.contracts.events or self.contracts.populated(contract):
+        if contract not in self.contracts.events or self.contracts.is_populated(contract):
             return
         descriptor = self.contracts.events[contract]
         if self.watched.pop(descriptor, None) is not None:
             self.epoll.unregister(descriptor)
         starting = {f for f, r in self.methods.running.items() if r.method == "start"}
-        fmri = self.methods.emptied(contract)
+        fmri = self.methods.on_contract_empty(contract)
         if contract in self.contracts.events:
-            self.gone.append(contract)
+            self.unreleased_contracts.append(contract)
         if fmri is not None and fmri not in starting and fmri not in self.methods.children.values():
             self.queue.append(Fault(fmri, "exit"))
 
-    def patience(self) -> float:
+    def poll_timeout(self) -> float:
         """Return the seconds until the next timer or deadline, or -1 if there is none."""
         now = time.monotonic()
         method = self.methods.next_deadline()
         due = [method] if method is not None else []
         due += [self.timers[0][0]] if self.timers else []
-        due += [now + 0.05] if self.gone else []
+        due += [now + 0.05] if self.unreleased_contracts else []
         return max(0.0, min(due) - now) if due else -1
 
-    def turn(self) -> None:
+    def run_once(self) -> None:
         """Run one turn of the event loop: wait for events and handle them."""
-        self.pump()
-        for descriptor, _ in self.epoll.poll(self.patience()):
+        self.process_queue()
+        for descriptor, _ in self.epoll.poll(self.poll_timeout()):
             if descriptor in self.watched:
-                self.emptying(self.watched[descriptor])
+                self.on_contract_changed(self.watched[descriptor])
             elif descriptor == self.wakeup:
                 os.read(self.wakeup, 4096)
             else:
-                self.door.ready(descriptor)
+                self.door.on_readable(descriptor)
         self.reap()
         now = time.monotonic()
-        self.methods.expire(now)
+        self.methods.kill_timed_out(now)
         while self.timers and self.timers[0][0] <= now:
             heapq.heappop(self.timers)[2]()
-        self.gone = [c for c in self.gone if not self.contracts.remove(c)]
-        self.pump()
+        self.unreleased_contracts = [c for c in self.unreleased_contracts if not self.contracts.remove(c)]
+        self.process_queue()
         self.store.commit(self.repository)
-        if self.coming_down is not None:
-            self.coming_down.look()
+        if self.shutdown is not None:
+            self.shutdown.finish_if_down()
 
     def serve(self) -> None:
         """Boot, then run the event loop forever."""
@@ -365,11 +369,11 @@ class Startd:
         self.door.open()
         self.boot()
         while True:
-            self.turn()
+            self.run_once()
 
 
 def run(zone: str = "global", milestone: str = "") -> None:
     """Run svc.startd as pid 1 of a node or of `zone`; never return. `milestone` is the target of this boot."""
-    startd = Startd(Paths(), zone, platform.here())
+    startd = Startd(StartdPaths(), zone, platform.here())
     startd.milestone = milestone
     startd.serve()

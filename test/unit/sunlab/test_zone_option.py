@@ -4,7 +4,7 @@ from typing import Optional
 
 import pytest
 
-from sunlab.smf.client import DOOR, door_of, zone_of
+from sunlab.smf.client import DOOR, find_door, find_zone_option
 
 
 @pytest.mark.parametrize(
@@ -20,14 +20,14 @@ from sunlab.smf.client import DOOR, door_of, zone_of
     ],
 )
 def test_z_is_an_option_with_a_value_before_the_operands(words: list[str], zone: Optional[str]) -> None:
-    assert zone_of("svcs", words) == zone
+    assert find_zone_option("svcs", words) == zone
 
 
 @pytest.mark.parametrize("name", ["", ".", "..", "a/b", "../run"])
 def test_what_is_no_name_is_an_invalid_zone(name: str) -> None:
     with pytest.raises(LookupError, match="^invalid zone '"):
-        door_of("svcs", ["-z", name])
+        find_door("svcs", ["-z", name])
 
 
 def test_the_global_zone_is_here() -> None:
-    assert door_of("svcs", []) == door_of("svcs", ["-z", "global"]) == DOOR
+    assert find_door("svcs", []) == find_door("svcs", ["-z", "global"]) == DOOR

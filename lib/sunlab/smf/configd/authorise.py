@@ -12,43 +12,43 @@ from sunlab.smf.configd.repository import Entity, Instance
 MODIFY = "solaris.smf.modify"
 MANAGE = "solaris.smf.manage"
 TYPES = ("method", "dependency", "application", "framework")
-ACTIONS = ("restarter_actions", "general_ovr")
+ACTION_GROUPS = ("restarter_actions", "general_ovr")
 #: The properties that say who may access their group. The right to set values is not enough to change them.
-GUARDS = ("modify_authorization", "value_authorization", "action_authorization", "read_authorization")
+AUTHORIZATION_PROPERTIES = ("modify_authorization", "value_authorization", "action_authorization", "read_authorization")
 
 
-def modifying(kind: str) -> list[str]:
+def auths_to_modify_type(kind: str) -> list[str]:
     """Return the authorisations that allow changes to property groups of this type."""
     return [MODIFY, f"{MODIFY}.{kind}"] if kind in TYPES else [MODIFY]
 
 
-def acting(view: Groups) -> list[str]:
+def auths_to_act(view: Groups) -> list[str]:
     """Return the authorisations that allow a user to restart, refresh, mark, clear or temporarily enable an
     instance.
     """
-    return [*modifying("framework"), MANAGE, *values(view, "general", "action_authorization")]
+    return [*auths_to_modify_type("framework"), MANAGE, *values(view, "general", "action_authorization")]
 
 
-def changing(view: Groups, group: str, kind: str) -> list[str]:
+def auths_to_change_group(view: Groups, group: str, kind: str) -> list[str]:
     """Return the authorisations that allow a user to add or delete the property group or its properties."""
-    if group in ACTIONS:
-        return acting(view)
-    return [*modifying(kind), *values(view, group, "modify_authorization")]
+    if group in ACTION_GROUPS:
+        return auths_to_act(view)
+    return [*auths_to_modify_type(kind), *values(view, group, "modify_authorization")]
 
 
-def setting(view: Groups, group: str, kind: str, prop: str) -> list[str]:
+def auths_to_set_value(view: Groups, group: str, kind: str, prop: str) -> list[str]:
     """Return the authorisations that allow a user to set the values of an existing property."""
-    if prop in GUARDS:
-        return changing(view, group, kind)
-    return [*changing(view, group, kind), *values(view, group, "value_authorization")]
+    if prop in AUTHORIZATION_PROPERTIES:
+        return auths_to_change_group(view, group, kind)
+    return [*auths_to_change_group(view, group, kind), *values(view, group, "value_authorization")]
 
 
-def reading(group_name: str, group: Group) -> Optional[list[str]]:
+def auths_to_read(group_name: str, group: Group) -> Optional[list[str]]:
     """Return the authorisations that allow a user to read the group's values, or None if everybody may read them."""
     view = {group_name: group}
     if group.type != "application" or not values(view, group_name, "read_authorization"):
         return None
-    return [*setting(view, group_name, group.type, ""), *values(view, group_name, "read_authorization")]
+    return [*auths_to_set_value(view, group_name, group.type, ""), *values(view, group_name, "read_authorization")]
 
 
 class Caller:
@@ -56,56 +56,58 @@ class Caller:
 
     def __init__(self, uid: int, lookup: "Callable[[int], Sequence[str]] | None" = None) -> None:
         self.uid = uid
-        self.lookup = lookup or _lookup
-        self.found: Optional[Sequence[str]] = None
+        self.lookup = lookup or _lookup_auths
+        self.auths: Optional[Sequence[str]] = None
 
-    def holds_one(self, names: Sequence[str]) -> bool:
+    def has_any_auth(self, names: Sequence[str]) -> bool:
         if self.uid == 0:
             return True
-        if self.found is None:
-            self.found = self.lookup(self.uid)
+        if self.auths is None:
+            self.auths = self.lookup(self.uid)
         from sunlab.rbac.rights import has_auth
 
-        return any(has_auth(self.found, name) for name in names)
+        return any(has_auth(self.auths, name) for name in names)
 
     def may_act(self, instance: Instance) -> bool:
-        return self.holds_one(acting(instance.current()))
+        return self.has_any_auth(auths_to_act(instance.current()))
 
     def may_enable(self, instance: Instance, temporary: bool) -> bool:
         """Return whether the caller may enable or disable the instance. svcadm always writes restarter_actions
         (restarter_setup); without -t it also writes `general`.
         """
         view = instance.current()
-        return self.holds_one(acting(view)) and (
-            temporary or self.holds_one(setting(view, "general", "framework", "enabled"))
+        return self.has_any_auth(auths_to_act(view)) and (
+            temporary or self.has_any_auth(auths_to_set_value(view, "general", "framework", "enabled"))
         )
 
     def may_modify(self) -> bool:
         """Return whether the caller may add and delete services and instances, import manifests, and take or revert
         snapshots.
         """
-        return self.uid == 0 or self.holds_one([MODIFY])
+        return self.uid == 0 or self.has_any_auth([MODIFY])
 
     def may_change(self, entity: Entity, group: str, kind: str) -> bool:
-        return self.holds_one(changing(_view(entity), group, kind))
+        return self.has_any_auth(auths_to_change_group(_composed_view(entity), group, kind))
 
     def may_set(self, entity: Entity, group: str, kind: str, prop: str) -> bool:
         if (group, prop) == ("general", "action_authorization"):
-            return self.holds_one([MODIFY, MANAGE])  # rc_tx_commit
-        view = _view(entity)
+            return self.has_any_auth([MODIFY, MANAGE])  # rc_tx_commit
+        view = _composed_view(entity)
         exists = group in view and prop in view[group].props
-        return self.holds_one(setting(view, group, kind, prop) if exists else changing(view, group, kind))
+        return self.has_any_auth(
+            auths_to_set_value(view, group, kind, prop) if exists else auths_to_change_group(view, group, kind)
+        )
 
     def may_read(self, name: str, group: Group) -> bool:
-        needed = reading(name, group)
-        return needed is None or self.holds_one(needed)
+        needed = auths_to_read(name, group)
+        return needed is None or self.has_any_auth(needed)
 
 
-def _view(entity: Entity) -> Groups:
+def _composed_view(entity: Entity) -> Groups:
     return entity.current() if isinstance(entity, Instance) else entity.groups
 
 
-def _lookup(uid: int) -> Sequence[str]:
+def _lookup_auths(uid: int) -> Sequence[str]:
     from sunlab.rbac.database import load, lookup_user_name
     from sunlab.rbac.rights import list_auths
 

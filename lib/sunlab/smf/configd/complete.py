@@ -6,7 +6,7 @@ to behave either way.
 """
 
 from sunlab.platform import Platform
-from sunlab.smf.configd.properties import Group, Prop, first
+from sunlab.smf.configd.properties import Group, Prop, first_value
 from sunlab.smf.configd.repository import Instance, Repository
 
 #: On a Solaris node, this file selects one of the three behaviours below. The default is INCOMPLETE.
@@ -18,7 +18,7 @@ COMPLETE = "complete"
 PLAIN = "plain"
 
 
-def behaviour(platform: Platform) -> str:
+def read_add_behaviour(platform: Platform) -> str:
     if not platform.incomplete_instances:
         return PLAIN
     try:
@@ -28,9 +28,9 @@ def behaviour(platform: Platform) -> str:
         return INCOMPLETE
 
 
-def added(platform: Platform, repository: Repository, instance: Instance) -> None:
+def initialise_instance(platform: Platform, repository: Repository, instance: Instance) -> None:
     """Give a new instance the properties that `add` sets."""
-    if behaviour(platform) == COMPLETE:
+    if read_add_behaviour(platform) == COMPLETE:
         repository.put_group(
             instance,
             "general",
@@ -42,9 +42,9 @@ def is_incomplete(platform: Platform, instance: Instance) -> bool:
     if "last-import" in instance.snapshots or "restarter" in instance.groups:
         return False
     general = instance.groups.get("general")
-    return (general is None or "complete" not in general.props) and behaviour(platform) != PLAIN
+    return (general is None or "complete" not in general.props) and read_add_behaviour(platform) != PLAIN
 
 
-def can_be_taken_up(platform: Platform, instance: Instance) -> bool:
+def can_be_managed(platform: Platform, instance: Instance) -> bool:
     """Return whether svc.startd manages the instance: it has general/enabled and is not incomplete."""
-    return bool(first(instance.current(), "general", "enabled")) and not is_incomplete(platform, instance)
+    return bool(first_value(instance.current(), "general", "enabled")) and not is_incomplete(platform, instance)

@@ -10,7 +10,7 @@ from xml.etree.ElementTree import Element
 
 PATH = "/usr/share/lib/xml/dtd/service_bundle.dtd.1"
 _DOCTYPE = re.compile(r"<!DOCTYPE\s+\S+(?:\s+SYSTEM\s+[\"']([^\"']*)[\"'])?")
-_TRUTH = "true|false"
+_BOOLEAN = "true|false"
 _TYPES = (
     "count|integer|opaque|host|hostname|net_address|net_address_v4|net_address_v6|time|astring|ustring|boolean|fmri|uri"
 )
@@ -30,22 +30,22 @@ _ELEMENTS: dict[str, tuple[str, str]] = {
         f"create_default_instance? single_instance? {_ENTITY} instance* stability? template?",
         "name version type=service|restarter|milestone",
     ),
-    "instance": (f"{_ENTITY} template?", f"name enabled={_TRUTH}"),
-    "create_default_instance": ("", f"enabled={_TRUTH}"),
+    "instance": (f"{_ENTITY} template?", f"name enabled={_BOOLEAN}"),
+    "create_default_instance": ("", f"enabled={_BOOLEAN}"),
     "single_instance": ("", ""),
     "restarter": ("service_fmri", ""),
     "service_fmri": ("", "value"),
     "dependency": (
         f"service_fmri* {_PROPERTIES}",
-        f"name grouping={_GROUPING} restart_on={_RESTART} type delete?={_TRUTH}",
+        f"name grouping={_GROUPING} restart_on={_RESTART} type delete?={_BOOLEAN}",
     ),
     "dependent": (
         f"service_fmri {_PROPERTIES}",
-        f"name grouping={_GROUPING} restart_on={_RESTART} delete?={_TRUTH} override?={_TRUTH}",
+        f"name grouping={_GROUPING} restart_on={_RESTART} delete?={_BOOLEAN} override?={_BOOLEAN}",
     ),
     "exec_method": (
         f"method_context? {_PROPERTIES}",
-        f"type=method|monitor name exec timeout_seconds delete?={_TRUTH}",
+        f"type=method|monitor name exec timeout_seconds delete?={_BOOLEAN}",
     ),
     "method_context": (
         "(method_profile|method_credential)? method_environment?",
@@ -55,14 +55,14 @@ _ELEMENTS: dict[str, tuple[str, str]] = {
     "method_credential": ("", "user group? supp_groups? privileges? limit_privileges?"),
     "method_environment": ("envvar+", ""),
     "envvar": ("", "name value"),
-    "property_group": (_PROPERTIES, f"name type delete?={_TRUTH}"),
-    "propval": ("", f"name type={_TYPES} value override?={_TRUTH}"),
-    "property": (f"({'|'.join(_LISTS)})?", f"name type={_TYPES} override?={_TRUTH}"),
+    "property_group": (_PROPERTIES, f"name type delete?={_BOOLEAN}"),
+    "propval": ("", f"name type={_TYPES} value override?={_BOOLEAN}"),
+    "property": (f"({'|'.join(_LISTS)})?", f"name type={_TYPES} override?={_BOOLEAN}"),
     "value_node": ("", "value"),
     "stability": ("", "value=Standard|Stable|Evolving|Unstable|External|Obsolete"),
     "notification_parameters": ("event type+", ""),
     "event": ("", "value"),
-    "type": ("(parameter|paramval)*", f"name active?={_TRUTH}"),
+    "type": ("(parameter|paramval)*", f"name active?={_BOOLEAN}"),
     "parameter": ("value_node*", "name"),
     "paramval": ("", "name value"),
     "template": ("common_name description? documentation? pg_pattern*", ""),
@@ -75,11 +75,11 @@ _ELEMENTS: dict[str, tuple[str, str]] = {
     "manpage": ("", "title section manpath?"),
     "pg_pattern": (
         "common_name? description? prop_pattern*",
-        f"name? type? required?={_TRUTH} target?=this|instance|delegate|all",
+        f"name? type? required?={_BOOLEAN} target?=this|instance|delegate|all",
     ),
     "prop_pattern": (
         "common_name? description? units? visibility? cardinality? internal_separators? values? constraints? choices?",
-        f"name type?={_TYPES} required?={_TRUTH}",
+        f"name type?={_TYPES} required?={_BOOLEAN}",
     ),
     "visibility": ("", "value=hidden|readonly|readwrite"),
     "cardinality": ("", "min? max?"),
@@ -95,41 +95,43 @@ _ELEMENTS: dict[str, tuple[str, str]] = {
 _WITH_TEXT = ("loctext", "internal_separators")
 
 
-def system_of(text: str) -> "str | None":
+def find_system_id(text: str) -> "str | None":
     """Return the system identifier of the DOCTYPE: "" if it has none, None if the document has no DOCTYPE."""
     match = _DOCTYPE.search(text)
     return None if match is None else match.group(1) or ""
 
 
-def faults(root: Element) -> Iterator[str]:
+def find_errors(root: Element) -> Iterator[str]:
     """Yield a message for each violation of the DTD."""
     for element in root.iter():
-        name = bare(element.tag)
+        name = strip_namespace(element.tag)
         if name not in _ELEMENTS:
             yield f"No declaration for element {name}"
             continue
         content, attributes = _ELEMENTS[name]
-        children = "".join(f"{bare(child.tag)} " for child in element)
-        if not re.fullmatch(_pattern(content), children):
+        children = "".join(f"{strip_namespace(child.tag)} " for child in element)
+        if not re.fullmatch(_content_pattern(content), children):
             yield (f"Element {name} content does not follow the DTD, expecting ({content}), got ({children.strip()})")
         texts = [element.text, *(child.tail for child in element)]
         if name not in _WITH_TEXT and any((text or "").strip() for text in texts):
             yield f"Element {name} content does not follow the DTD, got CDATA"
-        yield from _attributes(name, attributes.split(), {bare(key): value for key, value in element.attrib.items()})
+        yield from _check_attributes(
+            name, attributes.split(), {strip_namespace(key): value for key, value in element.attrib.items()}
+        )
 
 
-def bare(name: str) -> str:
+def strip_namespace(name: str) -> str:
     return name.rpartition("}")[2]
 
 
-def _pattern(content: str) -> str:
+def _content_pattern(content: str) -> str:
     """Convert a content model such as `a? (b|c)*` to a regular expression over names that are each followed
     by a space.
     """
     return re.sub(r"(\w+)", "(?:\\1\0)", content).replace(" ", "").replace("\0", " ")
 
 
-def _attributes(name: str, declarations: list[str], given: dict[str, str]) -> Iterator[str]:
+def _check_attributes(name: str, declarations: list[str], given: dict[str, str]) -> Iterator[str]:
     known = []
     for declaration in declarations:
         key, _, choice = declaration.partition("=")

@@ -10,7 +10,7 @@ SCHEME = "svc:/"
 ILLUMOS_COMPONENT = re.compile(r"(?:[A-Za-z][A-Za-z0-9_.-]*,)?[A-Za-z][A-Za-z0-9_-]*")
 #: Solaris also accepts dots in the identifier (smf(7)).
 COMPONENT = re.compile(r"(?:[A-Za-z][A-Za-z0-9_.-]*,)?[A-Za-z][A-Za-z0-9_.-]*")
-LONGEST_NAME = 119  # repcache_protocol.h, REP_PROTOCOL_NAME_LEN
+MAX_NAME_LENGTH = 119  # repcache_protocol.h, REP_PROTOCOL_NAME_LEN
 MASTER = "svc:/system/svc/restarter:default"
 GOALS = "svc:/milestone/goals:default"  # Solaris 11.4: the host's goal services; in maintenance if they cannot run
 
@@ -47,11 +47,11 @@ def is_valid_name(name: str, dots: bool) -> bool:
 
     `dots` is `Platform.dotted_names`.
     """
-    return len(name) <= LONGEST_NAME and bool((COMPONENT if dots else ILLUMOS_COMPONENT).fullmatch(name))
+    return len(name) <= MAX_NAME_LENGTH and bool((COMPONENT if dots else ILLUMOS_COMPONENT).fullmatch(name))
 
 
 def is_valid_service(name: str, dots: bool) -> bool:
-    return len(name) <= LONGEST_NAME and all(is_valid_name(component, dots) for component in name.split("/"))
+    return len(name) <= MAX_NAME_LENGTH and all(is_valid_name(component, dots) for component in name.split("/"))
 
 
 def is_valid_fmri(text: str, dots: bool) -> bool:
@@ -72,41 +72,41 @@ def is_glob(pattern: str) -> bool:
 
 
 @lru_cache(64)
-def glob(pattern: str) -> Callable[[str], object]:
+def compile_glob(pattern: str) -> Callable[[str], object]:
     """Return a function that tests whether a full FMRI matches the glob."""
     return re.compile(translate(pattern if pattern.startswith("svc:") else f"{SCHEME}{pattern}")).match
 
 
-def matches(pattern: str, service: str, instance: str) -> bool:
+def matches_instance(pattern: str, service: str, instance: str) -> bool:
     """Return whether `pattern`, a full FMRI, an abbreviation or a glob, matches this instance."""
     if is_glob(pattern):
-        return bool(glob(pattern)(f"{SCHEME}{service}:{instance}"))
+        return bool(compile_glob(pattern)(f"{SCHEME}{service}:{instance}"))
     if pattern.startswith("svc:"):
         exact = parse(pattern)
         return exact is not None and exact.service == service and exact.instance in (None, instance)
     name, colon, instance_name = pattern.lstrip("/").partition(":")
     if colon:
-        return instance_name == instance and (name == "" or _trails(name, service))
-    return name == instance or _trails(name, service)
+        return instance_name == instance and (name == "" or _is_suffix(name, service))
+    return name == instance or _is_suffix(name, service)
 
 
 def matches_service(pattern: str, service: str) -> bool:
     """Return whether `pattern` matches the service itself, and names no instance."""
     if is_glob(pattern):
-        return bool(glob(pattern)(SCHEME + service))
+        return bool(compile_glob(pattern)(SCHEME + service))
     if pattern.startswith("svc:"):
         exact = parse(pattern)
         return exact is not None and exact == Fmri(service, None)
-    return ":" not in pattern and _trails(pattern.lstrip("/"), service)
+    return ":" not in pattern and _is_suffix(pattern.lstrip("/"), service)
 
 
-def _trails(name: str, service: str) -> bool:
+def _is_suffix(name: str, service: str) -> bool:
     """Return whether `name` is all of `service`, or its trailing components."""
     return name != "" and (service == name or service.endswith("/" + name))
 
 
 def select(pattern: str, instances: Iterable[Fmri]) -> list[Fmri]:
-    return [i for i in instances if matches(pattern, i.service, i.instance or "")]
+    return [i for i in instances if matches_instance(pattern, i.service, i.instance or "")]
 
 
 def log_name(service: str, instance: str) -> str:

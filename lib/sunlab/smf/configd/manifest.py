@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 
 from sunlab.smf.configd import dtd
 from sunlab.smf.configd.fmri import is_valid_name, is_valid_service, parse
-from sunlab.smf.configd.properties import Prop, canonical, value_error
+from sunlab.smf.configd.properties import Prop, canonical_value, find_value_error
 
 Element = ElementTree.Element
 
@@ -36,10 +36,10 @@ class GroupDef:
 
     def put(self, name: str, kind: str, *values: str, override: bool = False) -> None:
         for value in values:
-            error = value_error(kind, value)
+            error = find_value_error(kind, value)
             if error:
                 raise ManifestInvalid(f'property "{name}": {error}')
-        self.props[name] = PropDef(Prop(kind, tuple(canonical(kind, v) for v in values)), override)
+        self.props[name] = PropDef(Prop(kind, tuple(canonical_value(kind, v) for v in values)), override)
 
 
 class DependentDef(NamedTuple):
@@ -77,7 +77,7 @@ class ServiceDef(EntityDef):
         self.instances: list[InstanceDef] = []
 
 
-def read(text: str, source: str, kind: str = "manifest") -> list[ServiceDef]:
+def parse_bundle(text: str, source: str, kind: str = "manifest") -> list[ServiceDef]:
     """Return the services of a manifest or other bundle.
 
     `source` names the bundle in errors. Raise `ManifestInvalid` if it is invalid.
@@ -87,7 +87,7 @@ def read(text: str, source: str, kind: str = "manifest") -> list[ServiceDef]:
     except ElementTree.ParseError as error:
         line, column = error.position
         raise ManifestInvalid("couldn't parse document", f"{source}:{line}:{column}: parser error : {error}") from error
-    system = dtd.system_of(text)
+    system = dtd.find_system_id(text)
     if system is None:
         raise ManifestInvalid("document has no DTD")
     if system != dtd.PATH:
@@ -95,12 +95,12 @@ def read(text: str, source: str, kind: str = "manifest") -> list[ServiceDef]:
     if root.tag != "service_bundle":
         raise ManifestInvalid("document is not a service bundle")
     # Profiles are not validated, because libxml2 cannot validate one that includes others.
-    faults = [f"{source}: validity error : {fault}" for fault in dtd.faults(root)] if kind != "profile" else []
+    faults = [f"{source}: validity error : {fault}" for fault in dtd.find_errors(root)] if kind != "profile" else []
     if faults:
         raise ManifestInvalid("Document is not valid.", *faults)
     if root.get("type") != kind:
         raise ManifestInvalid(f"document is not {'an' if kind[0] in 'aeiou' else 'a'} {kind}.")
-    return [_service(e) for e in _bundled(root)]
+    return [_parse_service(e) for e in _find_services(root)]
 
 
 def check_names(services: list[ServiceDef], dots: bool) -> None:
@@ -117,165 +117,179 @@ def check_names(services: list[ServiceDef], dots: bool) -> None:
                 raise ManifestInvalid(f'Invalid name "{name}" in svc:/{service.name}.')
 
 
-def _bundled(bundle: Element) -> list[Element]:
+def _find_services(bundle: Element) -> list[Element]:
     """Return the service elements of a bundle and of its nested bundles."""
     services = []
     for child in bundle:
         if child.tag == "service":
             services.append(child)
         elif child.tag == "service_bundle":
-            services += _bundled(child)
+            services += _find_services(child)
         else:
             raise ManifestInvalid(f'element "{child.tag.rpartition("}")[2]}" is not modelled in this lab')
     return services
 
 
-def _attribute(element: Element, name: str) -> str:
+def _require_attribute(element: Element, name: str) -> str:
     value = element.get(name)
     if value is None:
         raise ManifestInvalid(f'element "{element.tag}" lacks the attribute "{name}"')
     return value
 
 
-def _service(element: Element) -> ServiceDef:
-    service = ServiceDef(_attribute(element, "name"))
+def _parse_service(element: Element) -> ServiceDef:
+    service = ServiceDef(_require_attribute(element, "name"))
     for child in element:
         if child.tag == "create_default_instance":
-            service.instances.append(InstanceDef("default", _attribute(child, "enabled")))
+            service.instances.append(InstanceDef("default", _require_attribute(child, "enabled")))
         elif child.tag == "single_instance":
             service.group("general", "framework").put("single_instance", "boolean", "true")
         elif child.tag == "instance":
-            instance = InstanceDef(_attribute(child, "name"), _attribute(child, "enabled"))
+            instance = InstanceDef(_require_attribute(child, "name"), _require_attribute(child, "enabled"))
             for inner in child:
-                _common(instance, inner)
+                _parse_entity_child(instance, inner)
             service.instances.append(instance)
         else:
-            _common(service, child)
+            _parse_entity_child(service, child)
     return service
 
 
-def _common(entity: EntityDef, element: Element) -> None:
+def _parse_entity_child(entity: EntityDef, element: Element) -> None:
     """Parse an element that both services and instances can contain."""
     tag = element.tag
     if tag == "property_group":
-        _properties(entity.group(_attribute(element, "name"), _attribute(element, "type"), _deletes(element)), element)
+        _parse_properties(
+            entity.group(
+                _require_attribute(element, "name"), _require_attribute(element, "type"), _has_delete_flag(element)
+            ),
+            element,
+        )
     elif tag == "dependency":
-        group = entity.group(_attribute(element, "name"), "dependency", _deletes(element))
-        _dependency(group, element, _attribute(element, "type"))
+        group = entity.group(_require_attribute(element, "name"), "dependency", _has_delete_flag(element))
+        _parse_dependency(group, element, _require_attribute(element, "type"))
     elif tag == "dependent":
-        _dependent(entity, element)
+        _parse_dependent(entity, element)
     elif tag == "exec_method":
-        _method(entity, element)
+        _parse_method(entity, element)
     elif tag == "method_context":
-        _context(entity.group("method_context", "framework"), element)
+        _parse_context(entity.group("method_context", "framework"), element)
     elif tag == "restarter":
-        entity.group("general", "framework").put("restarter", "fmri", *_fmris(element))
+        entity.group("general", "framework").put("restarter", "fmri", *_parse_fmris(element))
     elif tag == "stability":
-        entity.group("general", "framework").put("entity_stability", "astring", _attribute(element, "value"))
+        entity.group("general", "framework").put("entity_stability", "astring", _require_attribute(element, "value"))
     elif tag == "template":
-        _template(entity, element)
+        _parse_template(entity, element)
     elif tag != "notification_parameters":  # only fmd reads notification parameters
         raise ManifestInvalid(f'unexpected element "{tag}"')
 
 
-def _deletes(element: Element) -> bool:
+def _has_delete_flag(element: Element) -> bool:
     return element.get("delete") == "true"
 
 
-def _fmris(element: Element) -> list[str]:
-    return [_attribute(e, "value") for e in element if e.tag == "service_fmri"]
+def _parse_fmris(element: Element) -> list[str]:
+    return [_require_attribute(e, "value") for e in element if e.tag == "service_fmri"]
 
 
-def _properties(group: GroupDef, element: Element) -> None:
+def _parse_properties(group: GroupDef, element: Element) -> None:
     for child in element:
         override = child.get("override") == "true"
         if child.tag == "propval":
             group.put(
-                _attribute(child, "name"), child.get("type") or "astring", _attribute(child, "value"), override=override
+                _require_attribute(child, "name"),
+                child.get("type") or "astring",
+                _require_attribute(child, "value"),
+                override=override,
             )
         elif child.tag == "property":
-            kind = _attribute(child, "type")
-            values = [_attribute(v, "value") for items in child for v in items]
-            group.put(_attribute(child, "name"), kind, *values, override=override)
+            kind = _require_attribute(child, "type")
+            values = [_require_attribute(v, "value") for items in child for v in items]
+            group.put(_require_attribute(child, "name"), kind, *values, override=override)
         elif child.tag == "stability":
-            group.put("stability", "astring", _attribute(child, "value"))
+            group.put("stability", "astring", _require_attribute(child, "value"))
 
 
-def _dependency(group: GroupDef, element: Element, kind: str) -> None:
-    group.put("entities", "fmri", *_fmris(element))
-    group.put("grouping", "astring", _attribute(element, "grouping"))
-    group.put("restart_on", "astring", _attribute(element, "restart_on"))
+def _parse_dependency(group: GroupDef, element: Element, kind: str) -> None:
+    group.put("entities", "fmri", *_parse_fmris(element))
+    group.put("grouping", "astring", _require_attribute(element, "grouping"))
+    group.put("restart_on", "astring", _require_attribute(element, "restart_on"))
     group.put("type", "astring", kind)
-    _properties(group, element)
+    _parse_properties(group, element)
 
 
-def _dependent(entity: EntityDef, element: Element) -> None:
-    targets = _fmris(element)
+def _parse_dependent(entity: EntityDef, element: Element) -> None:
+    targets = _parse_fmris(element)
     if len(targets) != 1 or parse(targets[0]) is None:
         raise ManifestInvalid(f'dependent "{element.get("name")}" must name one service')
     group = GroupDef("dependency")
-    group.put("grouping", "astring", _attribute(element, "grouping"))
-    group.put("restart_on", "astring", _attribute(element, "restart_on"))
+    group.put("grouping", "astring", _require_attribute(element, "grouping"))
+    group.put("restart_on", "astring", _require_attribute(element, "restart_on"))
     group.put("type", "astring", "service")
-    _properties(group, element)
-    entity.dependents.append(DependentDef(_attribute(element, "name"), targets[0], group, _deletes(element)))
+    _parse_properties(group, element)
+    entity.dependents.append(
+        DependentDef(_require_attribute(element, "name"), targets[0], group, _has_delete_flag(element))
+    )
 
 
-def _method(entity: EntityDef, element: Element) -> None:
-    group = entity.group(_attribute(element, "name"), "method", _deletes(element))
-    group.put("exec", "astring", _attribute(element, "exec"))
-    seconds = _attribute(element, "timeout_seconds")
-    group.put("timeout_seconds", "count", canonical("count", seconds))
-    group.put("type", "astring", _attribute(element, "type"))
+def _parse_method(entity: EntityDef, element: Element) -> None:
+    group = entity.group(_require_attribute(element, "name"), "method", _has_delete_flag(element))
+    group.put("exec", "astring", _require_attribute(element, "exec"))
+    seconds = _require_attribute(element, "timeout_seconds")
+    group.put("timeout_seconds", "count", canonical_value("count", seconds))
+    group.put("type", "astring", _require_attribute(element, "type"))
     for child in element:
         if child.tag == "method_context":
-            _context(group, child)
-    _properties(group, element)
+            _parse_context(group, child)
+    _parse_properties(group, element)
 
 
-def _context(group: GroupDef, element: Element) -> None:
+def _parse_context(group: GroupDef, element: Element) -> None:
     """Convert a method_context element to the properties that libscf's restarter_get_method_context(3SCF) reads."""
     for name in ("working_directory", "project", "resource_pool", "security_flags"):
         if element.get(name) is not None:
-            group.put(name, "astring", _attribute(element, name))
+            group.put(name, "astring", _require_attribute(element, name))
     for child in element:
         if child.tag == "method_credential":
             group.put("use_profile", "boolean", "false")
             for name in ("user", "group", "supp_groups", "privileges", "limit_privileges"):
                 if child.get(name) is not None:
-                    group.put(name, "astring", _attribute(child, name))
+                    group.put(name, "astring", _require_attribute(child, name))
         elif child.tag == "method_profile":
             group.put("use_profile", "boolean", "true")
-            group.put("profile", "astring", _attribute(child, "name"))
+            group.put("profile", "astring", _require_attribute(child, "name"))
         elif child.tag == "method_environment":
             group.put(
                 "environment",
                 "astring",
-                *[f"{_attribute(v, 'name')}={_attribute(v, 'value')}" for v in child if v.tag == "envvar"],
+                *[
+                    f"{_require_attribute(v, 'name')}={_require_attribute(v, 'value')}"
+                    for v in child
+                    if v.tag == "envvar"
+                ],
             )
 
 
-def _texts(element: Element) -> list[tuple[str, str]]:
+def _parse_loctexts(element: Element) -> list[tuple[str, str]]:
     """Return the locale and the text, joined into one line, of each loctext element."""
     lang = "{http://www.w3.org/XML/1998/namespace}lang"
     return [(e.get(lang) or "C", " ".join((e.text or "").split())) for e in element if e.tag == "loctext"]
 
 
-def _template(entity: EntityDef, element: Element) -> None:
+def _parse_template(entity: EntityDef, element: Element) -> None:
     for child in element:
         if child.tag in ("common_name", "description"):
-            for locale, text in _texts(child):
+            for locale, text in _parse_loctexts(child):
                 entity.group(f"tm_{child.tag}", "template").put(locale.replace("-", "_"), "ustring", text)
         elif child.tag == "documentation":
             for item in child:
                 if item.tag == "manpage":
-                    title = _attribute(item, "title")
-                    section = _attribute(item, "section")
+                    title = _require_attribute(item, "title")
+                    section = _require_attribute(item, "section")
                     page = entity.group(f"tm_man_{title}{section}".replace(".", "_"), "template")
                     page.put("title", "ustring", title)
                     page.put("section", "astring", section)
                     page.put("manpath", "astring", item.get("manpath") or ":default")
                 elif item.tag == "doc_link":
-                    link = entity.group(f"tm_doc_{_attribute(item, 'name')}".replace(" ", "_"), "template")
-                    link.put("name", "ustring", _attribute(item, "name"))
-                    link.put("uri", "uri", _attribute(item, "uri"))
+                    link = entity.group(f"tm_doc_{_require_attribute(item, 'name')}".replace(" ", "_"), "template")
+                    link.put("name", "ustring", _require_attribute(item, "name"))
+                    link.put("uri", "uri", _require_attribute(item, "uri"))

@@ -23,7 +23,7 @@ TYPES = (
     "uri",
 )
 NO_LIMIT = "18446744073709551615"  # a count of -1, as libscf prints it
-_SHAPES = {
+_VALUE_PATTERNS = {
     "boolean": re.compile(r"true|false|0|1"),
     "count": re.compile(r"\d+"),
     "integer": re.compile(r"-?\d+"),
@@ -32,7 +32,7 @@ _SHAPES = {
     "net_address_v4": re.compile(r"\d{1,3}(?:\.\d{1,3}){3}(?:/\d{1,2})?"),
 }
 _SPECIAL = re.compile(r'([;&()|^<>\n \t\\"\'`])')  # Bourne shell metacharacters, for svcprop and method tokens
-READABLE = frozenset(' \t\n"()')  # svccfg listprop and svcs -lv quote a value that contains one of these
+NEEDS_QUOTES = frozenset(' \t\n"()')  # svccfg listprop and svcs -lv quote a value that contains one of these
 
 
 class Prop(NamedTuple):
@@ -51,17 +51,17 @@ class Group(NamedTuple):
 Groups = dict[str, Group]
 
 
-def value_error(kind: str, value: str) -> Optional[str]:
+def find_value_error(kind: str, value: str) -> Optional[str]:
     """Return the reason why `value` is not valid for the type `kind`, or None if it is valid."""
-    shape = _SHAPES.get(kind)
+    shape = _VALUE_PATTERNS.get(kind)
     if kind not in TYPES:
         return f'Unknown type "{kind}".'
-    if (shape is not None and not shape.fullmatch(value)) or not _in_range(kind, value):
+    if (shape is not None and not shape.fullmatch(value)) or not _is_in_range(kind, value):
         return f'Invalid "{kind}" value "{value}".'
     return None
 
 
-def _in_range(kind: str, value: str) -> bool:
+def _is_in_range(kind: str, value: str) -> bool:
     """Return whether a number fits in 64 bits, or an address is one that inet_pton accepts (libscf, scf_type.c)."""
     if kind in ("count", "integer"):
         return int(value) < 1 << 64 if kind == "count" else -(1 << 63) <= int(value) < 1 << 63
@@ -75,7 +75,7 @@ def _in_range(kind: str, value: str) -> bool:
     return True
 
 
-def canonical(kind: str, value: str) -> str:
+def canonical_value(kind: str, value: str) -> str:
     """Return the value in the form that the repository prints."""
     if kind == "boolean":
         return {"0": "false", "1": "true"}.get(value, value)
@@ -84,7 +84,7 @@ def canonical(kind: str, value: str) -> str:
     return value
 
 
-def with_value(groups: Groups, group: str, prop: str, value: Prop) -> None:
+def set_property(groups: Groups, group: str, prop: str, value: Prop) -> None:
     """Set one property in an existing group, by replacing the group with a changed copy."""
     old = groups[group]
     groups[group] = old._replace(props={**old.props, prop: value})
@@ -99,7 +99,7 @@ def compose(instance: Groups, service: Groups) -> Groups:
     return view
 
 
-def first(groups: Groups, group: str, prop: str, default: str = "") -> str:
+def first_value(groups: Groups, group: str, prop: str, default: str = "") -> str:
     """Return the first value of a property, or `default` if it has none."""
     property_group = groups.get(group)
     values = property_group.props[prop].values if property_group is not None and prop in property_group.props else ()
@@ -111,19 +111,19 @@ def values(groups: Groups, group: str, prop: str) -> tuple[str, ...]:
     return property_group.props[prop].values if property_group is not None and prop in property_group.props else ()
 
 
-def shell_quoted(value: str) -> str:
+def quote_for_shell(value: str) -> str:
     """Quote a value as svcprop does: shell metacharacters get a backslash, and an empty value becomes a pair of double
     quotes.
     """
     return _SPECIAL.sub(r"\\\1", value) if value else '""'
 
 
-def token_quoted(value: str) -> str:
+def quote_for_token(value: str) -> str:
     """Quote a value for expansion into a method's command (smf_method(7), PROPERTY tokens)."""
     return _SPECIAL.sub(r"\\\1", value)
 
 
-def quoted(value: str) -> str:
+def quote_for_display(value: str) -> str:
     """Quote a value for display: enclose it in double quotes, and escape quotes and backslashes."""
     inner = value.replace("\\", "\\\\").replace('"', '\\"')
     return f'"{inner}"'

@@ -9,7 +9,7 @@ import zlib
 from typing import Iterator, NamedTuple, Optional, Union
 
 from sunlab.smf.configd.fmri import Fmri
-from sunlab.smf.configd.properties import Group, Groups, Prop, compose, with_value
+from sunlab.smf.configd.properties import Group, Groups, Prop, compose, set_property
 
 
 class Snapshot(NamedTuple):
@@ -41,7 +41,7 @@ class Instance:
         view.update((name, group) for name, group in self.groups.items() if not group.persistent)
         return view
 
-    def take(self, name: str) -> None:
+    def take_snapshot(self, name: str) -> None:
         """Take the snapshot `name` of the current persistent values, replacing any earlier one."""
         self.snapshots[name] = Snapshot(
             {n: g for n, g in self.groups.items() if g.persistent},
@@ -124,9 +124,9 @@ class Repository:
 
     def put(self, entity: Entity, group: str, prop: str, value: Prop) -> None:
         """Set one property; the group must exist."""
-        with_value(entity.groups, group, prop, value)
+        set_property(entity.groups, group, prop, value)
         self.changed = self.changed or entity.groups[group].persistent
 
-    def take(self, instance: Instance, snapshot: str) -> None:
-        instance.take(snapshot)
+    def take_snapshot(self, instance: Instance, snapshot: str) -> None:
+        instance.take_snapshot(snapshot)
         self.changed = True

@@ -47,7 +47,7 @@ class Store:
                 raise RepositoryDamaged(self.path, f"unknown format {head['format']}")
             repository.manifests = head["manifests"]
             for text in lines[1:]:
-                service = _service(json.loads(text))
+                service = _decode_service(json.loads(text))
                 repository.services[service.name] = service
         except (ValueError, KeyError, IndexError, TypeError) as error:
             raise RepositoryDamaged(self.path, f"not a repository ({error!r})") from error
@@ -60,7 +60,7 @@ class Store:
         lines = [json.dumps({"format": FORMAT, "manifests": repository.manifests})]
         self._encoded_before = self._encoded
         self._encoded = {}
-        lines += map(self._line, repository.services.values())
+        lines += map(self._encode_service, repository.services.values())
         new_path = self.path + ".new"
         with open(new_path, "w", encoding="utf-8") as file:
             file.write("\n".join(lines) + "\n")
@@ -74,23 +74,23 @@ class Store:
             os.close(directory)
         repository.changed = False
 
-    def _line(self, service: Service) -> str:
+    def _encode_service(self, service: Service) -> str:
         instances = ",".join(
-            f"{_text(name)}:[{self._object(instance.groups)},{{{self._snapshots(instance)}}}]"
+            f"{_text(name)}:[{self._encode_groups(instance.groups)},{{{self._encode_snapshots(instance)}}}]"
             for name, instance in service.instances.items()
         )
         return (
-            f'{{"service":{_text(service.name)},"groups":{self._object(service.groups)},'
-            f'"imported":{self._object(service.imported)},"instances":{{{instances}}}}}'
+            f'{{"service":{_text(service.name)},"groups":{self._encode_groups(service.groups)},'
+            f'"imported":{self._encode_groups(service.imported)},"instances":{{{instances}}}}}'
         )
 
-    def _snapshots(self, instance: Instance) -> str:
+    def _encode_snapshots(self, instance: Instance) -> str:
         return ",".join(
-            f"{_text(name)}:[{self._object(snapshot.instance)},{self._object(snapshot.service)}]"
+            f"{_text(name)}:[{self._encode_groups(snapshot.instance)},{self._encode_groups(snapshot.service)}]"
             for name, snapshot in instance.snapshots.items()
         )
 
-    def _object(self, groups: Groups) -> str:
+    def _encode_groups(self, groups: Groups) -> str:
         members = []
         for name, group in groups.items():
             if group.persistent:
@@ -103,7 +103,7 @@ class Store:
         return "{" + ",".join(members) + "}"
 
 
-def _groups(encoded: dict[str, Any], known: dict[tuple[str, str], Group]) -> Groups:
+def _decode_groups(encoded: dict[str, Any], known: dict[tuple[str, str], Group]) -> Groups:
     """Decode property groups. Equal groups become one shared object, as they were when the snapshots were taken."""
     groups: Groups = {}
     for name, (kind, props) in encoded.items():
@@ -112,13 +112,15 @@ def _groups(encoded: dict[str, Any], known: dict[tuple[str, str], Group]) -> Gro
     return groups
 
 
-def _service(encoded: dict[str, Any]) -> Service:
+def _decode_service(encoded: dict[str, Any]) -> Service:
     known: dict[tuple[str, str], Group] = {}
     service = Service(encoded["service"])
-    service.groups = _groups(encoded["groups"], known)
-    service.imported = _groups(encoded["imported"], known)
+    service.groups = _decode_groups(encoded["groups"], known)
+    service.imported = _decode_groups(encoded["imported"], known)
     for name, (groups, snapshots) in encoded["instances"].items():
         instance = service.instances[name] = Instance(service, name)
-        instance.groups = _groups(groups, known)
-        instance.snapshots = {n: Snapshot(_groups(i, known), _groups(s, known)) for n, (i, s) in snapshots.items()}
+        instance.groups = _decode_groups(groups, known)
+        instance.snapshots = {
+            n: Snapshot(_decode_groups(i, known), _decode_groups(s, known)) for n, (i, s) in snapshots.items()
+        }
     return service

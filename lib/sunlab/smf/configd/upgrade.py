@@ -13,14 +13,14 @@ from typing import Optional
 
 from sunlab.smf.configd.fmri import Fmri, parse
 from sunlab.smf.configd.manifest import DependentDef, EntityDef, GroupDef, InstanceDef, ManifestInvalid, ServiceDef
-from sunlab.smf.configd.properties import Group, Groups, Prop, first
+from sunlab.smf.configd.properties import Group, Groups, Prop, first_value
 from sunlab.smf.configd.repository import Entity, Instance, Repository, Service, Snapshot
 
 NEVER_UPGRADED = {("general", "enabled"), ("general", "restarter")}
-APART = ("dependents", "manifestfiles")  # groups that upgrades do not compare
+UNCOMPARED_GROUPS = ("dependents", "manifestfiles")  # groups that upgrades do not compare
 
 
-class Imported:
+class ImportResult:
     """The result of an import: the instances to refresh, and warnings for stderr."""
 
     def __init__(self) -> None:
@@ -34,33 +34,35 @@ class Imported:
                 self.touched.append(instance.fmri)
 
 
-def apply(repository: Repository, services: list[ServiceDef], source: str) -> Imported:
+def import_services(repository: Repository, services: list[ServiceDef], source: str) -> ImportResult:
     """Import all services of one manifest.
 
     The caller must refresh `touched` and commit. Raise `ManifestInvalid` if the import is refused.
     """
-    result = Imported()
+    result = ImportResult()
     for definition in services:
-        _service(repository, definition, source, result)
+        _import_service(repository, definition, source, result)
     return result
 
 
-def _service(repository: Repository, definition: ServiceDef, source: str, result: Imported) -> None:
+def _import_service(repository: Repository, definition: ServiceDef, source: str, result: ImportResult) -> None:
     is_new = definition.name not in repository.services
     service = repository.service(definition.name)
     for dependent in _all_dependents(definition):
         _refuse_collision(repository, service, dependent)
     for instance in service.instances.values():
-        _take(repository, instance, "previous")
+        _take_snapshot(repository, instance, "previous")
     sample = next((i for i in service.instances.values() if "last-import" in i.snapshots), None)
     # A service that was created by hand keeps its values. This import becomes the base of later upgrades.
     by_hand = (
-        not is_new and sample is None and any(first(i.groups, "general", "enabled") for i in service.instances.values())
+        not is_new
+        and sample is None
+        and any(first_value(i.groups, "general", "enabled") for i in service.instances.values())
     )
     before = dict(service.groups)
     if sample is not None:
         running = sample.snapshots.get("running")
-        _upgrade(
+        _upgrade_groups(
             repository,
             service,
             definition,
@@ -69,22 +71,22 @@ def _service(repository: Repository, definition: ServiceDef, source: str, result
             result,
         )
     elif not by_hand:
-        _force(repository, service, definition)
+        _overwrite_groups(repository, service, definition)
     last = service.imported
-    service.imported = _stands(definition, Fmri(service.name, None))
+    service.imported = _defined_groups(definition, Fmri(service.name, None))
     _record_source(repository, service, source)
     if service.groups != before:
         result.touch(service)
     if not by_hand:
-        _dependents(repository, service, definition, last, result)
+        _upgrade_dependents(repository, service, definition, last, result)
     for wanted in definition.instances:
-        _instance(repository, service, wanted, by_hand, result)
+        _import_instance(repository, service, wanted, by_hand, result)
 
 
-def _take(repository: Repository, instance: Instance, name: str) -> None:
+def _take_snapshot(repository: Repository, instance: Instance, name: str) -> None:
     """Take a snapshot, and mark the repository as changed only if the snapshot differs from the old one."""
     old = instance.snapshots.get(name)
-    instance.take(name)
+    instance.take_snapshot(name)
     repository.changed = repository.changed or instance.snapshots[name] != old
 
 
@@ -96,55 +98,61 @@ def _record_source(repository: Repository, service: Service, source: str) -> Non
         repository.put_group(service, "manifestfiles", old._replace(props={**old.props, name: source_prop}))
 
 
-def _instance(repository: Repository, service: Service, wanted: InstanceDef, by_hand: bool, result: Imported) -> None:
+def _import_instance(
+    repository: Repository, service: Service, wanted: InstanceDef, by_hand: bool, result: ImportResult
+) -> None:
     instance = repository.add_instance(service.name, wanted.name)
     last = instance.snapshots.get("last-import")
     before = dict(instance.groups)
     if last is not None:
         running = instance.snapshots.get("running")
-        _upgrade(repository, instance, wanted, last.instance, running.instance if running is not None else None, result)
+        _upgrade_groups(
+            repository, instance, wanted, last.instance, running.instance if running is not None else None, result
+        )
     elif not by_hand:
-        _force(repository, instance, wanted)
+        _overwrite_groups(repository, instance, wanted)
         if wanted.enabled is not None:
             if "general" not in instance.groups:
                 repository.put_group(instance, "general", Group("framework", {}))
             repository.put(instance, "general", "enabled", Prop("boolean", (wanted.enabled,)))
-        repository.take(instance, "initial")
+        repository.take_snapshot(instance, "initial")
     if last is None or instance.groups != before:
         result.touch(instance)
-    taken = Snapshot(_stands(wanted, instance.fmri), service.imported)  # as defined, without administrators' changes
+    taken = Snapshot(
+        _defined_groups(wanted, instance.fmri), service.imported
+    )  # as defined, without administrators' changes
     if last != taken:
         instance.snapshots["last-import"] = taken
         repository.changed = True
     if not by_hand:
-        _dependents(repository, instance, wanted, last.instance if last is not None else {}, result)
+        _upgrade_dependents(repository, instance, wanted, last.instance if last is not None else {}, result)
 
 
 # --- groups
 
 
-def _stands(definition: EntityDef, fmri: Fmri) -> Groups:
+def _defined_groups(definition: EntityDef, fmri: Fmri) -> Groups:
     """Return the groups that a definition produces, including the dependencies that it adds to other entities."""
-    groups = {n: _group(g) for n, g in definition.groups.items() if not g.delete}
+    groups = {n: _build_group(g) for n, g in definition.groups.items() if not g.delete}
     kept = [d for d in definition.dependents if not d.delete]
     if kept:
         groups["dependents"] = Group("framework", {d.name: Prop("fmri", (d.target,)) for d in kept})
-    return {**groups, **{d.name: _dependency(d, fmri) for d in kept}}
+    return {**groups, **{d.name: _build_dependency(d, fmri) for d in kept}}
 
 
-def _group(wanted: GroupDef) -> Group:
+def _build_group(wanted: GroupDef) -> Group:
     return Group(wanted.type, {n: p.prop for n, p in wanted.props.items()})
 
 
-def _force(repository: Repository, entity: Entity, definition: EntityDef) -> None:
+def _overwrite_groups(repository: Repository, entity: Entity, definition: EntityDef) -> None:
     """Apply the manifest's values, whatever the entity had before."""
     for name, wanted in definition.groups.items():
-        _force_group(repository, entity, name, wanted)
+        _overwrite_group(repository, entity, name, wanted)
 
 
-def _force_group(repository: Repository, entity: Entity, name: str, wanted: GroupDef) -> None:
+def _overwrite_group(repository: Repository, entity: Entity, name: str, wanted: GroupDef) -> None:
     old = entity.groups.get(name)
-    new = _group(wanted)
+    new = _build_group(wanted)
     if wanted.delete:
         if old is not None:
             repository.delete_group(entity, name)
@@ -155,13 +163,13 @@ def _force_group(repository: Repository, entity: Entity, name: str, wanted: Grou
         repository.put_group(entity, name, new)
 
 
-def _upgrade(
+def _upgrade_groups(
     repository: Repository,
     entity: Entity,
     definition: EntityDef,
     old: Groups,
     running: Optional[Groups],
-    result: Imported,
+    result: ImportResult,
 ) -> None:
     """Upgrade the groups of one entity.
 
@@ -169,25 +177,25 @@ def _upgrade(
     """
     current = entity.groups if running is None else running
     for name, last in old.items():
-        if name not in APART and not (last.type == "dependency" and "external" in last.props):
-            _old_group(repository, entity, name, last, definition.groups.get(name), current, result)
+        if name not in UNCOMPARED_GROUPS and not (last.type == "dependency" and "external" in last.props):
+            _upgrade_old_group(repository, entity, name, last, definition.groups.get(name), current, result)
     for name, wanted in definition.groups.items():
         if name in old:
             continue
         if name not in current:
-            _force_group(repository, entity, name, wanted)
+            _overwrite_group(repository, entity, name, wanted)
         else:
-            result.warnings += _differences(entity.fmri, name, _group(wanted), current[name], True)
+            result.warnings += _group_conflicts(entity.fmri, name, _build_group(wanted), current[name], True)
 
 
-def _old_group(
+def _upgrade_old_group(
     repository: Repository,
     entity: Entity,
     name: str,
     last: Group,
     wanted: Optional[GroupDef],
     running: Groups,
-    result: Imported,
+    result: ImportResult,
 ) -> None:
     """Upgrade a group that the last import defined (process_old_pg)."""
     live = entity.groups.get(name)
@@ -196,9 +204,9 @@ def _old_group(
         if live is not None and (wanted is not None or live == last):
             repository.delete_group(entity, name)
         elif live is not None:
-            result.warnings += _differences(entity.fmri, name, last, live, False)
+            result.warnings += _group_conflicts(entity.fmri, name, last, live, False)
         return
-    new = _group(wanted)
+    new = _build_group(wanted)
     current = running.get(name)
     if new == last:
         return
@@ -210,15 +218,15 @@ def _old_group(
     elif current == last and new.type != last.type:
         repository.put_group(entity, name, new)
     elif live is None:
-        _force_group(repository, entity, name, wanted)
+        _overwrite_group(repository, entity, name, wanted)
     else:
-        props, warnings = entries(entity.fmri, name, last, wanted, current, live)
+        props, warnings = merge_properties(entity.fmri, name, last, wanted, current, live)
         result.warnings += warnings
         if props != live.props:
             repository.put_group(entity, name, live._replace(props=props))
 
 
-def entries(
+def merge_properties(
     fmri: Fmri, name: str, last: Group, wanted: GroupDef, current: Group, live: Group
 ) -> tuple[dict[str, Prop], list[str]]:
     """Return the group's properties after the upgrade, and a warning for each conflict (add_upgrade_entries)."""
@@ -238,7 +246,7 @@ def entries(
         elif never:
             continue
         elif now != old:
-            warnings += _difference(fmri, f"{name}/{prop}", now, old if new is None else new.prop, False)
+            warnings += _property_conflicts(fmri, f"{name}/{prop}", now, old if new is None else new.prop, False)
         elif new is None:
             props.pop(prop, None)
         else:
@@ -248,18 +256,18 @@ def entries(
             if prop not in current.props:
                 props[prop] = added.prop
             elif (name, prop) != ("general", "enabled"):
-                warnings += _difference(fmri, f"{name}/{prop}", current.props[prop], added.prop, True)
+                warnings += _property_conflicts(fmri, f"{name}/{prop}", current.props[prop], added.prop, True)
     return props, warnings
 
 
-def _difference(fmri: Fmri, path: str, actual: Prop, expected: Prop, is_new: bool) -> list[str]:
+def _property_conflicts(fmri: Fmri, path: str, actual: Prop, expected: Prop, is_new: bool) -> list[str]:
     if actual == expected:
         return []
     difference = "type" if actual.type != expected.type else "values"
     return [f'Conflict upgrading {fmri} ({"new " if is_new else ""}property "{path}" has different {difference}).']
 
 
-def _differences(fmri: Fmri, name: str, wanted: Group, actual: Group, is_new: bool) -> list[str]:
+def _group_conflicts(fmri: Fmri, name: str, wanted: Group, actual: Group, is_new: bool) -> list[str]:
     """Return a warning for each way in which a group differs from the manifest.
 
     Additional properties are no conflict (report_pg_diffs).
@@ -270,7 +278,7 @@ def _differences(fmri: Fmri, name: str, wanted: Group, actual: Group, is_new: bo
     warnings = []
     for prop, value in wanted.props.items():
         if prop in actual.props:
-            warnings += _difference(fmri, f"{name}/{prop}", value, actual.props[prop], is_new)
+            warnings += _property_conflicts(fmri, f"{name}/{prop}", value, actual.props[prop], is_new)
         elif is_new:
             warnings.append(f'{begin}new property group "{name}" is missing property "{prop}").')
         else:
@@ -287,7 +295,7 @@ def _all_dependents(definition: ServiceDef) -> list[DependentDef]:
 
 def _refuse_collision(repository: Repository, service: Service, wanted: DependentDef) -> None:
     """Raise `ManifestInvalid` if the target already has a dependency of this name that this service did not add."""
-    target = repository.find(_target(wanted.target))
+    target = repository.find(_parse_target(wanted.target))
     own: list[Entity] = [service, *service.instances.values()]
     if (
         target is not None
@@ -298,13 +306,13 @@ def _refuse_collision(repository: Repository, service: Service, wanted: Dependen
         raise ManifestInvalid(f'Could not create "{wanted.name}" dependency in {wanted.target} (already exists).')
 
 
-def _target(text: str) -> Fmri:
+def _parse_target(text: str) -> Fmri:
     fmri = parse(text)
     assert fmri is not None  # manifest.py checked it
     return fmri
 
 
-def _dependency(wanted: DependentDef, fmri: Fmri) -> Group:
+def _build_dependency(wanted: DependentDef, fmri: Fmri) -> Group:
     return Group(
         "dependency",
         {
@@ -315,7 +323,9 @@ def _dependency(wanted: DependentDef, fmri: Fmri) -> Group:
     )
 
 
-def _dependents(repository: Repository, entity: Entity, definition: EntityDef, last: Groups, result: Imported) -> None:
+def _upgrade_dependents(
+    repository: Repository, entity: Entity, definition: EntityDef, last: Groups, result: ImportResult
+) -> None:
     """Add the defined dependents to their targets, and remove those that are no longer defined, unless somebody has
     changed them.
     """
@@ -324,16 +334,16 @@ def _dependents(repository: Repository, entity: Entity, definition: EntityDef, l
         if name not in wanted:
             _drop_dependent(repository, entity, name, last, any(d.name == name for d in definition.dependents), result)
     for dependent in wanted.values():
-        _dependent(repository, entity, dependent, last.get(dependent.name), result)
+        _add_dependent(repository, entity, dependent, last.get(dependent.name), result)
 
 
 def _drop_dependent(
-    repository: Repository, entity: Entity, name: str, last: Groups, forced: bool, result: Imported
+    repository: Repository, entity: Entity, name: str, last: Groups, forced: bool, result: ImportResult
 ) -> None:
-    target = repository.find(_target(last["dependents"].props[name].values[0]))
+    target = repository.find(_parse_target(last["dependents"].props[name].values[0]))
     if target is not None and name in target.groups:
         if target.groups[name] != last[name] and not forced:
-            result.warnings += _differences(target.fmri, name, last[name], target.groups[name], False)
+            result.warnings += _group_conflicts(target.fmri, name, last[name], target.groups[name], False)
             return
         repository.delete_group(target, name)
         result.touch(target)
@@ -344,12 +354,12 @@ def _drop_dependent(
         )
 
 
-def _dependent(
-    repository: Repository, entity: Entity, wanted: DependentDef, last: Optional[Group], result: Imported
+def _add_dependent(
+    repository: Repository, entity: Entity, wanted: DependentDef, last: Optional[Group], result: ImportResult
 ) -> None:
     """Add the dependency group to the target, and record it in this entity's `dependents` group."""
-    name = _target(wanted.target)
-    group = _dependency(wanted, entity.fmri)
+    name = _parse_target(wanted.target)
+    group = _build_dependency(wanted, entity.fmri)
     target: Optional[Entity] = repository.find(name)
     if target is None:
         target = (
@@ -363,7 +373,7 @@ def _dependent(
             repository.put_group(target, wanted.name, group)
             result.touch(target)
     elif group != last:
-        result.warnings += _differences(target.fmri, wanted.name, group, existing, False)
+        result.warnings += _group_conflicts(target.fmri, wanted.name, group, existing, False)
     if "dependents" not in entity.groups:
         repository.put_group(entity, "dependents", Group("framework", {}))
     note = Prop("fmri", (wanted.target,))

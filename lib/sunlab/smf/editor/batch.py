@@ -3,25 +3,25 @@
 import re
 from typing import Iterator, NamedTuple, Optional
 
-LONGEST_TOKEN = 1024  # bytes (YYLMAX)
+MAX_TOKEN_BYTES = 1024  # bytes (YYLMAX)
 
 
-class Refused(Exception):
+class SvccfgError(Exception):
     """A subcommand failed. The message is printed on stderr."""
 
 
-class SyntaxWrong(Refused):
+class SvccfgSyntaxError(SvccfgError):
     """A line is not a valid command."""
 
     def __init__(self) -> None:
         super().__init__("Syntax error.")
 
 
-class TooLong(Refused):
+class TokenTooLong(SvccfgError):
     """A token does not fit into the buffer of lex(1), which reports this on stdout."""
 
     def __init__(self) -> None:
-        super().__init__(f"Input string too long, limit {LONGEST_TOKEN}")
+        super().__init__(f"Input string too long, limit {MAX_TOKEN_BYTES}")
 
 
 class Word(NamedTuple):
@@ -43,10 +43,10 @@ _TOKEN = re.compile(
 )
 
 
-def commands(text: str) -> Iterator[Command]:
+def parse_commands(text: str) -> Iterator[Command]:
     """Yield the commands one by one, so that those before an error are executed.
 
-    Raise `SyntaxWrong` or `Refused` at an error.
+    Raise `SvccfgSyntaxError` or `SvccfgError` at an error.
     """
     position = 0
     line = 1
@@ -56,13 +56,13 @@ def commands(text: str) -> Iterator[Command]:
     while position < len(text):
         match = _TOKEN.match(text, position)
         if match is None:
-            raise Refused(f"unrecognized character {text[position]}")
+            raise SvccfgError(f"unrecognized character {text[position]}")
         position = match.end()
         kind = match.lastgroup or ""
         token = match.group()
         # The end of a word or a comment is found only by reading one more byte.
-        if len(token.encode(errors="replace")) + (kind != "string") > LONGEST_TOKEN:
-            raise TooLong()
+        if len(token.encode(errors="replace")) + (kind != "string") > MAX_TOKEN_BYTES:
+            raise TokenTooLong()
         line += token.count("\n")
         if kind == "newline":
             if depth <= 0:
@@ -78,17 +78,19 @@ def commands(text: str) -> Iterator[Command]:
         elif kind == "word":
             words.append(Word("word", token))
     if words:
-        raise SyntaxWrong()
+        raise SvccfgSyntaxError()
 
 
-def plain(words: "tuple[Word, ...] | list[Word]") -> list[str]:
-    """Return the texts of words and strings, without quotes. Raise `SyntaxWrong` if there is a sign among them."""
+def unquote_all(words: "tuple[Word, ...] | list[Word]") -> list[str]:
+    """Return the texts of words and strings, without quotes. Raise `SvccfgSyntaxError` if there is a sign among
+    them.
+    """
     if any(w.kind not in ("word", "string") for w in words):
-        raise SyntaxWrong()
-    return [bare(w) for w in words]
+        raise SvccfgSyntaxError()
+    return [unquote(w) for w in words]
 
 
-def bare(word: Word) -> str:
+def unquote(word: Word) -> str:
     return word.text[1:-1] if word.kind == "string" else word.text
 
 
@@ -98,31 +100,31 @@ class Assignment(NamedTuple):
     path: str
     kind: Optional[str]
     values: tuple[Word, ...]
-    listed: bool
+    is_list: bool
 
 
-def assignment(words: tuple[Word, ...]) -> Assignment:
-    """Parse the arguments of setprop. Raise `SyntaxWrong` if they are malformed."""
+def parse_assignment(words: tuple[Word, ...]) -> Assignment:
+    """Parse the arguments of setprop. Raise `SvccfgSyntaxError` if they are malformed."""
     if len(words) < 3 or words[0].kind != "word" or words[1].kind != "=":
-        raise SyntaxWrong()
+        raise SvccfgSyntaxError()
     rest = list(words[2:])
     kind = None
     if len(rest) > 1 and rest[0].kind == "word":
         kind = rest.pop(0).text
     if rest[0].kind == "(" and rest[-1].kind == ")":
-        plain(rest[1:-1])
+        unquote_all(rest[1:-1])
         return Assignment(words[0].text, kind, tuple(rest[1:-1]), True)
     if len(rest) != 1:
-        raise SyntaxWrong()
-    plain(rest)
+        raise SvccfgSyntaxError()
+    unquote_all(rest)
     return Assignment(words[0].text, kind, tuple(rest), False)
 
 
-def redirected(words: tuple[Word, ...]) -> tuple[list[str], Optional[str]]:
-    """Return the operands, and the file after `>` or None. Raise `SyntaxWrong` if they are malformed."""
+def split_redirection(words: tuple[Word, ...]) -> tuple[list[str], Optional[str]]:
+    """Return the operands, and the file after `>` or None. Raise `SvccfgSyntaxError` if they are malformed."""
     signs = [at for at, word in enumerate(words) if word.kind == ">"]
     if not signs:
-        return plain(words), None
+        return unquote_all(words), None
     if len(words) != signs[0] + 2:
-        raise SyntaxWrong()
-    return plain(words[: signs[0]]), bare(words[-1])
+        raise SvccfgSyntaxError()
+    return unquote_all(words[: signs[0]]), unquote(words[-1])

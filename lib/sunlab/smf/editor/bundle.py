@@ -5,77 +5,77 @@ from typing import Optional
 
 from sunlab.smf.configd import manifest, upgrade
 from sunlab.smf.configd.fmri import Fmri, matches_service, parse
-from sunlab.smf.configd.properties import Group, Prop, first
+from sunlab.smf.configd.properties import Group, Prop, first_value
 from sunlab.smf.configd.repository import Entity, Service, fingerprint
 from sunlab.smf.editor import batch, export
-from sunlab.smf.editor.batch import Refused, SyntaxWrong, Word
-from sunlab.smf.editor.entities import meant
-from sunlab.smf.editor.session import Act, Session, operands
-from sunlab.smf.milestone import enabled
-from sunlab.smf.options import Usage, split
-from sunlab.smf.restarter.orders import Asked, Enabled
+from sunlab.smf.editor.batch import SvccfgError, SvccfgSyntaxError, Word
+from sunlab.smf.editor.entities import find_entities
+from sunlab.smf.editor.session import Subcommand, SvccfgSession, parse_operands
+from sunlab.smf.milestone import is_enabled
+from sunlab.smf.options import UsageError, parse_options
+from sunlab.smf.restarter.orders import ActionRequested, Enabled
 
 # --- reading
 
 
-def import_(session: Session, words: tuple[Word, ...]) -> None:
+def import_(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `import [-nV] [-p file] file|directory ...`.
 
     If one file fails, the others are still imported (engine_import).
     """
     try:
-        options, names = split(batch.plain(words), "np:V")
-    except Usage as error:
-        raise SyntaxWrong() from error
+        options, names = parse_options(batch.unquote_all(words), "np:V")
+    except UsageError as error:
+        raise SvccfgSyntaxError() from error
     if not names:
-        raise SyntaxWrong()
-    session.need(session.caller.may_modify())
+        raise SvccfgSyntaxError()
+    session.require_permission(session.caller.may_modify())
     paths = [
         manifest_path
         for name in names
-        for manifest_path in files(session, name)
-        if not reconciled(session, manifest_path)
+        for manifest_path in find_manifests(session, name)
+        if not is_unchanged(session, manifest_path)
     ]
     failed = 0
     for path in paths:
         try:
             import_file(session, path, ("-n", "") in options)
-        except Refused as why:
-            session.say(str(why))
+        except SvccfgError as why:
+            session.warn(str(why))
             failed += 1
     if paths and any(os.path.isdir(os.path.join(session.request.folder, name)) for name in names):
-        session.say(f"Loaded {len(paths)} smf(7) service descriptions")
+        session.warn(f"Loaded {len(paths)} smf(7) service descriptions")
         if failed:
-            session.say(f"{failed} smf(7) service descriptions failed to load")
+            session.warn(f"{failed} smf(7) service descriptions failed to load")
     if failed:
-        raise Refused("")
+        raise SvccfgError("")
     if session.verbose:
-        session.say("Successful import." if paths else "No changes were necessary")
+        session.warn("Successful import." if paths else "No changes were necessary")
 
 
-def reconciled(session: Session, path: str) -> bool:
+def is_unchanged(session: SvccfgSession, path: str) -> bool:
     """Return whether SVCCFG_CHECKHASH is set and the manifest is unchanged since its last import."""
-    if not session.checks or not os.access(path, os.R_OK):
+    if not session.checks_hashes or not os.access(path, os.R_OK):
         return False
     with session.as_caller(), open(path, encoding="utf-8", errors="replace") as file:
         return session.repository.manifests.get(path) == fingerprint(file.read())
 
 
-def import_file(session: Session, path: str, only_store: bool) -> None:
+def import_file(session: SvccfgSession, path: str, only_store: bool) -> None:
     """Import one manifest, and refresh its instances unless `only_store` is set.
 
-    Raise `Refused` if the import fails.
+    Raise `SvccfgError` if the import fails.
     """
-    text, services = load(session, path)
+    text, services = load_bundle(session, path)
     try:
         manifest.check_names(services, session.startd.platform.dotted_names)
-        result = upgrade.apply(session.repository, services, path)
+        result = upgrade.import_services(session.repository, services, path)
     except manifest.ManifestInvalid as error:
-        session.say(str(error))
-        raise Refused(f"Import of {path} failed.") from error
+        session.warn(str(error))
+        raise SvccfgError(f"Import of {path} failed.") from error
     for warning in result.warnings:
-        session.say(warning)
-    if session.checks:
+        session.warn(warning)
+    if session.checks_hashes:
         session.repository.manifests[path] = fingerprint(text)
         session.repository.changed = True
     if only_store:
@@ -86,21 +86,21 @@ def import_file(session: Session, path: str, only_store: bool) -> None:
     refresh_all(session, [*imported, *(name for name in result.touched if name not in imported)])
 
 
-def refresh_all(session: Session, names: list[Fmri]) -> None:
+def refresh_all(session: SvccfgSession, names: list[Fmri]) -> None:
     """Refresh instances as `svccfg refresh` does: those that are running reread their configuration."""
     session.startd.refresh(names)
     for name in names:
         instance = session.repository.instance(name)
-        if instance is not None and first(instance.groups, "restarter", "state") in ("online", "degraded"):
-            session.startd.queue.append(Asked(str(name), "refresh"))
+        if instance is not None and first_value(instance.groups, "restarter", "state") in ("online", "degraded"):
+            session.startd.queue.append(ActionRequested(str(name), "refresh"))
 
 
-def files(session: Session, name: str) -> list[str]:
+def find_manifests(session: SvccfgSession, name: str) -> list[str]:
     """Return the path of a file, or the paths of all manifests below a directory."""
     path = os.path.join(session.request.folder, name)
     with session.as_caller():
         if not os.path.exists(path):
-            raise Refused(f"Unable to stat file {name}.  No such file or directory")
+            raise SvccfgError(f"Unable to stat file {name}.  No such file or directory")
         if not os.path.isdir(path):
             return [path]
         return sorted(
@@ -111,33 +111,33 @@ def files(session: Session, name: str) -> list[str]:
         )
 
 
-def load(session: Session, path: str, kind: str = "manifest") -> tuple[str, list[manifest.ServiceDef]]:
-    """Read a bundle, and return its text and its services. Raise `Refused` if it is unreadable or invalid."""
+def load_bundle(session: SvccfgSession, path: str, kind: str = "manifest") -> tuple[str, list[manifest.ServiceDef]]:
+    """Read a bundle, and return its text and its services. Raise `SvccfgError` if it is unreadable or invalid."""
     try:
         with session.as_caller(), open(path, encoding="utf-8") as file:
             text = file.read()
     except OSError as error:
-        raise Refused(f"unable to open file: {error.strerror}") from error
+        raise SvccfgError(f"unable to open file: {error.strerror}") from error
     except UnicodeDecodeError as error:
-        raise Refused("couldn't parse document") from error
+        raise SvccfgError("couldn't parse document") from error
     try:
-        return text, manifest.read(text, path, kind)
+        return text, manifest.parse_bundle(text, path, kind)
     except manifest.ManifestInvalid as wrong:
         for detail in wrong.details:
             session.reply.err(detail)
-        raise Refused(str(wrong)) from wrong
+        raise SvccfgError(str(wrong)) from wrong
 
 
-def validate(session: Session, words: tuple[Word, ...]) -> None:
-    given = operands(words, 0, 1)
+def validate(session: SvccfgSession, words: tuple[Word, ...]) -> None:
+    given = parse_operands(words, 0, 1)
     path = os.path.join(session.request.folder, given[0].replace("file:", "", 1)) if given else ""
     if not os.path.isfile(path):
-        raise Refused("validate of an entity: not modelled in this lab")
-    load(session, path)
+        raise SvccfgError("validate of an entity: not modelled in this lab")
+    load_bundle(session, path)
 
 
-def inventory(session: Session, words: tuple[Word, ...]) -> None:
-    for service in load(session, os.path.join(session.request.folder, operands(words, 1, 1)[0]))[1]:
+def inventory(session: SvccfgSession, words: tuple[Word, ...]) -> None:
+    for service in load_bundle(session, os.path.join(session.request.folder, parse_operands(words, 1, 1)[0]))[1]:
         for instance in service.instances:
             session.reply.out(f"svc:/{service.name}:{instance.name}")
         session.reply.out(f"svc:/{service.name}")
@@ -146,41 +146,41 @@ def inventory(session: Session, words: tuple[Word, ...]) -> None:
 # --- profiles
 
 
-def apply(session: Session, words: tuple[Word, ...]) -> None:
+def apply(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Apply a profile. Existing services and instances take its values, regardless of who set the old ones."""
-    session.need(session.caller.may_modify())
-    for path in files(session, operands(words, 1, 1)[0]):
-        for definition in load(session, path, "profile")[1]:
+    session.require_permission(session.caller.may_modify())
+    for path in find_manifests(session, parse_operands(words, 1, 1)[0]):
+        for definition in load_bundle(session, path, "profile")[1]:
             service = session.repository.services.get(definition.name)
             if service is None:
                 if session.verbose:
-                    session.say(f"Ignoring nonexistent service svc:/{definition.name}.")
+                    session.warn(f"Ignoring nonexistent service svc:/{definition.name}.")
                 continue
             apply_service(session, service, definition)
 
 
-def apply_service(session: Session, service: Service, definition: manifest.ServiceDef) -> None:
+def apply_service(session: SvccfgSession, service: Service, definition: manifest.ServiceDef) -> None:
     put_groups(session, service, definition)
     for wanted in definition.instances:
         instance = service.instances.get(wanted.name)
         if instance is None:
             if session.verbose:
-                session.say(f"Ignoring nonexistent instance svc:/{service.name}:{wanted.name}.")
+                session.warn(f"Ignoring nonexistent instance svc:/{service.name}:{wanted.name}.")
             continue
         put_groups(session, instance, wanted)
         if wanted.enabled is not None:
             put(session, instance, "general", "framework", "enabled", Prop("boolean", (wanted.enabled,)))
-            session.startd.queue.append(Enabled(str(instance.fmri), enabled(instance)))
+            session.startd.queue.append(Enabled(str(instance.fmri), is_enabled(instance)))
     session.startd.refresh([i.fmri for i in service.instances.values()])
 
 
-def put_groups(session: Session, entity: Entity, definition: manifest.EntityDef) -> None:
+def put_groups(session: SvccfgSession, entity: Entity, definition: manifest.EntityDef) -> None:
     for name, group in definition.groups.items():
         for prop, wanted in group.props.items():
             put(session, entity, name, group.type, prop, wanted.prop)
 
 
-def put(session: Session, entity: Entity, group: str, kind: str, prop: str, value: Prop) -> None:
+def put(session: SvccfgSession, entity: Entity, group: str, kind: str, prop: str, value: Prop) -> None:
     if group not in entity.groups:
         session.repository.put_group(entity, group, Group(kind, {}))
     session.repository.put(entity, group, prop, value)
@@ -189,55 +189,61 @@ def put(session: Session, entity: Entity, group: str, kind: str, prop: str, valu
 # --- writing
 
 
-def export_(session: Session, words: tuple[Word, ...]) -> None:
+def export_(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `export [-a] {service | pattern} [> file]`."""
-    (options, names), file = optional_a(words)
+    (options, names), file = parse_export_arguments(words)
     if len(names) != 1:
-        raise SyntaxWrong()
+        raise SvccfgSyntaxError()
     pattern = names[0]
     exact = parse(pattern)
     if exact is not None and exact.instance is not None:
-        session.say("Only services may be exported; ignoring instance portion of argument.")
+        session.warn("Only services may be exported; ignoring instance portion of argument.")
         pattern = f"svc:/{exact.service}"
-    services = [e for e in meant(session, pattern) if isinstance(e, Service)]
+    services = [e for e in find_entities(session, pattern) if isinstance(e, Service)]
     services = services or [s for s in session.repository.services.values() if matches_service(pattern, s.name)]
     if len(services) != 1:
         listed = "".join(f"\n    {s.fmri}" for s in services)
-        raise Refused(
+        raise SvccfgError(
             f"Pattern '{pattern}' matches multiple instances:{listed}"
             if services
             else f"Pattern '{pattern}' doesn't match any instances or services"
         )
-    write(session, file, export.document("manifest", "export", export.services(session, services, "-a" in options)))
+    write_output(
+        session,
+        file,
+        export.format_document("manifest", "export", export.export_services(session, services, "-a" in options)),
+    )
 
 
-def archive(session: Session, words: tuple[Word, ...]) -> None:
+def archive(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `archive [-a] [> file]`."""
-    (options, names), file = optional_a(words)
+    (options, names), file = parse_export_arguments(words)
     if names:
-        raise SyntaxWrong()
-    elements = export.services(session, list(session.repository.services.values()), "-a" in options)
-    write(session, file, export.document("archive", "none", elements))
+        raise SvccfgSyntaxError()
+    elements = export.export_services(session, list(session.repository.services.values()), "-a" in options)
+    write_output(session, file, export.format_document("archive", "none", elements))
 
 
-def extract(session: Session, words: tuple[Word, ...]) -> None:
+def extract(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `extract [> file]`, which writes a profile of the enabled state of every instance."""
-    names, file = batch.redirected(words)
+    names, file = batch.split_redirection(words)
     if names:
-        raise SyntaxWrong()
-    write(session, file, export.document("profile", "extract", export.enablings(session.repository)))
+        raise SvccfgSyntaxError()
+    write_output(
+        session, file, export.format_document("profile", "extract", export.export_enabled_states(session.repository))
+    )
 
 
-def optional_a(words: tuple[Word, ...]) -> tuple[tuple[dict[str, str], list[str]], Optional[str]]:
-    given, file = batch.redirected(words)
+def parse_export_arguments(words: tuple[Word, ...]) -> tuple[tuple[dict[str, str], list[str]], Optional[str]]:
+    given, file = batch.split_redirection(words)
     try:
-        options, names = split(given, "a")
-    except Usage as error:
-        raise SyntaxWrong() from error
+        options, names = parse_options(given, "a")
+    except UsageError as error:
+        raise SvccfgSyntaxError() from error
     return (dict(options), names), file
 
 
-def write(session: Session, file: Optional[str], text: str) -> None:
+def write_output(session: SvccfgSession, file: Optional[str], text: str) -> None:
     if file is None:
         session.reply.out(text.rstrip("\n"))
         return
@@ -245,10 +251,10 @@ def write(session: Session, file: Optional[str], text: str) -> None:
         with session.as_caller(), open(os.path.join(session.request.folder, file), "w", encoding="utf-8") as out:
             out.write(text)
     except OSError as error:
-        raise Refused(f'Could not open "{file}": {error.strerror}.') from error
+        raise SvccfgError(f'Could not open "{file}": {error.strerror}.') from error
 
 
-ACTS: dict[str, Act] = {
+SUBCOMMANDS: dict[str, Subcommand] = {
     "import": import_,
     "validate": validate,
     "inventory": inventory,

@@ -10,13 +10,13 @@ from typing import Iterator, NamedTuple
 from sunlab.smf.configd.properties import Groups, Prop
 from sunlab.smf.configd.repository import Entity, Instance
 from sunlab.smf.editor import batch, propedit
-from sunlab.smf.editor.batch import Refused, SyntaxWrong, Word
-from sunlab.smf.editor.session import Act, Session
+from sunlab.smf.editor.batch import SvccfgError, SvccfgSyntaxError, Word
+from sunlab.smf.editor.session import Subcommand, SvccfgSession
 
 LAYERS = ("manifest", "system-profile", "site-profile", "admin")
 
 
-class Layered(NamedTuple):
+class LayeredValue(NamedTuple):
     """A property value and the layer in which it was set."""
 
     group: str
@@ -25,7 +25,7 @@ class Layered(NamedTuple):
     layer: str
 
 
-def from_manifest(entity: Entity) -> Groups:
+def imported_groups(entity: Entity) -> Groups:
     """Return the entity's own groups as the last import defined them."""
     if isinstance(entity, Instance):
         snapshot = entity.snapshots.get("last-import")
@@ -33,52 +33,52 @@ def from_manifest(entity: Entity) -> Groups:
     return entity.imported
 
 
-def layered(entity: Entity) -> Iterator[Layered]:
+def iter_layered_values(entity: Entity) -> Iterator[LayeredValue]:
     """Yield each property once for every layer that has it, the manifest layer first."""
-    imported = from_manifest(entity)
+    imported = imported_groups(entity)
     for name, group in entity.groups.items():
         for prop, value in group.props.items():
             old = imported[name].props.get(prop) if name in imported else None
             if old is not None:
-                yield Layered(name, prop, old, "manifest")
+                yield LayeredValue(name, prop, old, "manifest")
             if old != value:
-                yield Layered(name, prop, value, "admin")
+                yield LayeredValue(name, prop, value, "admin")
 
 
-def listprop(session: Session, words: tuple[Word, ...]) -> None:
+def listprop(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `listprop [-l layer] [pattern]`, where layer is all, current or the name of a layer."""
-    given = batch.plain(words)
+    given = batch.unquote_all(words)
     if given[:1] != ["-l"]:
         propedit.listprop(session, words)
         return
     if len(given) not in (2, 3):
-        raise SyntaxWrong()
+        raise SvccfgSyntaxError()
     wanted = given[1]
     if wanted not in ("all", "current", *LAYERS):
-        raise Refused(f'Unknown layer "{wanted}".')
+        raise SvccfgError(f'Unknown layer "{wanted}".')
     pattern = given[2] if len(given) == 3 else "*"
     rows: list[tuple[str, str]] = []
-    for entry in layered(session.chosen()):
+    for entry in iter_layered_values(session.selected_entity()):
         path = f"{entry.group}/{entry.prop}"
-        effective = session.chosen().groups[entry.group].props[entry.prop] == entry.value
+        effective = session.selected_entity().groups[entry.group].props[entry.prop] == entry.value
         if (fnmatchcase(path, pattern) or fnmatchcase(entry.group, pattern)) and (
             wanted in ("all", entry.layer) or (wanted == "current" and effective)
         ):
-            kind, _, text = propedit.value_text(entry.value).partition(" ")
+            kind, _, text = propedit.format_values(entry.value).partition(" ")
             rows.append((path, f"{kind:<11} {entry.layer:<14} {text.strip()}"))
-    propedit.table(session, rows)
+    propedit.print_table(session, rows)
 
 
-def delcust(session: Session, words: tuple[Word, ...]) -> None:
+def delcust(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `delcust [-M] [pattern]`, which deletes administrators' values and restores those of the manifest."""
-    given = [w for w in batch.plain(words) if w != "-M"]
+    given = [w for w in batch.unquote_all(words) if w != "-M"]
     if len(given) > 1:
-        raise SyntaxWrong()
-    entity = session.to_change()
+        raise SvccfgSyntaxError()
+    entity = session.entity_to_change()
     pattern = given[0] if given else "*"
-    session.need(session.caller.may_modify())
-    imported = from_manifest(entity)
-    for entry in list(layered(entity)):
+    session.require_permission(session.caller.may_modify())
+    imported = imported_groups(entity)
+    for entry in list(iter_layered_values(entity)):
         path = f"{entry.group}/{entry.prop}"
         if (
             entry.layer != "admin"
@@ -97,4 +97,4 @@ def delcust(session: Session, words: tuple[Word, ...]) -> None:
         session.reply.out(f" Deleting customizations for property: {path}")
 
 
-ACTS: dict[str, Act] = {"listprop": listprop, "delcust": delcust}
+SUBCOMMANDS: dict[str, Subcommand] = {"listprop": listprop, "delcust": delcust}

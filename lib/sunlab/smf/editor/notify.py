@@ -6,66 +6,68 @@ They are stored in the entity or, for all services, in svc:/system/svc/global:de
 
 from typing import Iterator
 
-from sunlab.smf.configd.properties import Group, Prop, first
+from sunlab.smf.configd.properties import Group, Prop, first_value
 from sunlab.smf.configd.repository import Entity
 from sunlab.smf.editor import batch
-from sunlab.smf.editor.batch import Refused, SyntaxWrong, Word
-from sunlab.smf.editor.session import Act, Session
+from sunlab.smf.editor.batch import SvccfgError, SvccfgSyntaxError, Word
+from sunlab.smf.editor.session import Subcommand, SvccfgSession
 
 GLOBAL = ("system/svc/global", "default")
 STATES = ("uninitialized", "maintenance", "offline", "disabled", "online", "degraded")
-SETS = {"all": [f"{way}-{state}" for state in STATES for way in ("from", "to")]}
+EVENT_SETS = {"all": [f"{way}-{state}" for state in STATES for way in ("from", "to")]}
 SCHEMES = {"mailto": "smtp", "snmp": "snmp", "syslog": "syslog"}
-KIND = "notify_params"
+GROUP_TYPE = "notify_params"
 
 
-def events_of(text: str) -> list[str]:
+def parse_events(text: str) -> list[str]:
     """Parse a list such as `from-online,to-maintenance`.
 
-    A bare state means both directions, and `all` every state. Raise `Refused` if it is invalid.
+    A bare state means both directions, and `all` every state. Raise `SvccfgError` if it is invalid.
     """
     events: list[str] = []
     for word in text.split(","):
-        if word in SETS:
-            events += SETS[word]
+        if word in EVENT_SETS:
+            events += EVENT_SETS[word]
         elif word in STATES:
             events += [f"from-{word}", f"to-{word}"]
         elif word.partition("-")[0] in ("from", "to") and word.partition("-")[2] in STATES:
             events.append(word)
         else:
-            raise Refused("Invalid input.")
+            raise SvccfgError("Invalid input.")
     return events
 
 
-def group_of(event: str, kind: str) -> str:
+def group_name(event: str, kind: str) -> str:
     return f"{event}_{kind}"
 
 
-def target(session: Session, words: list[str]) -> tuple[Entity, list[str]]:
+def choose_entity(session: SvccfgSession, words: list[str]) -> tuple[Entity, list[str]]:
     """Return the entity that -g or the selection names, and the remaining arguments."""
     if words[:1] == ["-g"]:
         return session.repository.add_instance(*GLOBAL), words[1:]
-    return session.chosen(), words
+    return session.selected_entity(), words
 
 
-def setnotify(session: Session, words: tuple[Word, ...]) -> None:
+def setnotify(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `setnotify [-g] {event,...} uri ...`."""
-    entity, given = target(session, batch.plain(words))
+    entity, given = choose_entity(session, batch.unquote_all(words))
     if len(given) < 2:
-        raise SyntaxWrong()
-    session.need(session.caller.may_modify())
-    events = events_of(given[0])
+        raise SvccfgSyntaxError()
+    session.require_permission(session.caller.may_modify())
+    events = parse_events(given[0])
     for uri in given[1:]:
         scheme, colon, rest = uri.partition(":")
         if not colon:
-            raise Refused(f"'{uri}' is not an URI")
+            raise SvccfgError(f"'{uri}' is not an URI")
         if scheme not in SCHEMES:
-            raise Refused(f"Unkown URI scheme: {scheme}")  # sic
+            raise SvccfgError(f"Unkown URI scheme: {scheme}")  # sic
         for event in events:
-            session.repository.put_group(entity, group_of(event, SCHEMES[scheme]), Group(KIND, parameters(rest)))
+            session.repository.put_group(
+                entity, group_name(event, SCHEMES[scheme]), Group(GROUP_TYPE, parse_parameters(rest))
+            )
 
 
-def parameters(rest: str) -> dict[str, Prop]:
+def parse_parameters(rest: str) -> dict[str, Prop]:
     """Return the properties for the part of a URI after its scheme, as in mailto:ADDRESS[?HEADER=VALUE&...],
     mailto:active or snmp:inactive.
     """
@@ -79,34 +81,34 @@ def parameters(rest: str) -> dict[str, Prop]:
     return props
 
 
-def listnotify(session: Session, words: tuple[Word, ...]) -> None:
+def listnotify(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `listnotify [-g] [event,...]`."""
-    entity, given = target(session, batch.plain(words))
-    for line in listed(entity, events_of(given[0] if given else "all")):
+    entity, given = choose_entity(session, batch.unquote_all(words))
+    for line in format_notifications(entity, parse_events(given[0] if given else "all")):
         session.reply.out(line)
 
 
-def listed(entity: Entity, events: list[str]) -> Iterator[str]:
+def format_notifications(entity: Entity, events: list[str]) -> Iterator[str]:
     for event in events:
         for kind in sorted(SCHEMES.values()):
-            group = entity.groups.get(group_of(event, kind))
-            if group is not None and group.type == KIND:
+            group = entity.groups.get(group_name(event, kind))
+            if group is not None and group.type == GROUP_TYPE:
                 yield f"    Event: {event} (source: {entity.fmri})"
                 yield f"        Notification Type: {kind}"
-                yield f"            Active: {first(entity.groups, group_of(event, kind), 'active')}"
+                yield f"            Active: {first_value(entity.groups, group_name(event, kind), 'active')}"
                 yield from (f"            {n}: {p.values[0]}" for n, p in group.props.items() if n != "active")
 
 
-def delnotify(session: Session, words: tuple[Word, ...]) -> None:
+def delnotify(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `delnotify [-g] event,...`."""
-    entity, given = target(session, batch.plain(words))
+    entity, given = choose_entity(session, batch.unquote_all(words))
     if len(given) != 1:
-        raise SyntaxWrong()
-    session.need(session.caller.may_modify())
-    for event in events_of(given[0]):
+        raise SvccfgSyntaxError()
+    session.require_permission(session.caller.may_modify())
+    for event in parse_events(given[0]):
         for kind in SCHEMES.values():
-            if group_of(event, kind) in entity.groups:
-                session.repository.delete_group(entity, group_of(event, kind))
+            if group_name(event, kind) in entity.groups:
+                session.repository.delete_group(entity, group_name(event, kind))
 
 
-ACTS: dict[str, Act] = {"setnotify": setnotify, "listnotify": listnotify, "delnotify": delnotify}
+SUBCOMMANDS: dict[str, Subcommand] = {"setnotify": setnotify, "listnotify": listnotify, "delnotify": delnotify}

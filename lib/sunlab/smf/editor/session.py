@@ -6,16 +6,16 @@ from typing import TYPE_CHECKING, Callable, Iterator, Optional
 from sunlab.smf.configd.authorise import Caller
 from sunlab.smf.configd.repository import Entity, Instance
 from sunlab.smf.editor import batch
-from sunlab.smf.editor.batch import Refused, SyntaxWrong, Word
+from sunlab.smf.editor.batch import SvccfgError, SvccfgSyntaxError, Word
 
 if TYPE_CHECKING:
     from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply, Request
 
-Act = Callable[["Session", tuple[Word, ...]], None]
+Subcommand = Callable[["SvccfgSession", tuple[Word, ...]], None]
 
 
-class Session:
+class SvccfgSession:
     """One run of svccfg: the selected entity and snapshot, and the position in the command file."""
 
     def __init__(self, startd: "Startd", request: "Request", reply: "Reply", verbose: bool) -> None:
@@ -27,34 +27,34 @@ class Session:
         self.entity: Optional[Entity] = None
         self.snapshot: Optional[str] = None
         self.caller = Caller(request.uid)
-        self.checks = False  # import skips manifests that are unchanged since their last import
+        self.checks_hashes = False  # import skips manifests that are unchanged since their last import
         self.source = ""  # the command file; empty if the command was given as operands
         self.line = 1
-        self.taken_up: list[Instance] = []  # new instances that got general/enabled in this run
+        self.newly_managed: list[Instance] = []  # new instances that got general/enabled in this run
 
-    def say(self, text: str) -> None:
+    def warn(self, text: str) -> None:
         """Print a message on stderr, with the location of the current command (svccfg_main.c, vmessage)."""
         self.reply.err(f"svccfg ({self.source}, line {self.line}): {text}" if self.source else f"svccfg: {text}")
 
     @staticmethod
-    def need(allowed: bool) -> None:
+    def require_permission(allowed: bool) -> None:
         if not allowed:
-            raise Refused("Permission denied.")
+            raise SvccfgError("Permission denied.")
 
-    def chosen(self) -> Entity:
+    def selected_entity(self) -> Entity:
         if self.entity is None:
-            raise Refused("An entity is not selected.")
+            raise SvccfgError("An entity is not selected.")
         return self.entity
 
-    def to_change(self) -> Entity:
-        """Return the selected entity for a change. Raise `Refused` if a snapshot is selected."""
+    def entity_to_change(self) -> Entity:
+        """Return the selected entity for a change. Raise `SvccfgError` if a snapshot is selected."""
         if self.snapshot is not None:
-            raise Refused("Cannot modify snapshots.")
-        return self.chosen()
+            raise SvccfgError("Cannot modify snapshots.")
+        return self.selected_entity()
 
     def instance(self) -> Instance:
         if not isinstance(self.entity, Instance):
-            raise Refused("Instance not selected.")
+            raise SvccfgError("Instance not selected.")
         return self.entity
 
     @contextmanager
@@ -72,9 +72,9 @@ class Session:
             os.seteuid(0)
 
 
-def operands(words: tuple[Word, ...], least: int, most: int) -> list[str]:
-    """Return between `least` and `most` operands. Raise `SyntaxWrong` for any other number."""
-    texts = batch.plain(words)
+def parse_operands(words: tuple[Word, ...], least: int, most: int) -> list[str]:
+    """Return between `least` and `most` operands. Raise `SvccfgSyntaxError` for any other number."""
+    texts = batch.unquote_all(words)
     if not least <= len(texts) <= most:
-        raise SyntaxWrong()
+        raise SvccfgSyntaxError()
     return texts

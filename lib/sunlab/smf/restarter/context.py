@@ -11,7 +11,7 @@ import pwd
 import re
 from typing import NamedTuple, Optional
 
-from sunlab.smf.configd.properties import Groups, first, values
+from sunlab.smf.configd.properties import Groups, first_value, values
 
 PROPERTIES = (
     "use_profile",
@@ -35,8 +35,8 @@ class ContextInvalid(Exception):
     """A method context cannot be set up, so the method fails."""
 
 
-class Context(NamedTuple):
-    folder: str = "/"
+class MethodContext(NamedTuple):
+    directory: str = "/"
     environment: dict[str, str] = {}
     uid: int = 0
     gid: int = 0
@@ -44,7 +44,7 @@ class Context(NamedTuple):
     unmodelled: str = ""  # properties that have no effect in the lab, for the log
 
 
-def read(view: Groups, method: str) -> Context:
+def read_context(view: Groups, method: str) -> MethodContext:
     """Return the context of `method`. Each property comes from the method's own group, or else from the group
     method_context.
 
@@ -53,17 +53,17 @@ def read(view: Groups, method: str) -> Context:
     """
     own = view.get(method)
     if "method_context" not in view and not any(own is not None and n in own.props for n in PROPERTIES):
-        return Context()
+        return MethodContext()
 
     def setting(name: str) -> str:
         group_name = method if own is not None and name in own.props else "method_context"
-        return first(view, group_name, name)
+        return first_value(view, group_name, name)
 
-    environment = dict(v.partition("=")[::2] for v in _environment(view, method) if not v.startswith("SMF_"))
+    environment = dict(v.partition("=")[::2] for v in _method_environment(view, method) if not v.startswith("SMF_"))
     if setting("use_profile") == "true":
         raise ContextInvalid("method profiles are not modelled in this lab")
     for name in ("privileges", "limit_privileges"):
-        if not _privileges_formed(setting(name)):
+        if not _is_privilege_list(setting(name)):
             raise ContextInvalid(f"Could not interpret {name} property.")
     if setting("project") not in DEFAULT + PROJECTS and not setting("project").isdigit():
         raise ContextInvalid("Missing passwd or project entry.")
@@ -72,15 +72,15 @@ def read(view: Groups, method: str) -> Context:
     unmodelled = ", ".join(
         n for n in ("privileges", "limit_privileges", "security_flags", "corefile_pattern") if setting(n) not in DEFAULT
     )
-    entry = _user("root" if setting("user") in DEFAULT else setting("user"))
-    gid = entry.pw_gid if setting("group") in DEFAULT else _group(setting("group"), "group")
+    entry = _lookup_user("root" if setting("user") in DEFAULT else setting("user"))
+    gid = entry.pw_gid if setting("group") in DEFAULT else _lookup_group(setting("group"), "group")
     groups = (
         os.getgrouplist(entry.pw_name, gid)
         if setting("supp_groups") in DEFAULT
-        else [_group(g, "supplemental groups") for g in setting("supp_groups").replace(",", " ").split()]
+        else [_lookup_group(g, "supplemental groups") for g in setting("supp_groups").replace(",", " ").split()]
     )
     directory = setting("working_directory")
-    return Context(
+    return MethodContext(
         entry.pw_dir if directory in (*DEFAULT, ":home") else directory,
         environment,
         entry.pw_uid,
@@ -90,7 +90,7 @@ def read(view: Groups, method: str) -> Context:
     )
 
 
-def host_environment(path: str) -> dict[str, str]:
+def read_host_environment(path: str) -> dict[str, str]:
     """Return the variables of /etc/default/init, which every method gets (startd/env.c, init_env)."""
     try:
         with open(path, encoding="utf-8") as file:
@@ -105,13 +105,13 @@ def host_environment(path: str) -> dict[str, str]:
     }
 
 
-def _environment(view: Groups, method: str) -> tuple[str, ...]:
+def _method_environment(view: Groups, method: str) -> tuple[str, ...]:
     """Return the method's variables. If it has its own, they replace all of the instance's."""
     own = view.get(method)
     return values(view, method if own is not None and "environment" in own.props else "method_context", "environment")
 
 
-def _privileges_formed(text: str) -> bool:
+def _is_privilege_list(text: str) -> bool:
     """Return whether the text has the syntax of priv_str_to_set(3C): comma-separated names, where !NAME or -NAME
     removes one.
     """
@@ -121,14 +121,14 @@ def _privileges_formed(text: str) -> bool:
     return all(n.replace("_", "").isalnum() for n in names)
 
 
-def _user(name: str) -> "pwd.struct_passwd":
+def _lookup_user(name: str) -> "pwd.struct_passwd":
     try:
         return pwd.getpwuid(int(name)) if name.isdigit() else pwd.getpwnam(name)
     except KeyError as error:
         raise ContextInvalid("Could not interpret user property.") from error
 
 
-def _group(name: str, property_name: str) -> int:
+def _lookup_group(name: str, property_name: str) -> int:
     try:
         return int(name) if name.isdigit() else grp.getgrnam(name).gr_gid
     except KeyError as error:

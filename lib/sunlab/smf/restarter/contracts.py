@@ -30,7 +30,7 @@ CORE_SIGNALS = (
     signal.SIGXFSZ,
 )
 ERR_CONFIG = 96
-CONFIGURATION = (errno.EINVAL, errno.EPERM, errno.ENOENT, errno.ENAMETOOLONG, errno.ERANGE, errno.ESRCH)
+CONFIG_ERRNOS = (errno.EINVAL, errno.EPERM, errno.ENOENT, errno.ENAMETOOLONG, errno.ERANGE, errno.ESRCH)
 _libc = ctypes.PyDLL(None, use_errno=True)
 
 
@@ -63,7 +63,7 @@ class Contracts:
         os.setxattr(self.path(self.last), "user.fmri", fmri.encode())
         os.setxattr(self.path(self.last), "user.aux", method.encode())
         self.events[self.last] = os.open(self.path(self.last, "cgroup.events"), os.O_RDONLY)
-        self.populated(self.last)
+        self.is_populated(self.last)
         return self.last
 
     def abandon(self, contract: int) -> None:
@@ -71,7 +71,7 @@ class Contracts:
         with contextlib.suppress(FileNotFoundError):
             os.setxattr(self.path(contract), "user.orphan", b"")
 
-    def populated(self, contract: int) -> bool:
+    def is_populated(self, contract: int) -> bool:
         """Return whether the contract has a live process. The read also arms the next notification."""
         descriptor = self.events.get(contract)
         return descriptor is not None and b"populated 1" in os.pread(descriptor, 256, 0)
@@ -115,7 +115,7 @@ class Contracts:
             os.close(descriptor)
         return True
 
-    def of(self, pid: int) -> Optional[int]:
+    def find_by_pid(self, pid: int) -> Optional[int]:
         """Return the contract of a process or zombie, or None if it is in none of ours."""
         try:
             with open(f"/proc/{pid}/cgroup", encoding="ascii") as file:
@@ -147,7 +147,7 @@ def spawn(directory: str, program: Program) -> int:
         arguments = struct.pack("=11Q", CLONE_INTO_CGROUP, 0, 0, 0, signal.SIGCHLD, 0, 0, 0, 0, 0, descriptor)
         pid = _libc.syscall(CLONE3, arguments, len(arguments))
         if pid == 0:
-            _become(program)
+            _exec_child(program)
         if pid < 0:
             raise OSError(ctypes.get_errno(), f"clone3 into {directory}: {os.strerror(ctypes.get_errno())}")
         return int(pid)
@@ -155,7 +155,7 @@ def spawn(directory: str, program: Program) -> int:
         os.close(descriptor)
 
 
-def _become(program: Program) -> None:
+def _exec_child(program: Program) -> None:
     """Execute the program in the child; never return.
 
     The exit status is 10 if the program cannot be run. If the context cannot be set up it is 96, or 1 if the error may
@@ -171,7 +171,7 @@ def _become(program: Program) -> None:
         except OSError as error:
             step = f"chdir: {error.filename}" if error.filename else "ids"
             os.write(2, f"svc.startd could not set context for method: {step}: {error.strerror}\n".encode())
-            os._exit(ERR_CONFIG if error.errno in CONFIGURATION else 1)
+            os._exit(ERR_CONFIG if error.errno in CONFIG_ERRNOS else 1)
         os.execve(program.argv[0], list(program.argv), dict(program.environment))
     except OSError as error:
         os.write(2, f"svc.startd: {program.argv[0]}: {error.strerror}\n".encode())

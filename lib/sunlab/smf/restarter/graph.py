@@ -5,7 +5,7 @@ An evaluation returns 1 (satisfied), 0 (not satisfied yet) or -1 (not satisfiabl
 
 from typing import Callable, Iterator
 
-from sunlab.smf.restarter.spec import FILE, Dependency, Spec
+from sunlab.smf.restarter.spec import FILE, Dependency, InstanceSpec
 
 RUNNING = ("online", "degraded")
 
@@ -13,7 +13,7 @@ RUNNING = ("online", "degraded")
 class Vertex:
     """An instance in the dependency graph."""
 
-    def __init__(self, fmri: str, spec: Spec, enabled: bool) -> None:
+    def __init__(self, fmri: str, spec: InstanceSpec, enabled: bool) -> None:
         self.fmri = fmri
         self.spec = spec
         self.enabled = enabled
@@ -22,7 +22,7 @@ class Vertex:
         self.to_offline = False  # must go offline for such a disable, its own or a dependency's
 
     @property
-    def marked(self) -> bool:
+    def is_marked(self) -> bool:
         """Whether the instance is marked to go down, and so ignores changes of its dependencies (is_inst_bypassed)."""
         return self.to_disable or self.to_offline
 
@@ -35,7 +35,7 @@ class Graph:
     def __init__(self, exists: Callable[[str], bool]) -> None:
         self.vertices: dict[str, Vertex] = {}
         self.services: dict[str, set[str]] = {}
-        self.citing: dict[str, set[str]] = {}  # entity -> the instances that depend on it
+        self.dependents_by_entity: dict[str, set[str]] = {}  # entity -> the instances that depend on it
         self.exists = exists
 
     def put(self, vertex: Vertex) -> None:
@@ -44,7 +44,7 @@ class Graph:
         self.services.setdefault(service_of(vertex.fmri), set()).add(vertex.fmri)
         for dependency in vertex.spec.dependencies:
             for entity in dependency.entities:
-                self.citing.setdefault(entity, set()).add(vertex.fmri)
+                self.dependents_by_entity.setdefault(entity, set()).add(vertex.fmri)
 
     def drop(self, fmri: str) -> None:
         old = self.vertices.pop(fmri, None)
@@ -53,7 +53,7 @@ class Graph:
         self.services[service_of(fmri)].discard(fmri)
         for dependency in old.spec.dependencies:
             for entity in dependency.entities:
-                self.citing[entity].discard(fmri)
+                self.dependents_by_entity[entity].discard(fmri)
 
     def instances(self, entity: str) -> list[str]:
         """Return the instances that an entity stands for. A file has none."""
@@ -64,33 +64,33 @@ class Graph:
     def dependents(self, fmri: str) -> Iterator[tuple[Vertex, Dependency]]:
         """Yield each dependent of this instance or of its service, with the dependency that names it."""
         service = service_of(fmri)
-        names = self.citing.get(fmri, set()) | self.citing.get(service, set())
+        names = self.dependents_by_entity.get(fmri, set()) | self.dependents_by_entity.get(service, set())
         for name in sorted(names):
             for dependency in self.vertices[name].spec.dependencies:
                 if fmri in dependency.entities or service in dependency.entities:
                     yield self.vertices[name], dependency
 
-    def satisfied(self, fmri: str, seen: frozenset[str] = frozenset()) -> int:
+    def evaluate_dependencies(self, fmri: str, seen: frozenset[str] = frozenset()) -> int:
         """Evaluate all dependencies of an instance. Return 1, 0 or -1."""
-        results = [self.group(d, seen | {fmri}) for d in self.vertices[fmri].spec.dependencies]
+        results = [self.evaluate_group(d, seen | {fmri}) for d in self.vertices[fmri].spec.dependencies]
         return min(results, default=1)
 
-    def group(self, dependency: Dependency, seen: frozenset[str] = frozenset()) -> int:
+    def evaluate_group(self, dependency: Dependency, seen: frozenset[str] = frozenset()) -> int:
         if dependency.grouping == "exclude_all":
-            return min((self._excluded(e) for e in dependency.entities), default=1)
-        results = [self.entity(e, seen) for e in dependency.entities]
+            return min((self._evaluate_exclusion(e) for e in dependency.entities), default=1)
+        results = [self.evaluate_entity(e, seen) for e in dependency.entities]
         if dependency.grouping == "require_all":
             return min(results, default=1)
         if dependency.grouping == "require_any":
             return max(results, default=1)
         return min((0 if v == 0 else 1 for v in results), default=1)
 
-    def entity(self, entity: str, seen: frozenset[str]) -> int:
+    def evaluate_entity(self, entity: str, seen: frozenset[str]) -> int:
         if entity.startswith(FILE):
             return 1 if self.exists(entity[len(FILE) :]) else -1
-        return max((self._instance(i, seen) for i in self.instances(entity)), default=-1)
+        return max((self._evaluate_instance(i, seen) for i in self.instances(entity)), default=-1)
 
-    def _instance(self, fmri: str, seen: frozenset[str]) -> int:
+    def _evaluate_instance(self, fmri: str, seen: frozenset[str]) -> int:
         vertex = self.vertices[fmri]
         if vertex.to_disable:
             return -1
@@ -99,10 +99,10 @@ class Graph:
         if vertex.state == "uninitialized":
             return 0
         if vertex.state == "offline" and vertex.enabled and fmri not in seen:
-            return -1 if self.satisfied(fmri, seen) < 0 else 0
+            return -1 if self.evaluate_dependencies(fmri, seen) < 0 else 0
         return -1
 
-    def _excluded(self, entity: str) -> int:
+    def _evaluate_exclusion(self, entity: str) -> int:
         if entity.startswith(FILE):
             return -1 if self.exists(entity[len(FILE) :]) else 1
         results = []
@@ -114,9 +114,9 @@ class Graph:
                 results.append(-1 if vertex.running and vertex.enabled else 0)
         return min(results, default=1)
 
-    def closes_cycle(self, fmri: str) -> bool:
+    def is_in_cycle(self, fmri: str) -> bool:
         """Return whether this instance can be reached from its own dependencies. exclude_all edges are not followed."""
-        pending = self.requires(fmri)
+        pending = self.list_dependencies(fmri)
         seen = set()
         while pending:
             name = pending.pop()
@@ -124,10 +124,10 @@ class Graph:
                 return True
             if name not in seen:
                 seen.add(name)
-                pending += self.requires(name)
+                pending += self.list_dependencies(name)
         return False
 
-    def requires(self, fmri: str) -> list[str]:
+    def list_dependencies(self, fmri: str) -> list[str]:
         """Return the instances that this one depends on directly, ignoring exclude_all dependencies."""
         return [
             i
@@ -145,17 +145,18 @@ class Graph:
         pending = [fmri]
         while pending:
             for vertex, dependency in self.dependents(pending.pop()):
-                if pulls(dependency) and vertex.running and not vertex.to_offline:
+                if is_stopped_by_restart(dependency) and vertex.running and not vertex.to_offline:
                     vertex.to_offline = True
                     pending.append(vertex.fmri)
 
     def is_leaf_of_subtree(self, fmri: str) -> bool:
         """Return whether none of the instance's marked dependents is running (insubtree_dependents_down)."""
         return not any(
-            pulls(dependency) and vertex.running and vertex.to_offline for vertex, dependency in self.dependents(fmri)
+            is_stopped_by_restart(dependency) and vertex.running and vertex.to_offline
+            for vertex, dependency in self.dependents(fmri)
         )
 
-    def downstream(self, fmri: str) -> list[str]:
+    def list_downstream(self, fmri: str) -> list[str]:
         """Return the instances whose dependencies a change of this one may have made satisfied or unsatisfiable,
         nearest first.
         """
@@ -174,12 +175,12 @@ def service_of(fmri: str) -> str:
     return fmri[: fmri.index(":", 4)]
 
 
-def pulls(dependency: Dependency) -> bool:
+def is_stopped_by_restart(dependency: Dependency) -> bool:
     """Return whether a dependent stops when this dependency is disabled or restarted."""
     return dependency.restart_on in ("restart", "refresh") and dependency.grouping != "exclude_all"
 
 
-def stops(dependency: Dependency, cause: str) -> bool:
+def is_stopped_by(dependency: Dependency, cause: str) -> bool:
     """Return whether the dependent stops when its dependency stops for this cause: error, restart or refresh (smf(7),
     restart_on).
     """

@@ -11,12 +11,12 @@ import time
 from typing import Callable, NamedTuple, Optional
 
 from sunlab.smf.configd.fmri import MASTER, log_name, parse
-from sunlab.smf.configd.properties import Groups, first
+from sunlab.smf.configd.properties import Groups, first_value
 from sunlab.smf.configd.repository import Instance, Repository
 from sunlab.smf.restarter import context as context_of
 from sunlab.smf.restarter import spec as spec_of
 from sunlab.smf.restarter.contracts import CORE_SIGNALS, Contracts, Program, spawn
-from sunlab.smf.restarter.notices import Notices
+from sunlab.smf.restarter.notices import StartdLog
 from sunlab.smf.restarter.orders import ChildExited, Event, MethodDone
 from sunlab.smf.restarter.tokens import TokenInvalid, expand
 
@@ -24,7 +24,7 @@ METHOD_PATH = "/usr/sbin:/usr/bin"
 MON_DEGRADE = 97  # SMF_EXIT_MON_DEGRADE: started, but degraded
 
 
-class Paths(NamedTuple):
+class StartdPaths(NamedTuple):
     """The paths that svc.startd uses on a host."""
 
     repository: str = "/etc/svc/repository"
@@ -37,7 +37,7 @@ class Paths(NamedTuple):
     environment: str = "/etc/default/init"
 
 
-class Start(NamedTuple):
+class StartRecord(NamedTuple):
     """The process and the result of a start method."""
 
     pid: int  # 0 if the method needed no process
@@ -45,7 +45,7 @@ class Start(NamedTuple):
     at: int = 0  # ns since the epoch
 
 
-class Running:
+class RunningMethod:
     """A method in progress."""
 
     def __init__(self, fmri: str, method: str, view: Groups, child: bool) -> None:
@@ -62,26 +62,31 @@ class Running:
         self.emptying = False  # the method has succeeded, but the service's contract is not empty yet
 
 
-class Methods:
+class MethodRunner:
     """Starts methods, and tracks their processes and contracts."""
 
     def __init__(
-        self, repository: Repository, contracts: Contracts, paths: Paths, zone: str, report: Callable[[Event], None]
+        self,
+        repository: Repository,
+        contracts: Contracts,
+        paths: StartdPaths,
+        zone: str,
+        report: Callable[[Event], None],
     ) -> None:
         self.repository = repository
         self.contracts = contracts
         self.paths = paths
         self.zone = zone
         self.report = report
-        self.running: dict[str, Running] = {}
+        self.running: dict[str, RunningMethod] = {}
         self.primary: dict[str, int] = {}  # instance -> its service contract
         self.children: dict[int, str] = {}  # pid of a child service's process -> instance
-        self.pids: dict[int, Running] = {}
+        self.pids: dict[int, RunningMethod] = {}
         self.transient: dict[str, int] = {}  # instance -> contract of a running method, other than the service contract
-        self.starts: dict[str, Start] = {}  # instance -> its last start method
-        self.ended: dict[str, MethodDone] = {}  # instance -> the result of its last method
-        self.notices = Notices(paths.logs, paths.syslog)
-        self.environment = context_of.host_environment(paths.environment)  # read once, when svc.startd starts
+        self.starts: dict[str, StartRecord] = {}  # instance -> its last start method
+        self.last_results: dict[str, MethodDone] = {}  # instance -> the result of its last method
+        self.notices = StartdLog(paths.logs, paths.syslog)
+        self.environment = context_of.read_host_environment(paths.environment)  # read once, when svc.startd starts
 
     # --- orders of the state machine
 
@@ -90,26 +95,26 @@ class Methods:
         if instance is None:
             return
         view = instance.running()
-        running = Running(fmri, method, view, duration == "child" and method == "start")
+        running = RunningMethod(fmri, method, view, duration == "child" and method == "start")
         running.primary = method == "start" and duration != "transient"
         if method not in view or "exec" not in view[method].props:
-            self.log(fmri, _absent(view, method))
-            self.null(running)
+            self.log(fmri, _describe_missing_method(view, method))
+            self.run_null_method(running)
             return
-        command = first(view, method, "exec")
+        command = first_value(view, method, "exec")
         if method == "stop" and duration != "transient" and fmri not in self.primary:
             self.report(MethodDone(fmri, method, 0))  # no contract: nothing to stop
         elif command == ":true":
             self.log(fmri, f"Executing {method} method (null).")
             if method == "start":
-                self.note_start(fmri, 0)
-            self.null(running)
-        elif signal_of(command) is not None:
-            self.kill_method(running, command)
+                self.record_start(fmri, 0)
+            self.run_null_method(running)
+        elif parse_kill_signal(command) is not None:
+            self.run_kill_method(running, command)
         else:
             self.launch(running, instance, command)
 
-    def null(self, running: Running) -> None:
+    def run_null_method(self, running: RunningMethod) -> None:
         """Complete a method that has no command.
 
         After such a stop method, remaining processes are left running (method_run).
@@ -118,9 +123,9 @@ class Methods:
             self.abandon(running.fmri)
         self.report(MethodDone(running.fmri, running.method, 0))
 
-    def kill_method(self, running: Running, command: str) -> None:
+    def run_kill_method(self, running: RunningMethod, command: str) -> None:
         """Run `:kill [-SIG]`: signal the whole service contract, then wait until it is empty."""
-        number = signal_of(command)
+        number = parse_kill_signal(command)
         if running.fmri not in self.primary or number is None:
             self.log(running.fmri, 'Invalid use of ":kill" as stop method for transient service.')
             self.report(MethodDone(running.fmri, running.method, 0, invalid=True))
@@ -128,9 +133,9 @@ class Methods:
         self.log(running.fmri, f"Executing {running.method} method (:kill).")
         self.contracts.signal(self.primary[running.fmri], number)
         self.set_deadline(running)
-        self.succeeded(running)
+        self.on_succeeded(running)
 
-    def launch(self, running: Running, instance: Instance, command: str) -> None:
+    def launch(self, running: RunningMethod, instance: Instance, command: str) -> None:
         fmri = running.fmri
         method = running.method
         try:
@@ -139,9 +144,9 @@ class Methods:
                 method=method,
                 service=instance.service.name,
                 instance=instance.name,
-                look=lambda other, group, name: self.look(instance, other, group, name),
+                look=lambda other, group, name: self.lookup_property(instance, other, group, name),
             )
-            program = self.program(instance, running, text)
+            program = self.build_program(instance, running, text)
         except (TokenInvalid, context_of.ContextInvalid) as error:
             self.log(fmri, str(error))
             self.report(MethodDone(fmri, method, 0, invalid=True))
@@ -159,27 +164,27 @@ class Methods:
         except OSError as failed:
             self.log(fmri, f"Couldn't fork to execute method {text}: {failed.strerror}")
             self.contracts.remove(running.contract)
-            self.let_go(running)
+            self.release_contract(running)
             is_temporary = failed.errno == errno.EAGAIN
             self.report(MethodDone(fmri, method, 1 if is_temporary else 0, invalid=not is_temporary))
             return
-        self.contracts.populated(running.contract)
+        self.contracts.is_populated(running.contract)
         self.pids[running.pid] = running
         if method == "start":
-            self.starts[fmri] = Start(running.pid)
+            self.starts[fmri] = StartRecord(running.pid)
         if running.child:
             self.children[running.pid] = fmri
-            self.note_start(fmri, 0)
+            self.record_start(fmri, 0)
             self.report(MethodDone(fmri, method, 0))
             return
         self.running[fmri] = running
         self.set_deadline(running)
 
-    def note_start(self, fmri: str, status: int) -> None:
+    def record_start(self, fmri: str, status: int) -> None:
         old = self.starts.get(fmri)
-        self.starts[fmri] = Start(old.pid if old is not None else 0, status, time.time_ns())
+        self.starts[fmri] = StartRecord(old.pid if old is not None else 0, status, time.time_ns())
 
-    def let_go(self, running: Running) -> None:
+    def release_contract(self, running: RunningMethod) -> None:
         """Abandon the contract of a finished method, which is not, or no longer, the service contract."""
         if running.primary:
             self.abandon(running.fmri)
@@ -187,14 +192,14 @@ class Methods:
             del self.transient[running.fmri]
             self.contracts.abandon(running.contract)
 
-    def set_deadline(self, running: Running) -> None:
+    def set_deadline(self, running: RunningMethod) -> None:
         limit = spec_of.timeout_s(running.view, running.method)
         if limit is not None and running.deadline is None:
             running.deadline = time.monotonic() + limit
 
-    def program(self, instance: Instance, running: Running, text: str) -> Program:
+    def build_program(self, instance: Instance, running: RunningMethod, text: str) -> Program:
         method = running.method
-        context = context_of.read(running.view, method)
+        context = context_of.read_context(running.view, method)
         if context.unmodelled:
             self.log(running.fmri, f"sunlab: without effect in this lab: {context.unmodelled}")
         environment = {
@@ -218,68 +223,68 @@ class Methods:
                 os.setgroups(context.groups)
                 os.setgid(context.gid)
                 os.setuid(context.uid)
-            os.chdir(context.folder)
+            os.chdir(context.directory)
 
         return Program([self.paths.shell, "-c", f"exec {text}"], environment, prepare)
 
     # --- process events
 
-    def exited(self, pid: int, code: int, number: int) -> None:
+    def on_exited(self, pid: int, code: int, number: int) -> None:
         """Handle a reaped child, which either exited with `code` or was killed by the signal `number`."""
         running = self.pids.pop(pid, None)
         if running is None:
             return
         if running.child:
-            self.child_exited(running, pid, code, number)
+            self.on_child_exited(running, pid, code, number)
             return
         if self.running.get(running.fmri) is not running:
             return
         if running.method == "start":
-            self.note_start(running.fmri, wait_status(code, number))
+            self.record_start(running.fmri, wait_status(code, number))
         if number:
             self.log(running.fmri, f'Method "{running.method}" failed due to signal {signal_name(number)}.')
-            self.notices.tell(
+            self.notices.log(
                 "warning", '%s: Method "%s" failed due to signal %s.', running.fmri, running.text, signal_name(number)
             )
         else:
             self.log(running.fmri, f'Method "{running.method}" exited with status {code}.')
             if code:
-                self.notices.tell(
+                self.notices.log(
                     "warning", '%s: Method "%s" failed with exit status %d.', running.fmri, running.text, code
                 )
         if number or code not in (0, MON_DEGRADE) or not running.primary:
-            self.let_go(running)  # processes that a failed start leaves behind keep running (method.c)
+            self.release_contract(running)  # processes that a failed start leaves behind keep running (method.c)
         if code or number:
-            self.done(running, MethodDone(running.fmri, running.method, code, number, running.timed_out))
+            self.finish(running, MethodDone(running.fmri, running.method, code, number, running.timed_out))
         else:
-            self.succeeded(running)
+            self.on_succeeded(running)
 
-    def child_exited(self, running: Running, pid: int, code: int, number: int) -> None:
+    def on_child_exited(self, running: RunningMethod, pid: int, code: int, number: int) -> None:
         fmri = self.children.pop(pid)
         if self.primary.get(fmri) == running.contract:
-            self.note_start(fmri, wait_status(code, number))
+            self.record_start(fmri, wait_status(code, number))
             self.report(ChildExited(fmri, code or 128 + number if number else code))
 
-    def succeeded(self, running: Running) -> None:
+    def on_succeeded(self, running: RunningMethod) -> None:
         """Complete a successful method.
 
         After a stop, the service's contract must also become empty within the rest of the timeout.
         """
         contract = self.primary.get(running.fmri)
         if running.method == "stop" and contract is not None:
-            if self.contracts.populated(contract):
+            if self.contracts.is_populated(contract):
                 running.emptying = True
                 self.running[running.fmri] = running
                 return
             del self.primary[running.fmri]
-        self.done(running, MethodDone(running.fmri, running.method, 0))
+        self.finish(running, MethodDone(running.fmri, running.method, 0))
 
-    def done(self, running: Running, outcome: MethodDone) -> None:
+    def finish(self, running: RunningMethod, outcome: MethodDone) -> None:
         self.running.pop(running.fmri, None)
-        self.ended[running.fmri] = outcome
+        self.last_results[running.fmri] = outcome
         self.report(outcome)
 
-    def emptied(self, contract: int) -> Optional[str]:
+    def on_contract_empty(self, contract: int) -> Optional[str]:
         """Handle a contract that has become empty.
 
         Return the instance whose service contract it was, or None if there is none or the instance was stopping.
@@ -291,11 +296,11 @@ class Methods:
         running = self.running.get(fmri)
         if running is not None and running.emptying:
             del self.primary[fmri]
-            self.done(running, MethodDone(fmri, running.method, 0, lingered=running.timed_out))
+            self.finish(running, MethodDone(fmri, running.method, 0, lingered=running.timed_out))
             return None  # the stop is complete; a fault event would hit the next start
         return fmri
 
-    def expire(self, now: float) -> None:
+    def kill_timed_out(self, now: float) -> None:
         """Kill the contracts of methods that have timed out."""
         for running in list(self.running.values()):
             if running.deadline is None or now < running.deadline or running.timed_out:
@@ -303,7 +308,7 @@ class Methods:
             running.timed_out = True
             contract = self.primary.get(running.fmri, 0) if running.emptying else running.contract
             self.log(running.fmri, f"Method or service exit timed out.  Killing contract {contract}.")
-            self.notices.tell(
+            self.notices.log(
                 "warning", "%s: Method or service exit timed out.  Killing contract %ld.", running.fmri, contract
             )
             self.contracts.signal(contract, signal.SIGKILL)
@@ -317,10 +322,10 @@ class Methods:
         if contract is not None:
             self.contracts.abandon(contract)
 
-    def deserted(self, fmri: str) -> bool:
+    def is_contract_empty(self, fmri: str) -> bool:
         """Return whether the instance has a service contract that is empty."""
         contract = self.primary.get(fmri)
-        return contract is not None and not self.contracts.populated(contract)
+        return contract is not None and not self.contracts.is_populated(contract)
 
     # --- helpers
 
@@ -328,7 +333,7 @@ class Methods:
         name = parse(fmri)
         return self.repository.instance(name) if name is not None else None
 
-    def look(self, instance: Instance, other: Optional[str], group: str, name: str) -> Optional[list[str]]:
+    def lookup_property(self, instance: Instance, other: Optional[str], group: str, name: str) -> Optional[list[str]]:
         """Return the values of a token's property from the running snapshot, or else from the current values; None if
         it is in neither.
         """
@@ -349,7 +354,7 @@ class Methods:
             file.write(f"[ {stamp} {text} ]\n")
 
 
-def _absent(view: Groups, method: str) -> str:
+def _describe_missing_method(view: Groups, method: str) -> str:
     """Return the log message for an undefined method, which counts as successful."""
     if method in view:
         return f"Method property '{method}/exec is not present."
@@ -358,7 +363,7 @@ def _absent(view: Groups, method: str) -> str:
     return f"Method property group '{method}' is not present."
 
 
-def signal_of(command: str) -> Optional[int]:
+def parse_kill_signal(command: str) -> Optional[int]:
     """Return the signal of `:kill [-SIG|-n]`, or None if the command does not have this form and so goes to
     the shell.
     """

@@ -10,17 +10,17 @@ from collections import deque
 from sunlab.smf.restarter.orders import MethodDone
 from sunlab.syslog.message import FACILITIES, LEVELS, LONG, id_of
 
-DOOR = "/dev/log"
+SYSLOG_SOCKET = "/dev/log"
 _SEE = "(see 'svcs -xv' for details)"
 
 
-class Notices:
-    def __init__(self, directory: str, door: str = DOOR) -> None:
+class StartdLog:
+    def __init__(self, directory: str, door: str = SYSLOG_SOCKET) -> None:
         self.path = os.path.join(directory, "svc.startd.log")
         self.door = door
         self.waiting: deque[bytes] = deque(maxlen=200)  # queued until syslogd listens, as the Solaris kernel does
 
-    def tell(self, level: str, form: str, *values: object) -> None:
+    def log(self, level: str, form: str, *values: object) -> None:
         """Log a message. `form` is the real svc.startd's printf(3C) format, from which the message ID is computed."""
         text = form.replace("%ld", "%d") % values
         stamp = time.strftime("%b %e %H:%M:%S")
@@ -44,7 +44,7 @@ class Notices:
                 self.waiting.popleft()
 
 
-def in_maintenance(aux: str, last: MethodDone | None) -> str | None:
+def describe_maintenance(aux: str, last: MethodDone | None) -> str | None:
     """Return log_transition()'s message for an instance that enters maintenance, or None if it logs nothing."""
     if aux == "restarting_too_quickly":
         prefix = "failed repeatedly: "

@@ -2,14 +2,14 @@
 
 from typing import NamedTuple, Union
 
-from sunlab.smf.restarter.spec import Spec
+from sunlab.smf.restarter.spec import InstanceSpec
 
 
 class Configured(NamedTuple):
     """The configuration of a new instance, or of one whose running snapshot or enabled state was read again."""
 
     fmri: str
-    spec: Spec
+    spec: InstanceSpec
     enabled: bool
 
 
@@ -31,11 +31,11 @@ class Enabled(NamedTuple):
     enabled: bool
 
 
-class Asked(NamedTuple):
+class ActionRequested(NamedTuple):
     """A request by an administrator or a service: restart, refresh, clear, restore, degraded or maintenance."""
 
     fmri: str
-    what: str
+    action: str
     aux: str = "none"
     immediate: bool = False
 
@@ -72,31 +72,31 @@ class ChildExited(NamedTuple):
     code: int
 
 
-class Woken(NamedTuple):
+class DelayExpired(NamedTuple):
     """The time of a `Delay` has passed."""
 
     fmri: str
 
 
-class Broken(NamedTuple):
+class InstanceBroken(NamedTuple):
     """svc.startd raised an exception for this instance, because its values are invalid."""
 
     fmri: str
 
 
-class Bound(NamedTuple):
+class RestarterBound(NamedTuple):
     """The delegated restarter of this name has connected (librestart(3LIB), restarter_bind_handle)."""
 
     fmri: str
 
 
-class Unbound(NamedTuple):
+class RestarterUnbound(NamedTuple):
     """The delegated restarter of this name has disconnected."""
 
     fmri: str
 
 
-class Reported(NamedTuple):
+class StateReported(NamedTuple):
     """A delegated restarter reports the state of an instance (restarter_set_states)."""
 
     fmri: str
@@ -105,7 +105,20 @@ class Reported(NamedTuple):
     aux: str
 
 
-Event = Union[Bound, Unbound, Reported, Broken, Loaded, Removed, Enabled, Asked, MethodDone, Fault, ChildExited, Woken]
+Event = Union[
+    RestarterBound,
+    RestarterUnbound,
+    StateReported,
+    InstanceBroken,
+    Loaded,
+    Removed,
+    Enabled,
+    ActionRequested,
+    MethodDone,
+    Fault,
+    ChildExited,
+    DelayExpired,
+]
 
 
 class Run(NamedTuple):
@@ -128,7 +141,7 @@ class State(NamedTuple):
     aux: str
 
 
-class TakeStart(NamedTuple):
+class TakeStartSnapshot(NamedTuple):
     """Take the snapshot `start`."""
 
     fmri: str
@@ -152,7 +165,7 @@ class Delay(NamedTuple):
     seconds: float
 
 
-class Tell(NamedTuple):
+class NotifyRestarter(NamedTuple):
     """Send an event to a delegated restarter: add, remove, enable, disable, start, stop, or an administrative request.
 
     `state` is the instance's current state, and `detail` is an auxiliary state.
@@ -160,10 +173,10 @@ class Tell(NamedTuple):
 
     fmri: str
     restarter: str
-    what: str
+    event: str
     enabled: bool
     state: str
     detail: str = ""
 
 
-Order = Union[Tell, Run, Abandon, State, TakeStart, Log, DisableTemporarily, Delay]
+Order = Union[NotifyRestarter, Run, Abandon, State, TakeStartSnapshot, Log, DisableTemporarily, Delay]

@@ -55,7 +55,7 @@ class Propagation:
             ):
                 self._take_offline(other)
 
-    def entered(self, unit: Unit, was_running: bool, cause: str) -> None:
+    def on_state_entered(self, unit: Unit, was_running: bool, cause: str) -> None:
         """Propagate a state that the restarter has reported. `cause` is the kind of stop that dependents see."""
         if unit.running:
             if not was_running:
@@ -68,7 +68,7 @@ class Propagation:
         if unit.state in ("disabled", "maintenance"):
             unit.to_disable = False
         if was_running and was_marked:
-            self._take_down_exposed(unit)
+            self._stop_marked_dependencies(unit)
         if was_running:
             self.stop_dependents(unit, cause)
         if unit.state != "uninitialized":
@@ -82,23 +82,29 @@ class Propagation:
     def stop_dependents(self, unit: Unit, cause: str) -> None:
         """Stop the running dependents whose restart_on covers this cause (propagate_stop)."""
         for vertex, dependency in list(self.graph.dependents(unit.fmri)):
-            if g.stops(dependency, cause) and vertex.running and not vertex.marked:
+            if g.is_stopped_by(dependency, cause) and vertex.running and not vertex.is_marked:
                 self.machine.send_stop(self.units[vertex.fmri], "error" if cause == "error" else "restart")
 
     def _restart_dependents(self, unit: Unit) -> None:
         """Restart the running dependents of a changed instance, and stop those that exclude it (propagate_start)."""
         for vertex, dependency in list(self.graph.dependents(unit.fmri)):
-            if vertex.running and not vertex.marked and (g.pulls(dependency) or dependency.grouping == "exclude_all"):
+            if (
+                vertex.running
+                and not vertex.is_marked
+                and (g.is_stopped_by_restart(dependency) or dependency.grouping == "exclude_all")
+            ):
                 self.machine.send_stop(self.units[vertex.fmri], "restart")
 
-    def _take_down_exposed(self, unit: Unit) -> None:
+    def _stop_marked_dependencies(self, unit: Unit) -> None:
         """Stop the marked dependencies of an instance that has gone down (offline_subtree_leaves)."""
-        for fmri in self.graph.requires(unit.fmri):
+        for fmri in self.graph.list_dependencies(unit.fmri):
             dependency = self.units[fmri]
             if not dependency.to_offline:
                 continue
             if not dependency.running and dependency.state != "offline":
-                self._take_down_exposed(dependency)  # an instance in maintenance stays there, although it was disabled
+                self._stop_marked_dependencies(
+                    dependency
+                )  # an instance in maintenance stays there, although it was disabled
             elif self.graph.is_leaf_of_subtree(fmri):
                 if dependency.to_disable:
                     self.machine.send_disable(dependency)

@@ -6,7 +6,7 @@ No I/O.
 from typing import NamedTuple, Optional
 
 from sunlab.smf.configd.fmri import MASTER, parse
-from sunlab.smf.configd.properties import NO_LIMIT, Groups, first, values
+from sunlab.smf.configd.properties import NO_LIMIT, Groups, first_value, values
 
 GROUPINGS = ("require_all", "require_any", "optional_all", "exclude_all")
 RESTART_ON = ("none", "error", "restart", "refresh")
@@ -21,7 +21,7 @@ class Dependency(NamedTuple):
     entities: tuple[str, ...]  # canonical FMRIs of services or instances, or file://localhost/PATH
 
 
-class Spec(NamedTuple):
+class InstanceSpec(NamedTuple):
     duration: str = "contract"  # contract, transient or child
     dependencies: tuple[Dependency, ...] = ()
     invalid: bool = False  # a dependency group cannot be read
@@ -39,36 +39,40 @@ _EVENTS = {
 }
 
 
-def read(view: Groups) -> Spec:
-    duration = first(view, "startd", "duration", "contract")
+def read_spec(view: Groups) -> InstanceSpec:
+    duration = first_value(view, "startd", "duration", "contract")
     dependencies = []
     invalid = False
     for name, group in view.items():
         if group.type == "dependency":
-            dependency = _dependency(view, name)
+            dependency = _read_dependency(view, name)
             invalid = invalid or dependency is None
             if dependency is not None:
                 dependencies.append(dependency)
-    ignored = first(view, "startd", "ignore_error").replace(" ", "").split(",")
-    events = frozenset(_EVENTS.get(first(view, "start", "restart_on", "all"), _EVENTS["all"])) - frozenset(ignored)
-    count, period = (_whole(first(view, "startd", f"critical_failure_{suffix}")) for suffix in ("count", "period"))
-    return Spec(
+    ignored = first_value(view, "startd", "ignore_error").replace(" ", "").split(",")
+    events = frozenset(_EVENTS.get(first_value(view, "start", "restart_on", "all"), _EVENTS["all"])) - frozenset(
+        ignored
+    )
+    count, period = (
+        _parse_count(first_value(view, "startd", f"critical_failure_{suffix}")) for suffix in ("count", "period")
+    )
+    return InstanceSpec(
         duration=DURATIONS.get(duration, "contract"),
         dependencies=tuple(dependencies),
         invalid=invalid,
         events=events,
-        timeout_retry=first(view, "startd", "timeout_retry", "true") == "true",
+        timeout_retry=first_value(view, "startd", "timeout_retry", "true") == "true",
         critical=(count, float(period)) if count and period else None,
-        restarter=first(view, "general", "restarter") or MASTER,
-        stopped_by_kill=first(view, "stop", "exec").startswith(":kill"),
+        restarter=first_value(view, "general", "restarter") or MASTER,
+        stopped_by_kill=first_value(view, "stop", "exec").startswith(":kill"),
     )
 
 
-def _dependency(view: Groups, name: str) -> Optional[Dependency]:
+def _read_dependency(view: Groups, name: str) -> Optional[Dependency]:
     """Read one dependency group. Return None if its grouping, its restart_on or an FMRI is invalid."""
-    grouping = first(view, name, "grouping")
-    restart_on = first(view, name, "restart_on")
-    kind = first(view, name, "type")
+    grouping = first_value(view, name, "grouping")
+    restart_on = first_value(view, name, "restart_on")
+    kind = first_value(view, name, "type")
     entities = []
     for text in values(view, name, "entities"):
         if text.startswith("file:"):
@@ -85,12 +89,12 @@ def _dependency(view: Groups, name: str) -> Optional[Dependency]:
     return Dependency(name, grouping, restart_on, tuple(entities))
 
 
-def _whole(text: str) -> Optional[int]:
+def _parse_count(text: str) -> Optional[int]:
     """Parse a whole number. Return None if the property is absent or not a number, which counts as absent."""
     return int(text) if text.isdigit() else None
 
 
 def timeout_s(view: Groups, method: str) -> Optional[float]:
     """Return the method's timeout in seconds, or None if it has none (0, -1, no property, or not a number)."""
-    text = first(view, method, "timeout_seconds", "0")
-    return None if text == NO_LIMIT else _whole(text) or None
+    text = first_value(view, method, "timeout_seconds", "0")
+    return None if text == NO_LIMIT else _parse_count(text) or None

@@ -20,7 +20,7 @@ class Throttle(NamedTuple):
     # this many failed exits of a child service, at more than one a second, delay its next start by 1 s
     child_count: int
 
-    def critical(self, start_times: list[float], own_limit: Optional[tuple[int, float]]) -> bool:
+    def is_exceeded(self, start_times: list[float], own_limit: Optional[tuple[int, float]]) -> bool:
         """Return whether the instance is restarting too quickly.
 
         `start_times` holds all attempts since the counter was reset, the current one last. `own_limit` is the
@@ -32,5 +32,5 @@ class Throttle(NamedTuple):
         return len(start_times) >= count and start_times[-1] - start_times[-count] < span
 
 
-def of(platform: Platform) -> Throttle:
+def throttle_for(platform: Platform) -> Throttle:
     return Throttle(platform.starts, platform.starts_within_s, platform.child_count)

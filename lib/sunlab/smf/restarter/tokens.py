@@ -5,17 +5,17 @@ No I/O.
 
 from typing import Callable, Optional, Sequence
 
-from sunlab.smf.configd.properties import token_quoted
+from sunlab.smf.configd.properties import quote_for_token
 
 
 class TokenInvalid(Exception):
     """A token is unknown, or names a property that does not exist (EINVAL in svc.startd)."""
 
 
-Look = Callable[[Optional[str], str, str], Optional[Sequence[str]]]
+PropertyLookup = Callable[[Optional[str], str, str], Optional[Sequence[str]]]
 
 
-def expand(text: str, *, method: str, service: str, instance: str, look: Look) -> str:
+def expand(text: str, *, method: str, service: str, instance: str, look: PropertyLookup) -> str:
     """Expand the tokens in `text`. Raise `TokenInvalid` for an invalid token.
 
     `look(fmri or None, group, property)` returns the values of a property, or None.
@@ -38,7 +38,7 @@ def expand(text: str, *, method: str, service: str, instance: str, look: Look) -
             end = text.find("}", position)
             if end < 0:
                 raise TokenInvalid(f'"{text[position:]}" has no closing brace')
-            parts.append(_property(text[position + 2 : end], look))
+            parts.append(_expand_property(text[position + 2 : end], look))
             position = end + 1
         elif text[position + 1 : position + 2] in simple_tokens and position + 1 < len(text):
             parts.append(simple_tokens[text[position + 1]])
@@ -48,7 +48,7 @@ def expand(text: str, *, method: str, service: str, instance: str, look: Look) -
     return "".join(parts)
 
 
-def _property(token: str, look: Look) -> str:
+def _expand_property(token: str, look: PropertyLookup) -> str:
     separator = " "
     if token[-1:] in (",", ":"):
         separator = token[-1]
@@ -60,4 +60,4 @@ def _property(token: str, look: Look) -> str:
     values = look(fmri, group if slash else "application", name)
     if values is None:
         raise TokenInvalid(f'no property "{token}"')
-    return separator.join(token_quoted(v) for v in values)
+    return separator.join(quote_for_token(v) for v in values)

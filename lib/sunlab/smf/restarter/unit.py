@@ -4,7 +4,7 @@ from typing import Callable, Mapping
 
 from sunlab.smf.restarter.graph import Vertex
 from sunlab.smf.restarter.orders import MethodDone
-from sunlab.smf.restarter.spec import Spec
+from sunlab.smf.restarter.spec import InstanceSpec
 
 FATAL = (95, 96, 99, 100)  # exit statuses that are not retried (smf_method(7), Exiting and Exit Status)
 
@@ -12,7 +12,7 @@ FATAL = (95, 96, 99, 100)  # exit statuses that are not retried (smf_method(7), 
 class Unit(Vertex):
     """An instance with its restarter state."""
 
-    def __init__(self, fmri: str, spec: Spec, enabled: bool) -> None:
+    def __init__(self, fmri: str, spec: InstanceSpec, enabled: bool) -> None:
         super().__init__(fmri, spec, enabled)
         self.next = "none"
         self.aux = "none"
@@ -22,13 +22,13 @@ class Unit(Vertex):
         self.failures = 0  # consecutive failures of the current method
         self.starts: list[float] = []
         self.exits: list[float] = []  # failed exits of a child service
-        self.waiting: list[Callable[[], None]] = []
+        self.deferred: list[Callable[[], None]] = []
         self.delayed = False
         self.cycle = False
-        self.told = ""  # the last event sent to a delegated restarter
+        self.last_event_sent = ""  # the last event sent to a delegated restarter
 
     @property
-    def moving(self) -> bool:
+    def in_transition(self) -> bool:
         return self.next != "none"
 
     @property
@@ -36,7 +36,7 @@ class Unit(Vertex):
         return self.next in ("offline", "disabled", "maintenance")
 
 
-def verdict(result: MethodDone, exits: Mapping[int, str]) -> str:
+def classify_result(result: MethodDone, exits: Mapping[int, str]) -> str:
     """Classify a method's result as ok, failed (may be retried) or fatal, or by `exits` for a start or refresh method.
 
     `exits` gives one of: nodaemon (success, and no process is watched), degraded (success with problems) or disable

@@ -5,7 +5,7 @@ import time
 from typing import TYPE_CHECKING, Collection, Iterator
 
 from sunlab.smf.configd.fmri import MASTER, parse
-from sunlab.smf.configd.properties import READABLE, Groups, first, quoted, values
+from sunlab.smf.configd.properties import NEEDS_QUOTES, Groups, first_value, quote_for_display, values
 from sunlab.smf.configd.repository import Instance
 from sunlab.smf.restarter.graph import service_of
 from sunlab.smf.restarter.spec import FILE
@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 
 
 def common_name(instance: Instance) -> str:
-    return first(instance.current(), "tm_common_name", "C")
+    return first_value(instance.current(), "tm_common_name", "C")
 
 
-def named(startd: "Startd", entity: str) -> list[Instance]:
+def resolve_entity(startd: "Startd", entity: str) -> list[Instance]:
     """Return the instances that an entity in a dependency stands for."""
     name = parse(entity)
     if name is None:
@@ -36,11 +36,11 @@ def dependency_groups(view: Groups) -> list[str]:
 def dependency_entities(view: Groups) -> Iterator[str]:
     """Yield the entities of all dependencies except exclude_all ones (walk_dependencies)."""
     for name in dependency_groups(view):
-        if first(view, name, "grouping", "exclude_all") != "exclude_all":
+        if first_value(view, name, "grouping", "exclude_all") != "exclude_all":
             yield from values(view, name, "entities")
 
 
-def dependencies(startd: "Startd", instance: Instance, instances: list[Instance], success: bool) -> bool:
+def collect_dependencies(startd: "Startd", instance: Instance, instances: list[Instance], success: bool) -> bool:
     """Add the instance's dependencies to `instances`, and return whether svcs -d is successful so far
     (list_svc_or_inst_fmri).
 
@@ -48,7 +48,7 @@ def dependencies(startd: "Startd", instance: Instance, instances: list[Instance]
     """
     for entity in dependency_entities(instance.running()):
         name = parse(entity)
-        instances += named(startd, entity)
+        instances += resolve_entity(startd, entity)
         if name is None:
             success = False
         elif name.instance is None:
@@ -56,7 +56,7 @@ def dependencies(startd: "Startd", instance: Instance, instances: list[Instance]
     return success
 
 
-class Dependents:
+class DependentIndex:
     """An index of the dependents of each instance and service, built by reading every instance once."""
 
     def __init__(self, startd: "Startd") -> None:
@@ -65,7 +65,7 @@ class Dependents:
             for cited in {str(parse(e)) for e in dependency_entities(other.running())}:
                 self._citing.setdefault(cited, []).append(other)
 
-    def of(self, instance: Instance) -> list[Instance]:
+    def find_dependents(self, instance: Instance) -> list[Instance]:
         own = str(instance.fmri)
         dependents = self._citing.get(own, []) + self._citing.get(service_of(own), [])
         return list({id(dependent): dependent for dependent in dependents}.values())
@@ -78,50 +78,52 @@ def entity_state(startd: "Startd", entity: str) -> str:
         return "online" if os.path.exists(path) else "absent"
     if parse(entity) is None:
         return "invalid"
-    instances = named(startd, entity)
+    instances = resolve_entity(startd, entity)
     if len(instances) != 1:
         return "multiple" if instances else "absent"
-    return first(instances[0].groups, "restarter", "state", "uninitialized")
+    return first_value(instances[0].groups, "restarter", "state", "uninitialized")
 
 
-def full(startd: "Startd", instance: Instance, options: Collection[str]) -> Iterator[str]:
+def format_details(startd: "Startd", instance: Instance, options: Collection[str]) -> Iterator[str]:
     """Yield the lines of svcs -l for these options."""
     groups = instance.groups
     view = instance.running()
-    general = first(groups, "general", "enabled", "false")
-    override = first(groups, "general_ovr", "enabled")
+    general = first_value(groups, "general", "enabled", "false")
+    override = first_value(groups, "general_ovr", "enabled")
     enabled = override or general
-    yield _key("fmri", str(instance.fmri))
+    yield _format_field("fmri", str(instance.fmri))
     if common_name(instance):
-        yield _key("name", common_name(instance))
+        yield _format_field("name", common_name(instance))
     if "z" in options or "Z" in options:
-        yield _key("zone", startd.zone)
-    yield _key("enabled", enabled + (" (temporary)" if override and override != general else ""))
-    comment = first(groups, "general_ovr" if override else "general", "comment")
+        yield _format_field("zone", startd.zone)
+    yield _format_field("enabled", enabled + (" (temporary)" if override and override != general else ""))
+    comment = first_value(groups, "general_ovr" if override else "general", "comment")
     if comment:
-        yield _key("comment", comment)
-    yield _key("state", first(groups, "restarter", "state", "-"))
-    yield _key("next_state", first(groups, "restarter", "next_state", "none"))
-    moment = float(first(groups, "restarter", "state_timestamp", "0"))
-    yield _key("state_time", time.strftime("%a %b %e %H:%M:%S %Y", time.localtime(moment)))
+        yield _format_field("comment", comment)
+    yield _format_field("state", first_value(groups, "restarter", "state", "-"))
+    yield _format_field("next_state", first_value(groups, "restarter", "next_state", "none"))
+    moment = float(first_value(groups, "restarter", "state_timestamp", "0"))
+    yield _format_field("state_time", time.strftime("%a %b %e %H:%M:%S %Y", time.localtime(moment)))
     if "restarter" in groups:
-        yield _key("logfile", first(groups, "restarter", "logfile"))
-    yield _key("restarter", first(view, "general", "restarter", MASTER))
+        yield _format_field("logfile", first_value(groups, "restarter", "logfile"))
+    yield _format_field("restarter", first_value(view, "general", "restarter", MASTER))
     contracts = values(groups, "restarter", "contract")
-    if first(groups, "restarter", "start_method_waitstatus") or contracts:
-        yield _key("contract_id", "".join(f"{c} " for c in contracts))
+    if first_value(groups, "restarter", "start_method_waitstatus") or contracts:
+        yield _format_field("contract_id", "".join(f"{c} " for c in contracts))
     for name in dependency_groups(view):
         entities = "".join(f" {e} ({entity_state(startd, e)})" for e in values(view, name, "entities"))
-        yield _key("dependency", f"{first(view, name, 'grouping')}/{first(view, name, 'restart_on')}{entities}")
+        yield _format_field(
+            "dependency", f"{first_value(view, name, 'grouping')}/{first_value(view, name, 'restart_on')}{entities}"
+        )
     if "p" in options:
         for contract in contracts:
             for pid in sorted(startd.contracts.members(int(contract))):
-                yield _key("process", f"{pid} {_arguments(pid)}")
+                yield _format_field("process", f"{pid} {_read_process_arguments(pid)}")
     if "v" in options:
-        yield from _application(view)
+        yield from _format_application_groups(view)
 
 
-def _application(view: Groups) -> Iterator[str]:
+def _format_application_groups(view: Groups) -> Iterator[str]:
     """Yield application properties as print_application_properties() prints them, with a space after each unquoted
     value.
     """
@@ -129,15 +131,15 @@ def _application(view: Groups) -> Iterator[str]:
         if group.type == "application":
             yield f"{name} (application)"
             for prop, value in group.props.items():
-                text = "".join(quoted(v) if READABLE & set(v) else f"{v} " for v in value.values)
+                text = "".join(quote_for_display(v) if NEEDS_QUOTES & set(v) else f"{v} " for v in value.values)
                 yield f"{name}/{prop} ({value.type}) = {text}"
 
 
-def _key(name: str, text: str) -> str:
+def _format_field(name: str, text: str) -> str:
     return f"{name:<12} {text}"
 
 
-def _arguments(pid: int) -> str:
+def _read_process_arguments(pid: int) -> str:
     try:
         with open(f"/proc/{pid}/cmdline", "rb") as file:
             return file.read().replace(b"\0", b" ").decode(errors="replace").strip()[:79]  # pr_psargs

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Optional
 from sunlab.smf.configd import complete
 from sunlab.smf.configd.authorise import Caller
 from sunlab.smf.configd.fmri import GOALS
-from sunlab.smf.configd.properties import Group, Prop, first
+from sunlab.smf.configd.properties import Group, Prop, first_value
 from sunlab.smf.configd.repository import Instance
-from sunlab.smf.milestone import NAMES, enabled, without_override
-from sunlab.smf.options import Usage, act_on, flags, split
-from sunlab.smf.restarter.orders import Asked, Enabled
+from sunlab.smf.milestone import NAMES, clear_override, is_enabled
+from sunlab.smf.options import UsageError, apply_to_operands, options_by_letter, parse_options
+from sunlab.smf.restarter.orders import ActionRequested, Enabled
 
 if TYPE_CHECKING:
     from sunlab.platform import Platform
@@ -39,7 +39,7 @@ COMMENT_MAX = 1024
 STATES = ("uninitialized", "maintenance", "offline", "disabled", "online", "degraded")
 
 
-def letters(platform: "Platform") -> dict[str, str]:
+def subcommand_options(platform: "Platform") -> dict[str, str]:
     """Return the subcommands of this platform, each with its getopt letters."""
     comment = "c:" if platform.selects_by_state else ""
     subcommands = {
@@ -59,38 +59,38 @@ def letters(platform: "Platform") -> dict[str, str]:
 
 
 def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
-    known = letters(startd.platform)
+    known = subcommand_options(startd.platform)
     try:
         zones = "z:Z" if startd.platform.smf_zone_options else ""
-        pairs, rest = split(request.args, "v" + zones + ("S:" if startd.platform.selects_by_state else ""))
-        outer = flags(pairs)
+        pairs, rest = parse_options(request.args, "v" + zones + ("S:" if startd.platform.selects_by_state else ""))
+        outer = options_by_letter(pairs)
         if not rest or rest[0] not in known:
-            raise Usage()
-        pairs, operands = split(rest[1:], known[rest[0]])
-        options = flags(pairs)
-        check(rest[0], options, operands, outer)
-    except Usage as error:
+            raise UsageError()
+        pairs, operands = parse_options(rest[1:], known[rest[0]])
+        options = options_by_letter(pairs)
+        check_arguments(rest[0], options, operands, outer)
+    except UsageError as error:
         usage = MILESTONE_USAGE if request.args[:1] == ["milestone"] else USAGE
         reply.err((f"svcadm: {error}\n" if str(error) else "") + usage)
         return 2
-    admin = Admin(startd, request, reply, options, "v" in outer)
-    return admin.carry_out(rest[0], operands, outer.get("S"))
+    admin = SvcadmCommand(startd, request, reply, options, "v" in outer)
+    return admin.execute(rest[0], operands, outer.get("S"))
 
 
-def check(command: str, options: dict[str, str], operands: list[str], outer: dict[str, str]) -> None:
-    """Raise `Usage` if the options and operands do not fit the subcommand."""
+def check_arguments(command: str, options: dict[str, str], operands: list[str], outer: dict[str, str]) -> None:
+    """Raise `UsageError` if the options and operands do not fit the subcommand."""
     if command == "goals" and ("c" in options) != bool(operands):
         return
     if outer.get("S", STATES[0]) not in STATES:
-        raise Usage(f"invalid state '{outer['S']}'")
+        raise UsageError(f"invalid state '{outer['S']}'")
     if "T" in options and ("s" not in options or not options["T"].strip().isdigit()):
-        raise Usage()
+        raise UsageError()
     least = {"mark": 2}.get(command, 1) - ("S" in outer)
     if len(operands) < least or ("S" in outer and len(operands) > least) or command == "goals":
-        raise Usage()
+        raise UsageError()
 
 
-class Admin:
+class SvcadmCommand:
     """One svcadm command."""
 
     def __init__(
@@ -104,7 +104,7 @@ class Admin:
         self.verbose = verbose
         self.caller = Caller(request.uid)
 
-    def carry_out(self, command: str, operands: list[str], state: Optional[str]) -> int:
+    def execute(self, command: str, operands: list[str], state: Optional[str]) -> int:
         if len(self.options.get("c", "")) >= COMMENT_MAX:
             self.reply.err("svcadm: disable -c comment too long.")
             return 1
@@ -141,11 +141,11 @@ class Admin:
             return act(instance)
 
         if state is not None:
-            instances = [i for i in self.repository.instances() if first(i.groups, "restarter", "state") == state]
+            instances = [i for i in self.repository.instances() if first_value(i.groups, "restarter", "state") == state]
             return max([act_if_allowed(instance) or 0 for instance in instances], default=0)
-        return act_on(self.repository, operands, self.reply, "svcadm", act_if_allowed)
+        return apply_to_operands(self.repository, operands, self.reply, "svcadm", act_if_allowed)
 
-    def say(self, instance: Instance, text: str) -> None:
+    def print_verbose(self, instance: Instance, text: str) -> None:
         if self.verbose:
             self.reply.out(text.replace("%", str(instance.fmri)))
 
@@ -155,9 +155,9 @@ class Admin:
         if "r" not in self.options:
             self.set_enabled(instance, True)
             return None
-        from sunlab.smf.tools.requires import what_it_requires
+        from sunlab.smf.tools.requires import find_required_instances
 
-        for name in what_it_requires(self.startd, instance, self.reply):
+        for name in find_required_instances(self.startd, instance, self.reply):
             if not self.caller.may_enable(name, "t" in self.options):
                 self.reply.err(f"svcadm: {name.fmri}: Permission denied.")
                 return 1
@@ -183,26 +183,28 @@ class Admin:
                 repository.put(instance, "general", "enabled", Prop("boolean", ("false",)))
             instance.groups["general_ovr"] = Group("framework", {"enabled": value}, persistent=False)
         else:
-            without_override(instance)
+            clear_override(instance)
             if instance.groups["general"].props.get("enabled") != value:
                 repository.put(instance, "general", "enabled", value)
-        self.comment(instance, wanted, "general_ovr" if temporary else "general")
+        self.set_comment(instance, wanted, "general_ovr" if temporary else "general")
         word = "enabled" if wanted else "disabled"
-        self.say(instance, f"% temporarily {word}." if temporary else f"% {word}.")
+        self.print_verbose(instance, f"% temporarily {word}." if temporary else f"% {word}.")
         if "restarter" not in instance.groups:
             self.startd.load([instance.fmri])  # it has general/enabled now
-        self.startd.queue.append(Enabled(str(instance.fmri), enabled(instance)))
+        self.startd.queue.append(Enabled(str(instance.fmri), is_enabled(instance)))
 
-    def comment(self, instance: Instance, wanted: bool, group: str) -> None:
+    def set_comment(self, instance: Instance, wanted: bool, group: str) -> None:
         if not wanted and "c" in self.options:
             self.repository.put(instance, group, "comment", Prop("astring", (self.options["c"],)))
-        elif first(instance.groups, group, "comment"):
+        elif first_value(instance.groups, group, "comment"):
             props = {n: p for n, p in instance.groups[group].props.items() if n != "comment"}
             self.repository.put_group(instance, group, instance.groups[group]._replace(props=props))
 
     # --- requests to the restarter
 
-    def ask(self, instance: Instance, what: str, prop: str, aux: str = "none", immediate: bool = False) -> None:
+    def request_action(
+        self, instance: Instance, what: str, prop: str, aux: str = "none", immediate: bool = False
+    ) -> None:
         """Record a request in restarter_actions, report it with -v, and queue it for svc.startd."""
         old = instance.groups.get("restarter_actions", Group("framework", {}, persistent=False))
         now = time.time_ns()
@@ -212,44 +214,44 @@ class Admin:
             "auxiliary_tty": Prop("boolean", ("true" if self.request.terminal else "false",)),
         }
         instance.groups["restarter_actions"] = old._replace(props=props)
-        self.say(instance, f"Action {prop} set for %.")
-        self.startd.queue.append(Asked(str(instance.fmri), what, aux, immediate))
+        self.print_verbose(instance, f"Action {prop} set for %.")
+        self.startd.queue.append(ActionRequested(str(instance.fmri), what, aux, immediate))
 
     def restart(self, instance: Instance) -> Optional[int]:
         contract = self.startd.methods.primary.get(str(instance.fmri))
         if "d" in self.options:
-            self.say(instance, "Action dodump set for %.")
+            self.print_verbose(instance, "Action dodump set for %.")
             if contract is not None:
                 self.startd.contracts.signal(contract, signal.SIGABRT)
-        self.ask(instance, "restart", "restart")
+        self.request_action(instance, "restart", "restart")
         return None
 
     def refresh(self, instance: Instance) -> Optional[int]:
         self.startd.refresh([instance.fmri])
-        self.ask(instance, "refresh", "refresh")
+        self.request_action(instance, "refresh", "refresh")
         return None
 
-    def asked_by(self) -> str:
+    def request_aux_state(self) -> str:
         return "administrative_request" if self.request.terminal else "service_request"
 
     def mark(self, instance: Instance) -> Optional[int]:
         # -I and -t are parsed but have no effect, as in illumos.
-        self.ask(instance, "maintenance", "maint_on", self.asked_by())
+        self.request_action(instance, "maintenance", "maint_on", self.request_aux_state())
         return None
 
     def degrade(self, instance: Instance) -> Optional[int]:
-        if first(instance.groups, "restarter", "state") != "online":
+        if first_value(instance.groups, "restarter", "state") != "online":
             self.reply.err(f'svcadm: Instance "{instance.fmri}" is not online.')
             return 1
-        self.ask(instance, "degraded", "degraded", self.asked_by())
+        self.request_action(instance, "degraded", "degraded", self.request_aux_state())
         return None
 
     def clear(self, instance: Instance) -> Optional[int]:
-        state = first(instance.groups, "restarter", "state")
+        state = first_value(instance.groups, "restarter", "state")
         if state == "degraded":
-            self.ask(instance, "restore", "restore")
+            self.request_action(instance, "restore", "restore")
         elif state == "maintenance":
-            self.ask(instance, "clear", "maint_off")
+            self.request_action(instance, "clear", "maint_off")
         else:
             self.reply.err(f'svcadm: Instance "{instance.fmri}" is not in a maintenance or degraded state.')
             return 1
@@ -264,19 +266,19 @@ class Admin:
         """
         from sunlab.smf import milestone
 
-        name = milestone.named(wanted)
+        name = milestone.resolve_milestone(wanted)
         if name is None:
             self.reply.err(f'"{wanted}" is not a valid major milestone.\n{MILESTONE_USAGE}')
             return 2
-        master = milestone.master(self.repository)
+        master = milestone.find_master_restarter(self.repository)
         if master is None or not self.caller.may_act(master):
             self.reply.err("svcadm: svc:/system/svc/restarter:default: Permission denied.")
             return 1
         group = "options" if "d" in self.options else "options_ovr"
-        milestone.note(self.repository, master, name, group)
+        milestone.record_milestone(self.repository, master, name, group)
         if group == "options":
             master.groups.pop("options_ovr", None)
-        milestone.go(self.startd, name)
+        milestone.enter_milestone(self.startd, name)
         return 0
 
     def goals(self, operands: list[str]) -> int:
@@ -285,7 +287,7 @@ class Admin:
         """
         from sunlab.smf import milestone
 
-        goal = milestone.goals(self.repository)
+        goal = milestone.find_goals_milestone(self.repository)
         if goal is None or not self.caller.may_enable(goal, False):
             self.reply.err(f"svcadm: {GOALS}: Permission denied.")
             return 1
@@ -295,10 +297,10 @@ class Admin:
             chosen.append(str(instance.fmri))
             return None
 
-        status = act_on(self.repository, operands, self.reply, "svcadm", choose)
+        status = apply_to_operands(self.repository, operands, self.reply, "svcadm", choose)
         if not status:
             entities: tuple[str, ...] = tuple(chosen) or milestone.INSTALLED_GOALS
             self.repository.put(goal, "goals", "entities", Prop("fmri", entities))
             self.startd.refresh([goal.fmri])
-            self.ask(goal, "clear", "maint_off")
+            self.request_action(goal, "clear", "maint_off")
         return status

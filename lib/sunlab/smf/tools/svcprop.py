@@ -3,11 +3,11 @@
 from typing import TYPE_CHECKING, Iterator, NamedTuple
 
 from sunlab.smf.configd.authorise import Caller
-from sunlab.smf.configd.fmri import is_glob, matches, matches_service, parse
-from sunlab.smf.configd.properties import Group, Groups, Prop, compose, shell_quoted
+from sunlab.smf.configd.fmri import is_glob, matches_instance, matches_service, parse
+from sunlab.smf.configd.properties import Group, Groups, Prop, compose, quote_for_shell
 from sunlab.smf.configd.repository import Entity, Instance, Service
-from sunlab.smf.options import Usage, flags, split
-from sunlab.smf.request import Waiting
+from sunlab.smf.options import UsageError, options_by_letter, parse_options
+from sunlab.smf.request import PendingReply
 
 if TYPE_CHECKING:
     from sunlab.smf.interface import Startd
@@ -18,7 +18,7 @@ USAGE = """Usage: svcprop [-fqtv] [-C | -c | -s snapshot] [-z zone] [-p [name/]n
 PROPERTIES = "/:properties/"
 
 
-class Wrong(Exception):
+class SvcpropError(Exception):
     """svcprop fails. The message is printed on stderr."""
 
     def __init__(self, text: str, status: int = 1) -> None:
@@ -42,9 +42,9 @@ class Target(NamedTuple):
 def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
     try:
         platform_letters = ("l:" if startd.platform.layers else "") + ("z:" if startd.platform.smf_zone_options else "")
-        pairs, operands = split(request.args, "Ccfp:qs:tvw" + platform_letters)
-        options = flags(pairs)
-        wanted = [_wanted(value) for name, value in pairs if name == "-p"]
+        pairs, operands = parse_options(request.args, "Ccfp:qs:tvw" + platform_letters)
+        options = options_by_letter(pairs)
+        wanted = [_parse_property_option(value) for name, value in pairs if name == "-p"]
         if startd.platform.svcprop_reverses:
             wanted.reverse()  # add_prop puts each at the head of its list
         if (
@@ -52,48 +52,48 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
             or len(set(options) & {"C", "c", "s", "w"}) > 1
             or ("w" in options and (len(wanted) > 1 or len(operands) > 1))
         ):
-            raise Usage()
+            raise UsageError()
         if "l" in options:
             return max(
                 [
-                    _layers(one.entity, wanted, options["l"], reply)
-                    for one in _targets(startd, operands, False, options, reply)[0]
+                    _print_layers(one.entity, wanted, options["l"], reply)
+                    for one in _resolve_operands(startd, operands, False, options, reply)[0]
                 ],
                 default=1,
             )
-        targets, all_matched = _targets(startd, operands, "w" in options, options, reply)
-        printer = Told(options, wanted, len(targets), Caller(request.uid), reply)
+        targets, all_matched = _resolve_operands(startd, operands, "w" in options, options, reply)
+        printer = PropertyPrinter(options, wanted, len(targets), Caller(request.uid), reply)
         if "w" in options:
             return _wait(startd, targets, printer)
         for target in targets:
             printer.show(target)
-        return 0 if all_matched and printer.good else 1
-    except Usage as error:
+        return 0 if all_matched and printer.all_found else 1
+    except UsageError as error:
         reply.err((f"svcprop: {error}\n" if str(error) else "") + USAGE)
         return 2
-    except Wrong as error:
+    except SvcpropError as error:
         if "q" not in options or error.status == 2:
             reply.err(f"svcprop: {error}")
         return error.status
 
 
-def _wanted(text: str) -> tuple[str, ...]:
-    """Split the argument of -p into its components. Raise `Usage` or `Wrong` if it is invalid."""
+def _parse_property_option(text: str) -> tuple[str, ...]:
+    """Split the argument of -p into its components. Raise `UsageError` or `SvcpropError` if it is invalid."""
     from sunlab.smf.configd.fmri import COMPONENT
 
     parts = tuple(text.split("/"))
     if len(parts) > 2:
-        raise Usage(f"-p argument `{text}' has too many components.")
+        raise UsageError(f"-p argument `{text}' has too many components.")
     for part in parts:
         if not COMPONENT.fullmatch(part):
-            raise Wrong(f"Invalid component name `{part}'.", 2)
+            raise SvcpropError(f"Invalid component name `{part}'.", 2)
     return parts
 
 
 # --- operands
 
 
-def _targets(
+def _resolve_operands(
     startd: "Startd", operands: list[str], single: bool, options: dict[str, str], reply: "Reply"
 ) -> tuple[list[Target], bool]:
     """Return the targets of the operands, each once, and whether every operand matched.
@@ -103,10 +103,10 @@ def _targets(
     targets: dict[Target, None] = {}
     all_matched = True
     for pattern in operands:
-        matching = list(_meant(startd, pattern))
+        matching = list(_match_targets(startd, pattern))
         if len(matching) > 1 and single:
             listed = "".join(f"\n    {target}" for target in matching)
-            raise Wrong(f"Pattern '{pattern}' matches multiple instances:{listed}")
+            raise SvcpropError(f"Pattern '{pattern}' matches multiple instances:{listed}")
         if not matching:
             all_matched = False
             if "q" not in options:
@@ -115,7 +115,7 @@ def _targets(
     return list(targets), all_matched
 
 
-def _meant(startd: "Startd", pattern: str) -> Iterator[Target]:
+def _match_targets(startd: "Startd", pattern: str) -> Iterator[Target]:
     """Yield the targets of a pattern.
 
     A service's full FMRI means the service; any other pattern means its instances (SCF_WALK_EXPLICIT).
@@ -131,7 +131,7 @@ def _meant(startd: "Startd", pattern: str) -> Iterator[Target]:
             yield Target(entity, group, prop)
         return
     for service in startd.repository.services.values():
-        instances = [i for i in service.instances.values() if matches(pattern, service.name, i.name)]
+        instances = [i for i in service.instances.values() if matches_instance(pattern, service.name, i.name)]
         yield from map(Target, instances)
         if not instances and matches_service(pattern, service.name):
             yield Target(service)
@@ -140,11 +140,11 @@ def _meant(startd: "Startd", pattern: str) -> Iterator[Target]:
 # --- views
 
 
-def _view(entity: Entity, options: dict[str, str]) -> Groups:
-    """Return the groups that the options select. Raise `Wrong` if the snapshot does not exist."""
+def _select_view(entity: Entity, options: dict[str, str]) -> Groups:
+    """Return the groups that the options select. Raise `SvcpropError` if the snapshot does not exist."""
     if isinstance(entity, Service):
         if "s" in options:
-            raise Wrong("Only instances have snapshots.")
+            raise SvcpropError("Only instances have snapshots.")
         return entity.groups
     if "C" in options:
         return entity.groups
@@ -154,12 +154,12 @@ def _view(entity: Entity, options: dict[str, str]) -> Groups:
         return entity.running()
     snapshot = entity.snapshots.get(options["s"])
     if snapshot is None:
-        raise Wrong("No such snapshot.")
+        raise SvcpropError("No such snapshot.")
     # Non-persistent groups are not listed with a snapshot, but can be requested by name.
     return compose(snapshot.instance, snapshot.service)
 
 
-class Told:
+class PropertyPrinter:
     """Prints properties. Names and types are included if there are several entities, or once a whole group has been
     printed.
     """
@@ -173,70 +173,70 @@ class Told:
         self.reply = reply
         self.full = "f" in options or count > 1
         self.typed = "t" in options or self.full or len({len(parts) for parts in wanted}) > 1
-        self.good = True
+        self.all_found = True
 
     def show(self, target: Target) -> None:
-        """Print a target. Raise `Usage` or `Wrong` if it cannot be printed with these options."""
+        """Print a target. Raise `UsageError` or `SvcpropError` if it cannot be printed with these options."""
         if target.prop:
             if self.wanted:
-                raise Usage("The -p option cannot be used with property operands.")
+                raise UsageError("The -p option cannot be used with property operands.")
             group = target.entity.groups[target.group]
-            self.property(target.entity, target.group, group, target.prop)
+            self.print_property(target.entity, target.group, group, target.prop)
         elif target.group:
-            self.of_group(target, target.entity.groups[target.group])
+            self.show_group(target, target.entity.groups[target.group])
         else:
-            self.of_entity(target.entity)
+            self.show_entity(target.entity)
 
-    def of_entity(self, entity: Entity) -> None:
-        view = _view(entity, self.options)
+    def show_entity(self, entity: Entity) -> None:
+        view = _select_view(entity, self.options)
         for name in [] if self.wanted else view:
-            self.group(entity, name, view[name])
+            self.print_group(entity, name, view[name])
         for name, *rest in self.wanted:
             group = view.get(name)
             if group is None and "C" not in self.options and isinstance(entity, Instance):
                 current = entity.current().get(name)
                 group = current if current is not None and not current.persistent else None
             if group is None:
-                self.absent(f"Couldn't find property group `{name}' for {_kind(entity)} `{entity.fmri}'.")
+                self.report_missing(f"Couldn't find property group `{name}' for {_kind(entity)} `{entity.fmri}'.")
             elif not rest:
-                self.group(entity, name, group)
+                self.print_group(entity, name, group)
             elif rest[0] in group.props:
-                self.property(entity, name, group, rest[0])
+                self.print_property(entity, name, group, rest[0])
             else:
-                self.absent(f"Couldn't find property `{name}/{rest[0]}' for {_kind(entity)} `{entity.fmri}'.")
+                self.report_missing(f"Couldn't find property `{name}/{rest[0]}' for {_kind(entity)} `{entity.fmri}'.")
 
-    def of_group(self, target: Target, group: Group) -> None:
+    def show_group(self, target: Target, group: Group) -> None:
         if not self.wanted:
-            self.group(target.entity, target.group, group)
+            self.print_group(target.entity, target.group, group)
         for parts in self.wanted:
             if len(parts) > 1:
-                raise Wrong(
+                raise SvcpropError(
                     f"-p argument `{'/'.join(parts)}' has too many components for property group `{target}'.", 2
                 )
             if parts[0] in group.props:
-                self.property(target.entity, target.group, group, parts[0])
+                self.print_property(target.entity, target.group, group, parts[0])
             else:
-                self.absent(f"Couldn't find property `{parts[0]}' in property group `{target}'.")
+                self.report_missing(f"Couldn't find property `{parts[0]}' in property group `{target}'.")
 
-    def absent(self, text: str) -> None:
-        self.good = False
+    def report_missing(self, text: str) -> None:
+        self.all_found = False
         if "q" not in self.options or "v" in self.options:
             self.reply.err(f"svcprop: {text}")
 
-    def group(self, entity: Entity, name: str, group: Group) -> None:
+    def print_group(self, entity: Entity, name: str, group: Group) -> None:
         self.typed = True
         for prop in group.props:
-            self.property(entity, name, group, prop)
+            self.print_property(entity, name, group, prop)
 
-    def property(self, entity: Entity, name: str, group: Group, prop: str) -> None:
+    def print_property(self, entity: Entity, name: str, group: Group, prop: str) -> None:
         if "q" in self.options:
             return
         shown = group.props[prop]
         if not self.caller.may_read(name, group):
             if self.wanted:
-                raise Wrong("Permission denied.")
+                raise SvcpropError("Permission denied.")
             shown = Prop(shown.type, ())
-        text = " ".join(shell_quoted(v) for v in shown.values)
+        text = " ".join(quote_for_shell(v) for v in shown.values)
         path = f"{entity.fmri}{PROPERTIES}{name}/{prop}" if self.full else f"{name}/{prop}"
         self.reply.out(f"{path} {shown.type} {text}" if self.typed else text)
 
@@ -248,10 +248,10 @@ def _kind(entity: Entity) -> str:
 # --- waiting
 
 
-def _wait(startd: "Startd", targets: list[Target], printer: Told) -> int:
+def _wait(startd: "Startd", targets: list[Target], printer: PropertyPrinter) -> int:
     """Handle -w: hold back the reply until the entity's own group is next written.
 
-    Raise `Wrong` if the target is unsuitable.
+    Raise `SvcpropError` if the target is unsuitable.
     """
     if not targets:
         return 1
@@ -259,9 +259,9 @@ def _wait(startd: "Startd", targets: list[Target], printer: Told) -> int:
     components = [*(p for p in (target.group, target.prop) if p), *(printer.wanted[0] if printer.wanted else ())]
     if not components:
         article = "an instance" if isinstance(target.entity, Instance) else "a service"
-        raise Wrong(f"Cannot wait for {article}.", 2)
+        raise SvcpropError(f"Cannot wait for {article}.", 2)
     if len(components) > 2:
-        raise Wrong(
+        raise SvcpropError(
             "-p cannot be used with property FMRIs."
             if target.prop
             else f'-p argument "{"/".join(components[1:])}" has too many components for property group {target}.',
@@ -269,38 +269,38 @@ def _wait(startd: "Startd", targets: list[Target], printer: Told) -> int:
         )
     group = target.entity.groups.get(components[0])
     if group is None or (len(components) > 1 and components[1] not in group.props):
-        raise Wrong("Not found.")
+        raise SvcpropError("Not found.")
 
     def answer(reply: "Reply") -> int:
         exists = startd.repository.find(target.entity.fmri) is target.entity
         now = target.entity.groups.get(components[0]) if exists else None
         printer.reply = reply
         if now is None or (len(components) > 1 and components[1] not in now.props):
-            printer.absent("Not found.")
+            printer.report_missing("Not found.")
         elif len(components) > 1:
-            printer.property(target.entity, components[0], now, components[1])
+            printer.print_property(target.entity, components[0], now, components[1])
         else:
-            printer.group(target.entity, components[0], now)
-        return 0 if printer.good else 1
+            printer.print_group(target.entity, components[0], now)
+        return 0 if printer.all_found else 1
 
-    printer.reply.waiting = Waiting(target.entity, components[0], group, answer)
+    printer.reply.waiting = PendingReply(target.entity, components[0], group, answer)
     return 0
 
 
 # --- layers
 
 
-def _layers(entity: Entity, wanted: list[tuple[str, ...]], layer: str, reply: "Reply") -> int:
+def _print_layers(entity: Entity, wanted: list[tuple[str, ...]], layer: str, reply: "Reply") -> int:
     """Handle -l: print each value once for every layer that sets it, with the layer's name (Solaris 11.4)."""
-    from sunlab.smf.editor.layer import layered
+    from sunlab.smf.editor.layer import iter_layered_values
 
     shown = False
-    for entry in layered(entity):
+    for entry in iter_layered_values(entity):
         if (not wanted or (entry.group, entry.prop) in wanted or (entry.group,) in wanted) and layer in (
             "all",
             entry.layer,
         ):
             shown = True
-            text = " ".join(shell_quoted(v) for v in entry.value.values)
+            text = " ".join(quote_for_shell(v) for v in entry.value.values)
             reply.out(f"{entry.group}/{entry.prop} {entry.value.type} {entry.layer} {text}".rstrip())
     return 0 if shown else 1

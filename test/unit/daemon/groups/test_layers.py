@@ -15,9 +15,9 @@ from sundog.daemon.groups.track import ACTIVE, GroupStateMachine
 from sundog.errors import SundogError
 from sunlab import platform
 from sunlab.smf.restarter import orders
-from sunlab.smf.restarter.machine import Machine
-from sunlab.smf.restarter.spec import Dependency, Spec
-from sunlab.smf.restarter.throttle import of
+from sunlab.smf.restarter.machine import StartdMachine
+from sunlab.smf.restarter.spec import Dependency, InstanceSpec
+from sunlab.smf.restarter.throttle import throttle_for
 from unit.daemon.groups.test_execute import ORDER, Stage, play
 from unit.daemon.groups.test_track import DATA, DOWN, GROUP, IP, UP, WEB, Nothing, active, states
 
@@ -37,7 +37,7 @@ class Host:
         self.random = random.Random(seed)
         self.now = 0.0
         self.track = GroupStateMachine(SHOP)
-        self.machine = Machine(of(platform.SOLARIS), {}, lambda path: False, lambda fmri: False)
+        self.machine = StartdMachine(throttle_for(platform.SOLARIS), {}, lambda path: False, lambda fmri: False)
         self.methods: list[orders.Run] = []
         self.there: set[str] = set()
         self.events: list[Any] = []
@@ -50,7 +50,7 @@ class Host:
             orders.Loaded(
                 tuple(
                     orders.Configured(
-                        fmri, Spec("transient", (Dependency("needs", "require_all", "restart", below),)), False
+                        fmri, InstanceSpec("transient", (Dependency("needs", "require_all", "restart", below),)), False
                     )
                     for fmri, below in needs.items()
                 )
@@ -93,7 +93,7 @@ class Host:
             self.follow(
                 self.track.handle_poll(
                     self.now,
-                    {fmri: InstanceStatus(unit.state, unit.moving) for fmri, unit in self.machine.units.items()},
+                    {fmri: InstanceStatus(unit.state, unit.in_transition) for fmri, unit in self.machine.units.items()},
                 )
             )
             return
@@ -145,7 +145,7 @@ def test_nor_in_a_restart_or_in_a_stop_that_overtakes_it_or_that_the_next_coordi
             host.step()
             host.track = GroupStateMachine(SHOP)
             host.track.adopt(
-                {fmri: InstanceStatus(unit.state, unit.moving) for fmri, unit in host.machine.units.items()}
+                {fmri: InstanceStatus(unit.state, unit.in_transition) for fmri, unit in host.machine.units.items()}
             )
         host.stop()
 

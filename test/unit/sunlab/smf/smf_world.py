@@ -3,9 +3,9 @@
 from typing import Mapping
 
 from sunlab import platform
-from sunlab.smf.restarter.machine import Machine
+from sunlab.smf.restarter.machine import StartdMachine
 from sunlab.smf.restarter.orders import (
-    Asked,
+    ActionRequested,
     Configured,
     Enabled,
     Event,
@@ -16,11 +16,11 @@ from sunlab.smf.restarter.orders import (
     Run,
     State,
 )
-from sunlab.smf.restarter.spec import Dependency, Spec
-from sunlab.smf.restarter.throttle import Throttle, of
+from sunlab.smf.restarter.spec import Dependency, InstanceSpec
+from sunlab.smf.restarter.throttle import Throttle, throttle_for
 
-ILLUMOS = of(platform.ILLUMOS)
-SOLARIS = of(platform.SOLARIS)
+ILLUMOS = throttle_for(platform.ILLUMOS)
+SOLARIS = throttle_for(platform.SOLARIS)
 
 
 def fmri(name: str) -> str:
@@ -45,7 +45,7 @@ class World:
         self.ran: list[str] = []  # "start a", "stop b", ...
         self.pending: list[Run] = []
         self.orders: list[Order] = []
-        self.machine = Machine(throttle, exits, self.files.__contains__, lambda f: not self.alive.get(f, True))
+        self.machine = StartdMachine(throttle, exits, self.files.__contains__, lambda f: not self.alive.get(f, True))
 
     def feed(self, event: Event) -> None:
         events = [event]
@@ -60,7 +60,7 @@ class World:
                     else:
                         self.pending.append(order)
 
-    def load(self, enabled: bool = True, **services: Spec) -> "World":
+    def load(self, enabled: bool = True, **services: InstanceSpec) -> "World":
         self.feed(Loaded(tuple(Configured(fmri(n), s, enabled) for n, s in services.items())))
         return self
 
@@ -76,7 +76,7 @@ class World:
         self.feed(Enabled(fmri(name), False))
 
     def ask(self, name: str, what: str, aux: str = "none", immediate: bool = False) -> None:
-        self.feed(Asked(fmri(name), what, aux, immediate))
+        self.feed(ActionRequested(fmri(name), what, aux, immediate))
 
     def fault(self, name: str, kind: str = "exit") -> None:
         self.feed(Fault(fmri(name), kind))

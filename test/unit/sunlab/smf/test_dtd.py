@@ -31,8 +31,8 @@ def valid(text: str, tmp_path: Path) -> bool:
 
 @pytest.mark.parametrize("path", MANIFESTS, ids=lambda p: p.name)
 def test_a_shipped_manifest_has_no_fault(path: Path) -> None:
-    assert list(dtd.faults(ElementTree.fromstring(path.read_text()))) == []
-    assert dtd.system_of(path.read_text()) == dtd.PATH
+    assert list(dtd.find_errors(ElementTree.fromstring(path.read_text()))) == []
+    assert dtd.find_system_id(path.read_text()) == dtd.PATH
 
 
 def disturb(root: ElementTree.Element, rng: random.Random) -> None:
@@ -60,4 +60,4 @@ def test_a_disturbed_manifest_is_judged_as_by_libxml2(seed: int, tmp_path: Path)
     root = ElementTree.fromstring(chance.choice(MANIFESTS).read_text())
     disturb(root, chance)
     text = ElementTree.tostring(root, encoding="unicode")
-    assert (not list(dtd.faults(ElementTree.fromstring(text)))) == valid(text, tmp_path)
+    assert (not list(dtd.find_errors(ElementTree.fromstring(text)))) == valid(text, tmp_path)

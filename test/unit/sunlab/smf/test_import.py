@@ -13,7 +13,7 @@ from sunlab.smf.configd.fmri import Fmri
 from sunlab.smf.configd.properties import Group, Prop
 from sunlab.smf.configd.repository import Instance, Repository
 from sunlab.smf.configd.store import RepositoryDamaged, Store
-from sunlab.smf.restarter.spec import read, timeout_s
+from sunlab.smf.restarter.spec import read_spec, timeout_s
 
 ROOT = Path(__file__).parents[4]
 BASE = sorted((ROOT / "lib/sunlab/image/lib/svc/manifest").rglob("*.xml"))
@@ -56,9 +56,9 @@ def text(enabled: str = "true", start: str = "/bin/a", pool: str = "tank", overr
 
 
 def imported(repository: Repository, source: str) -> list[str]:
-    done = upgrade.apply(repository, manifest.read(source, SOURCE), SOURCE)
+    done = upgrade.import_services(repository, manifest.parse_bundle(source, SOURCE), SOURCE)
     for name in done.touched:
-        the(repository, name).take("running")
+        the(repository, name).take_snapshot("running")
     return done.warnings
 
 
@@ -71,7 +71,7 @@ def the(repository: Repository, name: Fmri = A) -> Instance:
 def set_pool(repository: Repository, value: str, refresh: bool = True) -> None:
     repository.put(repository.services["site/a"], "sundog", "pool", Prop("astring", (value,)))
     if refresh:
-        the(repository).take("running")
+        the(repository).take_snapshot("running")
 
 
 def pool(repository: Repository) -> str:
@@ -102,7 +102,7 @@ def test_a_dependent_becomes_a_dependency_of_the_other_service() -> None:
 def test_svc_startd_reads_the_running_snapshot_into_a_spec() -> None:
     repository = Repository()
     imported(repository, text())
-    spec = read(the(repository).running())
+    spec = read_spec(the(repository).running())
     assert {(d.name, d.grouping, d.restart_on, d.entities) for d in spec.dependencies} == {
         ("net", "require_all", "error", ("svc:/milestone/network", "svc:/site/b:x")),
         ("conf", "require_all", "none", ("file://localhost/etc/a.conf",)),
@@ -121,7 +121,7 @@ def test_a_grouping_that_is_none_makes_the_dependency_invalid() -> None:
             "type": Prop("astring", ("service",)),
         },
     )
-    assert read({"d": group}).invalid
+    assert read_spec({"d": group}).invalid
 
 
 def test_importing_the_same_again_changes_nothing() -> None:
@@ -215,7 +215,7 @@ def wanted(**props: str) -> manifest.GroupDef:
 def test_each_way_that_a_property_can_have_changed(
     last: dict[str, str], new: dict[str, str], now: dict[str, str], after: dict[str, str], warned: str
 ) -> None:
-    props, warnings = upgrade.entries(A, "g", group(**last), wanted(**new), group(**now), group(**now))
+    props, warnings = upgrade.merge_properties(A, "g", group(**last), wanted(**new), group(**now), group(**now))
     assert props == group(**after).props
     assert warnings == ([f"Conflict upgrading {A} {warned}."] if warned else [])
 
@@ -293,12 +293,12 @@ BUNDLE = (
 )
 def test_a_broken_manifest_is_refused_with_its_reason(source: str, why: str) -> None:
     with pytest.raises(manifest.ManifestInvalid, match=re.escape(why)):
-        manifest.read(source, "x.xml")
+        manifest.parse_bundle(source, "x.xml")
 
 
 @pytest.mark.parametrize("path", BASE, ids=lambda p: p.name)
 def test_a_nodes_manifests_can_be_read(path: Path) -> None:
-    assert manifest.read(path.read_text(), str(path))
+    assert manifest.parse_bundle(path.read_text(), str(path))
 
 
 def test_the_repository_on_disk_is_the_one_in_memory_without_its_non_persistent_groups(tmp_path: Path) -> None:

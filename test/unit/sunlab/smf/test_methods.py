@@ -5,20 +5,20 @@ from typing import Optional
 import pytest
 
 from sunlab import platform
-from sunlab.smf.restarter.methods import signal_name, signal_of
+from sunlab.smf.restarter.methods import parse_kill_signal, signal_name
 from sunlab.smf.restarter.orders import (
     Abandon,
-    Broken,
     DisableTemporarily,
+    InstanceBroken,
 )
-from sunlab.smf.restarter.spec import Spec
+from sunlab.smf.restarter.spec import InstanceSpec
 from unit.sunlab.smf.smf_world import World, fmri, needs
 
 # --- method results
 
 
 def test_a_failing_start_is_retried_at_once_and_the_third_failure_is_maintenance() -> None:
-    world = World(auto=False).load(a=Spec())
+    world = World(auto=False).load(a=InstanceSpec())
     for _ in range(2):
         world.done(code=1)
         assert world.state("a") == "offline*"
@@ -28,7 +28,7 @@ def test_a_failing_start_is_retried_at_once_and_the_third_failure_is_maintenance
 
 
 def test_a_success_resets_the_count_of_failures() -> None:
-    world = World(auto=False).load(a=Spec())
+    world = World(auto=False).load(a=InstanceSpec())
     world.done(code=1)
     world.done(code=1)
     world.done()
@@ -42,7 +42,7 @@ def test_a_success_resets_the_count_of_failures() -> None:
 
 @pytest.mark.parametrize("code", [95, 96, 99, 100])
 def test_these_exit_codes_are_maintenance_without_a_retry(code: int) -> None:
-    world = World(auto=False).load(a=Spec())
+    world = World(auto=False).load(a=InstanceSpec())
     world.done(code=code)
     assert (world.state("a"), world.aux("a"), world.ran) == ("maintenance", "method_failed", ["start a"])
 
@@ -52,14 +52,14 @@ def test_these_exit_codes_are_maintenance_without_a_retry(code: int) -> None:
     [(platform.ILLUMOS, 98), (platform.ILLUMOS, 102), (platform.SOLARIS, 94), (platform.SOLARIS, 98)],
 )
 def test_statuses_that_the_platform_does_not_know_are_plain_failures(system: platform.Platform, code: int) -> None:
-    world = World(auto=False, exits=system.exits).load(a=Spec())
+    world = World(auto=False, exits=system.exits).load(a=InstanceSpec())
     world.done(code=code)
     assert world.ran == ["start a"] * 2
 
 
 @pytest.mark.parametrize(("system", "code"), [(platform.ILLUMOS, 94), (platform.SOLARIS, 102)])
 def test_a_start_without_daemon_is_success_and_abandons_the_contract(system: platform.Platform, code: int) -> None:
-    world = World(auto=False, exits=system.exits).load(a=Spec())
+    world = World(auto=False, exits=system.exits).load(a=InstanceSpec())
     world.alive[fmri("a")] = False
     world.done(code=code)
     assert world.state("a") == "online" and Abandon(fmri("a")) in world.orders
@@ -68,7 +68,7 @@ def test_a_start_without_daemon_is_success_and_abandons_the_contract(system: pla
 @pytest.mark.parametrize("method", ["stop", "refresh"])
 @pytest.mark.parametrize("code", [94, 101])
 def test_what_a_start_method_may_say_is_a_failure_of_any_other(method: str, code: int) -> None:
-    world = World(auto=False).load(a=Spec())
+    world = World(auto=False).load(a=InstanceSpec())
     world.done()
     world.ask("a", "restart" if method == "stop" else "refresh")
     world.done(code=code)
@@ -76,7 +76,7 @@ def test_what_a_start_method_may_say_is_a_failure_of_any_other(method: str, code
 
 
 def test_a_start_that_exits_with_97_is_degraded_which_satisfies_dependents_and_clear_restores_it() -> None:
-    world = World(auto=False).load(a=Spec(), b=Spec(dependencies=(needs("a"),)))
+    world = World(auto=False).load(a=InstanceSpec(), b=InstanceSpec(dependencies=(needs("a"),)))
     world.done(code=97)
     assert world.state("a") == "degraded" and world.ran[-1] == "start b"
     world.ask("a", "restore")
@@ -84,7 +84,7 @@ def test_a_start_that_exits_with_97_is_degraded_which_satisfies_dependents_and_c
 
 
 def test_refresh_leaves_a_degraded_instance_degraded() -> None:
-    world = World().load(a=Spec())
+    world = World().load(a=InstanceSpec())
     world.ask("a", "degraded", "administrative_request")
     assert (world.state("a"), world.aux("a")) == ("degraded", "administrative_request")
     world.ask("a", "refresh")
@@ -94,7 +94,7 @@ def test_refresh_leaves_a_degraded_instance_degraded() -> None:
 
 
 def test_a_start_that_exits_with_101_disables_the_instance_for_now() -> None:
-    world = World(auto=False).load(a=Spec())
+    world = World(auto=False).load(a=InstanceSpec())
     world.done(code=101)
     assert world.state("a") == "disabled" and DisableTemporarily(fmri("a")) in world.orders
     assert world.ran == ["start a"]
@@ -103,26 +103,26 @@ def test_a_start_that_exits_with_101_disables_the_instance_for_now() -> None:
 
 
 def test_an_instance_that_makes_no_sense_is_maintenance_and_takes_nobody_with_it() -> None:
-    world = World(auto=False).load(a=Spec(), b=Spec())
-    world.feed(Broken(fmri("a")))
+    world = World(auto=False).load(a=InstanceSpec(), b=InstanceSpec())
+    world.feed(InstanceBroken(fmri("a")))
     assert (world.state("a"), world.aux("a"), world.state("b")) == ("maintenance", "bad_repo_state", "offline*")
 
 
 def test_a_time_out_without_timeout_retry_is_maintenance_at_once() -> None:
-    world = World(auto=False).load(a=Spec(timeout_retry=False))
+    world = World(auto=False).load(a=InstanceSpec(timeout_retry=False))
     world.done(signal=9, timed_out=True)
     assert (world.state("a"), world.aux("a")) == ("maintenance", "method_failed")
 
 
 def test_three_time_outs_in_a_row_are_maintenance() -> None:
-    world = World(auto=False).load(a=Spec())
+    world = World(auto=False).load(a=InstanceSpec())
     for _ in range(3):
         world.done(signal=9, timed_out=True)
     assert (world.state("a"), world.ran) == ("maintenance", ["start a"] * 3)
 
 
 def test_a_stop_whose_contract_had_to_be_killed_is_maintenance_and_not_retried() -> None:
-    world = World(auto=False).load(a=Spec())
+    world = World(auto=False).load(a=InstanceSpec())
     world.done()
     world.disable("a")
     world.done(lingered=True)
@@ -130,7 +130,7 @@ def test_a_stop_whose_contract_had_to_be_killed_is_maintenance_and_not_retried()
 
 
 def test_a_stop_method_is_retried_too() -> None:
-    world = World(auto=False).load(a=Spec())
+    world = World(auto=False).load(a=InstanceSpec())
     world.done()
     world.disable("a")
     for _ in range(3):
@@ -139,7 +139,7 @@ def test_a_stop_method_is_retried_too() -> None:
 
 
 def test_a_token_that_is_not_there_is_maintenance() -> None:
-    world = World(auto=False).load(a=Spec())
+    world = World(auto=False).load(a=InstanceSpec())
     world.done(invalid=True)
     assert (world.state("a"), world.aux("a")) == ("maintenance", "method_failed")
 
@@ -164,7 +164,7 @@ def test_a_token_that_is_not_there_is_maintenance() -> None:
     ],
 )
 def test_kill_takes_a_signal_as_str2sig_knows_it(command: str, number: Optional[int]) -> None:
-    assert signal_of(command) == number
+    assert parse_kill_signal(command) == number
 
 
 def test_every_signal_has_a_name() -> None:

@@ -4,8 +4,8 @@ from typing import Optional
 
 import pytest
 
-from sunlab.smf.configd.fmri import Fmri, log_name, matches, parse
-from sunlab.smf.configd.properties import shell_quoted, value_error
+from sunlab.smf.configd.fmri import Fmri, log_name, matches_instance, parse
+from sunlab.smf.configd.properties import find_value_error, quote_for_shell
 from sunlab.smf.restarter.tokens import TokenInvalid, expand
 
 SENDMAIL = ("network/smtp", "sendmail")
@@ -28,14 +28,14 @@ SENDMAIL = ("network/smtp", "sendmail")
     ],
 )
 def test_these_mean_the_instance(pattern: str) -> None:
-    assert matches(pattern, *SENDMAIL)
+    assert matches_instance(pattern, *SENDMAIL)
 
 
 @pytest.mark.parametrize(
     "pattern", ["mail", "network", "network/smt", "smtp:", "svc:/smtp", "svc:/network/smtp:x", "*mail:x"]
 )
 def test_these_do_not(pattern: str) -> None:
-    assert not matches(pattern, *SENDMAIL)
+    assert not matches_instance(pattern, *SENDMAIL)
 
 
 @pytest.mark.parametrize(
@@ -97,8 +97,8 @@ WRONG = [("boolean", "yes"), ("count", "-5"), ("integer", "1.5"), ("opaque", "0"
 
 @pytest.mark.parametrize(("kind", "value"), WRONG)
 def test_a_value_of_another_type_is_refused(kind: str, value: str) -> None:
-    assert value_error(kind, value) is not None
+    assert find_value_error(kind, value) is not None
 
 
 def test_svcprop_quotes_with_backslashes() -> None:
-    assert [shell_quoted(v) for v in ("plain/1:2.3", "a b", 'q"', "")] == ["plain/1:2.3", r"a\ b", r"q\"", '""']
+    assert [quote_for_shell(v) for v in ("plain/1:2.3", "a b", 'q"', "")] == ["plain/1:2.3", r"a\ b", r"q\"", '""']
