@@ -33,7 +33,7 @@ def place(host: Target) -> Iterator[str]:
 def test_the_headers_have_the_numbers_and_layouts_that_ctypes_relies_on(host: Target) -> None:
     if host.run("command -v gcc && test -f /usr/include/libdlpi.h").status != 0:
         pytest.skip("this host has no gcc, or no system headers")
-    host.do("gcc -m64 -fsyntax-only -x c -", abi.assertions(abi.facts()))
+    host.do("gcc -m64 -fsyntax-only -x c -", abi.generate_assertions(abi.read_facts()))
 
 
 @illumos

@@ -12,12 +12,12 @@ class Fact(NamedTuple):
     expression: str
 
 
-def facts() -> list[Fact]:
+def read_facts() -> list[Fact]:
     rows = [line.split(None, 2) for line in TABLE.read_text(encoding="ascii").splitlines() if not line.startswith("#")]
     return [Fact(header, int(value), expression) for header, value, expression in rows]
 
 
-def assertions(rows: list[Fact]) -> str:
+def generate_assertions(rows: list[Fact]) -> str:
     """Return C source that compiles only if the host's headers agree with every row."""
     headers = dict.fromkeys(["stddef.h", "sys/types.h", *(row.header for row in rows)])
     lines = [f"#include <{header}>" for header in headers]

@@ -50,4 +50,4 @@ def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
         "sizeof(struct pam_conv)": ctypes.sizeof(pam._Conversation),
         "offsetof(struct pam_conv, appdata_ptr)": pam._Conversation.argument.offset,
     }
-    assert ours == {fact.expression: fact.value for fact in abi.facts()}
+    assert ours == {fact.expression: fact.value for fact in abi.read_facts()}
