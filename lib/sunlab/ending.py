@@ -9,7 +9,7 @@ import time
 
 from sunlab import linux
 from sunlab.smf import client
-from sunlab.storage.mounts import Served
+from sunlab.storage.mounts import ZfsFuseMounts
 
 KERNEL_PROCESSES = (
     "zfs-fuse",
@@ -71,11 +71,11 @@ def flush_file_systems() -> None:
     with open("/proc/mounts", encoding="utf-8") as file:
         mounts = [line.split() for line in file]
     mount_points = [mount_point for _, mount_point, kind, *_ in mounts if kind == "fuse.zfs"]
-    served = Served()
+    served = ZfsFuseMounts()
     for mount_point in reversed([mount_point for _, mount_point, *_ in mounts if mount_point in mount_points + disks]):
         if os.spawnv(os.P_WAIT, "/bin/umount", ["umount", mount_point]):
             os.spawnv(os.P_WAIT, "/bin/umount", ["umount", "-l", mount_point])
-    served.await_fewer(len(mount_points), FLUSH_TIMEOUT_S)
+    served.wait_for_unmounts(len(mount_points), FLUSH_TIMEOUT_S)
 
 
 def freeze_devices() -> None:

@@ -6,7 +6,7 @@ import errno
 import re
 import sys
 
-from sunlab.storage.comstar import Comstar, Refused, options
+from sunlab.storage.comstar import Comstar, ComstarError, parse_options
 
 SERVICE = "svc:/network/iscsi/target:default"
 OFFLINE_MESSAGE = (
@@ -22,33 +22,33 @@ def create_target(host: Comstar, opts: dict[str, str], operand: str) -> None:
     """Create a target. A new target is online at once and belongs to no group."""
     name = opts.get("n", operand)
     if not name:
-        raise Refused("sunlab: a target without a name: not modelled in this lab")
+        raise ComstarError("sunlab: a target without a name: not modelled in this lab")
     if not name.startswith(("iqn.", "eui.")):
-        raise Refused(f"Invalid name {name}", errno.EINVAL)
+        raise ComstarError(f"Invalid name {name}", errno.EINVAL)
     if not re.fullmatch(NAME_PATTERN, name):
-        raise Refused(f"Invalid iSCSI name {name}", errno.EFAULT)
-    if name in host.kept.targets:
-        raise Refused(f"iSCSI target {name} already configured", errno.EEXIST)
-    host.kept.targets.append(name)
+        raise ComstarError(f"Invalid iSCSI name {name}", errno.EFAULT)
+    if name in host.stored.targets:
+        raise ComstarError(f"iSCSI target {name} already configured", errno.EEXIST)
+    host.stored.targets.append(name)
     host.kernel.targets[name] = host.kernel.stmf
     print(f"Target {name} successfully created")
 
 
 def delete_target(host: Comstar, opts: dict[str, str], name: str) -> None:
     """Delete a target. Its name remains a member of its target group."""
-    if name not in host.kept.targets:
-        raise Refused(f"Target {name} not found")
+    if name not in host.stored.targets:
+        raise ComstarError(f"Target {name} not found")
     if host.kernel.targets[name] and "f" not in opts:
-        raise Refused(
+        raise ComstarError(
             f"The target is online or busy. Use the -f (force) option, or 'stmfadm offline-target {name}'", errno.EBUSY
         )
-    host.kept.targets.remove(name)
+    host.stored.targets.remove(name)
     del host.kernel.targets[name]
 
 
 def list_targets(host: Comstar, opts: dict[str, str], name: str) -> None:
-    if name and name not in host.kept.targets:
-        raise Refused(f"Target {name} not found!\n")
+    if name and name not in host.stored.targets:
+        raise ComstarError(f"Target {name} not found!\n")
     rows = [
         (target_name, "online" if is_online else "offline", "0")
         for target_name, is_online in host.kernel.targets.items()
@@ -73,13 +73,13 @@ def main(argv: list[str]) -> int:
         return 1
     handler, flags, valued = SUBCOMMANDS[name]
     try:
-        opts, operands = options(argv[1:], flags, valued)
+        opts, operands = parse_options(argv[1:], flags, valued)
         with Comstar() as host:
             if not host.kernel.iscsi:
                 sys.stderr.write(OFFLINE_MESSAGE)
                 return 1
             handler(host, opts, "".join(operands[:1]))
-    except Refused as refused:
+    except ComstarError as refused:
         sys.stderr.write(f"{refused}\nitadm {name} failed with error {refused.status}\n")
         return refused.status
     return 0

@@ -30,7 +30,7 @@ def main(argv: list[str]) -> int:
         sys.stderr.write(USAGE)
         return FAILED
     if not operands:
-        for path, name, _, options, *description in (row for row in shares.rows() if row[2] == protocol):
+        for path, name, _, options, *description in (row for row in shares.read_sharetab() if row[2] == protocol):
             sys.stdout.write(f'{name:<14.14}  {path}   {options or "rw"}   "{"".join(description)}"  \n')
         return 0
     path = os.path.realpath(operands[0])
@@ -38,7 +38,7 @@ def main(argv: list[str]) -> int:
     if protocol == "nfs" and "-p" in opts:
         sys.stderr.write("share: sunlab: -p for NFS: not modelled in this lab\n")
         return FAILED
-    with shares.Table() as table:
+    with shares.LockedSharetab() as table:
         reason = refusal_reason(table, protocol, path, name)
         if reason:
             sys.stderr.write(f"Could not share: {operands[0]}: {reason}\n")
@@ -88,7 +88,7 @@ def unshare(argv: list[str]) -> int:
         sys.stdout.write(UNSHARE_USAGE)
         return FAILED
     protocol = opts.get("-F", "nfs")
-    shared_paths = [row[0] for row in shares.rows() if row[2] == protocol]
+    shared_paths = [row[0] for row in shares.read_sharetab() if row[2] == protocol]
     path = operands[0] if operands[0] in shared_paths else os.path.realpath(operands[0])
     if path not in shared_paths:
         sys.stdout.write(f"{operands[0]}: not shared\n")

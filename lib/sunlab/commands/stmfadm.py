@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from sunlab.storage.comstar import ALL, Comstar, Refused, options
+from sunlab.storage.comstar import ALL, Comstar, ComstarError, parse_options
 
 TITLES = {"hg": "Host", "tg": "Target"}
 HEX = set("0123456789ABCDEF")
@@ -27,25 +27,27 @@ def print_fields(rows: dict[str, object], width: int = 18) -> None:
 
 def parse_guid(text: str) -> str:
     if len(text) != 32 or not set(text.upper()) <= HEX:
-        raise Refused(f"{text}: must be 32 hexadecimal digits long")
+        raise ComstarError(f"{text}: must be 32 hexadecimal digits long")
     return text.upper()
 
 
 def parse_device_id(text: str) -> str:
-    """Return the name of a target or initiator as COMSTAR spells it. Raise `Refused` if it is invalid."""
+    """Return the name of a target or initiator as COMSTAR spells it. Raise `ComstarError` if it is invalid."""
     prefix = text[:4]
     rest = text[4:]
     if prefix == "iqn." and len(text) <= 223 and all(char.isalnum() or char in "-.:" for char in rest):
         return text.lower()
     if prefix in ("eui.", "wwn.") and len(rest) == 16 and set(rest.upper()) <= HEX:
         return prefix + rest.upper()
-    raise Refused(f"{text}: unrecognized device id")
+    raise ComstarError(f"{text}: unrecognized device id")
 
 
 def select_names(names: list[str], operand: str) -> list[str]:
-    """Return the names to list: the operand if there is one, or else all. Raise `Refused` for an unknown operand."""
+    """Return the names to list: the operand if there is one, or else all. Raise `ComstarError` for an unknown
+    operand.
+    """
     if operand and operand not in names:
-        raise Refused(f"{operand}: not found")
+        raise ComstarError(f"{operand}: not found")
     return [operand] if operand else names
 
 
@@ -54,7 +56,7 @@ def select_names(names: list[str], operand: str) -> list[str]:
 
 def add_unit(host: Comstar, call: Invocation) -> None:
     guid = host.register(call.operand, create=call.verb == "create")
-    host.kept.files[guid] = call.operand
+    host.stored.files[guid] = call.operand
     print(f"Logical unit {'created' if call.verb == 'create' else 'imported'}: {guid}")
 
 
@@ -62,19 +64,19 @@ def delete_unit(host: Comstar, call: Invocation) -> None:
     guid = parse_guid(call.operand)
     registered = host.kernel.units.pop(guid, None)
     if registered:
-        host.kept.files.pop(guid, None)
+        host.stored.files.pop(guid, None)
         host.kernel.offline = [other for other in host.kernel.offline if other != guid]
-    if "k" not in call.given and not host.kept.views.pop(guid, None) and not registered:
-        raise Refused(f"{guid.lower()}: not found")
+    if "k" not in call.given and not host.stored.views.pop(guid, None) and not registered:
+        raise ComstarError(f"{guid.lower()}: not found")
 
 
 def list_units(host: Comstar, call: Invocation) -> None:
     """List the logical units, including unregistered ones that still have views."""
-    for guid in select_names(list({**host.kernel.units, **host.kept.views}), call.operand.upper()):
+    for guid in select_names(list({**host.kernel.units, **host.stored.views}), call.operand.upper()):
         print(f"LU Name: {guid}")
         if "v" not in call.given:
             continue
-        views = len(host.kept.views.get(guid, ()))
+        views = len(host.stored.views.get(guid, ()))
         if guid not in host.kernel.units:
             print_fields(
                 {
@@ -112,14 +114,14 @@ def set_online_state(host: Comstar, call: Invocation) -> None:
     kernel = host.kernel
     is_online = call.verb == "online"
     if is_online and not kernel.stmf:
-        raise Refused("STMF service is offline")
+        raise ComstarError("STMF service is offline")
     name = parse_guid(call.operand) if call.kind == "lu" else parse_device_id(call.operand)
     if name in kernel.targets:
         kernel.targets[name] = is_online
     elif name in kernel.units:
         kernel.offline = [other for other in kernel.offline if other != name] + ([] if is_online else [name])
     else:
-        raise Refused(f"{call.operand}: not found")
+        raise ComstarError(f"{call.operand}: not found")
 
 
 def list_targets(host: Comstar, call: Invocation) -> None:
@@ -141,22 +143,22 @@ def list_targets(host: Comstar, call: Invocation) -> None:
 
 
 def create_group(host: Comstar, call: Invocation) -> None:
-    if call.operand in host.kept.groups[call.kind]:
-        raise Refused(f"{call.operand}: already exists")
-    host.kept.groups[call.kind][call.operand] = []
+    if call.operand in host.stored.groups[call.kind]:
+        raise ComstarError(f"{call.operand}: already exists")
+    host.stored.groups[call.kind][call.operand] = []
 
 
 def delete_group(host: Comstar, call: Invocation) -> None:
     group_members(host, call.kind, call.operand)
-    if any(view[call.kind == "tg"] == call.operand for views in host.kept.views.values() for view in views.values()):
-        raise Refused(f"{call.operand}: group is in use by existing view entry")
-    del host.kept.groups[call.kind][call.operand]
+    if any(view[call.kind == "tg"] == call.operand for views in host.stored.views.values() for view in views.values()):
+        raise ComstarError(f"{call.operand}: group is in use by existing view entry")
+    del host.stored.groups[call.kind][call.operand]
 
 
 def group_members(host: Comstar, kind: str, group: str) -> list[str]:
-    if group not in host.kept.groups[kind]:
-        raise Refused(f"{group}: not found")
-    return host.kept.groups[kind][group]
+    if group not in host.stored.groups[kind]:
+        raise ComstarError(f"{group}: not found")
+    return host.stored.groups[kind][group]
 
 
 def change_member(host: Comstar, call: Invocation) -> None:
@@ -167,17 +169,17 @@ def change_member(host: Comstar, call: Invocation) -> None:
     name = parse_device_id(call.operand)
     is_add = call.verb == "add"
     group = group_members(host, call.kind, call.given["g"])
-    if is_add and any(name in other for other in host.kept.groups[call.kind].values()):
-        raise Refused(f"{call.operand}: already exists")
+    if is_add and any(name in other for other in host.stored.groups[call.kind].values()):
+        raise ComstarError(f"{call.operand}: already exists")
     if not is_add and name not in group:
-        raise Refused(f"{call.operand}: not found")
+        raise ComstarError(f"{call.operand}: not found")
     if call.kind == "tg" and host.kernel.targets.get(name):
-        raise Refused("STMF target must be offline")
+        raise ComstarError("STMF target must be offline")
     (group.append if is_add else group.remove)(name)
 
 
 def list_groups(host: Comstar, call: Invocation) -> None:
-    for group in select_names(list(host.kept.groups[call.kind]), call.operand):
+    for group in select_names(list(host.stored.groups[call.kind]), call.operand):
         print(f"{TITLES[call.kind]} Group: {group}")
         for name in group_members(host, call.kind, group) if "v" in call.given else ():
             print(f"\tMember: {name}")
@@ -195,11 +197,11 @@ def add_view(host: Comstar, call: Invocation) -> None:
     hosts = call.given.get("h", ALL)
     targets = call.given.get("t", ALL)
     for kind, group in (("hg", hosts), ("tg", targets)):
-        if group != ALL and group not in host.kept.groups[kind]:
-            raise Refused(f"invalid {TITLES[kind].lower()} group")
+        if group != ALL and group not in host.stored.groups[kind]:
+            raise ComstarError(f"invalid {TITLES[kind].lower()} group")
     overlapping = {
         (unit, lun)
-        for unit, views in host.kept.views.items()
+        for unit, views in host.stored.views.items()
         for hg, tg, lun in views.values()
         if (hg == hosts or ALL in (hg, hosts)) and (tg == targets or ALL in (tg, targets))
     }
@@ -207,12 +209,12 @@ def add_view(host: Comstar, call: Invocation) -> None:
     wanted = call.given.get("n", str(first_free(taken)))
     number = int(wanted) if wanted.isdigit() else 0
     if number >= MAX_LUNS:
-        raise Refused(f"{number}: Logical unit number must be less than {MAX_LUNS}")
+        raise ComstarError(f"{number}: Logical unit number must be less than {MAX_LUNS}")
     if any(unit == guid for unit, _ in overlapping):
-        raise Refused("view entry exists")
+        raise ComstarError("view entry exists")
     if number in taken:
-        raise Refused("LUN already in use")
-    views = host.kept.views.setdefault(guid, {})
+        raise ComstarError("LUN already in use")
+    views = host.stored.views.setdefault(guid, {})
     views[first_free(set(views))] = (hosts, targets, number)
 
 
@@ -223,11 +225,11 @@ def first_free(taken: set[int]) -> int:
 def select_views(host: Comstar, call: Invocation) -> dict[int, tuple[str, str, int]]:
     """Return the views of the unit that -l names, or only the entry that the operand names."""
     guid = parse_guid(call.given["l"])
-    if guid not in host.kept.views:
-        raise Refused(f"{guid.lower()}: no views found")
-    views = {entry: view for entry, view in host.kept.views[guid].items() if call.operand in ("", str(entry))}
+    if guid not in host.stored.views:
+        raise ComstarError(f"{guid.lower()}: no views found")
+    views = {entry: view for entry, view in host.stored.views[guid].items() if call.operand in ("", str(entry))}
     if not views:
-        raise Refused(f"{guid.lower()}, {call.operand}: not found")
+        raise ComstarError(f"{guid.lower()}, {call.operand}: not found")
     return views
 
 
@@ -239,12 +241,12 @@ def list_views(host: Comstar, call: Invocation) -> None:
 
 def remove_views(host: Comstar, call: Invocation) -> None:
     if "a" not in call.given and not call.operand:
-        raise Refused("no view entries specified")
+        raise ComstarError("no view entries specified")
     guid = parse_guid(call.given["l"])
     for entry in select_views(host, call):
-        del host.kept.views[guid][entry]
-    if not host.kept.views[guid]:
-        del host.kept.views[guid]
+        del host.stored.views[guid][entry]
+    if not host.stored.views[guid]:
+        del host.stored.views[guid]
 
 
 #: Subcommand -> its handler, its flags, its options that take a value, and whether it requires an operand.
@@ -270,21 +272,21 @@ SUBCOMMANDS = {
 
 
 def run_subcommand(name: str, argv: list[str]) -> None:
-    """Parse the arguments and run the subcommand. Raise `Refused` if it fails."""
+    """Parse the arguments and run the subcommand. Raise `ComstarError` if it fails."""
     if name == "sunlab-method":
         with Comstar() as host:
-            host.switch(argv[0], argv[1] == "start")
+            host.set_service_state(argv[0], argv[1] == "start")
         return
     if name not in SUBCOMMANDS:
-        raise Refused(f"sunlab: {name or 'the usage text'}: not modelled in this lab")
+        raise ComstarError(f"sunlab: {name or 'the usage text'}: not modelled in this lab")
     handler, flags, valued, needs_operand = SUBCOMMANDS[name]
-    given, operands = options(argv, flags, valued)
+    given, operands = parse_options(argv, flags, valued)
     if len(operands) > 1:
-        raise Refused("sunlab: several operands: not modelled in this lab")
+        raise ComstarError("sunlab: several operands: not modelled in this lab")
     if valued in ("g", "l") and valued not in given:
-        raise Refused(f"{name}: -{valued} is required")
+        raise ComstarError(f"{name}: -{valued} is required")
     if needs_operand and not operands:
-        raise Refused(f"{name} requires an operand")
+        raise ComstarError(f"{name} requires an operand")
     verb, kind = name.split("-")[:2]
     with Comstar() as host:
         handler(host, Invocation(verb, kind, given, "".join(operands)))
@@ -293,7 +295,7 @@ def run_subcommand(name: str, argv: list[str]) -> None:
 def main(argv: list[str]) -> int:
     try:
         run_subcommand("".join(argv[:1]), argv[1:])
-    except Refused as refused:
+    except ComstarError as refused:
         sys.stderr.write(f"stmfadm: {refused}\n")
         return refused.status
     return 0

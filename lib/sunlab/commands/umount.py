@@ -11,7 +11,7 @@ import sys
 from sunlab import getopt, linux
 from sunlab.fs import table
 from sunlab.storage import smbserver
-from sunlab.storage.mounts import Served
+from sunlab.storage.mounts import ZfsFuseMounts
 
 USAGE = """Usage:
 umount [-f] [-V] [-o specific_options] {special | mount-point}
@@ -94,7 +94,7 @@ def unmount_one(mounted: table.MnttabEntry, flags: list[str]) -> int:
     if (
         mounted.place in table.SYSTEM_MOUNTS
         or "-f" not in flags
-        and smbserver.holds(mounted.point, [other.point for other in table.read()])
+        and smbserver.has_share_on(mounted.point, [other.point for other in table.read()])
     ):
         return report_error(errno.EBUSY, mounted.point)
     try:
@@ -118,7 +118,7 @@ def unmount_zfs(mounted: table.MnttabEntry, by_force: bool) -> None:
 
     As on Solaris, the call returns when the file system is written and closed, so it can be destroyed at once.
     """
-    served = Served()
+    served = ZfsFuseMounts()
     try:
         if mounted.device in table.devices_in_zones():
             raise OSError(errno.EBUSY, mounted.point)
@@ -130,7 +130,7 @@ def unmount_zfs(mounted: table.MnttabEntry, by_force: bool) -> None:
         linux.umount(mounted.place, linux.MNT_DETACH)
         return
     if all(other.device != mounted.device for other in table.read()):
-        served.await_fewer(1)
+        served.wait_for_unmounts(1)
 
 
 def force_unmount(mounted: table.MnttabEntry) -> None:

@@ -15,14 +15,14 @@ def main(argv: list[str]) -> int:
         return 1
     filesystems = [
         dataset
-        for dataset in datasets.listed(*(() if names == ["-a"] else names))
+        for dataset in datasets.list_filesystems(*(() if names == ["-a"] else names))
         if dataset.mounted and dataset.protocols
     ]
     if names != ["-a"]:
         if not filesystems:
             sys.stderr.write(f"cannot {verb} '{names[0]}': legacy share\n")
             return 1
-        shared_protocols = {row[2] for row in shares.rows() if row[0] == filesystems[0].place}
+        shared_protocols = {row[2] for row in shares.read_sharetab() if row[0] == filesystems[0].mountpoint}
         if shared_protocols >= set(filesystems[0].protocols) if verb == "share" else not shared_protocols:
             state = "filesystem already" if verb == "share" else "not currently"
             sys.stderr.write(f"cannot {verb} '{names[0]}': {state} shared\n")
@@ -30,5 +30,5 @@ def main(argv: list[str]) -> int:
     if verb == "share":
         shares.share_all(filesystems)
     else:
-        shares.unshare([dataset.place for dataset in filesystems])
+        shares.unshare([dataset.mountpoint for dataset in filesystems])
     return 0

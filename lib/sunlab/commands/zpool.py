@@ -97,29 +97,29 @@ def run_import(argv: list[str]) -> int:
 def import_one(name: str, rest: list[str], forwarded: list[str], opts: dict[str, list[str]]) -> int:
     """Import one pool, with the multihost check, mounts and shares of the node's platform. Return the exit status."""
     here = platform.here()
-    record = multihost.of_pool(name) if here.multihost else {}
+    record = multihost.find_record(name) if here.multihost else {}
     if record.get("multihost") == "on" and not multihost.hostid():
         sys.stderr.write(
             f"Cannot import '{name}': pool has the multihost property on and the\nsystem's hostid is not set.\n"
         )
         return 1
-    if multihost.checked(record) and not is_imported(name) and multihost.active(record):
-        sys.stderr.write(multihost.refused(name, record, "f" in opts))
+    if multihost.needs_activity_check(record) and not is_imported(name) and multihost.is_active(record):
+        sys.stderr.write(multihost.refusal_message(name, record, "f" in opts))
         return 1
     result = run("import", *forwarded, name, *rest)
     if result.status and "cannot mount" not in result.err and "exportfs" not in result.err:
-        result.err = words.refusal(result.err, here.multihost)
+        result.err = words.convert_import_error(result.err, here.multihost)
         return result.print_output()
     pool = (rest or [record.get("pool") or pool_name(name)])[0]
     if "N" in opts:
         unmount_pools([pool])
         result.err = ""
     else:
-        filesystems = datasets.of_pool(pool)
+        filesystems = datasets.filesystems_of_pool(pool)
         for dataset in datasets.not_mounted_by_import(filesystems):
             run("unmount", dataset.name, program=datasets.ZFS)
             dataset.mounted = False
-            datasets.remove_folders(dataset, filesystems)
+            datasets.remove_mount_directories(dataset, filesystems)
         shares.share_all(filesystems)
     # The real command discards the result of the mounts (libzfs_mount.c, zpool_enable_datasets).
     result.status = 0
@@ -129,7 +129,7 @@ def import_one(name: str, rest: list[str], forwarded: list[str], opts: dict[str,
     )
     if record.get("multihost") == "on":
         disks = disks_of(pool)
-        multihost.mark(pool, record["guid"], True, False, disks)
+        multihost.write_records(pool, record["guid"], True, False, disks)
         multihost.start(pool, disks)
     return result.print_output()
 
@@ -164,7 +164,7 @@ def list_importable(forwarded: list[str]) -> int:
     if not result.out and not result.err:
         sys.stderr.write("no pools available to import\n")
         return 0
-    text = words.listing(result.out, here.messages, here.multihost)
+    text = words.convert_import_listing(result.out, here.messages, here.multihost)
     if here.multihost:
         text = "".join(mark_if_active_elsewhere(block) for block in split_pool_blocks(text))
     return ZpoolResult(result.status, text, result.err).print_output()
@@ -182,8 +182,8 @@ def mark_if_active_elsewhere(block: str) -> str:
     The state is then UNAVAIL, whatever the disks' state.
     """
     name = block.partition("   pool: ")[2].partition("\n")[0].strip()
-    record = multihost.of_pool(name)
-    if not multihost.checked(record) or not multihost.active(record):
+    record = multihost.find_record(name)
+    if not multihost.needs_activity_check(record) or not multihost.is_active(record):
         return block
     head, _, tail = block.partition("  state: ")
     config = tail[tail.index(" config:") :].split("\n")
@@ -211,7 +211,7 @@ def export_or_destroy(argv: list[str]) -> int:
     if os.path.exists(OPEN_VOLUMES):
         from sunlab.storage import comstar  # imported late: few hosts serve a volume
 
-        for pool in filter(comstar.open_in, pools):
+        for pool in filter(comstar.open_volumes_in, pools):
             sys.stderr.write(f"cannot {argv[0]} '{pool}': pool is busy\n")
             return 1
     multihost_disks = {pool: disks_of(pool) for pool in pools if os.path.exists(f"{multihost.RUN}/{pool}")}
@@ -219,8 +219,8 @@ def export_or_destroy(argv: list[str]) -> int:
     for pool, disks in multihost_disks.items():
         if not result.status:
             multihost.stop(pool)
-            record = multihost.of_pool(pool)
-            multihost.mark(pool, record["guid"], argv[0] == "export", True, disks)
+            record = multihost.find_record(pool)
+            multihost.write_records(pool, record["guid"], argv[0] == "export", True, disks)
     return result.print_output()
 
 
@@ -243,12 +243,14 @@ def unmount_pools(pools: list[str]) -> tuple[str, str] | None:
     }
     shown_elsewhere |= table.devices_in_zones()
     shares.unshare([mount.point for _, mount in pool_mounts])
-    served = mounts.Served()
+    served = mounts.ZfsFuseMounts()
     for pool, mount in reversed(pool_mounts):
-        is_busy = mount.device in shown_elsewhere or smbserver.holds(mount.point, [other.point for other in mounted])
+        is_busy = mount.device in shown_elsewhere or smbserver.has_share_on(
+            mount.point, [other.point for other in mounted]
+        )
         if is_busy or run(mount.place, program=UMOUNT).status:
             return pool, mount.point
-    served.await_fewer(len(pool_mounts))
+    served.wait_for_unmounts(len(pool_mounts))
     return None
 
 
@@ -270,7 +272,7 @@ def run_list(argv: list[str]) -> int:
     if "v" in opts or "T" in opts or any(word.isdigit() for word in pools):
         sys.stderr.write("zpool: sunlab: list -v, -T and an interval: not modelled in this lab\n")
         return 1
-    columns = (",".join(opts["o"]) if "o" in opts else words.DEFAULT[here.name]).lower().split(",")
+    columns = (",".join(opts["o"]) if "o" in opts else words.DEFAULT_COLUMNS[here.name]).lower().split(",")
     invalid = [
         column
         for column in columns
@@ -278,32 +280,35 @@ def run_list(argv: list[str]) -> int:
     ]
     if invalid:
         return usage("list", f"bad property list: invalid property '{invalid[0]}'")
-    requested = ["name", *dict.fromkeys(name for name in map(words.property_of, columns) if name in words.KNOWN)]
+    requested = [
+        "name",
+        *dict.fromkeys(name for name in map(words.property_of, columns) if name in words.ZFS_FUSE_PROPERTIES),
+    ]
     result = run("list", "-H", "-o", ",".join(requested), *pools)
     if not result.out and not result.err and not pools:
         sys.stdout.write("no pools available\n")
         return 0
     pool_values = [dict(zip(requested, line.split("\t"))) for line in result.out.splitlines()]
     if here.tells_suspended and "health" in requested:
-        waiting = words.suspended(run("status", "-x").out)
+        waiting = words.suspended_pools(run("status", "-x").out)
         pool_values = [{**pool, "health": "SUSPENDED"} if pool["name"] in waiting else pool for pool in pool_values]
     rows = [row_values(pool, columns, "p" in opts) for pool in pool_values]
-    result.out = words.table(columns, rows, "H" in opts) if rows else ""
+    result.out = words.format_table(columns, rows, "H" in opts) if rows else ""
     return result.print_output()
 
 
 def newer_properties() -> set[str]:
     """Return the properties that illumos has and zfs-fuse does not."""
-    return {*words.NEWER, "multihost"}
+    return {*words.NEWER_PROPERTIES, "multihost"}
 
 
 def row_values(known: dict[str, str], columns: list[str], exact: bool) -> list[str]:
     row = []
     for prop in map(words.property_of, columns):
-        value = known.get(prop) or words.NEWER.get(prop)
+        value = known.get(prop) or words.NEWER_PROPERTIES.get(prop)
         if prop == "multihost":
-            value = multihost.of_pool(known["name"]).get("multihost", "off")
-        row.append(words.exact(prop, value or "-") if exact else value or "-")
+            value = multihost.find_record(known["name"]).get("multihost", "off")
+        row.append(words.format_exact(prop, value or "-") if exact else value or "-")
     return row
 
 
@@ -316,7 +321,7 @@ def run_get(argv: list[str]) -> int:
         return usage("get", "missing property argument")
     here = platform.here()
     fields = (opts["o"][0] if "o" in opts else "name,property,value,source").split(",")
-    all_properties = [*words.KNOWN, *(sorted(newer_properties()) if here.multihost else [])]
+    all_properties = [*words.ZFS_FUSE_PROPERTIES, *(sorted(newer_properties()) if here.multihost else [])]
     wanted = (
         all_properties if operands[0] == "all" else [words.property_of(name) for name in operands[0].lower().split(",")]
     )
@@ -327,7 +332,9 @@ def run_get(argv: list[str]) -> int:
     rows = []
     status = 0
     for pool in pools:
-        result = run("get", ",".join([name for name in wanted if name in words.KNOWN] or ["health"]), pool)
+        result = run(
+            "get", ",".join([name for name in wanted if name in words.ZFS_FUSE_PROPERTIES] or ["health"]), pool
+        )
         sys.stderr.write(result.err)
         status = result.status or status
         reported = {line.split()[1]: line.split()[2:] for line in result.out.splitlines()[1:]}
@@ -339,14 +346,19 @@ def run_get(argv: list[str]) -> int:
 
 def property_row(pool: str, prop: str, reported: dict[str, list[str]], exact: bool) -> dict[str, str]:
     if prop == "multihost":
-        value = multihost.of_pool(pool).get("multihost", "off")
+        value = multihost.find_record(pool).get("multihost", "off")
         source = "local" if value == "on" else "default"
-    elif prop in words.KNOWN:
+    elif prop in words.ZFS_FUSE_PROPERTIES:
         value, source = (reported[prop] + ["-"])[:2]
     else:
-        value = words.NEWER[prop]
+        value = words.NEWER_PROPERTIES[prop]
         source = "-"
-    return {"name": pool, "property": prop, "value": words.exact(prop, value) if exact else value, "source": source}
+    return {
+        "name": pool,
+        "property": prop,
+        "value": words.format_exact(prop, value) if exact else value,
+        "source": source,
+    }
 
 
 def show_properties(fields: list[str], rows: list[dict[str, str]], scripted: bool) -> None:
@@ -362,7 +374,7 @@ def show_properties(fields: list[str], rows: list[dict[str, str]], scripted: boo
 def run_status(argv: list[str]) -> int:
     result = run("status", *argv)
     here = platform.here()
-    result.out = words.status(result.out, here.messages, here.tells_suspended)
+    result.out = words.convert_status(result.out, here.messages, here.tells_suspended)
     return result.print_output()
 
 
@@ -385,7 +397,7 @@ def run_set(argv: list[str]) -> int:
         return 1
     disks = disks_of(pool)
     multihost.stop(pool)
-    multihost.mark(pool, guid_result.out.strip(), value == "on", False, disks)
+    multihost.write_records(pool, guid_result.out.strip(), value == "on", False, disks)
     if value == "on":
         multihost.start(pool, disks)
     return 0
@@ -393,10 +405,13 @@ def run_set(argv: list[str]) -> int:
 
 def run_with_devices(argv: list[str]) -> ZpoolResult:
     """Run a subcommand that takes devices, and convert the device names in its arguments and its output."""
-    result = run(argv[0], *devices.whole(argv[1:]))
+    result = run(argv[0], *devices.expand_device_names(argv[1:]))
     if not result.status and argv[0] in ("create", "add", "attach", "replace"):
         devices.relabel(argv[1:])
-    result.out, result.err = devices.told(result.out, argv), devices.told(result.err, argv)
+    result.out, result.err = (
+        devices.shorten_device_names(result.out, argv),
+        devices.shorten_device_names(result.err, argv),
+    )
     return result
 
 
@@ -419,7 +434,7 @@ def run_create(argv: list[str]) -> int:
 def resume_heartbeats() -> None:
     """Start the multihost heartbeat for the pools that the host has imported at boot."""
     for pool in run("list", "-H", "-o", "name").out.split():
-        record = multihost.of_pool(pool)
+        record = multihost.find_record(pool)
         if record.get("multihost") == "on":
             multihost.start(pool, disks_of(pool))
 

@@ -15,7 +15,7 @@ def run_subcommand(argv: list[str]) -> tuple[int, str]:
     verb = argv[0]
     name = argv[-1]
     if verb == "busy":
-        open_volumes = comstar.open_in(name)
+        open_volumes = comstar.open_volumes_in(name)
         return (1, f"cannot destroy '{open_volumes[0]}': dataset is busy\n") if open_volumes else (0, "")
     if verb == "create" and argv[1:-2] == ["-V"]:
         return volumes.create(name, argv[2])
@@ -28,7 +28,7 @@ def run_subcommand(argv: list[str]) -> tuple[int, str]:
         value = argv[1].partition("=")[2]
         if value not in SYNC_VALUES:
             return 1, f"cannot set property for '{name}': 'sync' must be one of '{' | '.join(SYNC_VALUES)}'\n"
-        return volumes.keep(name, volumes.SYNC, value)
+        return volumes.set_property(name, volumes.SYNC, value)
     return 1, f"zfs: sunlab: {' '.join(argv)}: not modelled in this lab\n"
 
 

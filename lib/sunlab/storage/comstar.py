@@ -11,14 +11,14 @@ import fcntl
 import marshal  # Every pool move runs stmfadm, and json would take longer to import than all the rest.
 import os
 
-KEPT = "/etc/svc/stmf.store"
+STORE = "/etc/svc/stmf.store"
 RUN = "/run/stmf"
 #: This file exists while the kernel has a volume open. If it is missing, zpool and zfs skip all other COMSTAR checks.
 OPEN = f"{RUN}/open"
 ALL = "All"
 
 
-class Refused(Exception):
+class ComstarError(Exception):
     """A command fails. The message does not include the command's name, and `status` is the exit status."""
 
     def __init__(self, text: str, status: int = 1) -> None:
@@ -26,7 +26,7 @@ class Refused(Exception):
         self.status = status
 
 
-class Kept:
+class StoredConfig:
     """The persistent configuration. The attributes are stored by name."""
 
     def __init__(self) -> None:
@@ -36,7 +36,7 @@ class Kept:
         self.targets: list[str] = []
 
 
-class Kernel:
+class KernelState:
     """The kernel's state, which a reboot clears. The attributes are stored by name."""
 
     def __init__(self) -> None:
@@ -52,14 +52,14 @@ class Comstar:
     """A context manager that locks and loads the configuration and the kernel state, and saves them on exit."""
 
     def __init__(self) -> None:
-        self.kept = Kept()
-        self.kernel = Kernel()
-        self.parts = {KEPT: vars(self.kept), f"{RUN}/kernel": vars(self.kernel)}
+        self.stored = StoredConfig()
+        self.kernel = KernelState()
+        self.parts = {STORE: vars(self.stored), f"{RUN}/kernel": vars(self.kernel)}
 
     def __enter__(self) -> Comstar:
-        """Lock and load the state. Raise `Refused` if the user is not root."""
+        """Lock and load the state. Raise `ComstarError` if the user is not root."""
         if os.geteuid():
-            raise Refused("permission denied")
+            raise ComstarError("permission denied")
         os.makedirs(RUN, exist_ok=True)
         self.lock = os.open(RUN, os.O_RDONLY)
         fcntl.flock(self.lock, fcntl.LOCK_EX)
@@ -84,38 +84,38 @@ class Comstar:
     def load(self) -> None:
         """Register the configured units. A missing file is skipped, but stays in the configuration (sbd_lp_cb)."""
         self.kernel.loaded = True
-        for device in list(self.kept.files.values()):
+        for device in list(self.stored.files.values()):
             try:
                 self.register(device)
-            except Refused:
+            except ComstarError:
                 continue
 
     def register(self, device: str, create: bool = False) -> str:
         """Register a volume as the logical unit that it already was, or as a new one.
 
-        Return the GUID, or raise `Refused`.
+        Return the GUID, or raise `ComstarError`.
         """
         from sunlab.storage import volumes  # imported late: a listing does not need ZFS
 
-        name = volumes.named(device)
+        name = volumes.name_from_device(device)
         if not name:
-            raise Refused("sunlab: a unit that is no volume: not modelled in this lab")
-        if any(volumes.named(other) == name for other, _ in self.kernel.units.values()):
-            raise Refused(f"filename {device}: in use")
+            raise ComstarError("sunlab: a unit that is no volume: not modelled in this lab")
+        if any(volumes.name_from_device(other) == name for other, _ in self.kernel.units.values()):
+            raise ComstarError(f"filename {device}: in use")
         properties = volumes.properties(name)
         if create and not properties:
-            raise Refused("data file error")
+            raise ComstarError("data file error")
         guid = "600144F0" + os.urandom(12).hex().upper() if create else properties.get(volumes.UNIT, "")
         if not guid:
-            raise Refused("meta file error")
+            raise ComstarError("meta file error")
         if guid in self.kernel.units:
-            raise Refused("guid in use")
-        if create and volumes.keep(name, volumes.UNIT, guid)[0]:
-            raise Refused("could not create meta file")
+            raise ComstarError("guid in use")
+        if create and volumes.set_property(name, volumes.UNIT, guid)[0]:
+            raise ComstarError("could not create meta file")
         self.kernel.units[guid] = (device, int(properties[volumes.SIZE]))
         return guid
 
-    def switch(self, service: str, on: bool) -> None:
+    def set_service_state(self, service: str, on: bool) -> None:
         """Run the start or stop method of stmf or the iSCSI target service.
 
         When stmf stops, the units stay registered and their volumes stay open.
@@ -129,26 +129,26 @@ class Comstar:
             kernel.targets = dict.fromkeys(kernel.targets, on)
         else:
             kernel.iscsi = on
-            kernel.targets = dict.fromkeys(self.kept.targets if on else (), kernel.stmf)
+            kernel.targets = dict.fromkeys(self.stored.targets if on else (), kernel.stmf)
 
 
-def open_in(dataset: str) -> list[str]:
+def open_volumes_in(dataset: str) -> list[str]:
     """Return the volumes at or below a pool or file system that are registered as logical units."""
     names = [device.split("/", 4)[4] for device in _read(OPEN).decode().splitlines()]
     return [name for name in names if f"{name}/".startswith(f"{dataset}/")]
 
 
-def options(argv: list[str], flags: str, valued: str) -> tuple[dict[str, str], list[str]]:
+def parse_options(argv: list[str], flags: str, valued: str) -> tuple[dict[str, str], list[str]]:
     """Parse short options, each of which is a separate argument.
 
-    Return the options and operands, or raise `Refused`.
+    Return the options and operands, or raise `ComstarError`.
     """
     opts = {}
     rest = list(argv)
     while rest and rest[0].startswith("-"):
         arg = rest.pop(0)
         if len(arg) != 2 or arg[1] not in flags + valued or (arg[1] in valued and not rest):
-            raise Refused(f"sunlab: {arg}: not modelled in this lab")
+            raise ComstarError(f"sunlab: {arg}: not modelled in this lab")
         opts[arg[1]] = rest.pop(0) if arg[1] in valued else ""
     return opts, rest
 

@@ -16,20 +16,20 @@ class Dataset:
     """A file system, parsed from its line of `zfs list -H -o COLUMNS`."""
 
     def __init__(self, line: str) -> None:
-        self.name, mounted, self.canmount, zoned, sharenfs, sharesmb, self.place = line.split("\t")
+        self.name, mounted, self.canmount, zoned, sharenfs, sharesmb, self.mountpoint = line.split("\t")
         self.mounted = mounted == "yes"
-        self.automatic = self.canmount == "on" and zoned != "on" and self.place.startswith("/")
+        self.automatic = self.canmount == "on" and zoned != "on" and self.mountpoint.startswith("/")
         self.protocols = [kind for kind, value in (("nfs", sharenfs), ("smb", sharesmb)) if value != "off"]
 
 
-def listed(*operands: str) -> list[Dataset]:
+def list_filesystems(*operands: str) -> list[Dataset]:
     """Return the file systems that `zfs list` shows for the operands, parents first."""
     _, output = run([ZFS, "list", "-H", "-t", "filesystem", "-o", COLUMNS, *operands])
     return [Dataset(line) for line in output.splitlines() if line.count("\t") == COLUMNS.count(",")]
 
 
-def of_pool(pool: str) -> list[Dataset]:
-    return listed("-r", pool)
+def filesystems_of_pool(pool: str) -> list[Dataset]:
+    return list_filesystems("-r", pool)
 
 
 def not_mounted_by_import(filesystems: list[Dataset]) -> list[Dataset]:
@@ -40,22 +40,22 @@ def not_mounted_by_import(filesystems: list[Dataset]) -> list[Dataset]:
     """
     skipped = tuple(f"{dataset.name}/" for dataset in filesystems[1:] if dataset.canmount == "noauto")
     failed = tuple(
-        f"{dataset.place}/"
+        f"{dataset.mountpoint}/"
         for dataset in filesystems
         if dataset.automatic and not dataset.mounted and not dataset.name.startswith(skipped)
     )
     extra = [
         dataset
         for dataset in filesystems
-        if dataset.mounted and (dataset.name.startswith(skipped) or dataset.place.startswith(failed))
+        if dataset.mounted and (dataset.name.startswith(skipped) or dataset.mountpoint.startswith(failed))
     ]
-    return sorted(extra, key=lambda dataset: dataset.place, reverse=True)
+    return sorted(extra, key=lambda dataset: dataset.mountpoint, reverse=True)
 
 
-def remove_folders(unmounted: Dataset, filesystems: list[Dataset]) -> None:
+def remove_mount_directories(unmounted: Dataset, filesystems: list[Dataset]) -> None:
     """Remove the empty directories that zfs-fuse created for a mount point, up to the next mount point above it."""
-    other_mount_points = {dataset.place for dataset in filesystems if dataset is not unmounted}
-    path = unmounted.place
+    other_mount_points = {dataset.mountpoint for dataset in filesystems if dataset is not unmounted}
+    path = unmounted.mountpoint
     while path != "/" and path not in other_mount_points:
         try:
             os.rmdir(path)

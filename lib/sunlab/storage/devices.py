@@ -8,7 +8,7 @@ DISKS = "/dev/dsk"
 COMMANDS = ("create", "add", "attach", "detach", "remove", "replace", "split", "online", "offline", "clear")
 
 
-def whole(args: list[str]) -> list[str]:
+def expand_device_names(args: list[str]) -> list[str]:
     """Replace each short disk name, such as c0t1d0s0, by its path. A whole disk such as c0t1d0 becomes slice 0."""
     return [_device_path(word) for word in args]
 
@@ -33,7 +33,7 @@ def relabel(args: list[str]) -> None:
                 os.truncate(f"{DISKS}/{name}", 0)
 
 
-def told(text: str, args: list[str]) -> str:
+def shorten_device_names(text: str, args: list[str]) -> str:
     """Rewrite the device names in zfs-fuse's output as Solaris prints them.
 
     An error repeats the name as it was given.

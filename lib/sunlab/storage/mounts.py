@@ -5,16 +5,16 @@ from __future__ import annotations
 import os
 import time
 
-PAUSE_S = 0.002
+POLL_INTERVAL_S = 0.002
 # zfs-fuse first flushes pending writes, which takes long on a slow disk, and the whole timeout on a hung disk.
-WITHIN_S = 60.0
+TIMEOUT_S = 60.0
 
 
-class Served:
+class ZfsFuseMounts:
     """Counts the file systems that the node's zfs-fuse serves. `before` is the count when the object was created."""
 
     def __init__(self) -> None:
-        self.pid = _zfs_fuse()
+        self.pid = _find_zfs_fuse_pid()
         self.before = self.count()
 
     def count(self) -> int:
@@ -29,14 +29,14 @@ class Served:
             return 0
         return total
 
-    def await_fewer(self, unmounted: int, timeout_s: float = WITHIN_S) -> None:
+    def wait_for_unmounts(self, unmounted: int, timeout_s: float = TIMEOUT_S) -> None:
         """Wait until zfs-fuse has flushed and closed `unmounted` file systems, or until the timeout expires."""
         deadline = time.monotonic() + timeout_s
         while self.count() > self.before - unmounted and time.monotonic() < deadline:
-            time.sleep(PAUSE_S)
+            time.sleep(POLL_INTERVAL_S)
 
 
-def _zfs_fuse() -> int:
+def _find_zfs_fuse_pid() -> int:
     for name in os.listdir("/proc"):
         if name.isdigit():
             try:

@@ -10,8 +10,8 @@ from __future__ import annotations
 import os
 import time
 
-AT = 1 << 20
-LONG = 4096
+RECORD_OFFSET = 1 << 20
+RECORD_SIZE = 4096
 MAGIC = "sunlab-multihost 1\n"
 DISKS = "/dev/dsk"
 RUN = "/var/run/multihost"  # has a file for each pool whose heartbeat runs on this host, with the heartbeat's pid
@@ -31,7 +31,7 @@ def read(disk: str) -> dict[str, str]:
     except OSError:
         return {}
     try:
-        text = os.pread(descriptor, LONG, AT).decode("ascii", "replace")
+        text = os.pread(descriptor, RECORD_SIZE, RECORD_OFFSET).decode("ascii", "replace")
     except OSError:
         return {}
     finally:
@@ -45,7 +45,7 @@ def write(disk: str, record: dict[str, str]) -> None:
     text = MAGIC + "".join(f"{key}={value}\n" for key, value in record.items())
     descriptor = os.open(disk, os.O_WRONLY | os.O_DSYNC)
     try:
-        os.pwrite(descriptor, text.encode().ljust(LONG, b"\0"), AT)
+        os.pwrite(descriptor, text.encode().ljust(RECORD_SIZE, b"\0"), RECORD_OFFSET)
     finally:
         os.close(descriptor)
 
@@ -54,7 +54,7 @@ def disks() -> list[str]:
     return [f"{DISKS}/{name}" for name in sorted(os.listdir(DISKS))] if os.path.isdir(DISKS) else []
 
 
-def of_pool(name: str) -> dict[str, str]:
+def find_record(name: str) -> dict[str, str]:
     """Return the newest record of the pool with this name or GUID, or an empty dict if there is none."""
     newest: dict[str, str] = {}
     for disk in disks():
@@ -90,7 +90,7 @@ def hostid() -> int:
 # --- the owner
 
 
-def mark(pool: str, guid: str, on: bool, exported: bool, pool_disks: list[str]) -> None:
+def write_records(pool: str, guid: str, on: bool, exported: bool, pool_disks: list[str]) -> None:
     """Write a new record to all disks of the pool."""
     record = {
         "pool": pool,
@@ -163,7 +163,7 @@ def keep(pool: str, pool_disks: list[str]) -> None:
 # --- the importing host
 
 
-def checked(record: dict[str, str]) -> bool:
+def needs_activity_check(record: dict[str, str]) -> bool:
     """Return whether an import must first check for activity.
 
     It need not if the pool was exported or was last used here.
@@ -171,7 +171,7 @@ def checked(record: dict[str, str]) -> bool:
     return record.get("multihost") == "on" and record.get("exported") != "yes" and record["hostid"] != f"{hostid():x}"
 
 
-def duration_s(record: dict[str, str], chance: float) -> float:
+def activity_check_duration_s(record: dict[str, str], chance: float) -> float:
     """Return the duration of the activity check (spa.c, spa_activity_check_duration).
 
     The duration is twice the time after which the owner would stop writing by itself, according to the values in its
@@ -183,20 +183,20 @@ def duration_s(record: dict[str, str], chance: float) -> float:
     return base * (1 + chance / 4)
 
 
-def active(record: dict[str, str]) -> bool:
+def is_active(record: dict[str, str]) -> bool:
     """Return whether the owner is renewing the record. The function returns as soon as the record changes."""
     chance = os.urandom(1)[0] / 255
-    deadline = time.monotonic() + duration_s(record, chance)
+    deadline = time.monotonic() + activity_check_duration_s(record, chance)
     interval_s = min(0.1, int(record["interval_ms"]) / 5000)
     while time.monotonic() < deadline:
         time.sleep(interval_s)
-        current = of_pool(record["guid"])
+        current = find_record(record["guid"])
         if current.get("sequence") != record["sequence"] or current.get("at") != record["at"]:
             return True
     return False
 
 
-def refused(name: str, record: dict[str, str], forced: bool) -> str:
+def refusal_message(name: str, record: dict[str, str], forced: bool) -> str:
     """Return the message of zpool_import(3LIB) for a pool that is active on another host."""
     host = record["host"]
     owner_hostid = record["hostid"]

@@ -15,17 +15,17 @@ TABLE = "/etc/dfs/sharetab"
 LOCK = "/run/sunlab-sharetab.lock"
 
 
-class Table:
+class LockedSharetab:
     """A context manager that locks sharetab, provides its rows for editing, and writes them on exit."""
 
     def __enter__(self) -> list[list[str]]:
         self.lock = os.open(LOCK, os.O_RDWR | os.O_CREAT, 0o600)
         fcntl.flock(self.lock, fcntl.LOCK_EX)
-        self.rows = rows()
+        self.rows = read_sharetab()
         return self.rows
 
     def __exit__(self, *_: object) -> None:
-        if self.rows != rows():
+        if self.rows != read_sharetab():
             os.makedirs(os.path.dirname(TABLE), exist_ok=True)
             with open(f"{TABLE}.new", "w") as file:
                 file.writelines("\t".join(row) + "\n" for row in self.rows)
@@ -33,7 +33,7 @@ class Table:
         os.close(self.lock)
 
 
-def rows() -> list[list[str]]:
+def read_sharetab() -> list[list[str]]:
     """Return the path, name, protocol, options and description of each share."""
     try:
         with open(TABLE) as file:
@@ -44,10 +44,10 @@ def rows() -> list[list[str]]:
 
 def share_all(filesystems: list[Dataset]) -> None:
     """Share the mounted file systems according to their properties."""
-    wanted = [(dataset.place, kind) for dataset in filesystems if dataset.mounted for kind in dataset.protocols]
+    wanted = [(dataset.mountpoint, kind) for dataset in filesystems if dataset.mounted for kind in dataset.protocols]
     if not wanted:
         return
-    with Table() as table:
+    with LockedSharetab() as table:
         existing = {(row[0], row[2]) for row in table}
         table += [
             [path, "-", kind, "sec=sys,rw" if kind == "nfs" else "-", ""]
@@ -58,6 +58,6 @@ def share_all(filesystems: list[Dataset]) -> None:
 
 def unshare(paths: list[str], kind: str = "") -> None:
     """Remove the shares of the paths, for the protocol `kind` or else for all protocols."""
-    if any(row[0] in paths for row in rows()):
-        with Table() as table:
+    if any(row[0] in paths for row in read_sharetab()):
+        with LockedSharetab() as table:
             table[:] = [row for row in table if row[0] not in paths or kind not in ("", row[2])]

@@ -35,7 +35,7 @@ def remove(path: str, persistent: bool) -> None:
             os.unlink(f"{STORED}/{name}")
 
 
-def holds(point: str, points: list[str]) -> bool:
+def has_share_on(point: str, points: list[str]) -> bool:
     """Return whether the file system that is mounted on `point` has a share. `points` lists all mount points."""
     return any(
         max((other for other in points if f"{path}/".startswith(f"{other}/")), key=len, default="") == point

@@ -13,11 +13,11 @@ DEVICES = ("/dev/zvol/rdsk/", "/dev/zvol/dsk/")
 SIZE = "sunlab:volsize"
 SYNC = "sunlab:sync"
 UNIT = "sunlab:stmf_sbd_lu"
-POWERS = "bkmgt"
+SIZE_SUFFIXES = "bkmgt"
 BLOCK = 8192
 
 
-def named(device: str) -> str:
+def name_from_device(device: str) -> str:
     """Return the name of the volume for a path in /dev/zvol, or "" for any other path."""
     return next((device[len(prefix) :] for prefix in DEVICES if device.startswith(prefix)), "")
 
@@ -31,18 +31,18 @@ def properties(name: str) -> dict[str, str]:
     return values if SIZE in values else {}
 
 
-def keep(name: str, prop: str, value: str) -> tuple[int, str]:
+def set_property(name: str, prop: str, value: str) -> tuple[int, str]:
     """Set a property, which is on disk when the call returns. Return the exit status and the output of zfs."""
     return run([ZFS, "set", f"{prop}={value}", name])
 
 
 def create(name: str, size: str) -> tuple[int, str]:
     """Run `zfs create -V`. Return the exit status and the output."""
-    digits = size.lower().rstrip(POWERS)
+    digits = size.lower().rstrip(SIZE_SUFFIXES)
     power = size.lower()[len(digits) :][:1] or "b"
     if not digits.isdigit():
         return 1, f"bad volume size '{size}': bad numeric value '{size}'\n"
-    count = int(digits) << 10 * POWERS.index(power)
+    count = int(digits) << 10 * SIZE_SUFFIXES.index(power)
     if not count or count % BLOCK:
         reason = "must be a multiple of volume block size" if count else "cannot be zero"
         return 1, f"cannot create '{name}': volume size {reason}\n"

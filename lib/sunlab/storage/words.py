@@ -5,7 +5,7 @@ The module imports almost nothing, because every failover waits for zpool.
 
 from __future__ import annotations
 
-#: The header of each column of `zpool list`. zfs-fuse has only the properties in `KNOWN`.
+#: The header of each column of `zpool list`. zfs-fuse has only the properties in `ZFS_FUSE_PROPERTIES`.
 HEADERS = {
     "name": "NAME",
     "size": "SIZE",
@@ -40,7 +40,7 @@ HEADERS = {
     "comment": "COMMENT",
     "ashift": "ASHIFT",
 }
-SAME = {
+ALIASES = {
     "alloc": "allocated",
     "cap": "capacity",
     "dedup": "dedupratio",
@@ -48,7 +48,7 @@ SAME = {
     "expandsz": "expandsize",
 }
 #: The properties that zfs-fuse does not have, with their values in a pool that has never used them.
-NEWER = {
+NEWER_PROPERTIES = {
     "checkpoint": "-",
     "expandsize": "-",
     "fragmentation": "0%",
@@ -57,7 +57,7 @@ NEWER = {
     "readonly": "off",
     "comment": "-",
 }
-KNOWN = (
+ZFS_FUSE_PROPERTIES = (
     "size",
     "capacity",
     "altroot",
@@ -79,19 +79,19 @@ KNOWN = (
 )
 SIZES = ("size", "free", "allocated", "freeing", "leaked")
 RATIOS = ("capacity", "fragmentation", "dedupratio")
-DEFAULT = {
+DEFAULT_COLUMNS = {
     "illumos": "name,size,allocated,free,checkpoint,expandsize,fragmentation,capacity,dedupratio,health,altroot",
     "solaris11.4": "name,size,allocated,free,capacity,dedupratio,health,altroot",
 }
 UNITS = "KMGTPE"
-MESSAGES = "http://www.sun.com/msg/"
+ZFS_FUSE_MESSAGE_URL = "http://www.sun.com/msg/"
 
 
 def property_of(column: str) -> str:
-    return SAME.get(column, column)
+    return ALIASES.get(column, column)
 
 
-def exact(prop: str, value: str) -> str:
+def format_exact(prop: str, value: str) -> str:
     """Format a value as -p does: sizes in bytes, and ratios without a suffix.
 
     Sizes have only the precision of zfs-fuse.
@@ -101,7 +101,7 @@ def exact(prop: str, value: str) -> str:
     return value.rstrip("%x") if prop in RATIOS else value
 
 
-def table(columns: list[str], rows: list[list[str]], scripted: bool) -> str:
+def format_table(columns: list[str], rows: list[list[str]], scripted: bool) -> str:
     """Format the table of `zpool list`.
 
     With `scripted` (-H), tabs separate the fields. Otherwise names are aligned left and numbers right, two spaces
@@ -122,7 +122,7 @@ def table(columns: list[str], rows: list[list[str]], scripted: bool) -> str:
     return "".join(lines)
 
 
-def devices(text: str) -> str:
+def shorten_disk_names(text: str) -> str:
     """Shorten the disk names in a device tree. zfs-fuse prints dsk/c0t1d0s0, and both platforms print c0t1d0s0."""
     lines = []
     for line in text.splitlines(True):
@@ -131,20 +131,25 @@ def devices(text: str) -> str:
     return "".join(lines)
 
 
-def status(text: str, base: str, tells_suspended: bool) -> str:
+def convert_status(text: str, base: str, tells_suspended: bool) -> str:
     """Convert the output of `zpool status`. `base` is the platform's URL for message IDs."""
-    blocks = devices(text).replace("\n scrub: ", "\n  scan: ").replace(MESSAGES, base).split("  pool: ")
+    blocks = (
+        shorten_disk_names(text)
+        .replace("\n scrub: ", "\n  scan: ")
+        .replace(ZFS_FUSE_MESSAGE_URL, base)
+        .split("  pool: ")
+    )
     if not tells_suspended:
-        blocks = [resilver_first(block) for block in blocks]
+        blocks = [prefer_resilver_status(block) for block in blocks]
     return "  pool: ".join(
         "\n".join(" state: SUSPENDED" if line.startswith(" state: ") else line for line in block.split("\n"))
-        if tells_suspended and waits(block)
+        if tells_suspended and is_suspended(block)
         else block
         for block in blocks
     )
 
 
-def resilver_first(block: str) -> str:
+def prefer_resilver_status(block: str) -> str:
     """Report a running resilver instead of any other problem, without a message ID, as illumos does
     (libzfs_status.c).
     """
@@ -158,27 +163,27 @@ def resilver_first(block: str) -> str:
     )
 
 
-def suspended(text: str) -> list[str]:
+def suspended_pools(text: str) -> list[str]:
     """Return the pools in `zpool status` whose I/O is suspended until the devices return and `zpool clear` is run."""
-    return [block.partition("\n")[0] for block in text.split("  pool: ")[1:] if waits(block)]
+    return [block.partition("\n")[0] for block in text.split("  pool: ")[1:] if is_suspended(block)]
 
 
-def waits(block: str) -> bool:
+def is_suspended(block: str) -> bool:
     return any(f"/ZFS-8000-{code}\n" in block for code in ("HC", "JQ"))
 
 
-def listing(text: str, base: str, indented: bool) -> str:
+def convert_import_listing(text: str, base: str, indented: bool) -> str:
     """Convert the output of `zpool import` without operands. illumos indents each key except `see` by one
     more space.
     """
-    text = devices(text).replace(MESSAGES, base)
+    text = shorten_disk_names(text).replace(ZFS_FUSE_MESSAGE_URL, base)
     if not indented:
         return text
     keys = ("  pool:", "    id:", " state:", "status:", "action:", "config:")
     return "".join((" " + line if line.startswith(keys) else line) for line in text.splitlines(True))
 
 
-def refusal(text: str, newer: bool) -> str:
+def convert_import_error(text: str, newer: bool) -> str:
     """Convert the error for a pool that another host has used.
 
     `newer` selects the three lines that illumos has printed since 2019. Other systems print two.
