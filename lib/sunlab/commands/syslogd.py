@@ -57,7 +57,7 @@ def read_rules() -> list[conf.Rule]:
     """Return the rules of syslog.conf, and report its errors on standard error."""
     try:
         with open(CONF, encoding="utf-8") as file:
-            rules, problems = conf.rules(file.read())
+            rules, problems = conf.parse_rules(file.read())
     except OSError as error:
         rules = []
         problems = [f"syslogd: {CONF}: {error.strerror}"]
@@ -68,9 +68,9 @@ def read_rules() -> list[conf.Rule]:
 
 def deliver(message: Message, rules: list[conf.Rule], udp_socket: _socket.socket) -> None:
     """Send the message to the file or host of every rule that matches it."""
-    line = message.line(time.strftime("%b %e %H:%M:%S"), os.uname().nodename)
+    line = message.format_line(time.strftime("%b %e %H:%M:%S"), os.uname().nodename)
     for rule in rules:
-        if not rule.takes(message.facility, message.level):
+        if not rule.matches(message.facility, message.level):
             continue
         try:
             if rule.action.startswith("@"):

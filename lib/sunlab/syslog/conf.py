@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from sunlab.syslog.message import FACILITIES, LEVELS
 
-_OTHER = {"panic": "emerg", "error": "err", "warn": "warning"}
+_LEVEL_ALIASES = {"panic": "emerg", "error": "err", "warn": "warning"}
 NONE = -1
 
 
@@ -18,11 +18,11 @@ class Rule:
         self.wants = wants
         self.action = action
 
-    def takes(self, facility: int, level: int) -> bool:
+    def matches(self, facility: int, level: int) -> bool:
         return level <= self.wants.get(facility, NONE)
 
 
-def rules(text: str) -> tuple[list[Rule], list[str]]:
+def parse_rules(text: str) -> tuple[list[Rule], list[str]]:
     """Return the rules, and syslogd's error message for each line that it ignores."""
     parsed: list[Rule] = []
     problems: list[str] = []
@@ -38,17 +38,17 @@ def rules(text: str) -> tuple[list[Rule], list[str]]:
                     if action
                     else "no action: selectors and action are separated by TABs"
                 )
-            parsed.append(Rule(_wanted(selectors.strip()), action))
+            parsed.append(Rule(_parse_selectors(selectors.strip()), action))
         except ValueError as problem:
             problems.append(f"syslogd: line {number}: {problem}")
     return parsed, problems
 
 
-def _wanted(selectors: str) -> dict[int, int]:
+def _parse_selectors(selectors: str) -> dict[int, int]:
     wants: dict[int, int] = {}
     for selector in selectors.split(";"):
         names, dot, level = selector.rpartition(".")
-        level = _OTHER.get(level, level)
+        level = _LEVEL_ALIASES.get(level, level)
         if not dot or (level not in LEVELS and level != "none"):
             raise ValueError(f'unknown priority name "{level}"')
         for name in names.split(","):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 LEVELS = ("emerg", "alert", "crit", "err", "warning", "notice", "info", "debug")
 #: The level names that log(4D) spells differently between the brackets.
-LONG = {"err": "error"}
+LONG_LEVEL_NAMES = {"err": "error"}
 #: The facility numbers of Solaris. Linux uses the same ones except for cron, whose messages arrive as 9.
 FACILITIES = {
     "kern": 0,
@@ -31,7 +31,7 @@ _FORM = (
 )
 
 
-def id_of(form: str) -> int:
+def compute_message_id(form: str) -> int:
     """Return the message ID of a printf(3C) format (STRLOG_MAKE_MSGID of sys/strlog.h)."""
     total = 0
     for byte in form.encode():
@@ -51,13 +51,13 @@ class Message:
         self.tag = tag
         self.text = text
 
-    def line(self, stamp: str, host: str) -> str:
+    def format_line(self, stamp: str, host: str) -> str:
         """Format the message as in /var/adm/messages.
 
         The sender's format is unknown, so the ID is that of "%s" unless the text begins with an ID.
         """
-        name = f"{_NAMES.get(self.facility, str(self.facility))}.{LONG.get(LEVELS[self.level], LEVELS[self.level])}"
-        marked = self.text if self.text.startswith("[ID ") else f"[ID {id_of('%s')} {name}] {self.text}"
+        name = f"{_NAMES.get(self.facility, str(self.facility))}.{LONG_LEVEL_NAMES.get(LEVELS[self.level], LEVELS[self.level])}"
+        marked = self.text if self.text.startswith("[ID ") else f"[ID {compute_message_id('%s')} {name}] {self.text}"
         return f"{stamp} {host} {self.tag + ': ' if self.tag else ''}{marked}"
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from sunlab.syslog.conf import rules
-from sunlab.syslog.message import id_of, parse
+from sunlab.syslog.conf import parse_rules
+from sunlab.syslog.message import compute_message_id, parse
 
 
 @pytest.mark.parametrize(
@@ -16,7 +16,7 @@ from sunlab.syslog.message import id_of, parse
     ],
 )
 def test_the_id_of_a_format_is_the_one_known_from_real_logs(form: str, number: int) -> None:
-    assert id_of(form) == number
+    assert compute_message_id(form) == number
 
 
 @pytest.mark.parametrize(
@@ -31,19 +31,19 @@ def test_the_id_of_a_format_is_the_one_known_from_real_logs(form: str, number: i
     ],
 )
 def test_a_message_is_shown_as_in_messages(datagram: bytes, line: str) -> None:
-    assert parse(datagram).line("STAMP", "n1") == line
+    assert parse(datagram).format_line("STAMP", "n1") == line
 
 
 def test_a_rule_takes_what_is_as_urgent_or_more() -> None:
-    found, problems = rules(
+    found, problems = parse_rules(
         "# comment\n*.err;daemon.notice;mail.none\t/var/adm/messages\nlocal0,local7.debug\t\t@loghost\n"
     )
     first, second = found
     assert not problems and (first.action, second.action) == ("/var/adm/messages", "@loghost")
-    assert first.takes(1, 3) and not first.takes(1, 4)
-    assert first.takes(3, 5) and not first.takes(3, 6)
-    assert not first.takes(2, 0)
-    assert second.takes(16, 7) and second.takes(23, 7) and not second.takes(17, 0)
+    assert first.matches(1, 3) and not first.matches(1, 4)
+    assert first.matches(3, 5) and not first.matches(3, 6)
+    assert not first.matches(2, 0)
+    assert second.matches(16, 7) and second.matches(23, 7) and not second.matches(17, 0)
 
 
 @pytest.mark.parametrize(
@@ -56,5 +56,5 @@ def test_a_rule_takes_what_is_as_urgent_or_more() -> None:
     ],
 )
 def test_a_line_that_makes_no_sense_is_told_and_left_out(line: str, said: str) -> None:
-    assert rules(f"{line}\nmail.err\t/y\n")[1] == [said]
-    assert [rule.action for rule in rules(f"{line}\nmail.err\t/y\n")[0]] == ["/y"]
+    assert parse_rules(f"{line}\nmail.err\t/y\n")[1] == [said]
+    assert [rule.action for rule in parse_rules(f"{line}\nmail.err\t/y\n")[0]] == ["/y"]

@@ -8,7 +8,7 @@ import time
 from collections import deque
 
 from sunlab.smf.restarter.orders import MethodDone
-from sunlab.syslog.message import FACILITIES, LEVELS, LONG, id_of
+from sunlab.syslog.message import FACILITIES, LEVELS, LONG_LEVEL_NAMES, compute_message_id
 
 SYSLOG_SOCKET = "/dev/log"
 _SEE = "(see 'svcs -xv' for details)"
@@ -29,7 +29,7 @@ class StartdLog:
         priority = FACILITIES["daemon"] << 3 | LEVELS.index(level)
         self.waiting.append(
             f"<{priority}>{stamp} svc.startd[{os.getpid()}]: "
-            f"[ID {id_of(form)} daemon.{LONG.get(level, level)}] {text}".encode()
+            f"[ID {compute_message_id(form)} daemon.{LONG_LEVEL_NAMES.get(level, level)}] {text}".encode()
         )
         self.flush()
 
