@@ -16,7 +16,7 @@ from sunlab import cgroups, init, linux, network, serial
 from sunlab.disks import drives
 from sunlab.places import LabPaths
 from sunlab.spec import NodeSpec, Spec
-from sunlab.zones.registry import alive
+from sunlab.zones.registry import is_alive
 
 _NAMESPACES = linux.CLONE_NEWNS | linux.CLONE_NEWUTS | linux.CLONE_NEWIPC | linux.CLONE_NEWPID | linux.CLONE_NEWNET
 _EXIT_TIMEOUT_S = 10.0
@@ -180,7 +180,7 @@ def init_pid(places: LabPaths, node: str) -> int:
         pid = int((places.node(node) / "pid").read_text())
     except (OSError, ValueError):
         return 0
-    return pid if alive(pid) else 0
+    return pid if is_alive(pid) else 0
 
 
 def supply_pid(directory: Path) -> int:

@@ -3,7 +3,7 @@
 import os
 import sys
 
-from sunlab.zones.registry import inside
+from sunlab.zones.registry import current_zone
 
 CONTRACTS = "/system/contract"
 USAGE = "Usage: ctstat [-a] [-i ctidlist] [-t typelist] [-v] [interval [count]]\n"
@@ -12,7 +12,7 @@ STARTD_PID = 1
 
 
 def main(argv: "list[str]", contracts: str = CONTRACTS) -> int:
-    if inside() or argv not in ([], ["-v"], ["-v", "-t", "process"]):
+    if current_zone() or argv not in ([], ["-v"], ["-v", "-t", "process"]):
         sys.stderr.write(f"ctstat: sunlab: in a zone, or with other options than -v -t process: not modelled\n{USAGE}")
         return 2
     sys.stdout.write("".join(f"{word:<8}" for word in HEADER) + "\n")

@@ -13,10 +13,10 @@ PROCPS = "/usr/lib/sunlab/procps/pgrep"  # procps-ng acts as pgrep or as pkill, 
 
 def pids_in_zone(zone: str) -> list[int]:
     """Return the pids of the zone's processes, as the node's pid namespace numbers them."""
-    from sunlab.zones.zoneadmd import group
+    from sunlab.zones.zoneadmd import zone_cgroup
 
     pids = []
-    for directory, _, _ in os.walk(group(zone)):
+    for directory, _, _ in os.walk(zone_cgroup(zone)):
         with open(f"{directory}/cgroup.procs") as file:
             pids += [int(line) for line in file]
     return pids

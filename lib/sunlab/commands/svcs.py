@@ -32,10 +32,10 @@ def query_all_zones(argv: list[str], letters: str) -> int:
 
     A pattern that matches nothing in one zone is an error only if it matches nothing in any zone.
     """
-    from sunlab.zones import door
-    from sunlab.zones.registry import index, inside, running
+    from sunlab.zones import smf_door_path
+    from sunlab.zones.registry import current_zone, index, running
 
-    if inside():
+    if current_zone():
         sys.stderr.write("svcs: svcs -Z may only be used from the global zone\n")
         return 1
     is_table = not set(letters) & set("lLxn")
@@ -53,7 +53,7 @@ def query_all_zones(argv: list[str], letters: str) -> int:
     )
     missing = True
     for number, name in enumerate(zone_names):
-        path = DOOR if name == "global" else door(name)
+        path = DOOR if name == "global" else smf_door_path(name)
         reply = call("svcs", ["-H", *argv] if is_table and number else argv, door=path)
         fields: dict[str, str] = {}
         for key, text in reply or []:

@@ -54,7 +54,7 @@ def main(argv: list[str]) -> int:
     conflict = option_conflict(opts, operands)
     if conflict or not operands:
         return usage_error(conflict)
-    if registry.inside():
+    if registry.current_zone():
         return fail("'zlogin' may only be used from the global zone")
     zone = operands[0]
     if zone == "global":
@@ -81,18 +81,18 @@ def enter_zone(zone: str, init: int, opts: dict[str, str], command: list[str]) -
     login = Login(
         opts.get("l", "root"), " ".join(command) if command else None, os.environ.get("TERM", "dumb"), "S" in opts
     )
-    group = zoneadmd.group(zone, "init")
+    group = zoneadmd.zone_cgroup(zone, "init")
     if command or not os.isatty(0):
         if "n" in opts:
             os.dup2(os.open("/dev/null", os.O_RDONLY), 0)
         # zlogin.c applies WEXITSTATUS in every case, so a command that was killed by a signal gives status 0.
-        return birth.run_in(init, group, login) >> 8 & 0xFF
+        return birth.run_in_zone(init, group, login) >> 8 & 0xFF
     from sunlab.zones import terminal
 
     master, slave, name = birth.open_terminal(init)  # both stay open until the session has ended
     write_unless_quiet(opts, f"[Connected to zone '{zone}' {name.removeprefix('/dev/')}]\n")
-    with terminal.Raw(0, master):
-        child = birth.begin_in(init, group, login, name)
+    with terminal.RawMode(0, master):
+        child = birth.start_in_zone(init, group, login, name)
         terminal.relay(0, 1, master, escape_character(opts), os.pidfd_open(child))
     os.close(slave)
     os.close(master)  # hangs up the remaining processes of the session
@@ -118,10 +118,10 @@ def connect_console(zone: str, opts: dict[str, str]) -> int:
 
     if not os.isatty(0):
         return fail("failed to get user terminal settings: Inappropriate ioctl for device")
-    calls.ensure(zone)
+    calls.ensure_daemon(zone)
     connection = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
     try:
-        connection.connect(console.path(zone))
+        connection.connect(console.socket_path(zone))
     except OSError as error:
         return fail(f"Could not connect to zone console: {error.strerror}")
     connection.sendall(f"IDENT {os.getpid()} C\n".encode())
@@ -134,7 +134,7 @@ def connect_console(zone: str, opts: dict[str, str]) -> int:
     if reply != b"OK\n":
         return fail(f"Console is already in use by process ID {reply.decode().strip()}.")
     write_unless_quiet(opts, f"[Connected to zone '{zone}' console]\n")
-    with terminal.Raw(0):
+    with terminal.RawMode(0):
         terminal.relay(0, 1, connection.fileno(), escape_character(opts))
     connection.close()
     write_unless_quiet(opts, f"\n[Connection to zone '{zone}' console closed]\n")

@@ -6,7 +6,7 @@ import os
 import sys
 
 from sunlab.zones import listing, registry
-from sunlab.zones.registry import Zone
+from sunlab.zones.registry import IndexEntry
 
 SYNOPSES = {
     "help": "help",
@@ -69,7 +69,7 @@ def main(argv: list[str]) -> int:
         return 1
     if uuid:
         name = next((zone.name for zone in registry.index().values() if zone.uuid == uuid.lower()), name)
-    inside = registry.inside()
+    inside = registry.current_zone()
     if inside:
         return run_inside_zone(inside, name, verb, rest)
     if verb == "list":
@@ -87,12 +87,12 @@ def main(argv: list[str]) -> int:
     return run_subcommand(zone, verb, rest)
 
 
-def run_subcommand(zone: Zone, verb: str, args: list[str]) -> int:
+def run_subcommand(zone: IndexEntry, verb: str, args: list[str]) -> int:
     """Run a subcommand, which is the function of that name in zones/changes.py. Return the exit status."""
     from sunlab.zones import changes
-    from sunlab.zones.changes import Misused
-    from sunlab.zones.install.brandhooks import Refused
-    from sunlab.zones.install.environment import NoRoot
+    from sunlab.zones.changes import ZoneadmUsageError
+    from sunlab.zones.install.brandhooks import ZoneadmError
+    from sunlab.zones.install.environment import RootDatasetError
 
     if verb == "apply":
         sys.stderr.write(f"sunlab: zoneadm {verb}: not modelled in this lab\n")
@@ -100,13 +100,13 @@ def run_subcommand(zone: Zone, verb: str, args: list[str]) -> int:
     os.umask(0o022)
     try:
         getattr(changes, verb)(zone, args)
-    except Misused:
+    except ZoneadmUsageError:
         return usage(verb if verb in SYNOPSES else "")
-    except Refused as refused:
+    except ZoneadmError as refused:
         if str(refused):
             sys.stderr.write(f"zoneadm: zone '{zone.name}': {refused}\n")
         return 1
-    except NoRoot as broken:
+    except RootDatasetError as broken:
         sys.stderr.write(f"{broken}\n")
         return 1
     except OSError as error:
@@ -124,7 +124,7 @@ def run_inside_zone(current_zone: str, name: str, verb: str, args: list[str]) ->
         return 1
     if verb == "list":
         flags = "".join(arg[1:] for arg in args)
-        return listing.show([listing.itself(current_zone)], "v" in flags, "p" in flags)
+        return listing.print_rows([listing.own_zone_row(current_zone)], "v" in flags, "p" in flags)
     prefix = f"zone '{name}': " if name else ""
     alternative = {"halt": "halt", "shutdown": "shutdown", "reboot": "reboot"}.get(verb)
     sys.stderr.write(
@@ -146,7 +146,7 @@ def list_zones(name: str, args: list[str]) -> int:
         prefix = f"zone '{name}': " if name else ""
         sys.stderr.write(f"zoneadm: {prefix}list -p and -v are mutually exclusive.\n")
         return 1
-    rows = listing.rows()
+    rows = listing.list_zones()
     if name:
         rows = [row for row in rows if row.name == name]
         if not rows:
@@ -154,6 +154,8 @@ def list_zones(name: str, args: list[str]) -> int:
             return 1
     else:
         rows = [
-            row for row in rows if row.shown("c" in flags, "i" in flags) and not (row.name == "global" and "n" in flags)
+            row
+            for row in rows
+            if row.is_listed("c" in flags, "i" in flags) and not (row.name == "global" and "n" in flags)
         ]
-    return listing.show(rows, "v" in flags, "p" in flags)
+    return listing.print_rows(rows, "v" in flags, "p" in flags)

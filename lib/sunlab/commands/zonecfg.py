@@ -10,9 +10,9 @@ import sys
 
 from sunlab.net.columns import NetUsageError, parse_options
 from sunlab.zones import registry
-from sunlab.zones.editor.editing import Leave, Wrong
-from sunlab.zones.editor.language import VERBS, SyntaxWrong, statement, words_of
-from sunlab.zones.editor.session import Session
+from sunlab.zones.editor.editing import ZonecfgAbort, ZonecfgError
+from sunlab.zones.editor.language import VERBS, ZonecfgSyntaxError, parse_statement, tokenize
+from sunlab.zones.editor.session import ZonecfgSession
 
 USAGE = (
     "usage:\tzonecfg help\n\tzonecfg -z <zone>\t\t\t(interactive)\n\tzonecfg -z <zone> <command>\n"
@@ -27,7 +27,7 @@ ZONE_NAME_HELP = (
 class CommandReader:
     """Feeds input lines to a session and reports their errors, with the line number if the input is a file."""
 
-    def __init__(self, session: Session, file: str = "") -> None:
+    def __init__(self, session: ZonecfgSession, file: str = "") -> None:
         self.session = session
         self.file = file
         self.line = 0
@@ -41,7 +41,7 @@ class CommandReader:
             self.last_reported_line = self.line
         sys.stderr.write(f"{text}\n")
 
-    def report_syntax_error(self, error: SyntaxWrong) -> None:
+    def report_syntax_error(self, error: ZonecfgSyntaxError) -> None:
         self.failed = True
         where = f" on line {self.line}" if self.file else ""
         if error.usage:
@@ -54,23 +54,23 @@ class CommandReader:
         )
 
     def run_line(self, text: str, is_terminated: bool = True) -> None:
-        """Run the statements of a line, but the last one only if `is_terminated` is true. Raise `Leave` to exit
+        """Run the statements of a line, but the last one only if `is_terminated` is true. Raise `ZonecfgAbort` to exit
         zonecfg.
         """
         self.line += 1
         try:
-            statements = words_of(text.rstrip("\n"))
-        except SyntaxWrong as error:
+            statements = tokenize(text.rstrip("\n"))
+        except ZonecfgSyntaxError as error:
             self.report_syntax_error(error)
             return
         for words in statements if is_terminated else statements[:-1]:
             if self.session.leaving or self.failed and self.file and not self.session.interactive:
                 return
             try:
-                self.session.run(statement(words))
-            except SyntaxWrong as error:
+                self.session.run(parse_statement(words))
+            except ZonecfgSyntaxError as error:
                 self.report_syntax_error(error)
-            except Wrong as error:
+            except ZonecfgError as error:
                 for text in error.lines:
                     self.report_error(text)
                 self.failed = self.failed or error.counts
@@ -104,19 +104,19 @@ class CommandReader:
             self.run_line(line)
 
     def finish(self) -> bool:
-        """Save any unsaved changes. Return whether the session is over, or raise `Leave`."""
+        """Save any unsaved changes. Return whether the session is over, or raise `ZonecfgAbort`."""
         session = self.session
         can_resume = session.prompt and session.interactive
         if session.scope is not None:
             if not session.leaving:
                 self.report_error("Resource incomplete.")
-                raise Leave("")
+                raise ZonecfgAbort("")
             self.failed = True
         if not session.changed or session.config is None:
             return True
         try:
             session.verify(save=True)
-        except Wrong as error:
+        except ZonecfgError as error:
             for text in error.lines:
                 self.report_error(text)
             self.failed = True
@@ -127,7 +127,7 @@ class CommandReader:
         return True
 
 
-def run_interactive(session: Session) -> int:
+def run_interactive(session: ZonecfgSession) -> int:
     """Run the commands from standard input, with prompts if it is a terminal. Return the exit status."""
     reader = CommandReader(session)
     terminal = os.isatty(0)
@@ -145,7 +145,7 @@ def run_interactive(session: Session) -> int:
 
 def run_file(zone: str, name: str) -> int:
     if name == "-":
-        session = Session(zone, os.isatty(0), True)
+        session = ZonecfgSession(zone, os.isatty(0), True)
         reader = CommandReader(session, "-")
         reader.run_text(sys.stdin.read())
         reader.finish()
@@ -159,14 +159,14 @@ def run_file(zone: str, name: str) -> int:
     except OSError as failed:
         sys.stderr.write(f"could not open file {name}: {failed.strerror}\n")
         return 1
-    reader = CommandReader(Session(zone, False, False), name)
+    reader = CommandReader(ZonecfgSession(zone, False, False), name)
     reader.run_text(text)
     reader.finish()
     return int(reader.failed)
 
 
 def run_operands(zone: str, words: list[str]) -> int:
-    session = Session(zone, os.isatty(0), False)
+    session = ZonecfgSession(zone, os.isatty(0), False)
     reader = CommandReader(session)
     reader.run_text(" ".join(words) + "\n")
     session.prompt = False
@@ -197,16 +197,16 @@ def main(argv: list[str]) -> int:
     if zone == "global":
         sys.stderr.write("sunlab: zonecfg -z global: not modelled in this lab\n")
         return 1
-    if not registry.valid(zone):
+    if not registry.is_valid_name(zone):
         sys.stderr.write(f"{zone}: Bogus zone name\n{ZONE_NAME_HELP}")
         return 2
     try:
         if "f" in opts:
             return run_file(zone, opts["f"])
         if not rest:
-            return run_interactive(Session(zone, os.isatty(0), True))
+            return run_interactive(ZonecfgSession(zone, os.isatty(0), True))
         return run_operands(zone, rest)
-    except Leave as leave:
+    except ZonecfgAbort as leave:
         sys.stderr.write(f"{leave}\n" if str(leave) else "")
         return 1
     except OSError as error:

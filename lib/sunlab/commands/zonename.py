@@ -8,5 +8,5 @@ from sunlab.zones import registry
 
 
 def main(argv: list[str]) -> int:
-    sys.stdout.write(f"{registry.inside() or 'global'}\n")
+    sys.stdout.write(f"{registry.current_zone() or 'global'}\n")
     return 0

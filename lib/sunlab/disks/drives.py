@@ -7,7 +7,7 @@ import time
 from sunlab.disks import array, server
 from sunlab.places import LabPaths
 from sunlab.spec import NodeSpec, Spec
-from sunlab.zones.registry import alive
+from sunlab.zones.registry import is_alive
 
 _DRIVER_TIMEOUT_S = 10.0
 _RETRY_INTERVAL_S = 0.02
@@ -72,7 +72,7 @@ def _send_to_driver(pid: int, message: str) -> str:
         try:
             return server.send_message(f"/proc/{pid}/root{server.SOCKET}", message)
         except (FileNotFoundError, ConnectionError, NotADirectoryError):
-            if not alive(pid):
+            if not is_alive(pid):
                 return ""
             if time.monotonic() > deadline:
                 raise

@@ -79,12 +79,12 @@ def find_door(command: str, args: list[str]) -> str:
     if "/" in zone or not zone.strip("."):
         raise LookupError(f"invalid zone '{zone}'")
     try:
-        from sunlab.zones import door
-        from sunlab.zones.registry import inside
+        from sunlab.zones import smf_door_path
+        from sunlab.zones.registry import current_zone
 
-        if inside():
+        if current_zone():
             raise LookupError(f"{command} -z may only be used from the global zone")
-        return DOOR if zone == "global" else str(door(zone))
+        return DOOR if zone == "global" else str(smf_door_path(zone))
     except (ImportError, KeyError) as error:
         raise LookupError(f"invalid zone '{zone}'") from error
 

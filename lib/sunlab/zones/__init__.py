@@ -1,7 +1,7 @@
 """Non-global zones of a lab node: nested namespaces over the zone's own root."""
 
 
-def door(zone: str) -> str:
+def smf_door_path(zone: str) -> str:
     """Return the path, on the node, of the zone's own SMF door. Raises LookupError if the zone is not running."""
     from sunlab.zones.registry import running
 

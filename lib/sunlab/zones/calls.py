@@ -5,20 +5,20 @@ from __future__ import annotations
 import _socket
 import os
 
-from sunlab.zones.registry import RUN, Exclusively
+from sunlab.zones.registry import RUN, ZoneLock
 
 ATTEMPTS = 20  # The daemon may exit between the connect and the request.
 
 
-def path(zone: str) -> str:
+def door_path(zone: str) -> str:
     return f"{RUN}/{zone}.zoneadmd_door"
 
 
-class Door:
+class ZoneadmdDoor:
     """The daemon's side of the door."""
 
     def __init__(self, zone: str) -> None:
-        self.path = path(zone)
+        self.path = door_path(zone)
         if os.path.exists(self.path):
             os.unlink(self.path)
         self.socket = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
@@ -27,7 +27,7 @@ class Door:
         self.listener = self.socket.fileno()
         self.caller = -1
 
-    def called(self) -> bool:
+    def has_pending_caller(self) -> bool:
         """Return whether a connection is waiting to be accepted."""
         import select
 
@@ -65,16 +65,16 @@ class Door:
 def connect(zone: str) -> "_socket.socket | None":
     caller = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
     try:
-        caller.connect(path(zone))
+        caller.connect(door_path(zone))
     except OSError:
         caller.close()
         return None
     return caller
 
 
-def ensure(zone: str) -> None:
-    """Start the zone's daemon unless it runs. Raises ZoneBroken."""
-    with Exclusively(zone):
+def ensure_daemon(zone: str) -> None:
+    """Start the zone's daemon unless it runs. Raises ZoneadmdError."""
+    with ZoneLock(zone):
         caller = connect(zone)
         if caller is not None:
             caller.close()
@@ -87,12 +87,12 @@ def ensure(zone: str) -> None:
 def call(zone: str, *args: str) -> tuple[int, str]:
     """Send a command to the daemon, starting the daemon if necessary.
 
-    Return the status and the output. Raises ZoneBroken.
+    Return the status and the output. Raises ZoneadmdError.
     """
     for _ in range(ATTEMPTS):
         caller = connect(zone)
         if caller is None:
-            ensure(zone)
+            ensure_daemon(zone)
             caller = connect(zone)
         if caller is None:
             continue
@@ -113,4 +113,4 @@ def call(zone: str, *args: str) -> tuple[int, str]:
             return int(status), text
     from sunlab.zones import zoneadmd
 
-    raise zoneadmd.ZoneBroken(f"zoneadmd does not answer; see {zoneadmd.LOG}")
+    raise zoneadmd.ZoneadmdError(f"zoneadmd does not answer; see {zoneadmd.LOG}")

@@ -12,15 +12,15 @@ import time
 from sunlab.zones import config, registry
 
 
-def orderly(zone: str, within_s: float) -> bool:
+def shut_down_zone(zone: str, within_s: float) -> bool:
     """Shut the zone down. Return whether it stopped its services and halted in time."""
     zone_config = config.load(zone)
     if zone_config is not None and zone_config.get("brand") in ("lx", "bhyve", "solaris-kz"):
-        return guest(zone, within_s)
-    return services(zone, within_s)
+        return shut_down_guest(zone, within_s)
+    return stop_services(zone, within_s)
 
 
-def guest(zone: str, within_s: float) -> bool:
+def shut_down_guest(zone: str, within_s: float) -> bool:
     run_state = registry.running(zone)
     deadline = time.monotonic() + within_s
     if run_state is not None:
@@ -32,7 +32,7 @@ def guest(zone: str, within_s: float) -> bool:
     return True
 
 
-def coming_down(door: str) -> bool:
+def request_run_level_0(door: str) -> bool:
     """Ask the zone's svc.startd for run level 0. Return False if svc.startd is not running yet."""
     from sunlab.smf import client
 
@@ -42,7 +42,7 @@ def coming_down(door: str) -> bool:
         return True  # The zone halted before it could reply.
 
 
-def services(zone: str, within_s: float) -> bool:
+def stop_services(zone: str, within_s: float) -> bool:
     """Do the equivalent of `init 0` in the zone. Return whether the zone halted in time."""
     from sunlab import zones
 
@@ -50,10 +50,10 @@ def services(zone: str, within_s: float) -> bool:
     requested = False
     while True:
         try:
-            door = zones.door(zone)
+            door = zones.smf_door_path(zone)
         except LookupError:
             return True  # The zone has halted.
-        requested = requested or coming_down(door)
+        requested = requested or request_run_level_0(door)
         if time.monotonic() > deadline:
             return False
         time.sleep(0.005)

@@ -11,7 +11,7 @@ import os
 from sunlab.platform import here
 from sunlab.smf import client
 from sunlab.zones import config
-from sunlab.zones.registry import RUN, announce, running
+from sunlab.zones.registry import RUN, notify_restarter, running
 
 RESTARTER = "svc:/system/zones:default"
 SERVICE = "svc:/system/zones/zone"
@@ -35,13 +35,15 @@ def fmri(zone: str) -> str:
     return f"{SERVICE}:{zone}"
 
 
-def dependencies(zone: str) -> str:
+def dependencies_xml(zone: str) -> str:
     """Return the zone's smf-dependency resources as manifest XML. Resources with the same name form one dependency
     group.
     """
     zone_config = config.load(zone)
     groups: dict[str, tuple[str, list[str]]] = {}
-    for number, resource in enumerate(zone_config.all_of("smf-dependency") if zone_config is not None else ()):
+    for number, resource in enumerate(
+        zone_config.resources_of_kind("smf-dependency") if zone_config is not None else ()
+    ):
         name = resource.get("name") or f"smf-dependency-{number}"
         groups.setdefault(name, (resource.get("grouping") or "require_all", []))[1].append(resource.get("fmri"))
     return "".join(
@@ -50,7 +52,7 @@ def dependencies(zone: str) -> str:
     )
 
 
-def existing() -> list[str]:
+def zones_with_instance() -> list[str]:
     """Return the zones that have an instance."""
     reply = client.call("svcs", ["-a", "-H", "-o", "inst,svc"]) or []
     rows = [line.split() for key, text in reply if key == "out" for line in text.splitlines()]
@@ -64,7 +66,7 @@ def add(zone: str) -> None:
     os.makedirs(RUN, exist_ok=True)
     path = f"{RUN}/{zone}.instance.xml"
     with open(path, "w") as file:
-        file.write(MANIFEST.format(zone=zone, restarter=RESTARTER, dependencies=dependencies(zone)))
+        file.write(MANIFEST.format(zone=zone, restarter=RESTARTER, dependencies=dependencies_xml(zone)))
     client.call("svccfg", ["import", path])
     os.unlink(path)
 
@@ -74,19 +76,19 @@ def remove(zone: str) -> None:
         client.call("svccfg", ["delete", "-f", fmri(zone)])
 
 
-def enabled(zone: str) -> bool:
+def is_enabled(zone: str) -> bool:
     """Return whether the instance is enabled now. general_ovr overrides general."""
     reply = client.call("svcprop", ["-ct", "-p", "general_ovr/enabled", "-p", "general/enabled", fmri(zone)]) or []
     values = dict(line.split(" boolean ") for key, text in reply if key == "out" for line in text.splitlines())
     return values.get("general_ovr/enabled", values.get("general/enabled")) == "true"
 
 
-def follow(zone: str, action: str) -> None:
+def set_temporarily(zone: str, action: str) -> None:
     """Run `svcadm enable` or `svcadm disable` on the instance, with effect until the next boot."""
     client.call("svcadm", [action, "-t", fmri(zone)])
 
 
-class Acting:
+class ZoneadmInProgress:
     """Context manager that makes svc.zones wait while this process boots or halts a zone.
 
     On exit, the instance is enabled or disabled to match the zone. Both entry and exit wait for svc.zones. Otherwise
@@ -96,14 +98,16 @@ class Acting:
 
     def __init__(self, zone: str) -> None:
         self.zone = zone
-        self.alone = here().zone_instances and os.environ.get("SVC_ZONES") is None
+        self.notifies_restarter = here().zone_instances and os.environ.get("SVC_ZONES") is None
 
     def __enter__(self) -> None:
-        if self.alone:
-            announce(self.zone, f"acting {os.getpid()}", wait=True)
+        if self.notifies_restarter:
+            notify_restarter(self.zone, f"acting {os.getpid()}", wait=True)
 
     def __exit__(self, kind: object, *_: object) -> None:
-        if self.alone and kind is None:
+        if self.notifies_restarter and kind is None:
             run_state = running(self.zone)
-            follow(self.zone, "enable" if run_state is not None and run_state.state == "running" else "disable")
-            announce(self.zone, f"acted {os.getpid()}", wait=True)
+            set_temporarily(
+                self.zone, "enable" if run_state is not None and run_state.state == "running" else "disable"
+            )
+            notify_restarter(self.zone, f"acted {os.getpid()}", wait=True)

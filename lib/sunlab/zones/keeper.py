@@ -12,7 +12,7 @@ UP = ("running", "shutting_down", "down")
 BOOTABLE = ("installed", "ready")
 
 
-class Order:
+class RestarterAction:
     """An action for svc.zones to carry out.
 
     The kinds are report (state, next state, auxiliary state), run (boot, shutdown, halt or attach), disable
@@ -29,7 +29,7 @@ class Order:
         return " ".join((self.what, *self.words))
 
 
-class Keeper:
+class ZoneInstanceState:
     """The state of one zone's instance. The caller updates `enabled`, `zone` and `acting` before it calls `look`."""
 
     def __init__(self, zone_state: str, tracks_goals: bool = True) -> None:
@@ -42,9 +42,9 @@ class Keeper:
         self.satisfied = False  # svc.startd has reported that the dependencies are satisfied
         self.goals = ""  # the state of the zone's milestone/goals; "" if unknown
         self.job = ""  # the zoneadm subcommand that is running for this instance
-        self.heading = ""  # the instance's state after the zone has shut down
-        self.broken = ""  # why the instance is in maintenance
-        self.orders: list[Order] = []
+        self.target_state = ""  # the instance's state after the zone has shut down
+        self.maintenance_reason = ""  # why the instance is in maintenance
+        self.actions: list[RestarterAction] = []
 
     @property
     def up(self) -> bool:
@@ -54,65 +54,65 @@ class Keeper:
     def running(self) -> bool:
         return self.state in ("online", "degraded")
 
-    def taken(self) -> list[Order]:
+    def take_actions(self) -> list[RestarterAction]:
         """Return and clear the actions that were added since the last call."""
-        orders = self.orders
-        self.orders = []
+        orders = self.actions
+        self.actions = []
         return orders
 
-    def give(self, kind: str, *args: str) -> None:
-        self.orders.append(Order(kind, *args))
+    def add_action(self, kind: str, *args: str) -> None:
+        self.actions.append(RestarterAction(kind, *args))
 
     def report(self, state: str, next_state: str = "none", aux: str = "none") -> None:
         if state != "maintenance":
-            self.broken = ""
+            self.maintenance_reason = ""
         self.satisfied = False
         if (state, next_state) != (self.state, self.next):
             self.state = state
             self.next = next_state
-            self.give("report", state, next_state, aux)
+            self.add_action("report", state, next_state, aux)
 
     def run(self, job: str) -> None:
         self.job = job
-        self.give("run", job)
+        self.add_action("run", job)
 
-    def maintain(self, why: str, aux: str, message: str) -> None:
-        self.give("log", message)
+    def enter_maintenance(self, why: str, aux: str, message: str) -> None:
+        self.add_action("log", message)
         self.report("maintenance", "none", aux)
-        self.broken = why
+        self.maintenance_reason = why
 
     # --- desired and actual state
 
-    def look(self) -> None:
+    def reconcile(self) -> None:
         """Take the next step towards the desired state. Unlike under svc.startd, a disable does not end maintenance."""
         if not self.up:
             self.goals = ""
         if self.job or self.acting:
             return
         if self.state == "maintenance":
-            if self.broken == "goals" and self.goals in ("online", "degraded"):
+            if self.maintenance_reason == "goals" and self.goals in ("online", "degraded"):
                 self.report("online", "none", "clear_request")
         elif self.up and self.enabled:
-            self.arrive()
+            self.follow_goals()
         elif self.up:
-            self.come_down("disabled", "disable_request")
+            self.shut_down("disabled", "disable_request")
         elif not self.enabled:
             self.report("disabled", "none", "disable_request")
         elif self.running or self.next == "online":
             if self.zone != "ready":  # A rebooting zone is briefly ready.
-                self.give("disable")  # The zone has halted by itself.
+                self.add_action("disable")  # The zone has halted by itself.
         elif self.state != "offline":
             self.report("offline", "none", "enable_request")
         elif self.satisfied:
             self.boot()
 
-    def arrive(self) -> None:
+    def follow_goals(self) -> None:
         """Make the instance of a running zone follow the state of its goals."""
         if self.goals in ("online", "degraded") or not self.tracks_goals:
             if not self.running:
                 self.report("online", "none", "dependencies_satisfied")
         elif self.goals == "maintenance":
-            self.maintain("goals", "dependency_activity", "the zone's milestone/goals is in maintenance")
+            self.enter_maintenance("goals", "dependency_activity", "the zone's milestone/goals is in maintenance")
         elif self.goals or not self.running:
             self.report("offline", "online", "dependencies_satisfied")
 
@@ -121,14 +121,14 @@ class Keeper:
             self.report("offline", "online", "dependencies_satisfied")
             self.run("boot")
         else:
-            self.maintain("state", "method_failed", f"the zone is {self.zone}: it cannot be booted from there")
+            self.enter_maintenance("state", "method_failed", f"the zone is {self.zone}: it cannot be booted from there")
 
-    def come_down(self, goal: str, aux: str, halt: bool = False) -> None:
+    def shut_down(self, goal: str, aux: str, halt: bool = False) -> None:
         if not self.up:
             self.report(goal, "none", aux)
             return
         self.report(self.state, goal, aux)
-        self.heading = goal
+        self.target_state = goal
         self.run("halt" if halt else "shutdown")
 
     # --- from svc.startd
@@ -136,21 +136,21 @@ class Keeper:
     def add(self, state: str) -> None:
         """Adopt the instance in the given state. An earlier svc.zones may have managed it."""
         self.state = state
-        self.broken = "before" if state == "maintenance" else ""
+        self.maintenance_reason = "before" if state == "maintenance" else ""
         if self.zone == "unavailable":
             self.run("attach")
-        self.look()
+        self.reconcile()
 
     def start(self) -> None:
         self.satisfied = True
-        self.look()
+        self.reconcile()
 
     def stop(self, goal: str, aux: str) -> None:
         """Stop the zone. `goal` is offline (for a restart or a dependency) or maintenance (at an administrator's
         request).
         """
         if self.state != "maintenance" and not self.job:
-            self.come_down(goal, aux)
+            self.shut_down(goal, aux)
 
     def clear(self) -> None:
         if self.state == "degraded":
@@ -158,11 +158,11 @@ class Keeper:
         elif self.state == "maintenance" and self.zone == "unavailable":
             self.run("attach")
         elif self.state == "maintenance":
-            self.left_maintenance()
+            self.leave_maintenance()
 
-    def left_maintenance(self) -> None:
+    def leave_maintenance(self) -> None:
         self.report("offline" if self.enabled else "disabled", "none", "clear_request")
-        self.look()
+        self.reconcile()
 
     def degrade(self, aux: str) -> None:
         if self.state == "online":
@@ -170,27 +170,29 @@ class Keeper:
 
     # --- results of zoneadm
 
-    def done(self, succeeded: bool) -> None:
+    def job_finished(self, succeeded: bool) -> None:
         """Handle the end of the zoneadm job."""
         job = self.job
         self.job = ""
         if job == "boot" and not (succeeded and self.up):
-            self.maintain("boot", "method_failed", "the zone could not be booted")
+            self.enter_maintenance("boot", "method_failed", "the zone could not be booted")
         elif job == "boot":
-            self.look()
+            self.reconcile()
         elif job == "attach":
-            self.attached()
+            self.attach_finished()
         elif not self.up:
-            self.report(self.heading, "none", "disable_request" if self.heading == "disabled" else "restart_request")
-            self.look()
+            self.report(
+                self.target_state, "none", "disable_request" if self.target_state == "disabled" else "restart_request"
+            )
+            self.reconcile()
         elif job == "shutdown":
             self.run("halt")
         else:
-            self.maintain("halt", "method_failed", "the zone cannot be halted")
+            self.enter_maintenance("halt", "method_failed", "the zone cannot be halted")
 
-    def attached(self) -> None:
+    def attach_finished(self) -> None:
         if self.zone == "unavailable":
-            self.give("log", "the zone is still unavailable")
+            self.add_action("log", "the zone is still unavailable")
         if self.state == "maintenance" and self.zone != "unavailable":
-            self.left_maintenance()
-        self.look()
+            self.leave_maintenance()
+        self.reconcile()

@@ -10,10 +10,10 @@ from sunlab.zones import config, registry
 UP = ("ready", "running", "shutting_down", "down", "mounted")
 
 
-class Row:
+class ZoneRow:
     __slots__ = ("number", "name", "state", "path", "uuid", "brand", "sharing")
 
-    def __init__(self, number: str, zone: registry.Zone, brand: str, sharing: str) -> None:
+    def __init__(self, number: str, zone: registry.IndexEntry, brand: str, sharing: str) -> None:
         self.number = number
         self.name = zone.name
         self.state = zone.state
@@ -22,13 +22,13 @@ class Row:
         self.brand = brand
         self.sharing = sharing
 
-    def shown(self, configured: bool, installed: bool) -> bool:
+    def is_listed(self, configured: bool, installed: bool) -> bool:
         return configured or self.state in UP or installed and self.state == "installed"
 
-    def columns(self) -> str:
+    def format_verbose(self) -> str:
         return here().zone_columns.format(self.number, self.name, self.state, self.path, self.brand, self.sharing)
 
-    def colons(self) -> str:
+    def format_parsable(self) -> str:
         path = self.path.replace(":", "\\:")
         return (
             f"{self.number}:{self.name}:{self.state}:{path}:{self.uuid}:{self.brand}:{self.sharing}"
@@ -36,41 +36,43 @@ class Row:
         )
 
 
-def rows() -> list[Row]:
+def list_zones() -> list[ZoneRow]:
     """Return all zones: the global zone, then those that are up in order of ID, then the others."""
-    up: list[Row] = []
-    down: list[Row] = []
+    up: list[ZoneRow] = []
+    down: list[ZoneRow] = []
     for zone in registry.index().values():
         run_state = registry.running(zone.name)
         zone.state = run_state.state if run_state else zone.state
         zone_config = config.load(zone.name)
         sharing = "excl" if zone_config is not None and zone_config.get("ip-type") == "exclusive" else "shared"
-        row = Row(
+        row = ZoneRow(
             str(run_state.number) if run_state else "-",
             zone,
             zone_config.get("brand") if zone_config is not None else "",
             sharing,
         )
         (up if run_state else down).append(row)
-    first = Row("0", registry.Zone("global", "running", "/", ""), here().brands[0], "shared")
+    first = ZoneRow("0", registry.IndexEntry("global", "running", "/", ""), here().brands[0], "shared")
     return [first, *sorted(up, key=lambda row: int(row.number)), *down]
 
 
-def itself(zone: str) -> Row:
+def own_zone_row(zone: str) -> ZoneRow:
     """Return the row that a zone sees for itself, which does not reveal its zonepath."""
     with open("/run/zoneid") as file:
         number, brand, sharing = file.read().split()
-    return Row(number, registry.Zone(zone, "running", "/", ""), brand, "excl" if sharing == "exclusive" else sharing)
+    return ZoneRow(
+        number, registry.IndexEntry(zone, "running", "/", ""), brand, "excl" if sharing == "exclusive" else sharing
+    )
 
 
-def show(zone_rows: list[Row], verbose: bool, parsable: bool) -> int:
+def print_rows(zone_rows: list[ZoneRow], verbose: bool, parsable: bool) -> int:
     if verbose:
         sys.stdout.write(here().zone_columns.format("ID", "NAME", "STATUS", "PATH", "BRAND", "IP"))
     for row in zone_rows:
         if verbose:
-            sys.stdout.write(row.columns())
+            sys.stdout.write(row.format_verbose())
         elif parsable:
-            sys.stdout.write(row.colons())
+            sys.stdout.write(row.format_parsable())
         else:
             sys.stdout.write(f"{row.name}\n")
     return 0

@@ -18,7 +18,7 @@ class Login:
         self.terminal = terminal
         self.safe = safe
 
-    def become(self) -> None:
+    def exec_shell(self) -> None:
         """Replace this process, which is already in the zone, with the shell.
 
         Raises OSError. Exits with 1 for an unknown user.
@@ -48,7 +48,7 @@ class Login:
         os.execve(shell, arguments if self.command is None else [name, "-c", self.command], environment)
 
 
-def password_of(user: str) -> str | None:
+def password_hash(user: str) -> str | None:
     """Return the user's password hash from /etc/shadow, "" if no password is needed, or None if the user
     cannot log in.
     """
@@ -68,7 +68,7 @@ def password_of(user: str) -> str | None:
 
 def main(user: str) -> None:
     """Complete a console login after the user name was entered: ask for the password, if the user has one."""
-    expected = password_of(user)
+    expected = password_hash(user)
     if expected != "":
         import crypt
         import getpass
@@ -77,4 +77,4 @@ def main(user: str) -> None:
         if not expected or crypt.crypt(given, expected) != expected:
             sys.stdout.write("Login incorrect\n")
             sys.exit(1)
-    Login(user, None, "vt100").become()
+    Login(user, None, "vt100").exec_shell()

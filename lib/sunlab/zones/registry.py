@@ -11,13 +11,13 @@ import os
 
 ZONES = "/etc/zones"
 RUN = "/var/run/zones"
-NEWS = f"{RUN}/.svc.zones"  # svc.zones receives state changes here (Solaris 11.4)
-ANSWER_S = 20.0  # expires only if svc.zones is killed during the request
-LONGEST = 63
-AT_REST = ("configured", "incomplete", "unavailable", "installed")
+NOTIFY_SOCKET = f"{RUN}/.svc.zones"  # svc.zones receives state changes here (Solaris 11.4)
+REPLY_TIMEOUT_S = 20.0  # expires only if svc.zones is killed during the request
+MAX_NAME_LENGTH = 63
+HALTED_STATES = ("configured", "incomplete", "unavailable", "installed")
 
 
-class Zone:
+class IndexEntry:
     __slots__ = ("name", "state", "path", "uuid")
 
     def __init__(self, name: str, state: str, path: str, uuid: str) -> None:
@@ -27,7 +27,7 @@ class Zone:
         self.state = state  # configured | incomplete | unavailable | installed; never a run state
 
 
-class Running:
+class RunningZone:
     """A zone that the kernel knows: ready, running, shutting_down or down."""
 
     __slots__ = ("number", "init", "daemon", "state")
@@ -40,20 +40,20 @@ class Running:
         self.state = state
 
 
-def valid(name: str) -> bool:
+def is_valid_name(name: str) -> bool:
     """Return whether `name` is a valid zone name (zonecfg(8), zonename)."""
     plain = name.replace("-", "a").replace("_", "a").replace(".", "a")
     return (
         plain.isalnum()
         and name.isascii()
         and name[0].isalnum()
-        and len(name) <= LONGEST
+        and len(name) <= MAX_NAME_LENGTH
         and name != "global"
         and not name.startswith(("SUNW", "SYS"))
     )
 
 
-def inside() -> str:
+def current_zone() -> str:
     """Return the name of the zone in which this process runs, or "" in the global zone."""
     try:
         with open("/run/zonename") as file:
@@ -62,17 +62,17 @@ def inside() -> str:
         return ""
 
 
-def index() -> dict[str, Zone]:
+def index() -> dict[str, IndexEntry]:
     try:
         with open(f"{ZONES}/index") as file:
             lines = [line.rstrip("\n") for line in file if line.strip() and not line.startswith("#")]
     except FileNotFoundError:
         return {}
-    rows = [_fields(line) for line in lines]
-    return {row[0]: Zone(*row) for row in rows if row[0] != "global"}
+    rows = [_parse_index_line(line) for line in lines]
+    return {row[0]: IndexEntry(*row) for row in rows if row[0] != "global"}
 
 
-def _fields(line: str) -> list[str]:
+def _parse_index_line(line: str) -> list[str]:
     name, _, rest = line.partition(":")
     state, _, rest = rest.partition(":")
     if rest.startswith('"'):
@@ -82,20 +82,20 @@ def _fields(line: str) -> list[str]:
     return [name, state, path, uuid.partition(":")[0]]
 
 
-def keep(zones: dict[str, Zone]) -> None:
+def save_index(zones: dict[str, IndexEntry]) -> None:
     """Replace the index, durably."""
     os.makedirs(ZONES, exist_ok=True)
     rows = [
         f"{z.name}:{z.state}:{f'{chr(34)}{z.path}{chr(34)}' if ':' in z.path else z.path}:{z.uuid}\n"
         for z in zones.values()
     ]
-    replace(f"{ZONES}/index", "global:installed:/:\n" + "".join(rows))
+    write_atomically(f"{ZONES}/index", "global:installed:/:\n" + "".join(rows))
 
 
-class Changing:
+class IndexUpdate:
     """Context manager that locks the index and returns its zones. Changes to them are saved on exit."""
 
-    def __enter__(self) -> dict[str, Zone]:
+    def __enter__(self) -> dict[str, IndexEntry]:
         import fcntl
 
         os.makedirs(ZONES, exist_ok=True)
@@ -106,11 +106,11 @@ class Changing:
 
     def __exit__(self, kind: object, *_: object) -> None:
         if kind is None:
-            keep(self.zones)
+            save_index(self.zones)
         os.close(self.lock)
 
 
-def replace(path: str, text: str) -> None:
+def write_atomically(path: str, text: str) -> None:
     """Write a file atomically."""
     with open(f"{path}.{os.getpid()}", "w") as file:
         file.write(text)
@@ -120,14 +120,14 @@ def replace(path: str, text: str) -> None:
 
 
 def set_state(name: str, state: str) -> None:
-    with Changing() as zones:
+    with IndexUpdate() as zones:
         zone = zones[name]
         zone.state = state
         if state == "installed" and not zone.uuid:
             zone.uuid = random_uuid()
         if state == "configured":
             zone.uuid = ""
-    announce(name, state)
+    notify_restarter(name, state)
 
 
 def random_uuid() -> str:
@@ -138,22 +138,22 @@ def random_uuid() -> str:
     return "-".join((text[:8], text[8:12], text[12:16], text[16:20], text[20:]))
 
 
-def running(name: str) -> Running | None:
+def running(name: str) -> RunningZone | None:
     """Return the zone's run state from /var/run/zones, or None if it is not up. Checks that its init is still alive."""
     try:
         with open(f"{RUN}/{name}") as file:
             fields = file.read().split()
     except FileNotFoundError:
         return None
-    run_state = Running(int(fields[0]), int(fields[1]), int(fields[2]), fields[3])
-    if run_state.state in ("running", "shutting_down") and not alive(run_state.init):
-        if not alive(run_state.daemon):
+    run_state = RunningZone(int(fields[0]), int(fields[1]), int(fields[2]), fields[3])
+    if run_state.state in ("running", "shutting_down") and not is_alive(run_state.init):
+        if not is_alive(run_state.daemon):
             return None
         run_state.state = "down"  # Its zoneadmd has not cleaned up yet.
     return run_state
 
 
-def alive(pid: int) -> bool:
+def is_alive(pid: int) -> bool:
     """Return whether the process exists and is not a zombie."""
     try:
         with open(f"/proc/{pid}/stat") as file:
@@ -162,18 +162,18 @@ def alive(pid: int) -> bool:
         return False
 
 
-def record(name: str, run_state: Running | None) -> None:
+def save_run_state(name: str, run_state: RunningZone | None) -> None:
     """Save the zone's run state in /var/run/zones. None means that the zone is not up."""
     if run_state is not None:
-        replace(f"{RUN}/{name}", f"{run_state.number} {run_state.init} {run_state.daemon} {run_state.state}\n")
+        write_atomically(f"{RUN}/{name}", f"{run_state.number} {run_state.init} {run_state.daemon} {run_state.state}\n")
     elif os.path.exists(f"{RUN}/{name}"):
         os.unlink(f"{RUN}/{name}")
-    announce(name, run_state.state if run_state is not None else "installed")
+    notify_restarter(name, run_state.state if run_state is not None else "installed")
 
 
-def announce(name: str, state: str, wait: bool = False) -> None:
+def notify_restarter(name: str, state: str, wait: bool = False) -> None:
     """Notify svc.zones of a change, if it is running. With `wait`, wait until it has acted on the change."""
-    if not os.path.exists(NEWS):
+    if not os.path.exists(NOTIFY_SOCKET):
         return
     import _socket
 
@@ -181,8 +181,8 @@ def announce(name: str, state: str, wait: bool = False) -> None:
     try:
         if wait:
             client.bind("")  # The kernel picks an address for the reply.
-            client.settimeout(ANSWER_S)
-        client.sendto(f"{name}\x1f{state}".encode(), NEWS)
+            client.settimeout(REPLY_TIMEOUT_S)
+        client.sendto(f"{name}\x1f{state}".encode(), NOTIFY_SOCKET)
         if wait:
             client.recv(1)
     except OSError:
@@ -190,7 +190,7 @@ def announce(name: str, state: str, wait: bool = False) -> None:
     client.close()
 
 
-def script(name: str) -> str:
+def poststate_marker(name: str) -> str:
     """Return the path of the file that exists while the brand's poststate script runs.
 
     The zone already counts as installed during that time (zone_halt in zoneadmd.c).
@@ -198,16 +198,16 @@ def script(name: str) -> str:
     return f"{RUN}/{name}.poststate"
 
 
-def scripted(name: str) -> bool:
-    return os.path.exists(script(name))
+def is_poststate_running(name: str) -> bool:
+    return os.path.exists(poststate_marker(name))
 
 
-def state_of(zone: Zone) -> str:
+def current_state(zone: IndexEntry) -> str:
     run_state = running(zone.name)
     return run_state.state if run_state else zone.state
 
 
-def next_number() -> int:
+def next_zone_id() -> int:
     """Allocate a zone ID. IDs increase until the node reboots."""
     path = f"{RUN}/.next"
     try:
@@ -220,7 +220,7 @@ def next_number() -> int:
     return number
 
 
-class Shutting:
+class ShutdownLock:
     """A lock that makes a second, concurrent `zoneadm shutdown` fail (zone_graceful_shutdown in zoneadmd.c)."""
 
     def __init__(self, zone: str) -> None:
@@ -241,7 +241,7 @@ class Shutting:
         os.close(self.lock)
 
 
-class Exclusively:
+class ZoneLock:
     """A lock that keeps other commands from changing this zone (zonecfg_grab_lock_file)."""
 
     def __init__(self, zone: str) -> None:

@@ -50,18 +50,18 @@ ALIASES = {
     "cpu-shares": "zone.cpu-shares",
 }
 #: Aliases that are properties of a resource.
-INNER_ALIASES = {
+RESOURCE_ALIASES = {
     ("capped-memory", "swap"): "zone.max-swap",
     ("capped-memory", "locked"): "zone.max-locked-memory",
     ("capped-cpu", "ncpus"): "zone.cpu-cap",
 }
-LOWEST = {"zone.max-lwps": 100, "zone.max-processes": 100, "zone.cpu-shares": 1}
+MINIMUM_LIMITS = {"zone.max-lwps": 100, "zone.max-processes": 100, "zone.cpu-shares": 1}
 UNITS = "KMGT"
 #: Properties of a net on OmniOS, from which the brand makes its VNIC.
 ON_DEMAND = ("global-nic", "mac-addr", "vlan-id")
 
 
-class Kind:
+class ResourceKind:
     """A kind of resource. `many` names its list property, if any.
 
     `single` means that a zone has at most one such resource.
@@ -78,22 +78,22 @@ class Kind:
 
 
 KINDS = {
-    "fs": Kind("dir special raw type", "dir special type", "dir", many="options"),
-    "net": Kind(
+    "fs": ResourceKind("dir special raw type", "dir special type", "dir", many="options"),
+    "net": ResourceKind(
         "address allowed-address physical defrouter " + " ".join(ON_DEMAND),
         "physical",
         "physical address allowed-address",
     ),
-    "device": Kind("match", "match", "match"),
-    "dedicated-cpu": Kind("ncpus importance", "ncpus", "", single=True),
-    "capped-cpu": Kind("ncpus", "", "", single=True),
-    "capped-memory": Kind("physical swap locked", "", "", single=True),
-    "attr": Kind("name type value", "name type value", "name"),
-    "dataset": Kind("name", "name", "name"),
-    "admin": Kind("user auths", "user auths", "user"),
-    "rctl": Kind("name", "name", "name", many="value"),
+    "device": ResourceKind("match", "match", "match"),
+    "dedicated-cpu": ResourceKind("ncpus importance", "ncpus", "", single=True),
+    "capped-cpu": ResourceKind("ncpus", "", "", single=True),
+    "capped-memory": ResourceKind("physical swap locked", "", "", single=True),
+    "attr": ResourceKind("name type value", "name type value", "name"),
+    "dataset": ResourceKind("name", "name", "name"),
+    "admin": ResourceKind("user auths", "user auths", "user"),
+    "rctl": ResourceKind("name", "name", "name", many="value"),
 }
-ANET = Kind(
+ANET = ResourceKind(
     "linkname lower-link allowed-address configure-allowed-address defrouter allowed-dhcp-cids link-protection "
     "mac-address mac-prefix mac-slot vlan-id priority rxrings txrings mtu maxbw bwshare rxfanout vsi-typeid "
     "vsi-vers vsi-mgrid etsbw-lcl cos pkey linkmode evs vport",
@@ -110,19 +110,19 @@ ANET_DEFAULTS = {
 }
 
 
-def kinds() -> dict[str, Kind]:
+def kinds() -> dict[str, ResourceKind]:
     """Return the resource kinds of this platform."""
     if not here().anet:
         return KINDS
-    net = Kind(
+    net = ResourceKind(
         "address allowed-address configure-allowed-address physical defrouter",
         "physical",
         "physical address allowed-address",
     )
-    dataset = Kind("name alias", "name", "name")
-    device = Kind("match storage bootpri", "", "match storage")
-    key = Kind("raw", "raw", "", single=True)
-    dependency = Kind("name fmri grouping", "fmri", "name fmri")
+    dataset = ResourceKind("name alias", "name", "name")
+    device = ResourceKind("match storage bootpri", "", "match storage")
+    key = ResourceKind("raw", "raw", "", single=True)
+    dependency = ResourceKind("name fmri grouping", "fmri", "name fmri")
     return {
         **KINDS,
         "net": net,
@@ -151,7 +151,7 @@ def defaults() -> dict[str, str]:
     return {"brand": here().brands[0], "autoboot": "false", "ip-type": "shared"}
 
 
-def in_bytes(text: str) -> int | None:
+def parse_size(text: str) -> int | None:
     """Parse a number with a scale suffix, as zonecfg_str_to_bytes does. Return None if it is invalid."""
     number = text.strip()
     unit = ""
@@ -164,7 +164,7 @@ def in_bytes(text: str) -> int | None:
     return int(value * 1024 ** (UNITS.index(unit) + 1 if unit else 0)) if value >= 0 else None
 
 
-def in_units(number: int) -> str:
+def format_size(number: int) -> str:
     """Format a size as bytes_to_units does, such as 512M or 1.5G."""
     if number < 1024:
         return str(number)
@@ -180,12 +180,12 @@ def in_units(number: int) -> str:
     return f"{left}{UNITS[unit]}"
 
 
-def limit(value: str) -> str:
+def rctl_limit(value: str) -> str:
     """Return the limit in a resource control's value `(priv=…,limit=N,action=…)`."""
-    return parts(value).get("limit", "")
+    return parse_rctl_value(value).get("limit", "")
 
 
-def parts(value: str) -> dict[str, str]:
+def parse_rctl_value(value: str) -> dict[str, str]:
     fields = {}
     for piece in value.strip("()").split(","):
         name, _, text = piece.partition("=")

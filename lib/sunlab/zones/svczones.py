@@ -1,7 +1,7 @@
 """svc.zones: the restarter of the zones' instances on Solaris 11.4, svc:/system/zones:default (svc.zones(8)).
 
 The daemon runs zoneadm(8) for the actions that zones/keeper.py decides. zoneadmd and zoneadm notify it of zone state
-changes (`registry.announce`), and each zone's svc.startd reports the state of its goals. A zone's log is
+changes (`registry.notify_restarter`), and each zone's svc.startd reports the state of its goals. A zone's log is
 /var/log/zones/NAME.messages.
 """
 
@@ -17,9 +17,9 @@ import time
 
 from sunlab.smf import client
 from sunlab.zones import config, instance, registry
-from sunlab.zones.goals import AGAIN_S, Watch
+from sunlab.zones.goals import RETRY_DELAY_S, GoalsWatch
 from sunlab.zones.install import environment
-from sunlab.zones.keeper import Keeper, Order
+from sunlab.zones.keeper import RestarterAction, ZoneInstanceState
 
 LOGS = "/var/log/zones"
 SHUTDOWN_S = 75  # three quarters of the timeout of the service's stop method
@@ -45,60 +45,60 @@ def bind() -> socket.socket:
 
 class SvcZones:
     def __init__(self) -> None:
-        self.keepers: dict[str, Keeper] = {}
-        self.watches: dict[str, Watch] = {}
+        self.instances: dict[str, ZoneInstanceState] = {}
+        self.watches: dict[str, GoalsWatch] = {}
         self.retries: dict[str, float] = {}  # zone -> when its goals are queried again
         self.jobs: dict[int, tuple[int, str]] = {}  # pidfd -> (pid, zone)
         self.acting: dict[int, tuple[int, str]] = {}  # pidfd of another process's zoneadm -> (pid, zone)
-        self.askers: list[bytes] = []  # senders that wait until their notification has been handled
+        self.reply_addresses: list[bytes] = []  # senders that wait until their notification has been handled
         self.waiting: list[tuple[int, str, str]] = []  # (priority, zone, job)
         self.busy: set[str] = set()  # zones that count as booting or shutting down
-        self.heard = b""
-        self.ending = False
+        self.startd_buffer = b""
+        self.is_stopping = False
         self.read_properties()
-        self.news = self.listen()
-        self.signals = self.await_signals()
+        self.notify_socket = self.listen()
+        self.signals = self.open_signal_pipe()
         with open(f"{registry.RUN}/.svc.zones.pid", "w") as file:
             file.write(f"{os.getpid()}\n")
-        self.tidy()
+        self.sync_instances()
         self.startd = bind()
 
     def read_properties(self) -> None:
-        self.tracks_goals = self.property_of("config/track-zone-goals") != "false"
-        self.at_once = int(self.property_of("config/concurrent-boot-shutdown") or 0)
+        self.tracks_goals = self.read_property("config/track-zone-goals") != "false"
+        self.max_concurrent = int(self.read_property("config/concurrent-boot-shutdown") or 0)
 
-    def property_of(self, name: str) -> str:
+    def read_property(self, name: str) -> str:
         reply = client.call("svcprop", ["-p", name, instance.RESTARTER]) or []
         return "".join(text for key, text in reply if key == "out").strip()
 
     def listen(self) -> socket.socket:
         os.makedirs(registry.RUN, exist_ok=True)
-        if os.path.exists(registry.NEWS):
-            os.unlink(registry.NEWS)
+        if os.path.exists(registry.NOTIFY_SOCKET):
+            os.unlink(registry.NOTIFY_SOCKET)
         news = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
-        news.bind(registry.NEWS)
+        news.bind(registry.NOTIFY_SOCKET)
         return news
 
-    def await_signals(self) -> int:
+    def open_signal_pipe(self) -> int:
         """Return a descriptor that becomes readable when SIGTERM arrives."""
         read_end, write_end = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
         signal.signal(signal.SIGTERM, lambda *_: None)
         signal.set_wakeup_fd(write_end)
         return read_end
 
-    def tidy(self) -> None:
+    def sync_instances(self) -> None:
         """Create missing instances and delete obsolete ones. Mark zones whose files are missing as unavailable."""
         zones = registry.index()
         for zone in zones.values():
             if (
                 zone.state == "installed"
                 and registry.running(zone.name) is None
-                and not environment.reachable(zone.path)
+                and not environment.is_reachable(zone.path)
             ):
                 registry.set_state(zone.name, "unavailable")
                 zone.state = "unavailable"
         wanted = {name for name, zone in zones.items() if zone.state in ("installed", "unavailable")}
-        existing = set(instance.existing())
+        existing = set(instance.zones_with_instance())
         for name in sorted(existing - wanted):
             instance.remove(name)
         for name in sorted(wanted - existing):
@@ -113,63 +113,63 @@ class SvcZones:
 
     def serve(self) -> None:
         """Handle events until SIGTERM has arrived and all zones are down."""
-        while not (self.ending and self.ended()):
+        while not (self.is_stopping and self.finish_if_idle()):
             poll = select.poll()
-            descriptors = [self.startd.fileno(), self.news.fileno(), self.signals, *self.jobs, *self.acting]
+            descriptors = [self.startd.fileno(), self.notify_socket.fileno(), self.signals, *self.jobs, *self.acting]
             for descriptor in descriptors + [d for watch in self.watches.values() for d in watch.descriptors()]:
                 poll.register(descriptor, select.POLLIN)
-            for descriptor, _ in poll.poll(self.patience_ms()):
-                self.ready(descriptor)
+            for descriptor, _ in poll.poll(self.poll_timeout_ms()):
+                self.handle_readable(descriptor)
             now = time.monotonic()
             for zone in [zone for zone, due in self.retries.items() if due <= now]:
-                self.ask_goals(zone)
-            self.carry_out()
-            self.answer()
+                self.query_goals(zone)
+            self.run_actions()
+            self.send_replies()
 
-    def patience_ms(self) -> float | None:
+    def poll_timeout_ms(self) -> float | None:
         if not self.retries:
             return None
         return max(0.0, min(self.retries.values()) - time.monotonic()) * 1000 + 1
 
-    def ready(self, descriptor: int) -> None:
+    def handle_readable(self, descriptor: int) -> None:
         if descriptor == self.startd.fileno():
-            self.hear_startd()
-        elif descriptor == self.news.fileno():
-            self.hear_news()
+            self.read_startd_events()
+        elif descriptor == self.notify_socket.fileno():
+            self.read_notifications()
         elif descriptor == self.signals:
             os.read(self.signals, 4096)
-            self.ending = True
+            self.is_stopping = True
         elif descriptor in self.jobs:
             self.job_ended(descriptor)
         elif descriptor in self.acting:
             os.close(descriptor)
-            self.look(self.acting.pop(descriptor)[1])
+            self.reconcile(self.acting.pop(descriptor)[1])
         else:
-            self.hear_goals(descriptor)
+            self.read_goals(descriptor)
 
-    def hear_startd(self) -> None:
-        self.hear_news()  # First apply the zone changes that a command made before it called svc.startd.
+    def read_startd_events(self) -> None:
+        self.read_notifications()  # First apply the zone changes that a command made before it called svc.startd.
         chunk = self.startd.recv(65536)
         if not chunk:
             os._exit(1)  # svc.startd has closed the connection, and will restart this daemon.
-        *lines, self.heard = (self.heard + chunk).split(b"\n")
+        *lines, self.startd_buffer = (self.startd_buffer + chunk).split(b"\n")
         for line in lines:
             event = json.loads(line)
-            self.told(event["fmri"].rpartition(":")[2], event["event"], event)
+            self.handle_startd_event(event["fmri"].rpartition(":")[2], event["event"], event)
 
-    def told(self, zone: str, kind: str, event: dict[str, str]) -> None:
+    def handle_startd_event(self, zone: str, kind: str, event: dict[str, str]) -> None:
         if kind == "add":
             self.add(zone, event["state"])
             return
-        keeper = self.keepers.get(zone)
+        keeper = self.instances.get(zone)
         if keeper is None:
             return
         if kind == "remove":
-            del self.keepers[zone]
-            self.forget(zone)
+            del self.instances[zone]
+            self.stop_goals_watch(zone)
             return
-        self.look(zone)
-        if kind == "start" and not self.ending:
+        self.reconcile(zone)
+        if kind == "start" and not self.is_stopping:
             keeper.start()
         elif kind in ("stop", "restart", "maintenance"):
             keeper.stop("maintenance" if kind == "maintenance" else "offline", event["detail"] or "restart_request")
@@ -179,36 +179,36 @@ class SvcZones:
             keeper.degrade(event["detail"])
 
     def add(self, zone: str, state: str) -> None:
-        keeper = self.keepers[zone] = Keeper("configured", self.tracks_goals)
-        self.learn(zone, keeper)
+        keeper = self.instances[zone] = ZoneInstanceState("configured", self.tracks_goals)
+        self.refresh_state(zone, keeper)
         if zone in self.autoboot:
             self.autoboot.discard(zone)
             if not keeper.enabled and keeper.zone == "installed":
-                instance.follow(zone, "enable")
+                instance.set_temporarily(zone, "enable")
                 keeper.enabled = True
         keeper.add(state)
 
     # --- actual state
 
-    def look(self, zone: str) -> None:
+    def reconcile(self, zone: str) -> None:
         """Refresh the zone's state after an event, and decide the next step."""
-        keeper = self.keepers.get(zone)
+        keeper = self.instances.get(zone)
         if keeper is not None:
-            self.learn(zone, keeper)
-            keeper.look()
+            self.refresh_state(zone, keeper)
+            keeper.reconcile()
 
-    def learn(self, zone: str, keeper: Keeper) -> None:
+    def refresh_state(self, zone: str, keeper: ZoneInstanceState) -> None:
         entry = registry.index().get(zone)
-        keeper.zone = registry.state_of(entry) if entry is not None else "configured"
-        keeper.enabled = instance.enabled(zone)
+        keeper.zone = registry.current_state(entry) if entry is not None else "configured"
+        keeper.enabled = instance.is_enabled(zone)
         keeper.acting = any(name == zone for _, name in self.acting.values())
-        self.look_after(zone)
+        self.update_goals_watch(zone)
 
-    def hear_news(self) -> None:
-        while select.select([self.news], [], [], 0)[0]:
-            text, sender = self.news.recvfrom(4096)
+    def read_notifications(self) -> None:
+        while select.select([self.notify_socket], [], [], 0)[0]:
+            text, sender = self.notify_socket.recvfrom(4096)
             if sender:
-                self.askers.append(sender)
+                self.reply_addresses.append(sender)
             zone, _, message = text.decode().partition("\x1f")
             word, _, pid = message.partition(" ")
             if word == "acting":
@@ -219,77 +219,77 @@ class SvcZones:
             elif word == "acted":
                 # Keep the pidfd until the process exits, because this poll round may already have reported it.
                 self.acting = {fd: (0, "") if entry == (int(pid), zone) else entry for fd, entry in self.acting.items()}
-            elif word == "down" and zone in self.keepers:
-                self.keepers[zone].goals = "offline"  # The zone is rebooting.
-            self.look(zone)
+            elif word == "down" and zone in self.instances:
+                self.instances[zone].goals = "offline"  # The zone is rebooting.
+            self.reconcile(zone)
 
-    def answer(self) -> None:
-        while self.askers:
+    def send_replies(self) -> None:
+        while self.reply_addresses:
             with contextlib.suppress(OSError):  # The sender has exited.
-                self.news.sendto(b".", self.askers.pop())
+                self.notify_socket.sendto(b".", self.reply_addresses.pop())
 
     # --- zones and their goals
 
-    def look_after(self, zone: str) -> None:
+    def update_goals_watch(self, zone: str) -> None:
         """Watch the zone's goals if it is running, and otherwise stop watching them."""
         run_state = registry.running(zone)
         watch = self.watches.get(zone)
         if run_state is None or run_state.state != "running":
-            self.forget(zone)
+            self.stop_goals_watch(zone)
         elif watch is None or watch.init != run_state.init:
-            self.forget(zone)
-            self.watches[zone] = Watch(run_state.init)
-            self.ask_goals(zone)
+            self.stop_goals_watch(zone)
+            self.watches[zone] = GoalsWatch(run_state.init)
+            self.query_goals(zone)
 
-    def forget(self, zone: str) -> None:
+    def stop_goals_watch(self, zone: str) -> None:
         self.retries.pop(zone, None)
         watch = self.watches.pop(zone, None)
         if watch is not None:
             watch.close()
 
-    def ask_goals(self, zone: str) -> None:
+    def query_goals(self, zone: str) -> None:
         self.retries.pop(zone, None)
-        if zone in self.watches and not self.watches[zone].ask():
-            self.retries[zone] = time.monotonic() + AGAIN_S
+        if zone in self.watches and not self.watches[zone].send_requests():
+            self.retries[zone] = time.monotonic() + RETRY_DELAY_S
 
-    def hear_goals(self, descriptor: int) -> None:
+    def read_goals(self, descriptor: int) -> None:
         for zone, watch in list(self.watches.items()):
             if descriptor not in watch.descriptors():
                 continue
-            state = watch.ready(descriptor)
+            state = watch.read_state(descriptor)
             if state is None:
                 return
-            if state and zone in self.keepers:
-                self.keepers[zone].goals = state
-                self.look(zone)
-            if not state or not watch.waits():
-                self.retries[zone] = time.monotonic() + (0 if state else AGAIN_S)
+            if state and zone in self.instances:
+                self.instances[zone].goals = state
+                self.reconcile(zone)
+            if not state or not watch.is_waiting():
+                self.retries[zone] = time.monotonic() + (0 if state else RETRY_DELAY_S)
 
     # --- actions
 
-    def carry_out(self) -> None:
-        for zone, keeper in list(self.keepers.items()):
-            if self.ending and not keeper.job and keeper.up and keeper.state != "maintenance":
-                self.end(zone, keeper)
-            for order in keeper.taken():
-                self.carry(zone, order)
+    def run_actions(self) -> None:
+        for zone, keeper in list(self.instances.items()):
+            if self.is_stopping and not keeper.job and keeper.up and keeper.state != "maintenance":
+                self.stop_zone(zone, keeper)
+            for order in keeper.take_actions():
+                self.run_action(zone, order)
             if keeper.next == "none":
                 self.busy.discard(zone)
-        while self.waiting and not (self.at_once and len(self.busy) >= self.at_once):
+        while self.waiting and not (self.max_concurrent and len(self.busy) >= self.max_concurrent):
             _, zone, job = self.waiting.pop(0)
-            self.begin(zone, job)
+            self.start_job(zone, job)
 
-    def carry(self, zone: str, order: Order) -> None:
+    def run_action(self, zone: str, order: RestarterAction) -> None:
         if order.what == "report":
             state, next_state, aux = order.words
             line = {"fmri": instance.fmri(zone), "state": state, "next": next_state, "aux": aux}
             self.startd.sendall(json.dumps(line).encode() + b"\n")
         elif order.what == "disable":
-            instance.follow(zone, "disable")
+            instance.set_temporarily(zone, "disable")
         elif order.what == "log":
             self.log(zone, order.words[0])
         elif order.words[0] in ("halt", "attach") or zone in self.busy:
-            self.begin(zone, order.words[0])
+            self.start_job(zone, order.words[0])
         else:
             zone_config = config.load(zone)
             priority = zone_config.get("boot-priority") if zone_config is not None else ""
@@ -301,7 +301,7 @@ class SvcZones:
         with open(f"{LOGS}/{zone}.messages", "a") as file:
             file.write(f"{time.strftime('%Y-%m-%d %H:%M:%S')} {text}\n")
 
-    def begin(self, zone: str, job: str) -> None:
+    def start_job(self, zone: str, job: str) -> None:
         """Start zoneadm for the job."""
         if job in ("boot", "shutdown"):
             self.busy.add(zone)
@@ -324,29 +324,29 @@ class SvcZones:
         pid, zone = self.jobs.pop(descriptor)
         os.close(descriptor)
         _, status = os.waitpid(pid, 0)
-        keeper = self.keepers.get(zone)
+        keeper = self.instances.get(zone)
         if keeper is not None:
-            self.learn(zone, keeper)
-            keeper.done(status == 0)
+            self.refresh_state(zone, keeper)
+            keeper.job_finished(status == 0)
 
     # --- shutdown
 
-    def end(self, zone: str, keeper: Keeper) -> None:
+    def stop_zone(self, zone: str, keeper: ZoneInstanceState) -> None:
         """Stop a zone according to its autoshutdown, because the host or the service is stopping.
 
         Suspend is not modelled.
         """
         zone_config = config.load(zone)
-        keeper.come_down(
+        keeper.shut_down(
             "uninitialized", "none", halt=zone_config is not None and zone_config.get("autoshutdown") == "halt"
         )
 
-    def ended(self) -> bool:
-        if self.jobs or self.waiting or any(k.up and k.state != "maintenance" for k in self.keepers.values()):
+    def finish_if_idle(self) -> bool:
+        if self.jobs or self.waiting or any(k.up and k.state != "maintenance" for k in self.instances.values()):
             return False
-        for keeper in self.keepers.values():
+        for keeper in self.instances.values():
             keeper.report("uninitialized")
-        self.carry_out()
+        self.run_actions()
         return True
 
 
@@ -362,5 +362,5 @@ def main() -> int:
     os.write(write_end, b"bound")
     os.close(write_end)
     daemon.serve()
-    os.unlink(registry.NEWS)
+    os.unlink(registry.NOTIFY_SOCKET)
     return 0

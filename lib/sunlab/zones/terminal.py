@@ -10,7 +10,7 @@ ISPEED_TO_CC = 6
 WINDOW = b"\0" * 8
 
 
-class Raw:
+class RawMode:
     """Context manager that puts the terminal in raw mode.
 
     With `master`, the zone's terminal inherits its settings and size.
@@ -39,7 +39,7 @@ class Raw:
         termios.tcsetattr(self.terminal, termios.TCSADRAIN, self.saved)
 
 
-class Keys:
+class EscapeFilter:
     """Watches for the escape character at the beginning of a line, then a full stop (or end of file).
 
     The escape character itself is not passed on, whatever follows it, unless it is typed twice (zlogin.c).
@@ -47,30 +47,30 @@ class Keys:
 
     def __init__(self, escape: bytes) -> None:
         self.escape = escape
-        self.beginning = True
-        self.held = False
+        self.at_line_start = True
+        self.saw_escape = False
 
-    def typed(self, text: bytes) -> tuple[bytes, bool]:
+    def filter_input(self, text: bytes) -> tuple[bytes, bool]:
         """Return the bytes to send to the zone, and whether the user has asked to disconnect."""
         out = b""
         for number in text:
             key = bytes([number])
-            if self.held:
-                self.held = False
+            if self.saw_escape:
+                self.saw_escape = False
                 if key in (b".", b"\x04"):
                     return out, True
-            elif self.beginning and self.escape and key == self.escape:
-                self.held = True
-                self.beginning = False
+            elif self.at_line_start and self.escape and key == self.escape:
+                self.saw_escape = True
+                self.at_line_start = False
                 continue
             out += key
-            self.beginning = key in (b"\r", b"\n", b"\x15", b"\x1a", b"\x03")
+            self.at_line_start = key in (b"\r", b"\n", b"\x15", b"\x1a", b"\x03")
         return out, False
 
 
 def relay(keys: int, screen: int, zone: int, escape: bytes, until: int = -1) -> None:
     """Relay data until the zone's end closes, `until` becomes readable, or the user disconnects."""
-    escape_filter = Keys(escape)
+    escape_filter = EscapeFilter(escape)
     poll = select.poll()
     for descriptor in (keys, zone, until):
         if descriptor >= 0:
@@ -91,7 +91,7 @@ def relay(keys: int, screen: int, zone: int, escape: bytes, until: int = -1) -> 
             if descriptor == zone:
                 os.write(screen, text)
                 continue
-            out, disconnect = escape_filter.typed(text)
+            out, disconnect = escape_filter.filter_input(text)
             if out:
                 os.write(zone, out)
             if disconnect:

@@ -11,7 +11,7 @@ from sunlab.spawn import run
 from sunlab.zones import config, registry
 from sunlab.zones.boot import links
 from sunlab.zones.config import ZoneConfig
-from sunlab.zones.registry import Zone
+from sunlab.zones.registry import IndexEntry
 
 MODES = (
     (stat.S_IRUSR, True, "owner readable"),
@@ -25,46 +25,46 @@ MODES = (
     (stat.S_IXOTH, False, "world executable"),
 )
 PARENT_MODES = (*MODES[:3], MODES[4], MODES[7])
-CREATING = ("verify", "install", "clone", "move")
+CREATING_VERBS = ("verify", "install", "clone", "move")
 #: Resources that the lab stores but ignores. Each boot prints a notice about them.
 WITHOUT_EFFECT = ("device", "capped-memory", "dedicated-cpu", "rctl", "admin")
 
 
-def say(line: str) -> None:
+def print_error(line: str) -> None:
     sys.stderr.write(f"{line}\n")
 
 
-def zone(entry: Zone, verb: str) -> bool:
+def verify_zone(entry: IndexEntry, verb: str) -> bool:
     """Run all checks and print each error. Return whether the zone passed."""
     zone_config = config.load(entry.name) or config.blank()
     passed = True
-    if verb != "attach" and not zonepath(entry, entry.path, verb):
-        say(f"could not verify zonepath {entry.path} because of the above errors.")
+    if verb != "attach" and not verify_zonepath(entry, entry.path, verb):
+        print_error(f"could not verify zonepath {entry.path} because of the above errors.")
         passed = False
-    passed = network(zone_config) and passed
-    passed = file_systems(zone_config) and passed
+    passed = verify_network(zone_config) and passed
+    passed = verify_file_systems(zone_config) and passed
     if verb in ("boot", "ready", "reboot"):
         for kind in WITHOUT_EFFECT:
-            if zone_config.all_of(kind):
-                say(f"sunlab: zone '{entry.name}': {kind}: not modelled in this lab; it has no effect")
+            if zone_config.resources_of_kind(kind):
+                print_error(f"sunlab: zone '{entry.name}': {kind}: not modelled in this lab; it has no effect")
     if not passed:
-        say(f"zoneadm: zone {entry.name} failed to verify")
+        print_error(f"zoneadm: zone {entry.name} failed to verify")
     return passed
 
 
-def zonepath(entry: Zone, path: str, verb: str) -> bool:
+def verify_zonepath(entry: IndexEntry, path: str, verb: str) -> bool:
     if not path.startswith("/"):
-        say(f"{path} is not an absolute path.")
+        print_error(f"{path} is not an absolute path.")
         return False
     if not os.path.isdir(path):
         if os.path.lexists(path):
-            say(f"{path} is not a directory.")
+            print_error(f"{path} is not a directory.")
             return False
-        if verb not in CREATING:
-            say(f"zoneadm: {path}: No such file or directory")
+        if verb not in CREATING_VERBS:
+            print_error(f"zoneadm: {path}: No such file or directory")
             return False
         if verb == "verify":
-            say(
+            print_error(
                 f"WARNING: {path} does not exist, so it could not be verified.\nWhen 'zoneadm install' is run, "
                 f"'install' will try to create\n{path}, and 'verify' will be tried again,\nbut the 'verify' may fail "
                 f"if:\nthe parent directory of {path} is group- or other-writable\nor\n{path} overlaps with any other "
@@ -74,30 +74,30 @@ def zonepath(entry: Zone, path: str, verb: str) -> bool:
         os.makedirs(path, 0o755)
         os.chmod(path, 0o700)
     if os.path.realpath(path) != path:
-        say(f"zoneadm: {path}: Resolved path mismatch")
+        print_error(f"zoneadm: {path}: Resolved path mismatch")
         return False
-    if verb not in ("boot", "reboot", "ready") and not apart(entry, path):
+    if verb not in ("boot", "reboot", "ready") and not verify_no_overlap(entry, path):
         return False
-    passed = modes(path, MODES) and modes(os.path.dirname(path), PARENT_MODES)
-    return not occupied(entry, path, verb) and passed
+    passed = verify_permissions(path, MODES) and verify_permissions(os.path.dirname(path), PARENT_MODES)
+    return not is_occupied(entry, path, verb) and passed
 
 
-def occupied(entry: Zone, path: str, verb: str) -> bool:
+def is_occupied(entry: IndexEntry, path: str, verb: str) -> bool:
     """Return whether the root of a merely configured zone is taken: by a detached zone, or by something that is not a
     directory.
     """
     if entry.state != "configured" or verb == "attach" or not os.path.exists(f"{path}/root"):
         return False
     if os.path.exists(f"{path}/SUNWdetached.xml"):
-        say(f"Cannot {verb} detached zone.\nUse attach or remove {path} directory.")
+        print_error(f"Cannot {verb} detached zone.\nUse attach or remove {path} directory.")
         return True
     if not os.path.isdir(f"{path}/root"):
-        say(f"{path}/root is not a directory.")
+        print_error(f"{path}/root is not a directory.")
         return True
     return False
 
 
-def apart(entry: Zone, path: str) -> bool:
+def verify_no_overlap(entry: IndexEntry, path: str) -> bool:
     """Return whether the zonepath is neither above nor below that of another installed zone."""
     for other in registry.index().values():
         if other.name == entry.name or other.state in ("configured", "incomplete"):
@@ -107,54 +107,54 @@ def apart(entry: Zone, path: str) -> bool:
                 f"WARNING: zone {other.name} is installed, but its zonepath {other.path} does not exist.\n"
             )
         elif f"{path}/".startswith(f"{other.path}/") or f"{other.path}/".startswith(f"{path}/"):
-            say(f"{entry.name} zonepath ({path}) and {other.name} zonepath ({other.path}) overlap.")
+            print_error(f"{entry.name} zonepath ({path}) and {other.name} zonepath ({other.path}) overlap.")
             return False
     return True
 
 
-def modes(path: str, wanted: "tuple[tuple[int, bool, str], ...]") -> bool:
+def verify_permissions(path: str, wanted: "tuple[tuple[int, bool, str], ...]") -> bool:
     info = os.stat(path)
     passed = info.st_uid == 0
     if not passed:
-        say(f"{path} is not owned by root.")
+        print_error(f"{path} is not owned by root.")
     for bit, on, description in wanted:
         if bool(info.st_mode & bit) != on:
-            say(f"{path} must {'' if on else 'not '}be {description}.")
+            print_error(f"{path} must {'' if on else 'not '}be {description}.")
             passed = False
     return passed
 
 
-def network(zone_config: ZoneConfig) -> bool:
+def verify_network(zone_config: ZoneConfig) -> bool:
     """Warn about missing interfaces. This always passes, because a zone boots without them."""
-    nets = zone_config.all_of("net")
+    nets = zone_config.resources_of_kind("net")
     present = objects.links() if nets else {}
     for net in nets:
-        if net.get("physical") not in present and not links.exclusive(zone_config):
-            say(
+        if net.get("physical") not in present and not links.is_exclusive_ip(zone_config):
+            print_error(
                 f"WARNING: skipping network interface '{net.get('physical')}' which may not be present/plumbed in the "
                 "global zone."
             )
     return True
 
 
-def file_systems(zone_config: ZoneConfig) -> bool:
+def verify_file_systems(zone_config: ZoneConfig) -> bool:
     passed = True
-    for resource in zone_config.all_of("fs"):
+    for resource in zone_config.resources_of_kind("fs"):
         if resource.get("type") != "lofs":
-            say(f"sunlab: fs {resource.get('dir')}: type {resource.get('type')}: not modelled in this lab")
+            print_error(f"sunlab: fs {resource.get('dir')}: type {resource.get('type')}: not modelled in this lab")
             passed = False
         elif not os.path.exists(resource.get("special")):
-            say(
+            print_error(
                 f"could not verify fs {resource.get('dir')}: could not access {resource.get('special')}: No such "
                 "file or "
                 "directory"
             )
             passed = False
-    for resource in zone_config.all_of("dataset"):
+    for resource in zone_config.resources_of_kind("dataset"):
         status, _ = run(["/usr/sbin/zfs", "list", "-H", "-o", "name", resource.get("name")])
         if status:
-            say(f"could not verify zfs dataset {resource.get('name')}: dataset does not exist")
+            print_error(f"could not verify zfs dataset {resource.get('name')}: dataset does not exist")
         else:
-            say(f"sunlab: dataset {resource.get('name')}: a delegated dataset is not modelled in this lab")
+            print_error(f"sunlab: dataset {resource.get('name')}: a delegated dataset is not modelled in this lab")
         passed = False
     return passed

@@ -18,12 +18,12 @@ from sunlab.net import apart, loans
 from sunlab.zones import config, registry
 from sunlab.zones.boot import bootargs, console, links, ondemand, scratch
 from sunlab.zones.boot.bootargs import BootArguments
-from sunlab.zones.calls import Door
+from sunlab.zones.calls import ZoneadmdDoor
 from sunlab.zones.install import environment, root
-from sunlab.zones.registry import Running
+from sunlab.zones.registry import RunningZone
 
 CONTRACTS = "/system/contract"
-OWN = f"{CONTRACTS}/zoneadmd"  # the daemons' control group, outside the contract of zoneadm's caller
+DAEMON_CGROUP = f"{CONTRACTS}/zoneadmd"  # the daemons' control group, outside the contract of zoneadm's caller
 LOG = "/var/log/zoneadmd.log"
 BOOT = (
     "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.smf import startd; "
@@ -33,32 +33,32 @@ GUEST = "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.zone
 #: Brands whose guest the lab replaces with a stand-in -> the name of that process.
 GUESTS = {"lx": "init", "bhyve": "bhyve", "solaris-kz": "kzhost"}
 #: Seconds that a halt waits for a virtual machine to power itself off (omniosorg/pkg5, bhyve/support).
-MACHINES = {"bhyve": 1800.0}
+VM_POWER_OFF_TIMEOUT_S = {"bhyve": 1800.0}
 #: The minimum run time of the brand's poststate script, which starts zfs and beadm.
-SCRIPT_S = 0.05
+POSTSTATE_S = 0.05
 
 
-class ZoneBroken(Exception):
+class ZoneadmdError(Exception):
     """The zone cannot be started or stopped. The message gives the reason."""
 
 
-def group(zone: str, part: str = "") -> str:
+def zone_cgroup(zone: str, part: str = "") -> str:
     """Return the path of the zone's control group, or of its `init` or `contracts` subgroup."""
     return f"{CONTRACTS}/zone.{zone}/{part}".rstrip("/")
 
 
 def start(zone: str) -> None:
-    """Start the zone's daemon, and wait until its door is open. Raises ZoneBroken."""
+    """Start the zone's daemon, and wait until its door is open. Raises ZoneadmdError."""
     from sunlab.zones.boot import birth
 
-    for directory in (OWN, group(zone, "init"), group(zone, "contracts"), registry.RUN):
+    for directory in (DAEMON_CGROUP, zone_cgroup(zone, "init"), zone_cgroup(zone, "contracts"), registry.RUN):
         os.makedirs(directory, exist_ok=True)
     read_end, write_end = os.pipe()
-    if birth.fork_into(OWN) == 0:
+    if birth.fork_into(DAEMON_CGROUP) == 0:
         status = 1
         try:
             _become_daemon(write_end)
-            daemon = Daemon(zone)
+            daemon = ZoneDaemon(zone)
             os.write(write_end, b"open")
             os.close(write_end)
             daemon.serve()
@@ -71,7 +71,7 @@ def start(zone: str) -> None:
     os.close(write_end)
     with os.fdopen(read_end, "rb") as pipe:
         if pipe.read() != b"open":
-            raise ZoneBroken(f"could not start zoneadmd; see {LOG}")
+            raise ZoneadmdError(f"could not start zoneadmd; see {LOG}")
 
 
 def _become_daemon(write_end: int) -> None:
@@ -87,7 +87,7 @@ def _become_daemon(write_end: int) -> None:
     signal.signal(signal.SIGPIPE, signal.SIG_IGN)
 
 
-def invalid(verb: str, state: str) -> bool:
+def is_invalid_in_state(verb: str, state: str) -> bool:
     """Return whether the command is invalid for a zone in this state."""
     if state in ("configured", "incomplete", "unavailable"):
         return True
@@ -98,37 +98,37 @@ def invalid(verb: str, state: str) -> bool:
     return verb == "reboot" and state in ("installed", "ready")
 
 
-def run_other(program: str, root: str) -> None:
-    """Execute, in the zone, the first process that the boot argument -i names. Raises OSError or ZoneBroken."""
+def exec_alternative_init(program: str, root: str) -> None:
+    """Execute, in the zone, the first process that the boot argument -i names. Raises OSError or ZoneadmdError."""
     from sunlab.zones.boot import birth
 
     if not os.path.exists(program):
-        raise ZoneBroken(f"could not stat {root}{program}: No such file or directory")
+        raise ZoneadmdError(f"could not stat {root}{program}: No such file or directory")
     if not os.access(program, os.X_OK):
-        raise ZoneBroken(f"{root}{program} is not executable")
+        raise ZoneadmdError(f"{root}{program} is not executable")
     os.execve(program, [program], birth.ENVIRONMENT)
 
 
-class Daemon:
+class ZoneDaemon:
     def __init__(self, zone: str) -> None:
         self.zone = zone
-        self.own = config.load(zone) or config.blank()
-        self.door = Door(zone)
-        self.console = console.Console(zone)
-        self.lent: list[links.Lent] = []
+        self.zone_config = config.load(zone) or config.blank()
+        self.door = ZoneadmdDoor(zone)
+        self.console = console.ZoneConsole(zone)
+        self.zone_links: list[links.ZoneLink] = []
         self.network = -1  # the network namespace of an exclusive-IP zone
-        self.watch = -1  # readable when the zone's init has exited
-        self.owes_script = False  # the brand's poststate script is due once the caller has seen the new state
+        self.init_pidfd = -1  # readable when the zone's init has exited
+        self.poststate_pending = False  # the brand's poststate script is due once the caller has seen the new state
         run_state = registry.running(zone)
         if run_state is not None:  # The previous daemon died.
             run_state.daemon = os.getpid()
-            registry.record(zone, run_state)
+            registry.save_run_state(zone, run_state)
             self.adopt(run_state)
 
-    def adopt(self, run_state: Running) -> None:
+    def adopt(self, run_state: RunningZone) -> None:
         if run_state.state in ("running", "shutting_down") and run_state.init:
-            self.watch = os.pidfd_open(run_state.init)
-            if links.exclusive(self.own):
+            self.init_pidfd = os.pidfd_open(run_state.init)
+            if links.is_exclusive_ip(self.zone_config):
                 self.network = os.open(f"/proc/{run_state.init}/ns/net", os.O_RDONLY)
 
     def state(self) -> str:
@@ -143,18 +143,22 @@ class Daemon:
     def serve(self) -> None:
         while True:
             ready = select.poll()
-            for descriptor in (self.door.listener, self.watch, *self.console.descriptors()):
+            for descriptor in (self.door.listener, self.init_pidfd, *self.console.descriptors()):
                 if descriptor >= 0:
                     ready.register(descriptor, select.POLLIN)
             for descriptor, _ in ready.poll():
                 if descriptor == self.door.listener:
-                    self.answer()
-                elif descriptor == self.watch:
-                    self.ended()
+                    self.handle_request()
+                elif descriptor == self.init_pidfd:
+                    self.handle_init_exit()
                 elif descriptor in self.console.descriptors():  # An earlier event may have closed it.
-                    self.console.ready(descriptor)
+                    self.console.handle_readable(descriptor)
             self.reap()
-            if self.state() in registry.AT_REST and not self.console.attended() and not self.door.called():
+            if (
+                self.state() in registry.HALTED_STATES
+                and not self.console.has_client()
+                and not self.door.has_pending_caller()
+            ):
                 self.door.close()
                 return
 
@@ -173,28 +177,28 @@ class Daemon:
         except ChildProcessError:
             return
 
-    def answer(self) -> None:
+    def handle_request(self) -> None:
         """Serve one command from zoneadm."""
         args = self.door.accept()
         if not args:
             return
         messages: list[str] = []
         try:
-            self.command(args[0], args[1:], messages)
+            self.run_command(args[0], args[1:], messages)
             status = 0
-        except (ZoneBroken, OSError) as error:
+        except (ZoneadmdError, OSError) as error:
             messages.append(str(error))
             status = 1
         self.door.reply(status, "".join(f"zone '{self.zone}': {line}\n" for line in messages))
-        self.last_script()
+        self.run_poststate()
 
-    def command(self, verb: str, args: list[str], messages: list[str]) -> None:
-        """Run a command according to the zone's state (server() in zoneadmd.c). Raises ZoneBroken."""
+    def run_command(self, verb: str, args: list[str], messages: list[str]) -> None:
+        """Run a command according to the zone's state (server() in zoneadmd.c). Raises ZoneadmdError."""
         state = self.state()
         if verb == "mount" and state == "incomplete" and "-f" in args:
             state = "installed"
-        if invalid(verb, state):
-            raise ZoneBroken(f"{verb} operation is invalid for zones in state '{state}'")
+        if is_invalid_in_state(verb, state):
+            raise ZoneadmdError(f"{verb} operation is invalid for zones in state '{state}'")
         if verb in ("halt", "poweroff") and state == "installed":
             messages.append("zone is already halted")
         elif verb == "ready" and state == "ready":
@@ -204,7 +208,7 @@ class Daemon:
         elif verb in ("halt", "poweroff"):
             self.halt(wait=verb == "halt")
             if verb == "halt":
-                self.last_script()
+                self.run_poststate()
             self.console.notice("Zone halted")
         elif verb == "ready":
             if state != "installed":
@@ -227,21 +231,21 @@ class Daemon:
 
     def make_ready(self, messages: list[str]) -> None:
         """Make the zone ready: allocate its ID and bring up its addresses, without starting a process."""
-        self.own = config.load(self.zone) or config.blank()
+        self.zone_config = config.load(self.zone) or config.blank()
         path = registry.index()[self.zone].path
         environment.mount(path)
-        if not root.present(path):
-            raise ZoneBroken(f"cannot stat {path}/root: No such file or directory")
-        ondemand.create(self.zone, self.own)
-        unusable = links.unusable(self.own)
+        if not root.is_present(path):
+            raise ZoneadmdError(f"cannot stat {path}/root: No such file or directory")
+        ondemand.create(self.zone, self.zone_config)
+        unusable = links.link_error(self.zone_config)
         if unusable:
-            ondemand.delete(self.own)
+            ondemand.delete(self.zone_config)
             messages.append(unusable)
-            raise ZoneBroken("failed to add network device")
+            raise ZoneadmdError("failed to add network device")
         for directory in ("init", "contracts"):
-            os.makedirs(group(self.zone, directory), exist_ok=True)
-        addresses = [address for _, address in links.bring_up(self.own, messages)]
-        registry.record(self.zone, Running(registry.next_number(), 0, os.getpid(), "ready"))
+            os.makedirs(zone_cgroup(self.zone, directory), exist_ok=True)
+        addresses = [address for _, address in links.add_shared_addresses(self.zone_config, messages)]
+        registry.save_run_state(self.zone, RunningZone(registry.next_zone_id(), 0, os.getpid(), "ready"))
         apart.assign_addresses(self.zone, *addresses)
 
     def mount(self) -> None:
@@ -253,61 +257,65 @@ class Daemon:
         except OSError:
             scratch.unmount(path)
             raise
-        registry.record(self.zone, Running(registry.next_number(), 0, os.getpid(), "mounted"))
+        registry.save_run_state(self.zone, RunningZone(registry.next_zone_id(), 0, os.getpid(), "mounted"))
 
     def unmount(self) -> None:
         scratch.unmount(registry.index()[self.zone].path)
-        registry.record(self.zone, None)
+        registry.save_run_state(self.zone, None)
 
     def boot(self, messages: list[str], arguments: str = "") -> None:
         try:
             if self.state() != "ready":
                 self.make_ready(messages)
             self.console.notice("Zone booting up")
-            self.give_birth(messages, self.read_arguments(arguments, messages))
-        except (OSError, ZoneBroken):
-            self.tidy()
+            self.start_init(messages, self.read_arguments(arguments, messages))
+        except (OSError, ZoneadmdError):
+            self.clean_up()
             raise
 
     def read_arguments(self, arguments: str, messages: list[str]) -> BootArguments:
         """Parse the arguments of this boot, or else the zone's bootargs. Unknown arguments cause only a warning."""
-        parsed = bootargs.read(arguments or self.own.get("bootargs"))
+        parsed = bootargs.parse(arguments or self.zone_config.get("bootargs"))
         if parsed.unused:
             self.console.notice(f"Ignoring invalid boot arguments: {' '.join(parsed.unused)}")
         if parsed.words:
             messages.append(f"WARNING: Unused or invalid boot arguments `{' '.join([*parsed.unused, *parsed.words])}'.")
         return parsed
 
-    def give_birth(self, messages: list[str], arguments: BootArguments) -> None:
-        """Start the zone's init, and wait until it has executed its program. Raises ZoneBroken."""
+    def start_init(self, messages: list[str], arguments: BootArguments) -> None:
+        """Start the zone's init, and wait until it has executed its program. Raises ZoneadmdError."""
         from sunlab.zones.boot import birth
 
         read_end, write_end = os.pipe()  # Closed on exec, so end of file means success.
         wait, go = os.pipe()
         namespaces = birth.NEWNS | birth.NEWUTS | birth.NEWIPC | birth.NEWPID
-        exclusive_ip = links.exclusive(self.own)
-        init = birth.fork_into(group(self.zone, "init"), namespaces | (birth.NEWNET if exclusive_ip else 0))
+        exclusive_ip = links.is_exclusive_ip(self.zone_config)
+        init = birth.fork_into(zone_cgroup(self.zone, "init"), namespaces | (birth.NEWNET if exclusive_ip else 0))
         if init == 0:
             os.close(go)
             self.become_init(wait, write_end, arguments)
         os.close(write_end)
         os.close(wait)
         run_state = registry.running(self.zone)
-        registry.record(self.zone, Running(run_state.number if run_state else 0, init, os.getpid(), "ready"))
-        self.watch = os.pidfd_open(init)
+        registry.save_run_state(
+            self.zone, RunningZone(run_state.number if run_state else 0, init, os.getpid(), "ready")
+        )
+        self.init_pidfd = os.pidfd_open(init)
         plan = b""
         if exclusive_ip:
             self.network = os.open(f"/proc/{init}/ns/net", os.O_RDONLY)
-            self.lent = links.lend(self.zone, registry.index()[self.zone].uuid, self.own, self.network, messages)
-            plan = "\n".join(" ".join([link.inside, *link.addresses]) for link in self.lent).encode()
+            self.zone_links = links.assign_links(
+                self.zone, registry.index()[self.zone].uuid, self.zone_config, self.network, messages
+            )
+            plan = "\n".join(" ".join([link.inside, *link.addresses]) for link in self.zone_links).encode()
         os.write(go, plan)
         os.close(go)
         with os.fdopen(read_end, "rb") as pipe:
             error = pipe.read().decode()
         if error:
             os.waitpid(init, 0)
-            raise ZoneBroken(error)
-        registry.record(self.zone, Running(run_state.number if run_state else 0, init, os.getpid()))
+            raise ZoneadmdError(error)
+        registry.save_run_state(self.zone, RunningZone(run_state.number if run_state else 0, init, os.getpid()))
 
     def become_init(self, wait: int, write_end: int, arguments: BootArguments) -> None:
         """Set up the zone and execute its init. This runs in the child, and never returns."""
@@ -316,22 +324,22 @@ class Daemon:
         try:
             with os.fdopen(wait, "rb") as pipe:
                 lines = [line.split(" ") for line in pipe.read().decode().splitlines()]
-            if links.exclusive(self.own):
-                links.settle([links.Lent(line[0], "", line[1:]) for line in lines])
+            if links.is_exclusive_ip(self.zone_config):
+                links.configure_links([links.ZoneLink(line[0], "", line[1:]) for line in lines])
             path, run_state = registry.index()[self.zone].path, registry.running(self.zone)
-            assembly.enter(
+            assembly.enter_root(
                 path,
-                group(self.zone, "contracts"),
+                zone_cgroup(self.zone, "contracts"),
                 self.zone,
-                self.own,
+                self.zone_config,
                 self.console.name,
                 run_state.number if run_state else 0,
             )
             os.mkdir("/run/svc")
-            brand = self.own.get("brand")
+            brand = self.zone_config.get("brand")
             signal.signal(signal.SIGPIPE, signal.SIG_DFL)
             if arguments.init:
-                run_other(arguments.init, f"{path}/root")
+                exec_alternative_init(arguments.init, f"{path}/root")
             if brand in GUESTS:
                 os.execve("/usr/bin/python3", [GUESTS[brand], "-IS", "-c", GUEST, self.zone], birth.ENVIRONMENT)
             os.execve(
@@ -342,27 +350,27 @@ class Daemon:
         finally:
             os._exit(1)
 
-    def ended(self) -> None:
+    def handle_init_exit(self) -> None:
         """Handle an init that ended by itself, because the zone rebooted (reboot(2)) or halted."""
-        status = self.collect()
+        status = self.reap_init()
         self.console.notice("Zone halted" if status != signal.SIGHUP else "Zone rebooting")
-        self.tidy(again=status == signal.SIGHUP)
-        self.last_script()
+        self.clean_up(again=status == signal.SIGHUP)
+        self.run_poststate()
         if status != signal.SIGHUP:
             return
         messages: list[str] = []
         try:
             self.boot(messages)
-        except (OSError, ZoneBroken) as error:
+        except (OSError, ZoneadmdError) as error:
             messages.append(str(error))
         sys.stderr.write("".join(f"zone '{self.zone}': {line}\n" for line in messages))
         sys.stderr.flush()
 
-    def collect(self) -> int:
+    def reap_init(self) -> int:
         """Reap the init. Return the signal that ended it, or 0 if that is unknown."""
         run_state = registry.running(self.zone)
-        os.close(self.watch)
-        self.watch = -1
+        os.close(self.init_pidfd)
+        self.init_pidfd = -1
         try:
             _, status = os.waitpid(run_state.init if run_state else -1, 0)
         except ChildProcessError:
@@ -375,18 +383,18 @@ class Daemon:
         With `wait`, a virtual machine is first asked to power off, and is given time to do so.
         """
         run_state = registry.running(self.zone)
-        if run_state is not None and self.watch >= 0:
-            if wait and self.own.get("brand") in MACHINES:
+        if run_state is not None and self.init_pidfd >= 0:
+            if wait and self.zone_config.get("brand") in VM_POWER_OFF_TIMEOUT_S:
                 os.kill(run_state.init, signal.SIGTERM)
-                select.select([self.watch], [], [], MACHINES[self.own.get("brand")])
+                select.select([self.init_pidfd], [], [], VM_POWER_OFF_TIMEOUT_S[self.zone_config.get("brand")])
             run_state.state = "shutting_down"
-            registry.record(self.zone, run_state)
+            registry.save_run_state(self.zone, run_state)
             os.kill(run_state.init, signal.SIGKILL)
-            select.select([self.watch], [], [])
-            self.collect()
-        self.tidy(again)
+            select.select([self.init_pidfd], [], [])
+            self.reap_init()
+        self.clean_up(again)
 
-    def tidy(self, again: bool = False) -> None:
+    def clean_up(self, again: bool = False) -> None:
         """Remove the zone's links, addresses, control groups and run file, after its last process has exited.
 
         With `again`, the zone boots again at once, and never appears as installed.
@@ -394,15 +402,15 @@ class Daemon:
         run_state = registry.running(self.zone)
         number = run_state.number if run_state is not None else 0
         if self.network >= 0:
-            links.give_back(self.lent, self.network)
+            links.release_links(self.zone_links, self.network)
             os.close(self.network)
             self.network = -1
-            self.lent = []
+            self.zone_links = []
         loans.clear_assignments(self.zone)
-        ondemand.delete(self.own)
+        ondemand.delete(self.zone_config)
         apart.release_addresses(self.zone)
-        links.take_down(self.own)
-        for directory, _, _ in sorted(os.walk(group(self.zone)), key=lambda entry: len(entry[0]), reverse=True):
+        links.remove_shared_addresses(self.zone_config)
+        for directory, _, _ in sorted(os.walk(zone_cgroup(self.zone)), key=lambda entry: len(entry[0]), reverse=True):
             while True:
                 try:
                     os.rmdir(directory)
@@ -412,14 +420,14 @@ class Daemon:
                 except OSError:  # A process has died but is still counted in the group.
                     select.select([], [], [], 0.001)
         apart.update_filter()
-        self.owes_script = not again and root.dataset_at(registry.index()[self.zone].path) != ""
-        if self.owes_script:
-            registry.replace(registry.script(self.zone), "")
-        registry.record(self.zone, Running(number, 0, os.getpid(), "down") if again else None)
+        self.poststate_pending = not again and root.dataset_at(registry.index()[self.zone].path) != ""
+        if self.poststate_pending:
+            registry.write_atomically(registry.poststate_marker(self.zone), "")
+        registry.save_run_state(self.zone, RunningZone(number, 0, os.getpid(), "down") if again else None)
 
-    def last_script(self) -> None:
+    def run_poststate(self) -> None:
         """Imitate the brand's poststate script. The zone already counts as installed (zone_halt in zoneadmd.c)."""
-        if self.owes_script:
-            self.owes_script = False
-            select.select([], [], [], SCRIPT_S)
-            os.unlink(registry.script(self.zone))
+        if self.poststate_pending:
+            self.poststate_pending = False
+            select.select([], [], [], POSTSTATE_S)
+            os.unlink(registry.poststate_marker(self.zone))

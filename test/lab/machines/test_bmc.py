@@ -10,7 +10,7 @@ import pytest
 from lab.two_hosts import plan, until
 from sunlab import bmc
 from sunlab.lab import Lab
-from sunlab.zones.registry import alive
+from sunlab.zones.registry import is_alive
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("bmc")]
 #: A watchdog timeout that leaves enough time to switch the watchdog off, even on a busy machine.
@@ -156,4 +156,4 @@ def test_the_end_of_the_lab_is_the_end_of_its_controllers() -> None:
         board = bmc.pid_of(short.places.node("n1"))
         simulators = (short.places.client_cgroup("n1.b") / "cgroup.procs").read_text().split()
         assert board and simulators
-    assert not [pid for pid in (board, *simulators) if Path(f"/proc/{pid}/cmdline").exists() and alive(int(pid))]
+    assert not [pid for pid in (board, *simulators) if Path(f"/proc/{pid}/cmdline").exists() and is_alive(int(pid))]

@@ -12,7 +12,7 @@ from lab.two_hosts import build, plan
 from sunlab import network
 from sunlab.lab import Lab, LabError, list_labs, take_down
 from sunlab.places import LabPaths
-from sunlab.zones.registry import alive
+from sunlab.zones.registry import is_alive
 
 pytestmark = [pytest.mark.lab]
 
@@ -26,7 +26,7 @@ def traces(name: str) -> list[str]:
     for pid in filter(str.isdigit, os.listdir("/proc")):
         try:
             if f"sunlab.{name}" in Path(f"/proc/{pid}/cgroup").read_text():
-                found += [f"process {pid}"] if alive(int(pid)) else []
+                found += [f"process {pid}"] if is_alive(int(pid)) else []
         except OSError:
             continue  # the process has exited meanwhile
     return found
@@ -48,7 +48,7 @@ def test_down_leaves_nothing_even_of_a_busy_lab() -> None:
         assert client.stdout.readline() == b"there\n"
         lab.down()
     assert traces(lab.spec.lab) == []
-    assert not any(alive(pid) for pid in pids)
+    assert not any(is_alive(pid) for pid in pids)
     assert lab.spec.lab not in list_labs()
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.machines.test_down import alive, supplies, traces
+from lab.machines.test_down import is_alive, supplies, traces
 from lab.shared_pool import CONFIGURE, Hosts, build
 from lab.two_hosts import until
 from sunlab.places import BASE, LabPaths
@@ -19,7 +19,7 @@ NAMESPACES = ("mnt", "net", "pid", "uts", "ipc")
 
 
 def processes() -> list[int]:
-    return [int(name) for name in os.listdir("/proc") if name.isdigit() and alive(int(name))]
+    return [int(name) for name in os.listdir("/proc") if name.isdigit() and is_alive(int(name))]
 
 
 def members(name: str) -> set[int]:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 
 from sunlab import linux
-from sunlab.zones.config import Resource, ZoneConfig
+from sunlab.zones.config import ZoneConfig, ZoneResource
 
 #: A zone sees these devices of its node, and none of its disks.
 DEVICES = ("null", "zero", "full", "random", "urandom", "tty")
 
 
-def enter(zonepath: str, contracts: str, zone: str, zone_config: ZoneConfig, console: str, number: int) -> None:
+def enter_root(zonepath: str, contracts: str, zone: str, zone_config: ZoneConfig, console: str, number: int) -> None:
     """Assemble the zone's root and pivot into it. The caller must be in the zone's mount namespace. Raises OSError."""
     root = f"{zonepath}/root"
     linux.mount("none", "/", flags=linux.MS_REC | linux.MS_PRIVATE)
@@ -23,7 +23,7 @@ def enter(zonepath: str, contracts: str, zone: str, zone_config: ZoneConfig, con
     linux.mount("tmpfs", f"{root}/run", "tmpfs", options="mode=755")
     linux.mount("tmpfs", f"{root}/tmp", "tmpfs", options="mode=1777")
     linux.mount(contracts, f"{root}/system/contract", flags=linux.MS_BIND)
-    for resource in zone_config.all_of("fs"):
+    for resource in zone_config.resources_of_kind("fs"):
         add_file_system(root, resource)
     write_hostid(root, zone_config.get("hostid"))
     os.mkdir(f"{root}/run/old")
@@ -38,7 +38,7 @@ def enter(zonepath: str, contracts: str, zone: str, zone_config: ZoneConfig, con
         file.write(f"{number} {zone_config.get('brand')} {zone_config.get('ip-type')}\n")
 
 
-def add_file_system(root: str, resource: Resource) -> None:
+def add_file_system(root: str, resource: ZoneResource) -> None:
     mount_point = f"{root}{resource.get('dir')}"
     os.makedirs(mount_point, exist_ok=True)
     linux.mount(resource.get("special"), mount_point, flags=linux.MS_BIND)

@@ -37,7 +37,7 @@ def fork_into(group: str, namespaces: int = 0) -> int:
     return pid
 
 
-def join(process: int, namespaces: int) -> None:
+def join_namespaces(process: int, namespaces: int) -> None:
     """Enter the given namespaces of the process with this pidfd.
 
     NEWPID affects only future children. Raises OSError.
@@ -46,29 +46,29 @@ def join(process: int, namespaces: int) -> None:
         raise OSError(ctypes.get_errno(), f"setns: {os.strerror(ctypes.get_errno())}")
 
 
-def run_in(init: int, group: str, login: Login) -> int:
+def run_in_zone(init: int, group: str, login: Login) -> int:
     """Run a program in the zone whose init has the pid `init`, and return its wait status. Raises OSError.
 
     Only the child enters the zone's mount namespace, so nothing keeps the mounts alive after the zone has died.
     """
-    _, status = os.waitpid(begin_in(init, group, login), 0)
+    _, status = os.waitpid(start_in_zone(init, group, login), 0)
     return status
 
 
-def begin_in(init: int, group: str, login: Login, terminal: str = "") -> int:
-    """Like `run_in`, but return the child's pid without waiting.
+def start_in_zone(init: int, group: str, login: Login, terminal: str = "") -> int:
+    """Like `run_in_zone`, but return the child's pid without waiting.
 
     `terminal` is the path, in the zone, of the child's terminal.
     """
     process = os.pidfd_open(init)
-    join(process, NEWPID)
+    join_namespaces(process, NEWPID)
     pid = fork_into(group)
     if pid == 0:
         try:
-            join(process, NEWNS | NEWUTS | NEWIPC | NEWNET)
+            join_namespaces(process, NEWNS | NEWUTS | NEWIPC | NEWNET)
             if terminal:
-                _take(terminal)
-            login.become()
+                _set_controlling_terminal(terminal)
+            login.exec_shell()
         except OSError as error:
             os.write(2, f"{error.filename or 'zlogin'}: {error.strerror}\n".encode())
         finally:
@@ -77,7 +77,7 @@ def begin_in(init: int, group: str, login: Login, terminal: str = "") -> int:
     return pid
 
 
-def _take(terminal: str) -> None:
+def _set_controlling_terminal(terminal: str) -> None:
     """Make `terminal` the controlling terminal, and standard input, output and error."""
     os.setsid()
     descriptor = os.open(terminal, os.O_RDWR)
@@ -99,7 +99,7 @@ def open_terminal(init: int) -> tuple[int, int, str]:
     child = os.fork()
     if child == 0:
         try:
-            join(process, NEWNS)
+            join_namespaces(process, NEWNS)
             master, slave = os.openpty()
             child_end.sendmsg(
                 [os.ttyname(slave).encode()],

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-LONGEST = 255  # BOOTARGS_MAX without the terminating NUL
+MAX_LENGTH = 255  # BOOTARGS_MAX without the terminating NUL
 SINGLE_USER = "single-user"
 #: The values of -m that set the verbosity.
-MESSAGES = ("quiet", "verbose", "debug")
+VERBOSITY_OPTIONS = ("quiet", "verbose", "debug")
 
 
 class BootArguments:
@@ -22,7 +22,7 @@ class BootArguments:
         self.words: list[str] = []  # operands, which are reported to the caller of zoneadm
 
 
-def read(text: str) -> BootArguments:
+def parse(text: str) -> BootArguments:
     """Parse the arguments as getopt does with `fi:m:s`. Later options override earlier ones."""
     parsed = BootArguments()
     words = text.split()
@@ -40,7 +40,7 @@ def read(text: str) -> BootArguments:
                 if letter == "i":
                     parsed.init = value
                 else:
-                    _smf_options(parsed, value)
+                    _parse_smf_options(parsed, value)
             elif letter == "s":
                 parsed.milestone = SINGLE_USER
             elif letter != "f":
@@ -49,10 +49,10 @@ def read(text: str) -> BootArguments:
     return parsed
 
 
-def _smf_options(parsed: BootArguments, value: str) -> None:
+def _parse_smf_options(parsed: BootArguments, value: str) -> None:
     for option in value.split(","):
         name, _, argument = option.partition("=")
         if name == "milestone" and argument:
             parsed.milestone = argument
-        elif option not in MESSAGES:
+        elif option not in VERBOSITY_OPTIONS:
             parsed.unused.append(f"-m {option}")

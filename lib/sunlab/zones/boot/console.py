@@ -8,36 +8,36 @@ import os
 from sunlab.zones.registry import RUN
 
 
-def path(zone: str) -> str:
+def socket_path(zone: str) -> str:
     return f"{RUN}/{zone}.console_sock"
 
 
-class Console:
+class ZoneConsole:
     def __init__(self, zone: str) -> None:
         self.zone = zone
         self.master, self.slave = os.openpty()  # The slave stays open, because no process of the zone may have it open.
         self.name = os.ttyname(self.slave)
-        if os.path.exists(path(zone)):
-            os.unlink(path(zone))
+        if os.path.exists(socket_path(zone)):
+            os.unlink(socket_path(zone))
         self.socket = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
-        self.socket.bind(path(zone))
+        self.socket.bind(socket_path(zone))
         self.socket.listen(4)
         self.client = -1
-        self.who = ""
+        self.client_id = ""
 
     def descriptors(self) -> list[int]:
         return [self.master, self.socket.fileno(), self.client]
 
-    def attended(self) -> bool:
+    def has_client(self) -> bool:
         return self.client >= 0
 
-    def ready(self, descriptor: int) -> None:
+    def handle_readable(self, descriptor: int) -> None:
         if descriptor == self.socket.fileno():
             self.accept()
         elif descriptor == self.master:
-            self.heard()
+            self.relay_output()
         elif descriptor == self.client:
-            self.typed()
+            self.relay_input()
 
     def accept(self) -> None:
         """Accept a client. If the console is in use, send the new client the ID of the current one and
@@ -46,21 +46,21 @@ class Console:
         caller, _ = self.socket._accept()  # type: ignore[attr-defined]
         who = os.read(caller, 256).decode().split()
         if self.client >= 0 or len(who) < 2:
-            os.write(caller, f"{self.who}\n".encode())
+            os.write(caller, f"{self.client_id}\n".encode())
             os.close(caller)
             return
         self.client = caller
-        self.who = who[1]
+        self.client_id = who[1]
         os.write(caller, b"OK\n")
 
-    def heard(self) -> None:
+    def relay_output(self) -> None:
         try:
             self.show(os.read(self.master, 4096))
         except OSError:  # A session has ended, which hangs up every open descriptor of the terminal.
             os.close(self.slave)
             self.slave = os.open(self.name, os.O_RDWR | os.O_NOCTTY)
 
-    def typed(self) -> None:
+    def relay_input(self) -> None:
         try:
             text = os.read(self.client, 4096)
         except OSError:

@@ -14,12 +14,12 @@ from _struct import pack
 
 from sunlab.net import interfaces, loans, netlink, objects
 from sunlab.zones.boot import birth
-from sunlab.zones.config import Resource, ZoneConfig
+from sunlab.zones.config import ZoneConfig, ZoneResource
 
 IFLA_NET_NS_FD = 28
 
 
-class Lent:
+class ZoneLink:
     """A zone's link, with its name in the zone and on the node.
 
     `outside` is "" for a link that was created for the zone.
@@ -33,11 +33,11 @@ class Lent:
         self.addresses = addresses
 
 
-def exclusive(zone_config: ZoneConfig) -> bool:
+def is_exclusive_ip(zone_config: ZoneConfig) -> bool:
     return zone_config.get("ip-type") == "exclusive"
 
 
-def split(address: str) -> tuple[str, int]:
+def split_address(address: str) -> tuple[str, int]:
     plain, _, prefix = address.partition("/")
     return plain, int(prefix or (128 if ":" in plain else 32))
 
@@ -45,17 +45,17 @@ def split(address: str) -> tuple[str, int]:
 # --- shared
 
 
-def bring_up(zone_config: ZoneConfig, messages: list[str]) -> list[tuple[str, str]]:
+def add_shared_addresses(zone_config: ZoneConfig, messages: list[str]) -> list[tuple[str, str]]:
     """Bring up a shared-IP zone's addresses, and return those that are up.
 
     An address in use elsewhere is skipped with a warning.
     """
-    nets = [] if exclusive(zone_config) else zone_config.all_of("net")
+    nets = [] if is_exclusive_ip(zone_config) else zone_config.resources_of_kind("net")
     present = objects.links() if nets else {}
     result = []
     for net in nets:
         interface = net.get("physical")
-        plain, bits = split(net.get("address"))
+        plain, bits = split_address(net.get("address"))
         if interface not in present:
             messages.append(f"WARNING: {interface}: no such interface")
         elif objects.add_to_link(present[interface], plain, bits) == "ok":
@@ -67,23 +67,25 @@ def bring_up(zone_config: ZoneConfig, messages: list[str]) -> list[tuple[str, st
     return result
 
 
-def take_down(zone_config: ZoneConfig) -> None:
-    nets = [] if exclusive(zone_config) else zone_config.all_of("net")
+def remove_shared_addresses(zone_config: ZoneConfig) -> None:
+    nets = [] if is_exclusive_ip(zone_config) else zone_config.resources_of_kind("net")
     present = objects.links() if nets else {}
     for net in nets:
         if net.get("physical") in present:
-            objects.remove_from_link(present[net.get("physical")], split(net.get("address"))[0])
+            objects.remove_from_link(present[net.get("physical")], split_address(net.get("address"))[0])
 
 
 # --- exclusive
 
 
-def unusable(zone_config: ZoneConfig) -> str:
+def link_error(zone_config: ZoneConfig) -> str:
     """Return why the link of a `net` cannot be assigned to the zone, or "".
 
     Such an error fails the boot (configure_exclusive_network_interfaces).
     """
-    names = [net.get("physical") for net in zone_config.all_of("net")] if exclusive(zone_config) else []
+    names = (
+        [net.get("physical") for net in zone_config.resources_of_kind("net")] if is_exclusive_ip(zone_config) else []
+    )
     present = objects.links() if names else {}
     for name in names:
         if name not in present:
@@ -93,32 +95,32 @@ def unusable(zone_config: ZoneConfig) -> str:
     return ""
 
 
-def lend(zone: str, uuid: str, zone_config: ZoneConfig, namespace: int, messages: list[str]) -> list[Lent]:
+def assign_links(zone: str, uuid: str, zone_config: ZoneConfig, namespace: int, messages: list[str]) -> list[ZoneLink]:
     """Move the zone's links into its network `namespace`, a descriptor. Links that are not available are skipped."""
     present = objects.links()
     zone_links = []
-    for resource in [*zone_config.all_of("net"), *zone_config.all_of("anet")]:
+    for resource in [*zone_config.resources_of_kind("net"), *zone_config.resources_of_kind("anet")]:
         addresses = [address for address in resource.get("allowed-address").split(",") if address]
         if resource.get("configure-allowed-address") == "false":
             addresses = []
         if resource.get("defrouter"):
             messages.append(f"sunlab: defrouter {resource.get('defrouter')}: not modelled in this lab")
         result = (
-            _net(resource, present, messages)
+            _find_net_link(resource, present, messages)
             if resource.kind == "net"
-            else _anet(zone, uuid, resource, present, messages)
+            else _create_anet_link(zone, uuid, resource, present, messages)
         )
         if result is not None:
             link, inside, outside = result
             if outside:
                 loans.record_assignment(zone, link)
-            move(link, inside, namespace)
-            zone_links.append(Lent(inside, outside, addresses))
+            move_link(link, inside, namespace)
+            zone_links.append(ZoneLink(inside, outside, addresses))
     return zone_links
 
 
-def _net(
-    resource: Resource, present: dict[str, netlink.Link], messages: list[str]
+def _find_net_link(
+    resource: ZoneResource, present: dict[str, netlink.Link], messages: list[str]
 ) -> tuple[netlink.Link, str, str] | None:
     name = resource.get("physical")
     if name not in present:
@@ -127,8 +129,8 @@ def _net(
     return present[name], name, name
 
 
-def _anet(
-    zone: str, uuid: str, resource: Resource, present: dict[str, netlink.Link], messages: list[str]
+def _create_anet_link(
+    zone: str, uuid: str, resource: ZoneResource, present: dict[str, netlink.Link], messages: list[str]
 ) -> tuple[netlink.Link, str, str] | None:
     wanted = resource.get("lower-link")
     inside = resource.get("linkname")
@@ -136,23 +138,23 @@ def _anet(
     if lower not in present:
         messages.append(f"WARNING: anet {inside}: lower-link {lower} does not exist")
         return None
-    name = f"z{abs(hash_of(zone + inside)) % 10**8}"  # A temporary name, until the link is moved.
-    add_vnic(name, present[lower].index, mac_of(resource, uuid, inside))
+    name = f"z{abs(checksum(zone + inside)) % 10**8}"  # A temporary name, until the link is moved.
+    add_vnic(name, present[lower].index, anet_mac_address(resource, uuid, inside))
     return objects.links()[name], inside, ""
 
 
-def hash_of(text: str) -> int:
+def checksum(text: str) -> int:
     import zlib
 
     return zlib.crc32(text.encode())
 
 
-def mac_of(resource: Resource, uuid: str, inside: str) -> bytes:
+def anet_mac_address(resource: ZoneResource, uuid: str, inside: str) -> bytes:
     """Return the configured MAC address, or else a derived one that is the same on every node."""
     given = resource.get("mac-address")
     if given.count(":") == 5:
         return bytes(int(part, 16) for part in given.split(":"))
-    seed = hash_of(uuid + inside)
+    seed = checksum(uuid + inside)
     return bytes((0x02, 0x08, 0x20)) + pack("!I", seed)[1:]
 
 
@@ -172,7 +174,7 @@ def add_vnic(name: str, over: int, mac: bytes) -> None:
     )
 
 
-def move(link: netlink.Link, name: str, namespace: int) -> None:
+def move_link(link: netlink.Link, name: str, namespace: int) -> None:
     """Move a link into another network namespace, and give it `name` there. Raises NetlinkError."""
     netlink._request(
         netlink.NEWLINK,
@@ -183,7 +185,7 @@ def move(link: netlink.Link, name: str, namespace: int) -> None:
     )
 
 
-def settle(zone_links: list[Lent]) -> None:
+def configure_links(zone_links: list[ZoneLink]) -> None:
     """Bring up the loopback and the zone's links, then add and announce the allowed addresses.
 
     This runs in the zone's namespace, before its init.
@@ -193,11 +195,11 @@ def settle(zone_links: list[Lent]) -> None:
     for link in zone_links:
         netlink.set_up(present[link.inside].index, True)
         for address in link.addresses:
-            objects.add_to_link(present[link.inside], *split(address))
+            objects.add_to_link(present[link.inside], *split_address(address))
             os.wait()  # Reap the child that closes the announcement socket. A guest's init would not.
 
 
-def give_back(zone_links: list[Lent], namespace: int) -> None:
+def release_links(zone_links: list[ZoneLink], namespace: int) -> None:
     """Delete the zone's VNICs and return its other links to the node, after the zone's last process has exited.
 
     A child process does the work, because it must enter the zone's namespace.
@@ -209,11 +211,11 @@ def give_back(zone_links: list[Lent], namespace: int) -> None:
     if child == 0:
         status = 1
         try:
-            birth.join(namespace, birth.NEWNET)
+            birth.join_namespaces(namespace, birth.NEWNET)
             present = objects.links()
             for link in zone_links:
                 if link.inside in present and link.outside:
-                    move(present[link.inside], link.outside, home)
+                    move_link(present[link.inside], link.outside, home)
                 elif link.inside in present:
                     netlink.delete_link(present[link.inside].index)
             status = 0

@@ -9,16 +9,16 @@ from __future__ import annotations
 from sunlab.net import routes
 from sunlab.spawn import run
 from sunlab.zones import config
-from sunlab.zones.config import Resource, ZoneConfig
+from sunlab.zones.config import ZoneConfig, ZoneResource
 
 DLADM = "/usr/sbin/dladm"
 
 
-def nets(zone_config: ZoneConfig) -> list[Resource]:
-    return [net for net in zone_config.all_of("net") if net.get("global-nic") and not net.get("address")]
+def on_demand_nets(zone_config: ZoneConfig) -> list[ZoneResource]:
+    return [net for net in zone_config.resources_of_kind("net") if net.get("global-nic") and not net.get("address")]
 
 
-def lower_link(net: Resource) -> str:
+def lower_link(net: ZoneResource) -> str:
     """Return the link under the VNIC. For `auto`, this is the interface of the route to the allowed address.
 
     Raises OSError.
@@ -38,7 +38,7 @@ def create(zone: str, zone_config: ZoneConfig) -> None:
 
     A random MAC address is saved in the zone's configuration. Raises OSError.
     """
-    for net in nets(zone_config):
+    for net in on_demand_nets(zone_config):
         name = net.get("physical")
         over = lower_link(net)
         if run([DLADM, "show-vnic", name])[0] == 0:
@@ -55,5 +55,5 @@ def create(zone: str, zone_config: ZoneConfig) -> None:
 
 def delete(zone_config: ZoneConfig) -> None:
     """Delete the VNICs. Errors are ignored, so that they do not fail the halt."""
-    for net in nets(zone_config):
+    for net in on_demand_nets(zone_config):
         run([DLADM, "delete-vnic", net.get("physical")])

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from sunlab.platform import here
 from sunlab.zones import schema
-from sunlab.zones.config import Resource, ZoneConfig
+from sunlab.zones.config import ZoneConfig, ZoneResource
 
 #: Brands that real systems have and the lab does not model.
-ELSEWHERE = (
+UNMODELLED_BRANDS = (
     "solaris-kz",
     "solaris10",
     "native",
@@ -22,13 +22,13 @@ ELSEWHERE = (
     "cluster",
 )
 GROUPINGS = ("require_all", "require_any", "optional_all", "exclude_all")
-OUTSIDE = "sunlab: {}: not modelled in this lab"
+NOT_MODELLED = "sunlab: {}: not modelled in this lab"
 
 
-def scalar(name: str, value: str) -> str | None:
+def check_global_property(name: str, value: str) -> str | None:
     """Return the first error in the value of a global property, or None."""
     if name == "zonepath":
-        return zonepath(value)
+        return check_zonepath(value)
     if name in schema.CHOICES and value not in schema.CHOICES[name]:
         choices = " or ".join(f"'{choice}'" for choice in schema.CHOICES[name])
         return f"{name} value must be {choices}."
@@ -44,13 +44,13 @@ def scalar(name: str, value: str) -> str | None:
     ):
         return f"hostid string is too large: {value}" if len(value) > 10 else "hostid: Specified property is invalid"
     if name == "file-mac-profile" and value not in ("", "none"):
-        return OUTSIDE.format(f"file-mac-profile={value}")
-    if name == "brand" and value in ELSEWHERE and value not in here().brands:
-        return OUTSIDE.format(f"brand {value}")
+        return NOT_MODELLED.format(f"file-mac-profile={value}")
+    if name == "brand" and value in UNMODELLED_BRANDS and value not in here().brands:
+        return NOT_MODELLED.format(f"brand {value}")
     return None
 
 
-def zonepath(value: str) -> str | None:
+def check_zonepath(value: str) -> str | None:
     if not value.startswith("/"):
         return f"{value} is not an absolute path."
     if not value.strip("/"):
@@ -58,7 +58,7 @@ def zonepath(value: str) -> str | None:
     return None
 
 
-def address(value: str, host: bool = False) -> str | None:
+def check_address(value: str, host: bool = False) -> str | None:
     """Return the error in ADDRESS[/PREFIX] or a host name, or None (validate_net_address_syntax)."""
     from _socket import AF_INET, AF_INET6, inet_pton
 
@@ -81,12 +81,12 @@ def address(value: str, host: bool = False) -> str | None:
     return None
 
 
-def inner(kind: str, name: str, value: str) -> str | None:
+def check_resource_property(kind: str, name: str, value: str) -> str | None:
     """Return the first error in the value of a resource's property, or None."""
     if kind in ("net", "anet") and name in ("address", "allowed-address", "defrouter"):
         each = value.split(",") if name != "address" else [value]
-        return next((error for error in (address(item, name == "defrouter") for item in each) if error), None)
-    if (kind, name) in (("net", "physical"), ("anet", "linkname")) and not link_name(value):
+        return next((error for error in (check_address(item, name == "defrouter") for item in each) if error), None)
+    if (kind, name) in (("net", "physical"), ("anet", "linkname")) and not is_link_name(value):
         return f"{value}: invalid physical interface name"
     if (kind, name) == ("fs", "type") and (not value or "/" in value or value in (".", "..")):
         return f'"{value}" is not a valid type.'
@@ -107,7 +107,7 @@ def inner(kind: str, name: str, value: str) -> str | None:
     return None
 
 
-def link_name(value: str) -> bool:
+def is_link_name(value: str) -> bool:
     return (
         bool(value)
         and value[0].isalpha()
@@ -116,19 +116,19 @@ def link_name(value: str) -> bool:
     )
 
 
-def cap(name: str, value: str) -> tuple[int, str | None]:
+def parse_memory_cap(name: str, value: str) -> tuple[int, str | None]:
     """Parse a memory cap. Return its size in bytes, and an error or None."""
-    size = schema.in_bytes(value)
+    size = schema.parse_size(value)
     least = {"physical": 1 << 20, "swap": 50 << 20}.get(name, 0)
     if size is None:
         sort = "non-negative" if name == "locked" else "positive"
         return 0, f"A {sort} number with a required scale suffix (K, M, G or T) was expected here."
     if size < least:
-        return 0, f"{name} value is too small.  It must be at least {schema.in_units(least)}."
+        return 0, f"{name} value is too small.  It must be at least {schema.format_size(least)}."
     return size, None
 
 
-def attr(resource: Resource) -> list[str]:
+def check_attr(resource: ZoneResource) -> list[str]:
     name = resource.get("name")
     kind = resource.get("type")
     value = resource.get("value")
@@ -150,8 +150,8 @@ def attr(resource: Resource) -> list[str]:
     return errors
 
 
-def rctl_value(value: str) -> list[str]:
-    fields = schema.parts(value)
+def check_rctl_value(value: str) -> list[str]:
+    fields = schema.parse_rctl_value(value)
     errors = [f"{name} not specified" for name in ("priv", "limit", "action") if not fields.get(name)]
     if not errors and (
         fields["priv"] not in ("basic", "privileged", "system")
@@ -162,12 +162,12 @@ def rctl_value(value: str) -> list[str]:
     return errors
 
 
-def complete(resource: Resource) -> list[str]:
+def check_resource(resource: ZoneResource) -> list[str]:
     """Return the errors that prevent `end` for this resource."""
     kind = schema.kinds()[resource.kind]
     errors = [f"{name} not specified" for name in kind.required if not resource.get(name)]
     if resource.kind == "attr" and not errors:
-        errors += attr(resource)
+        errors += check_attr(resource)
     if resource.kind == "fs":
         errors += [
             f"{name} {resource.get(name)} is not an absolute path."
@@ -179,7 +179,7 @@ def complete(resource: Resource) -> list[str]:
     return errors
 
 
-def zone(name: str, config: ZoneConfig) -> tuple[list[str], str]:
+def check_zone(name: str, config: ZoneConfig) -> tuple[list[str], str]:
     """Return the errors that `verify` reports for the whole zone, and its closing message.
 
     A valid zone gives ([], "").
@@ -192,7 +192,7 @@ def zone(name: str, config: ZoneConfig) -> tuple[list[str], str]:
     if config.get("brand") not in here().brands:
         return [*errors, f"{name}: unknown brand."], "Invalid document"
     exclusive = config.get("ip-type") == "exclusive"
-    for net in config.all_of("net"):
+    for net in config.resources_of_kind("net"):
         if exclusive and net.get("address"):
             errors.append("net: address cannot be specified for an exclusive IP type")
         elif not exclusive and not net.get("address"):
@@ -204,12 +204,12 @@ def zone(name: str, config: ZoneConfig) -> tuple[list[str], str]:
                 f"net: defrouter for {net.get('physical')} cannot be specified without allowed-address for an "
                 "exclusive IP type"
             )
-    if config.all_of("anet") and not exclusive:
+    if config.resources_of_kind("anet") and not exclusive:
         errors.append("anet: cannot be specified for a shared IP type")
     if errors and not summary:
         summary = "Required property missing" if errors[0].endswith("address not specified") else "Invalid argument"
-    if config.all_of("dedicated-cpu"):
-        clash = [control for control in ("zone.cpu-shares", "zone.cpu-cap") if config.control(control)]
+    if config.resources_of_kind("dedicated-cpu"):
+        clash = [control for control in ("zone.cpu-shares", "zone.cpu-cap") if config.find_rctl(control)]
         errors += [f"rctl {control} and dedicated-cpu are incompatible." for control in clash]
         summary = summary or ("Incompatible settings" if clash else "")
     return errors, summary

@@ -23,11 +23,11 @@ VERBS = {
     "set": "set <property-name>=<property-value>",
     "verify": "verify",
 }
-MARKS = "=[]()"
-INNER = ("options", "value", "priv", "limit", "action", "zonename")
+PUNCTUATION = "=[]()"
+EXTRA_PROPERTY_NAMES = ("options", "value", "priv", "limit", "action", "zonename")
 
 
-class Word:
+class Token:
     """A token. A `quoted` token was in quotation marks, so it is never punctuation or an option."""
 
     __slots__ = ("text", "quoted")
@@ -37,12 +37,12 @@ class Word:
         self.quoted = quoted
 
     @property
-    def mark(self) -> bool:
-        return not self.quoted and len(self.text) == 1 and self.text in MARKS + ","
+    def is_punctuation(self) -> bool:
+        return not self.quoted and len(self.text) == 1 and self.text in PUNCTUATION + ","
 
 
-class SyntaxWrong(Exception):
-    """Parsing stopped at `token`. If `usage` names a subcommand, zonecfg prints its usage instead of the token."""
+class ZonecfgSyntaxError(Exception):
+    """Parsing stopped at `token_text`. If `usage` names a subcommand, zonecfg prints its usage instead of the token."""
 
     def __init__(self, token: str, usage: str = "") -> None:
         super().__init__(token)
@@ -50,7 +50,7 @@ class SyntaxWrong(Exception):
         self.usage = usage
 
 
-class Value:
+class PropertyValue:
     """A property value. `shape` is simple, complex (in parentheses) or list (in brackets)."""
 
     __slots__ = ("shape", "items")
@@ -69,20 +69,20 @@ class Statement:
         self.verb = verb
         self.options: list[str] = []
         self.name = ""
-        self.value: Value | None = None
+        self.value: PropertyValue | None = None
         self.pairs: dict[str, str] = {}
 
 
 def property_names() -> set[str]:
-    result = set(schema.scalars()) | set(schema.ALIASES) | set(INNER)
+    result = set(schema.scalars()) | set(schema.ALIASES) | set(EXTRA_PROPERTY_NAMES)
     for kind in schema.kinds().values():
         result |= set(kind.properties)
     return result
 
 
-def words_of(line: str) -> list[list[Word]]:
-    """Split a line into statements, each a list of tokens. Raises SyntaxWrong for an unterminated quotation."""
-    result: list[list[Word]] = [[]]
+def tokenize(line: str) -> list[list[Token]]:
+    """Split a line into statements, each a list of tokens. Raises ZonecfgSyntaxError for an unterminated quotation."""
+    result: list[list[Token]] = [[]]
     index = 0
     depth = 0
     while index < len(line):
@@ -97,31 +97,31 @@ def words_of(line: str) -> list[list[Word]]:
         elif letter == '"':
             end = line.find('"', index)
             if end < 0:
-                raise SyntaxWrong("\\n")
-            result[-1].append(Word(line[index:end], True))
+                raise ZonecfgSyntaxError("\\n")
+            result[-1].append(Token(line[index:end], True))
             index = end + 1
-        elif letter in MARKS or letter == "," and depth:
+        elif letter in PUNCTUATION or letter == "," and depth:
             depth += (letter in "[(") - (letter in "])")
-            result[-1].append(Word(letter))
+            result[-1].append(Token(letter))
         else:
             stops = ' \t";=[]()' + ("," if depth else "")
             end = index
             while end < len(line) and line[end] not in stops:
                 end += 1
-            result[-1].append(Word(line[index - 1 : end]))
+            result[-1].append(Token(line[index - 1 : end]))
             index = end
     return [tokens for tokens in result if tokens]
 
 
-def token(tokens: list[Word], index: int = 0) -> str:
+def token_text(tokens: list[Token], index: int = 0) -> str:
     return tokens[index].text if index < len(tokens) else "\\n"
 
 
-def statement(tokens: list[Word]) -> Statement:
-    """Parse the tokens of one statement. Raises SyntaxWrong."""
+def parse_statement(tokens: list[Token]) -> Statement:
+    """Parse the tokens of one statement. Raises ZonecfgSyntaxError."""
     verb = "help" if tokens[0].text == "?" else tokens[0].text
     if verb not in VERBS:
-        raise SyntaxWrong(verb[:1])
+        raise ZonecfgSyntaxError(verb[:1])
     parsed = Statement(verb)
     rest = tokens[1:]
     while rest and not rest[0].quoted and rest[0].text.startswith("-"):
@@ -131,99 +131,99 @@ def statement(tokens: list[Word]) -> Statement:
         return parsed
     if verb in ("cancel", "commit", "delete", "end", "exit", "revert", "verify"):
         if rest:
-            raise SyntaxWrong(rest[0].text, verb)
+            raise ZonecfgSyntaxError(rest[0].text, verb)
         return parsed
     if not rest:
         if verb == "info":
             return parsed
-        raise SyntaxWrong("", verb)
-    return _named(parsed, rest)
+        raise ZonecfgSyntaxError("", verb)
+    return _parse_operands(parsed, rest)
 
 
-def _named(parsed: Statement, rest: list[Word]) -> Statement:
+def _parse_operands(parsed: Statement, rest: list[Token]) -> Statement:
     """Parse the operands of set, clear, add, remove, select or info."""
     first = rest.pop(0)
     parsed.name = first.text
     if parsed.verb == "set":
-        if first.text not in property_names() or token(rest) != "=":
-            raise SyntaxWrong(token(rest))
-        parsed.value = _value(rest[1:])
+        if first.text not in property_names() or token_text(rest) != "=":
+            raise ZonecfgSyntaxError(token_text(rest))
+        parsed.value = _parse_value(rest[1:])
         return parsed
     if parsed.verb == "clear":
         if first.text not in property_names() or rest:
-            raise SyntaxWrong(token(rest) if first.text in property_names() else first.text)
+            raise ZonecfgSyntaxError(token_text(rest) if first.text in property_names() else first.text)
         return parsed
     if first.text in schema.kinds():
-        parsed.pairs = _pairs(rest, parsed.verb)
+        parsed.pairs = _parse_pairs(rest, parsed.verb)
     elif first.text in property_names() and parsed.verb == "info" and not rest:
         pass
     elif first.text in property_names() and parsed.verb in ("add", "remove") and rest:
-        parsed.value = _value(rest)
+        parsed.value = _parse_value(rest)
     else:
-        raise SyntaxWrong("", parsed.verb)
+        raise ZonecfgSyntaxError("", parsed.verb)
     return parsed
 
 
-def _pairs(rest: list[Word], verb: str) -> dict[str, str]:
+def _parse_pairs(rest: list[Token], verb: str) -> dict[str, str]:
     """Parse NAME=VALUE pairs. A single number is the index of an anet or net, as on Solaris."""
     if len(rest) == 1 and rest[0].text.isdigit() and verb in ("remove", "select"):
         return {"": rest[0].text}
     result = {}
     while rest:
         if rest[0].text not in property_names():
-            raise SyntaxWrong(rest[0].text)
-        if token(rest, 1) != "=":
-            raise SyntaxWrong(token(rest, 1))
-        if len(rest) < 3 or rest[2].mark:
-            raise SyntaxWrong(token(rest, 2))
+            raise ZonecfgSyntaxError(rest[0].text)
+        if token_text(rest, 1) != "=":
+            raise ZonecfgSyntaxError(token_text(rest, 1))
+        if len(rest) < 3 or rest[2].is_punctuation:
+            raise ZonecfgSyntaxError(token_text(rest, 2))
         result[rest[0].text] = rest[2].text
         rest = rest[3:]
     return result
 
 
-def _value(rest: list[Word]) -> Value:
+def _parse_value(rest: list[Token]) -> PropertyValue:
     if not rest:
-        raise SyntaxWrong("\\n")
-    if rest[0].mark and rest[0].text == "(":
-        text, rest = _complex(rest)
-        parsed = Value("complex", [text])
-    elif rest[0].mark and rest[0].text == "[":
+        raise ZonecfgSyntaxError("\\n")
+    if rest[0].is_punctuation and rest[0].text == "(":
+        text, rest = _parse_complex_value(rest)
+        parsed = PropertyValue("complex", [text])
+    elif rest[0].is_punctuation and rest[0].text == "[":
         items: list[str] = []
         rest = rest[1:]
-        while token(rest) != "]":
+        while token_text(rest) != "]":
             if not rest:
-                raise SyntaxWrong("\\n")
+                raise ZonecfgSyntaxError("\\n")
             if rest[0].text == "(":
-                text, rest = _complex(rest)
+                text, rest = _parse_complex_value(rest)
                 items.append(text)
             elif rest[0].text == "," and not rest[0].quoted:
                 rest = rest[1:]
             else:
-                items.append(_joined(rest))
-                rest = rest[_length(rest) :]
-        parsed = Value("list", items)
+                items.append(_item_text(rest))
+                rest = rest[_item_length(rest) :]
+        parsed = PropertyValue("list", items)
         rest = rest[1:]
-    elif rest[0].mark:
-        raise SyntaxWrong(rest[0].text)
+    elif rest[0].is_punctuation:
+        raise ZonecfgSyntaxError(rest[0].text)
     else:
-        parsed = Value("simple", [rest[0].text])
+        parsed = PropertyValue("simple", [rest[0].text])
         rest = rest[1:]
     if rest:
-        raise SyntaxWrong(rest[0].text)
+        raise ZonecfgSyntaxError(rest[0].text)
     return parsed
 
 
-def _length(rest: list[Word]) -> int:
+def _item_length(rest: list[Token]) -> int:
     """Return the number of tokens before the punctuation that ends a list item."""
-    return next((index for index, word in enumerate(rest) if word.mark and word.text in ",]"), len(rest))
+    return next((index for index, word in enumerate(rest) if word.is_punctuation and word.text in ",]"), len(rest))
 
 
-def _joined(rest: list[Word]) -> str:
-    return "".join(word.text for word in rest[: _length(rest)])
+def _item_text(rest: list[Token]) -> str:
+    return "".join(word.text for word in rest[: _item_length(rest)])
 
 
-def _complex(rest: list[Word]) -> tuple[str, list[Word]]:
-    end = next((index for index, word in enumerate(rest) if word.mark and word.text == ")"), -1)
+def _parse_complex_value(rest: list[Token]) -> tuple[str, list[Token]]:
+    end = next((index for index, word in enumerate(rest) if word.is_punctuation and word.text == ")"), -1)
     if end < 0:
-        raise SyntaxWrong("\\n")
+        raise ZonecfgSyntaxError("\\n")
     return "".join(word.text for word in rest[: end + 1]), rest[end + 1 :]

@@ -12,53 +12,53 @@ from sunlab.platform import here
 from sunlab.zones import config, instance, registry, schema
 from sunlab.zones.config import ZoneConfig
 from sunlab.zones.editor import checks, show
-from sunlab.zones.editor.editing import NO_ZONE, Editing, Leave, Wrong
-from sunlab.zones.editor.language import VERBS, Statement, SyntaxWrong
-from sunlab.zones.registry import Zone
+from sunlab.zones.editor.editing import NO_ZONE, ConfigEditor, ZonecfgAbort, ZonecfgError
+from sunlab.zones.editor.language import VERBS, Statement, ZonecfgSyntaxError
+from sunlab.zones.registry import IndexEntry
 
-READING = ("info", "export", "verify", "help", "exit")  # allowed without write access to the file
+READ_ONLY_VERBS = ("info", "export", "verify", "help", "exit")  # allowed without write access to the file
 
 
-class Session(Editing):
+class ZonecfgSession(ConfigEditor):
     def __init__(self, zone: str, prompt: bool, interactive: bool) -> None:
         super().__init__(zone, config.load(zone), prompt, interactive)
         self.leaving = self.forced = False
 
     def run(self, said: Statement) -> None:
-        """Run one subcommand. Raises Wrong, Leave or SyntaxWrong."""
-        if os.geteuid() != 0 and said.verb not in READING:
-            raise Wrong(f"{self.zone}: cannot {said.verb} in read-only mode.")
+        """Run one subcommand. Raises Wrong, Leave or ZonecfgSyntaxError."""
+        if os.geteuid() != 0 and said.verb not in READ_ONLY_VERBS:
+            raise ZonecfgError(f"{self.zone}: cannot {said.verb} in read-only mode.")
         getattr(self, "do_" + said.verb)(said)
 
-    def sure(self, question: str, verb: str, what: str = "Input") -> bool:
+    def confirm(self, question: str, verb: str, what: str = "Input") -> bool:
         try:
             return self.ask(question, what)
-        except Leave as leave:
-            raise Leave(f"{leave}{verb} command ignored, exiting.") from None
+        except ZonecfgAbort as leave:
+            raise ZonecfgAbort(f"{leave}{verb} command ignored, exiting.") from None
 
     # --- the whole configuration
 
     def do_create(self, statement: Statement) -> None:
-        force, template, detached = self.create_options(statement)
+        force, template, detached = self.parse_create_options(statement)
         if config.load(self.zone) is not None:
-            if self.installed():
-                raise Wrong(f"Zone {self.zone} already installed; create not allowed.", counts=False)
+            if self.is_installed():
+                raise ZonecfgError(f"Zone {self.zone} already installed; create not allowed.", counts=False)
             if force:
                 sys.stdout.write(f"Zone {self.zone} already exists; overwriting.\n")
-            elif not self.sure(f"Zone {self.zone} already exists; create anyway", "create", "Zone exists, input"):
+            elif not self.confirm(f"Zone {self.zone} already exists; create anyway", "create", "Zone exists, input"):
                 return
         if detached:
-            self.config = self.detached(detached)
+            self.config = self.load_detached(detached)
         else:
             if template == "SYSdefault" and here().anet and "-t" not in statement.options:
                 sys.stdout.write("create: Using system default template 'SYSdefault'\n")
             loaded = config.template(template)
             if loaded is None:
-                raise Wrong(f"{template}: {NO_ZONE}")
+                raise ZonecfgError(f"{template}: {NO_ZONE}")
             self.config = loaded
         self.changed = True
 
-    def create_options(self, statement: Statement) -> tuple[bool, str, str]:
+    def parse_create_options(self, statement: Statement) -> tuple[bool, str, str]:
         prefix = "SYS" if here().anet else "SUNW"
         force = False
         template = f"{prefix}default"
@@ -73,39 +73,39 @@ class Session(Editing):
             elif arg == "-F":
                 force = True
             else:
-                raise SyntaxWrong("", "create")
+                raise ZonecfgSyntaxError("", "create")
         return force, template, detached
 
-    def detached(self, path: str) -> ZoneConfig:
+    def load_detached(self, path: str) -> ZoneConfig:
         try:
             loaded = config.load_file(f"{path}/SUNWdetached.xml")
         except ValueError:
-            raise Wrong("Cannot attach to an earlier release of the operating system", counts=False) from None
+            raise ZonecfgError("Cannot attach to an earlier release of the operating system", counts=False) from None
         if loaded is None:
-            raise Wrong("invalid path to detached zone", counts=False)
+            raise ZonecfgError("invalid path to detached zone", counts=False)
         loaded.scalars["zonepath"] = path
         return loaded
 
     def do_delete(self, statement: Statement) -> None:
-        force = only_force(statement)
+        force = parse_force_option(statement)
         if not force:
-            self.need()
-            if not self.sure(f"Are you sure you want to delete zone {self.zone}", "delete"):
+            self.require_config()
+            if not self.confirm(f"Are you sure you want to delete zone {self.zone}", "delete"):
                 return
         zone = registry.index().get(self.zone)
-        if zone is None and not os.path.exists(config.path_of(self.zone)):
-            raise Wrong(f"{self.zone}: {NO_ZONE}")
-        state = registry.state_of(zone) if zone else "configured"
-        if state not in registry.AT_REST:
-            raise Wrong(f"{self.zone}: Zone state is invalid for the requested operation")
+        if zone is None and not os.path.exists(config.config_path(self.zone)):
+            raise ZonecfgError(f"{self.zone}: {NO_ZONE}")
+        state = registry.current_state(zone) if zone else "configured"
+        if state not in registry.HALTED_STATES:
+            raise ZonecfgError(f"{self.zone}: Zone state is invalid for the requested operation")
         if state != "configured" and not force:
-            raise Wrong(
+            raise ZonecfgError(
                 f"Zone {self.zone} not in configured state; delete not allowed.  Use -F to force delete.", counts=False
             )
-        with registry.Changing() as zones:
+        with registry.IndexUpdate() as zones:
             zones.pop(self.zone, None)
-        if os.path.exists(config.path_of(self.zone)):
-            os.unlink(config.path_of(self.zone))
+        if os.path.exists(config.config_path(self.zone)):
+            os.unlink(config.config_path(self.zone))
         instance.remove(self.zone)
         self.config = None
         self.changed = False
@@ -118,26 +118,26 @@ class Session(Editing):
         self.verify(save=False)
 
     def verify(self, save: bool) -> None:
-        zone_config = self.need()
-        errors, summary = checks.zone(self.zone, zone_config)
+        zone_config = self.require_config()
+        errors, summary = checks.check_zone(self.zone, zone_config)
         if self.scope is not None:
             errors = [*errors, "resource specification incomplete"]
             summary = summary or "Insufficient specification"
         if summary:
             failure = [f"Zone {self.zone} failed to verify"] if save else []
-            raise Wrong(*errors, *failure, f"{self.zone}: {summary}")
+            raise ZonecfgError(*errors, *failure, f"{self.zone}: {summary}")
         if save:
             self.save(zone_config)
 
     def save(self, zone_config: ZoneConfig) -> None:
         config.save(self.zone, zone_config)
-        if self.saved_as != self.zone and os.path.exists(config.path_of(self.saved_as)):
-            os.unlink(config.path_of(self.saved_as))
-        with registry.Changing() as zones:
+        if self.saved_as != self.zone and os.path.exists(config.config_path(self.saved_as)):
+            os.unlink(config.config_path(self.saved_as))
+        with registry.IndexUpdate() as zones:
             old = zones.get(self.saved_as)
             if self.saved_as != self.zone:
                 zones.pop(self.saved_as, None)
-            zones[self.zone] = Zone(
+            zones[self.zone] = IndexEntry(
                 self.zone, old.state if old else "configured", zone_config.path(self.zone), old.uuid if old else ""
             )
         if old is not None and old.state in ("installed", "unavailable"):
@@ -145,36 +145,36 @@ class Session(Editing):
         self.changed, self.saved_as = False, self.zone
 
     def do_revert(self, statement: Statement) -> None:
-        force = only_force(statement)
+        force = parse_force_option(statement)
         if self.scope is not None:
-            raise Wrong(
+            raise ZonecfgError(
                 "You can only use revert in the global scope.\nUse 'cancel' to cancel changes to a resource "
                 "specification."
             )
         if self.config is None:
-            raise Wrong("No changes to revert.")
-        if not force and not self.sure("Are you sure you want to revert", "revert"):
+            raise ZonecfgError("No changes to revert.")
+        if not force and not self.confirm("Are you sure you want to revert", "revert"):
             return
         self.zone = self.saved_as
         self.config = config.load(self.zone)
         self.changed = False
         if self.config is None:
-            raise Wrong(f"{self.zone}: no such saved zone to revert to.")
+            raise ZonecfgError(f"{self.zone}: no such saved zone to revert to.")
 
     def do_exit(self, statement: Statement) -> None:
-        self.forced = only_force(statement)
+        self.forced = parse_force_option(statement)
         if self.scope is None or self.forced:
             self.leaving = True
             return
         try:
             self.leaving = self.ask("Resource incomplete; really quit", "Resource incomplete, input")
-        except Leave as leave:
-            raise Leave(f"{leave}exit command ignored, but exiting anyway.") from None
+        except ZonecfgAbort as leave:
+            raise ZonecfgAbort(f"{leave}exit command ignored, but exiting anyway.") from None
 
     def do_export(self, statement: Statement) -> None:
         if statement.options and (len(statement.options) != 2 or statement.options[0] != "-f"):
-            raise SyntaxWrong("", "export")
-        text = "\n".join(show.export(self.need())) + "\n"
+            raise ZonecfgSyntaxError("", "export")
+        text = "\n".join(show.export(self.require_config())) + "\n"
         if not statement.options:
             sys.stdout.write(text)
             return
@@ -182,16 +182,16 @@ class Session(Editing):
             with open(statement.options[1], "w") as file:
                 file.write(text)
         except OSError as failure:
-            raise Wrong(f"opening file {statement.options[1]}: {failure.strerror}", counts=False) from failure
+            raise ZonecfgError(f"opening file {statement.options[1]}: {failure.strerror}", counts=False) from failure
 
     def do_help(self, statement: Statement) -> None:
         wanted = [verb for verb in VERBS if verb in statement.options] or list(VERBS)
         sys.stdout.write("".join(f"{VERBS[verb]}\n" for verb in wanted))
 
     def do_info(self, statement: Statement) -> None:
-        zone_config = self.need()
+        zone_config = self.require_config()
         everything = not here().anet or "-a" in statement.options
-        info = show.Info(self.zone, zone_config, everything, self.interactive)
+        info = show.InfoFormatter(self.zone, zone_config, everything, self.interactive)
         if self.scope is not None:
             lines = [f"{self.scope.kind}:", *info.properties(self.scope)]
             if self.scope.kind in ("capped-memory", "capped-cpu"):
@@ -207,11 +207,11 @@ class Session(Editing):
         elif statement.name in schema.scalars():
             lines = info.scalar(statement.name)
         else:
-            raise SyntaxWrong("", "info")
+            raise ZonecfgSyntaxError("", "info")
         sys.stdout.write("".join(line + "\n" for line in lines))
 
 
-def only_force(statement: Statement) -> bool:
+def parse_force_option(statement: Statement) -> bool:
     if any(option != "-F" for option in statement.options):
-        raise SyntaxWrong("", statement.verb)
+        raise ZonecfgSyntaxError("", statement.verb)
     return bool(statement.options)

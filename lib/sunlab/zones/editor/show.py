@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from sunlab.platform import here
 from sunlab.zones import schema
-from sunlab.zones.config import Resource, ZoneConfig
+from sunlab.zones.config import ZoneConfig, ZoneResource
 
 #: The order of resources in `info`. A resource control that has an alias is shown as that alias.
-RESOURCES = (
+INFO_ORDER = (
     "fs",
     "net",
     "anet",
@@ -25,7 +25,7 @@ RESOURCES = (
     "smf-dependency",
     "keysource",
 )
-EXPORTED = (
+EXPORT_ORDER = (
     "fs",
     "net",
     "anet",
@@ -40,23 +40,23 @@ EXPORTED = (
     "keysource",
 )
 #: Default values that Solaris 11.4 shows only with -a.
-QUIET = {
+HIDDEN_DEFAULTS = {
     "net": {"configure-allowed-address": "true"},
     "anet": {"lower-link": "auto", "link-protection": "mac-nospoof", "mac-address": "auto"},
 }
 SCALED = ("zone.max-shm-memory", "zone.max-swap", "zone.max-locked-memory")
 
 
-def quoted(value: str) -> str:
+def quote_for_export(value: str) -> str:
     return f'"{value}"' if set(value) & set(' \t;"=[](),') or value.startswith("#") else value
 
 
-def shown(value: str) -> str:
+def quote_for_info(value: str) -> str:
     """Quote a value as quoteit() does: only if it contains a space."""
     return f'"{value}"' if " " in value else value
 
 
-class Info:
+class InfoFormatter:
     """Formats `zonecfg info`.
 
     `everything` selects the full output: `info` on illumos, or `info -a` on Solaris 11.4. `numbered` numbers the
@@ -76,7 +76,7 @@ class Info:
                 lines += self.scalar(name)
         for alias in schema.ALIASES:
             lines += self.alias(alias)
-        for kind in RESOURCES:
+        for kind in INFO_ORDER:
             lines += self.resources(kind, {})
         return lines
 
@@ -87,15 +87,15 @@ class Info:
         return [f"{name}: {value}"]
 
     def alias(self, alias: str) -> list[str]:
-        control = self.config.control(schema.ALIASES[alias])
+        control = self.config.find_rctl(schema.ALIASES[alias])
         if control is None or not control.values:
             return []
-        return [f"[{alias}: {scaled(control)}]"]
+        return [f"[{alias}: {format_limit(control)}]"]
 
     def resources(self, kind: str, pairs: dict[str, str]) -> list[str]:
         if kind in ("capped-memory", "capped-cpu"):
             return self.capped(kind)
-        matching = [resource for resource in self.config.all_of(kind) if resource.same_as(pairs)]
+        matching = [resource for resource in self.config.resources_of_kind(kind) if resource.matches(pairs)]
         if pairs and not matching:
             return [f"No such {kind} resource."]
         lines = []
@@ -103,14 +103,14 @@ class Info:
             lines += [f"{kind} {number}:" if self.numbered and here().anet else f"{kind}:", *self.properties(resource)]
         return lines
 
-    def properties(self, resource: Resource) -> list[str]:
+    def properties(self, resource: ZoneResource) -> list[str]:
         kind = schema.kinds()[resource.kind]
         lines = []
         for name in kind.properties:
             value = resource.get(name)
             if value:
-                if self.everything or QUIET.get(resource.kind, {}).get(name) != value:
-                    lines.append(f"\t{name}: {shown(value)}")
+                if self.everything or HIDDEN_DEFAULTS.get(resource.kind, {}).get(name) != value:
+                    lines.append(f"\t{name}: {quote_for_info(value)}")
             elif self.everything and resource.kind != "dedicated-cpu" and name not in schema.ON_DEMAND:
                 lines.append(f"\t{name} not specified")
         if resource.kind == "fs":
@@ -125,21 +125,25 @@ class Info:
         Apart from the physical memory cap, their values are stored as resource controls.
         """
         lines = [
-            f"\tphysical: {schema.in_units(int(resource.get('physical')))}"
-            for resource in self.config.all_of(kind)
+            f"\tphysical: {schema.format_size(int(resource.get('physical')))}"
+            for resource in self.config.resources_of_kind(kind)
             if resource.get("physical")
         ]
-        for (inner, name), control in schema.INNER_ALIASES.items():
-            matching = self.config.control(control) if inner == kind else None
+        for (inner, name), control in schema.RESOURCE_ALIASES.items():
+            matching = self.config.find_rctl(control) if inner == kind else None
             if matching is not None and matching.values:
-                value = f"{int(schema.limit(matching.values[0])) / 100:.2f}" if name == "ncpus" else scaled(matching)
+                value = (
+                    f"{int(schema.rctl_limit(matching.values[0])) / 100:.2f}"
+                    if name == "ncpus"
+                    else format_limit(matching)
+                )
                 lines.append(f"\t[{name}: {value}]")
         return [f"{kind}:", *lines] if lines else []
 
 
-def scaled(control: Resource) -> str:
-    limit = schema.limit(control.values[0])
-    return schema.in_units(int(limit)) if control.get("name") in SCALED else limit
+def format_limit(control: ZoneResource) -> str:
+    limit = schema.rctl_limit(control.values[0])
+    return schema.format_size(int(limit)) if control.get("name") in SCALED else limit
 
 
 def export(config: ZoneConfig) -> list[str]:
@@ -148,22 +152,22 @@ def export(config: ZoneConfig) -> list[str]:
     names = ("brand", "zonepath") if here().anet else ("zonepath", "brand")
     for name in (*names, *(item for item in schema.scalars() if item not in names)):
         if config.get(name):
-            lines.append(f"set {name}={quoted(config.get(name))}")
-    for kind in EXPORTED:
-        for item in config.all_of(kind):
-            lines += [f"add {kind}", *_exported(item), "end"]
+            lines.append(f"set {name}={quote_for_export(config.get(name))}")
+    for kind in EXPORT_ORDER:
+        for item in config.resources_of_kind(kind):
+            lines += [f"add {kind}", *_export_resource(item), "end"]
     return lines
 
 
-def _exported(resource: Resource) -> list[str]:
+def _export_resource(resource: ZoneResource) -> list[str]:
     lines = []
     for name in schema.kinds()[resource.kind].properties:
         value = resource.get(name)
         if value:
             lines.append(
-                f"set {name}={schema.in_units(int(value)) if resource.kind == 'capped-memory' else quoted(value)}"
+                f"set {name}={schema.format_size(int(value)) if resource.kind == 'capped-memory' else quote_for_export(value)}"
             )
     many = schema.kinds()[resource.kind].many
     for value in resource.values:
-        lines.append(f"add {many} {value if many == 'value' else quoted(value)}")
+        lines.append(f"add {many} {value if many == 'value' else quote_for_export(value)}")
     return lines

@@ -12,7 +12,7 @@ from sunlab.platform import here
 from sunlab.spawn import run
 from sunlab.zones import config, registry
 from sunlab.zones.install import environment, hostdata, publishers, root, zbe
-from sunlab.zones.registry import Zone
+from sunlab.zones.registry import IndexEntry
 
 OUT_OF_SYNC = """                Global zone version: {host}
             Non-Global zone version: {zone}
@@ -28,26 +28,26 @@ NO_DATASET = (
 )
 
 
-class Refused(Exception):
+class ZoneadmError(Exception):
     """zoneadm prints `zoneadm: zone 'N': TEXT` and exits with status 1.
 
     An empty text means that the error is already printed.
     """
 
 
-def extended(args: list[str]) -> list[str]:
+def extended_options(args: list[str]) -> list[str]:
     """Return the values of -x, which may be given several times."""
     return [args[at + 1] for at, word in enumerate(args[:-1]) if word == "-x"]
 
 
-def known(zone: Zone, options: list[str]) -> tuple[str, ...]:
+def accepted_extended_args(zone: IndexEntry, options: list[str]) -> tuple[str, ...]:
     """Return -x and the given options if the zone's brand supports all of them, and otherwise ()."""
     zone_config = config.load(zone.name) or config.blank()
     own_options = {"solaris": zbe.OPTIONS, hostdata.BRAND: (hostdata.FORCE,)}.get(zone_config.get("brand"), ())
     return ("-x", *options) if not set(options) - set(own_options) else ()
 
 
-def needs_datasets(zone: Zone) -> bool:
+def needs_datasets(zone: IndexEntry) -> bool:
     """Return whether the brand's scripts require datasets.
 
     They do not for a zone on the node's root, which is not a pool.
@@ -56,84 +56,84 @@ def needs_datasets(zone: Zone) -> bool:
     return (
         not here().zone_unavailable
         and zone_config.get("brand") in environment.BRANDS
-        and not root.on_node_root(zone.path)
+        and not root.is_on_node_root(zone.path)
     )
 
 
-def install(zone: Zone) -> None:
+def install(zone: IndexEntry) -> None:
     """Require the zonepath to be a dataset, as create_active_ds does. Its parent is not checked. Raises Refused."""
     if needs_datasets(zone) and not root.dataset_at(zone.path):
         sys.stderr.write(NO_DATASET)
-        raise Refused("")
+        raise ZoneadmError("")
 
 
-def attach(zone: Zone, update: bool, options: list[str]) -> None:
+def attach(zone: IndexEntry, update: bool, options: list[str]) -> None:
     """Run the brand's attach script. On failure, undo the changes and raise Refused."""
     zone_config = config.load(zone.name) or config.blank()
     if zone_config.get("brand") == hostdata.BRAND:
-        take(zone, zone_config, options)
+        attach_kernel_zone(zone, zone_config, options)
         return
     if not os.path.isdir(zone.path):
         return  # The verification of the zonepath reports this.
     if needs_datasets(zone) and not root.dataset_at(os.path.dirname(zone.path)):
-        raise complaint(zone, NO_DATASET)
+        raise report_error(zone, NO_DATASET)
     try:
         undo = environment.attach(zone.path, options)
-    except environment.NoRoot as error:
-        raise complaint(zone, f"{error}\n") from error
+    except environment.RootDatasetError as error:
+        raise report_error(zone, f"{error}\n") from error
     try:
-        fit(zone, update)
-    except Refused:
+        sync_packages(zone, update)
+    except ZoneadmError:
         for command in undo:
             run(command)
         raise
 
 
-def take(zone: Zone, zone_config: config.ZoneConfig, options: list[str]) -> None:
+def attach_kernel_zone(zone: IndexEntry, zone_config: config.ZoneConfig, options: list[str]) -> None:
     """Attach a kernel zone, whose system is on its own disk.
 
     On failure, mark the zone unavailable and raise Refused.
     """
-    error = hostdata.objection(zone.name, zone_config)
+    error = hostdata.ownership_error(zone.name, zone_config)
     if error and not (hostdata.FORCE in options and "in use by host" in error):
         registry.set_state(zone.name, "unavailable")
-        raise complaint(zone, error)
-    if not root.present(zone.path):
-        root.lay_down(zone.path, zone.name)
+        raise report_error(zone, error)
+    if not root.is_present(zone.path):
+        root.create_root(zone.path, zone.name)
     hostdata.write(zone_config, os.uname().nodename)
 
 
-def fit(zone: Zone, update: bool) -> None:
+def sync_packages(zone: IndexEntry, update: bool) -> None:
     """Check that the zone's packages exist and match the host's.
 
     With `update`, update them to match. Raises Refused.
     """
-    if not root.present(zone.path):
-        raise complaint(zone, f"ERROR: Missing /etc at {zone.path}/root.\n")
+    if not root.is_present(zone.path):
+        raise report_error(zone, f"ERROR: Missing /etc at {zone.path}/root.\n")
     zone_config = config.load(zone.name) or config.blank()
-    if zone_config.get("brand") not in root.PACKAGED:
+    if zone_config.get("brand") not in root.PACKAGED_BRANDS:
         return
-    if root.linked_elsewhere(zone.path):
-        raise complaint(zone, "pkg: what the zone's image knows of its host is another host's\n")
+    if root.is_linked_to_other_host(zone.path):
+        raise report_error(zone, "pkg: what the zone's image knows of its host is another host's\n")
     if not here().zone_unavailable:
         publishers.refresh()
     zone_version = root.release(zone.path)
     host_version = here().version
     if zone_version != host_version:
         if not update:
-            raise complaint(zone, OUT_OF_SYNC.format(host=host_version, zone=zone_version, name=zone.name))
-        if numbers(zone_version) > numbers(host_version):
-            raise complaint(zone, "ERROR: Could not update attaching zone\n")
+            raise report_error(zone, OUT_OF_SYNC.format(host=host_version, zone=zone_version, name=zone.name))
+        if version_numbers(zone_version) > version_numbers(host_version):
+            raise report_error(zone, "ERROR: Could not update attaching zone\n")
         root.set_release(zone.path)
-    if zone_config.get("brand") in root.LINKING:
-        root.link(zone.path)
+    if zone_config.get("brand") in root.LINKED_BRANDS:
+        root.link_image(zone.path)
 
 
-def numbers(version: str) -> list[int]:
+def version_numbers(version: str) -> list[int]:
     return [int(number) for number in "".join(c if c.isdigit() else " " for c in version).split()]
 
 
-def complaint(zone: Zone, text: str) -> Refused:
+def report_error(zone: IndexEntry, text: str) -> ZoneadmError:
     """Report a brand script's error, and return the exception to raise.
 
     On illumos it goes only to a log file (shared/log.ksh).
@@ -143,10 +143,10 @@ def complaint(zone: Zone, text: str) -> Refused:
     else:
         with open(f"/var/tmp/{zone.name}.attach_log.{os.getpid()}", "a") as file:
             file.write(text)
-    return Refused("")
+    return ZoneadmError("")
 
 
-def sysboot(zone: Zone) -> None:
+def sysboot(zone: IndexEntry) -> None:
     """Log a missing pool in the zonepath, which is then on the host's own file system (ipkg/prestate)."""
     zone_config = config.load(zone.name) or config.blank()
     if here().zone_unavailable or zone_config.get("brand") not in environment.BRANDS or root.dataset_at(zone.path):
@@ -156,8 +156,8 @@ def sysboot(zone: Zone) -> None:
         file.write("ERROR: No zonepath dataset; the zonepath must be a ZFS dataset.\n")
 
 
-def detach(zone: Zone, last_script: bool) -> None:
-    """Run the brand's detach script. Raises Refused or NoRoot.
+def detach(zone: IndexEntry, last_script: bool) -> None:
+    """Run the brand's detach script. Raises Refused or RootDatasetError.
 
     `last_script` is true while the script that follows a halt is still mounting and unmounting the root.
     """
@@ -165,9 +165,9 @@ def detach(zone: Zone, last_script: bool) -> None:
     if zone_config.get("brand") == hostdata.BRAND:
         hostdata.write(zone_config, "-")
         return
-    parent_dataset = environment.top(zone.path)
+    parent_dataset = environment.roots_dataset(zone.path)
     if last_script and parent_dataset:
         sys.stderr.write(f"ERROR: Failed to configure dataset {parent_dataset}: could not set zoned=off.\n")
-        raise Refused("")
+        raise ZoneadmError("")
     environment.detach(zone.path)
-    root.unlink(zone.path)
+    root.unlink_image(zone.path)

@@ -7,7 +7,7 @@ import sys
 
 from sunlab.spawn import run
 from sunlab.zones.install import environment, root
-from sunlab.zones.registry import Zone
+from sunlab.zones.registry import IndexEntry
 
 ZFS = "/usr/sbin/zfs"
 
@@ -16,13 +16,13 @@ class CopyFailed(OSError):
     """The files could not be copied or cloned. The message is the command's output."""
 
 
-def must(*argv: str) -> None:
+def run_checked(*argv: str) -> None:
     status, output = run(list(argv))
     if status:
         raise CopyFailed(output.strip())
 
 
-def clone_words(args: list[str]) -> tuple[str, str, str]:
+def parse_clone_args(args: list[str]) -> tuple[str, str, str]:
     """Return the method ("" for the best one), the snapshot ("" for a new one) and the source zone ("" for a usage
     error).
     """
@@ -36,47 +36,49 @@ def clone_words(args: list[str]) -> tuple[str, str, str]:
     return (method, snapshot, rest[0]) if len(rest) == 1 and not (method and snapshot) else ("", "", "")
 
 
-def say(line: str) -> None:
+def print_line(line: str) -> None:
     sys.stdout.write(f"{line}\n")
     sys.stdout.flush()
 
 
-def snapshot_of(dataset: str) -> str:
+def take_snapshot(dataset: str) -> str:
     """Take the dataset's next free SUNWzone snapshot, and return its name. Raises CopyFailed."""
     number = 1
     while run([ZFS, "list", "-H", f"{dataset}@SUNWzone{number}"])[0] == 0:
         number += 1
-    must(ZFS, "snapshot", f"{dataset}@SUNWzone{number}")
+    run_checked(ZFS, "snapshot", f"{dataset}@SUNWzone{number}")
     return f"{dataset}@SUNWzone{number}"
 
 
-def clone(source: str, zone: Zone, copy: bool, snapshot: str = "") -> None:
-    """Make a ZFS clone if the source has its own dataset, and otherwise a copy. Raises CopyFailed or NoRoot."""
+def clone(source: str, zone: IndexEntry, copy: bool, snapshot: str = "") -> None:
+    """Make a ZFS clone if the source has its own dataset, and otherwise a copy. Raises CopyFailed or
+    RootDatasetError.
+    """
     zonepath = zone.path
-    parent_dataset = environment.top(source)
-    dataset = environment.active(parent_dataset) if parent_dataset else root.dataset_at(source)
+    parent_dataset = environment.roots_dataset(source)
+    dataset = environment.active_root(parent_dataset) if parent_dataset else root.dataset_at(source)
     if snapshot:
-        must(ZFS, "list", "-H", "-t", "snapshot", snapshot)
+        run_checked(ZFS, "list", "-H", "-t", "snapshot", snapshot)
     if snapshot or dataset and not copy:
-        snapshot = snapshot or snapshot_of(dataset)
+        snapshot = snapshot or take_snapshot(dataset)
         dataset = snapshot.partition("@")[0]
-        say(f"Cloning snapshot {snapshot}")
+        print_line(f"Cloning snapshot {snapshot}")
         if parent_dataset:
             root.make_dataset(zonepath)
             environment.create(zone.name, zonepath, snapshot)
         else:
             if os.path.isdir(zonepath):
                 os.rmdir(zonepath)
-            must(ZFS, "clone", snapshot, f"{dataset.rpartition('/')[0]}/{os.path.basename(zonepath)}")
+            run_checked(ZFS, "clone", snapshot, f"{dataset.rpartition('/')[0]}/{os.path.basename(zonepath)}")
             os.chmod(zonepath, 0o700)
-        say("Instead of copying, a ZFS clone has been created for this zone.")
+        print_line("Instead of copying, a ZFS clone has been created for this zone.")
         return
     if root.make_dataset(zonepath):
-        say("A ZFS file system has been created for this zone.")
-    say(f"Copying {source}...")
+        print_line("A ZFS file system has been created for this zone.")
+    print_line(f"Copying {source}...")
     os.makedirs(f"{zonepath}/root", exist_ok=True)
     environment.create(zone.name, zonepath)
-    must("/usr/bin/cp", "-a", f"{source}/root/.", f"{zonepath}/root")
+    run_checked("/usr/bin/cp", "-a", f"{source}/root/.", f"{zonepath}/root")
 
 
 def move(old: str, new: str) -> None:
@@ -84,13 +86,13 @@ def move(old: str, new: str) -> None:
     dataset = root.dataset_at(old)
     if dataset:
         if root.dataset_at(f"{old}/root"):
-            must("/usr/sbin/umount", f"{old}/root")
-        must(ZFS, "set", f"mountpoint={new}", dataset)
+            run_checked("/usr/sbin/umount", f"{old}/root")
+        run_checked(ZFS, "set", f"mountpoint={new}", dataset)
         environment.mount(new)
     elif os.stat(old).st_dev == os.stat(new).st_dev:
         os.rmdir(new)
         os.rename(old, new)
     else:
-        say(f"Moving across file systems; copying zonepath {old}...")
-        must("/usr/bin/cp", "-a", f"{old}/root", f"{new}/root")
+        print_line(f"Moving across file systems; copying zonepath {old}...")
+        run_checked("/usr/bin/cp", "-a", f"{old}/root", f"{new}/root")
         root.clean_up(old)

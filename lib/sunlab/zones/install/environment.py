@@ -24,17 +24,17 @@ PARENT = "org.opensolaris.libbe:parentbe"
 ACTIVE = "org.opensolaris.libbe:active"
 
 
-class NoRoot(OSError):
+class RootDatasetError(OSError):
     """A brand script failed. The message is its output."""
 
 
-def must(*argv: str) -> None:
+def run_checked(*argv: str) -> None:
     status, output = run(list(argv))
     if status:
-        raise NoRoot(output.strip())
+        raise RootDatasetError(output.strip())
 
 
-def top(zonepath: str) -> str:
+def roots_dataset(zonepath: str) -> str:
     """Return the parent dataset of the zone's roots, or "" if there is none."""
     dataset = root.dataset_at(zonepath)
     parent_dataset = f"{dataset}/{here().zone_roots}"
@@ -42,28 +42,28 @@ def top(zonepath: str) -> str:
 
 
 def create(zone: str, zonepath: str, snapshot: str = "") -> None:
-    """Create and mount an empty root or a clone (create_active_ds). Raises NoRoot."""
+    """Create and mount an empty root or a clone (create_active_ds). Raises RootDatasetError."""
     zone_config = config.load(zone)
     dataset = root.dataset_at(zonepath)
     if not dataset or zone_config is None or zone_config.get("brand") not in BRANDS:
         return
     parent_dataset = f"{dataset}/{here().zone_roots}"
     for name in [*([os.path.dirname(parent_dataset)] if "/" in here().zone_roots else ()), parent_dataset]:
-        must(ZFS, "create", "-o", "mountpoint=legacy", "-o", "zoned=on", name)
+        run_checked(ZFS, "create", "-o", "mountpoint=legacy", "-o", "zoned=on", name)
     create_args = ["clone", "-o", "canmount=noauto", snapshot] if snapshot else ["create", "-o", "canmount=noauto"]
-    must(ZFS, *create_args, f"{parent_dataset}/{here().zone_root}")
-    own_it(f"{parent_dataset}/{here().zone_root}")
+    run_checked(ZFS, *create_args, f"{parent_dataset}/{here().zone_root}")
+    claim_root(f"{parent_dataset}/{here().zone_root}")
     os.makedirs(f"{zonepath}/root", exist_ok=True)
     mount(zonepath)
 
 
-def own_it(name: str) -> None:
-    must(ZFS, "set", f"{PARENT}={os.uname().nodename}", name)
-    must(ZFS, "set", f"{ACTIVE}=on", name)
+def claim_root(name: str) -> None:
+    run_checked(ZFS, "set", f"{PARENT}={os.uname().nodename}", name)
+    run_checked(ZFS, "set", f"{ACTIVE}=on", name)
 
 
-def active(parent_dataset: str) -> str:
-    """Return the one root that this node's boot environment mounts (get_active_ds). Raises NoRoot."""
+def active_root(parent_dataset: str) -> str:
+    """Return the one root that this node's boot environment mounts (get_active_ds). Raises RootDatasetError."""
     _, output = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", f"name,{PARENT},{ACTIVE}", parent_dataset])
     rows = [line.split("\t") for line in output.splitlines()]
     active_roots = [
@@ -72,74 +72,74 @@ def active(parent_dataset: str) -> str:
         if name.rpartition("/")[0] == parent_dataset and on == "on" and parent == os.uname().nodename
     ]
     if len(active_roots) != 1:
-        raise NoRoot(f"ERROR: {'multiple active datasets' if active_roots else 'no active dataset'}.")
+        raise RootDatasetError(f"ERROR: {'multiple active datasets' if active_roots else 'no active dataset'}.")
     return active_roots[0]
 
 
 def mount(zonepath: str) -> None:
-    """Mount the active root before the zone becomes ready (mount_active_ds). Raises NoRoot."""
-    parent_dataset = top(zonepath)
+    """Mount the active root before the zone becomes ready (mount_active_ds). Raises RootDatasetError."""
+    parent_dataset = roots_dataset(zonepath)
     if not parent_dataset:
         return
     if root.dataset_at(f"{zonepath}/root"):
-        must("/usr/sbin/umount", f"{zonepath}/root")
-    name = active(parent_dataset)
-    must("/usr/sbin/mount", "-F", "zfs", name, f"{zonepath}/root")
+        run_checked("/usr/sbin/umount", f"{zonepath}/root")
+    name = active_root(parent_dataset)
+    run_checked("/usr/sbin/mount", "-F", "zfs", name, f"{zonepath}/root")
     if here().zone_unavailable:
-        zbe.stamp(name)
+        zbe.record_boot_time(name)
 
 
-def reachable(zonepath: str) -> bool:
+def is_reachable(zonepath: str) -> bool:
     """Return whether the zone's root exists, mounted or not (Solaris 11.4)."""
-    return root.present(zonepath) or bool(top(zonepath))
+    return root.is_present(zonepath) or bool(roots_dataset(zonepath))
 
 
 def attach(zonepath: str, options: list[str]) -> list[list[str]]:
     """Claim the mounted root for this node, or on Solaris 11.4 the root that the brand chooses.
 
-    Return the commands that undo the change. Raises NoRoot.
+    Return the commands that undo the change. Raises RootDatasetError.
     """
-    parent_dataset = top(zonepath)
+    parent_dataset = roots_dataset(zonepath)
     if not parent_dataset:
         return []
     if here().zone_unavailable:
         undo = zbe.attach(parent_dataset, options)
         if root.dataset_at(f"{zonepath}/root"):
-            must("/usr/sbin/umount", f"{zonepath}/root")
+            run_checked("/usr/sbin/umount", f"{zonepath}/root")
         os.makedirs(f"{zonepath}/root", exist_ok=True)
-        must("/usr/sbin/mount", "-F", "zfs", active(parent_dataset), f"{zonepath}/root")
+        run_checked("/usr/sbin/mount", "-F", "zfs", active_root(parent_dataset), f"{zonepath}/root")
         return [["/usr/sbin/umount", f"{zonepath}/root"], *undo]
     name = root.dataset_at(f"{zonepath}/root")
     if not name:
-        raise NoRoot(
+        raise RootDatasetError(
             f"ERROR: Failed to locate any dataset mounted at {zonepath}/root.  Attach requires a mounted dataset."
         )
-    own_it(name)
-    must(ZFS, "set", "canmount=noauto", name)
-    must(ZFS, "set", "zoned=off", name)
-    must(ZFS, "inherit", "mountpoint", name)
-    must(ZFS, "inherit", "zoned", name)
+    claim_root(name)
+    run_checked(ZFS, "set", "canmount=noauto", name)
+    run_checked(ZFS, "set", "zoned=off", name)
+    run_checked(ZFS, "inherit", "mountpoint", name)
+    run_checked(ZFS, "inherit", "zoned", name)
     if not root.dataset_at(f"{zonepath}/root"):
-        must("/usr/sbin/mount", "-F", "zfs", name, f"{zonepath}/root")
+        run_checked("/usr/sbin/mount", "-F", "zfs", name, f"{zonepath}/root")
     return []
 
 
 def detach(zonepath: str) -> None:
-    """Release the root. On illumos, ZFS then mounts it wherever the pool is imported. Raises NoRoot."""
-    parent_dataset = top(zonepath)
+    """Release the root. On illumos, ZFS then mounts it wherever the pool is imported. Raises RootDatasetError."""
+    parent_dataset = roots_dataset(zonepath)
     if parent_dataset and here().zone_unavailable:
         if root.dataset_at(f"{zonepath}/root"):
-            must("/usr/sbin/umount", f"{zonepath}/root")
+            run_checked("/usr/sbin/umount", f"{zonepath}/root")
     elif parent_dataset:
-        name = active(parent_dataset)
+        name = active_root(parent_dataset)
         for value in ("zoned=off", "canmount=on", f"mountpoint={zonepath}/root"):
-            must(ZFS, "set", value, name)
+            run_checked(ZFS, "set", value, name)
 
 
 def destroy(zonepath: str) -> None:
-    """Destroy the zone's root datasets. Raises NoRoot."""
-    parent_dataset = top(zonepath)
+    """Destroy the zone's root datasets. Raises RootDatasetError."""
+    parent_dataset = roots_dataset(zonepath)
     if parent_dataset:
         if root.dataset_at(f"{zonepath}/root"):
-            must("/usr/sbin/umount", f"{zonepath}/root")
-        must(ZFS, "destroy", "-r", f"{root.dataset_at(zonepath)}/{here().zone_roots.partition('/')[0]}")
+            run_checked("/usr/sbin/umount", f"{zonepath}/root")
+        run_checked(ZFS, "destroy", "-r", f"{root.dataset_at(zonepath)}/{here().zone_roots.partition('/')[0]}")

@@ -34,7 +34,7 @@ def origins() -> list[str]:
     ]
 
 
-def answers(origin: str) -> bool:
+def is_responding(origin: str) -> bool:
     """Return whether the server responds to a single attempt: connect, send a request and wait for the first byte."""
     import socket
     from urllib.parse import urlsplit
@@ -53,5 +53,5 @@ def answers(origin: str) -> bool:
 def refresh() -> None:
     for origin in origins():
         for _ in range(setting("PKG_CLIENT_MAX_TIMEOUT")):
-            if answers(origin):
+            if is_responding(origin):
                 break

@@ -11,7 +11,7 @@ import os
 from sunlab.platform import here
 from sunlab.spawn import run
 
-OWN = (
+ZONE_DIRECTORIES = (
     "etc/svc",
     "var/svc/log",
     "var/svc/manifest/site",
@@ -23,9 +23,9 @@ OWN = (
     "export",
     "mnt",
 )
-MOUNTED = ("usr", "proc", "dev", "run", "tmp", "system/contract")
+MOUNT_POINTS = ("usr", "proc", "dev", "run", "tmp", "system/contract")
 LINKS = ("bin", "sbin", "lib", "lib64")
-FROM_NODE = (
+COPIED_FROM_NODE = (
     "passwd",
     "group",
     "nsswitch.conf",
@@ -39,27 +39,27 @@ FROM_NODE = (
 RELEASE = "etc/release"
 LOGIN = "/usr/lib/sunlab/console-login.xml"
 #: Brands whose zones have their own packages, which must match the host's.
-PACKAGED = ("ipkg", "lipkg", "sparse", "solaris")
+PACKAGED_BRANDS = ("ipkg", "lipkg", "sparse", "solaris")
 #: pkg(7) stores data about the host here in zones of the linked brands. It is invalid on any other host (ipkg/detach).
 LINKED = "var/pkg/linked"
-LINKING = ("ipkg", "lipkg")
-STANDARD = ("dev", "lastexited", "lu", "root", "SUNWattached.xml", "SUNWdetached.xml")
+LINKED_BRANDS = ("ipkg", "lipkg")
+STANDARD_ENTRIES = ("dev", "lastexited", "lu", "root", "SUNWattached.xml", "SUNWdetached.xml")
 
 
-def lay_down(zonepath: str, zone: str) -> None:
+def create_root(zonepath: str, zone: str) -> None:
     """Create a new root. Raises OSError if the zonepath's parent is missing or a file is in the way."""
-    import shutil  # Imported here because attach needs only `present`, and must start quickly.
+    import shutil  # Imported here because attach needs only `is_present`, and must start quickly.
 
     os.makedirs(zonepath, exist_ok=True)
     os.chmod(zonepath, 0o700)
     root = f"{zonepath}/root"
-    for directory in OWN + MOUNTED:
+    for directory in ZONE_DIRECTORIES + MOUNT_POINTS:
         os.makedirs(f"{root}/{directory}")
     os.symlink("/run", f"{root}/var/run")
     for name in LINKS:
         if os.path.islink(f"/{name}"):
             os.symlink(os.readlink(f"/{name}"), f"{root}/{name}")
-    for name in FROM_NODE:
+    for name in COPIED_FROM_NODE:
         if os.path.isdir(f"/etc/{name}"):
             shutil.copytree(f"/etc/{name}", f"{root}/etc/{name}", symlinks=True)
         elif os.path.exists(f"/etc/{name}"):
@@ -73,7 +73,7 @@ def lay_down(zonepath: str, zone: str) -> None:
         file.write(f"{zone}\n")
 
 
-def present(zonepath: str) -> bool:
+def is_present(zonepath: str) -> bool:
     return os.path.isdir(f"{zonepath}/root/etc")
 
 
@@ -101,7 +101,7 @@ def mounts() -> list[tuple[str, str]]:
     return [(row[0], row[1].replace("\\040", " ")) for row in rows]
 
 
-def below(path: str) -> list[str]:
+def mounts_below(path: str) -> list[str]:
     return [point for _, point in mounts() if point.startswith(f"{path}/")]
 
 
@@ -119,7 +119,7 @@ def dataset_at(path: str) -> str:
     )
 
 
-def on_node_root(path: str) -> bool:
+def is_on_node_root(path: str) -> bool:
     """Return whether the path is on the node's root file system."""
     return not any(point != "/" and f"{path}/".startswith(f"{point}/") for _, point in mounts())
 
@@ -144,8 +144,8 @@ def clean_up(zonepath: str) -> str:
 
     if not os.path.isdir(zonepath):
         return ""
-    extra_entries = [name for name in os.listdir(zonepath) if name not in STANDARD and name != ".zfs"]
-    for name in STANDARD:
+    extra_entries = [name for name in os.listdir(zonepath) if name not in STANDARD_ENTRIES and name != ".zfs"]
+    for name in STANDARD_ENTRIES:
         path = f"{zonepath}/{name}"
         if os.path.isdir(path) and not os.path.islink(path):
             shutil.rmtree(path)
@@ -167,19 +167,19 @@ def clean_up(zonepath: str) -> str:
 # --- linked images
 
 
-def link(zonepath: str) -> None:
+def link_image(zonepath: str) -> None:
     os.makedirs(f"{zonepath}/root/{LINKED}", exist_ok=True)
     with open(f"{zonepath}/root/{LINKED}/linked_ppkgs", "w") as file:
         file.write(f"{os.uname().nodename}\n")
 
 
-def unlink(zonepath: str) -> None:
+def unlink_image(zonepath: str) -> None:
     import shutil
 
     shutil.rmtree(f"{zonepath}/root/{LINKED}", ignore_errors=True)
 
 
-def linked_elsewhere(zonepath: str) -> bool:
+def is_linked_to_other_host(zonepath: str) -> bool:
     try:
         with open(f"{zonepath}/root/{LINKED}/linked_ppkgs") as file:
             return file.read().strip() != os.uname().nodename

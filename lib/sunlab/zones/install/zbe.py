@@ -24,7 +24,7 @@ DESTROY = "destroy-orphan-zbes"
 OPTIONS = (LAST_BOOTED, DENY)  # the options that the lab models
 
 
-class Environment:
+class ZoneBootEnvironment:
     __slots__ = ("name", "parent", "active", "booted")
 
     def __init__(self, name: str, parent: str, active: str, booted: str) -> None:
@@ -34,26 +34,26 @@ class Environment:
         self.booted = int(booted) if booted.isdigit() else 0
 
 
-def must(*argv: str) -> None:
+def run_checked(*argv: str) -> None:
     status, output = run(list(argv))
     if status:
         raise OSError(output.strip())
 
 
-def all_of(parent_dataset: str) -> list[Environment]:
+def list_environments(parent_dataset: str) -> list[ZoneBootEnvironment]:
     _, output = run(
         [ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", f"name,{PARENT},{ACTIVE},{BOOTED}", parent_dataset]
     )
     rows = [line.split("\t") for line in output.splitlines()]
-    return [Environment(*row) for row in rows if row[0].rpartition("/")[0] == parent_dataset]
+    return [ZoneBootEnvironment(*row) for row in rows if row[0].rpartition("/")[0] == parent_dataset]
 
 
-def stamp(name: str) -> None:
+def record_boot_time(name: str) -> None:
     """Record that the boot environment is being booted now."""
-    must(ZFS, "set", f"{BOOTED}={time.time_ns()}", name)
+    run_checked(ZFS, "set", f"{BOOTED}={time.time_ns()}", name)
 
 
-def chosen(environments: list[Environment], node: str, options: list[str]) -> Environment:
+def choose_environment(environments: list[ZoneBootEnvironment], node: str, options: list[str]) -> ZoneBootEnvironment:
     local = [environment for environment in environments if environment.parent == node]
     return max(
         environments if LAST_BOOTED in options or not local else local, key=lambda environment: environment.booted
@@ -65,23 +65,23 @@ def attach(parent_dataset: str, options: list[str]) -> list[list[str]]:
 
     Return the commands that undo the change. Raises OSError.
     """
-    environments = all_of(parent_dataset)
+    environments = list_environments(parent_dataset)
     node = os.uname().nodename
     if not environments:
         raise OSError("ERROR: no zone boot environment")
-    environment = chosen(environments, node, options)
+    environment = choose_environment(environments, node, options)
     undo = [[ZFS, "set", f"{PARENT}={environment.parent}", environment.name]]
     name = environment.name
     if environment.parent != node and DENY not in options:
         number = next(n for n in range(1, 1000) if all(e.name != f"{parent_dataset}/solaris-{n}" for e in environments))
         name = f"{parent_dataset}/solaris-{number}"
         snapshot = f"{environment.name}@solaris-{number}"
-        must(ZFS, "snapshot", snapshot)
-        must(ZFS, "clone", "-o", "canmount=noauto", snapshot, name)
+        run_checked(ZFS, "snapshot", snapshot)
+        run_checked(ZFS, "clone", "-o", "canmount=noauto", snapshot, name)
         undo = [[ZFS, "destroy", name], [ZFS, "destroy", snapshot]]
-    must(ZFS, "set", f"{PARENT}={node}", name)
-    must(ZFS, "set", f"{ACTIVE}=on", name)
+    run_checked(ZFS, "set", f"{PARENT}={node}", name)
+    run_checked(ZFS, "set", f"{ACTIVE}=on", name)
     for other in environments:
         if other.name != name and other.parent == node and other.active:
-            must(ZFS, "set", f"{ACTIVE}=off", other.name)
+            run_checked(ZFS, "set", f"{ACTIVE}=off", other.name)
     return undo

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sunlab.zones.boot.bootargs import read
+from sunlab.zones.boot.bootargs import parse
 
 
 @pytest.mark.parametrize(
@@ -19,10 +19,10 @@ from sunlab.zones.boot.bootargs import read
     ],
 )
 def test_options_are_read_as_getopt_reads_them(text: str, init: str, milestone: str) -> None:
-    found = read(text)
+    found = parse(text)
     assert (found.init, found.milestone, found.unused, found.words) == (init, milestone, [], [])
 
 
 def test_what_nobody_knows_is_kept_apart() -> None:
-    found = read("-v -s -m ghost extra words -s")
+    found = parse("-v -s -m ghost extra words -s")
     assert (found.milestone, found.unused, found.words) == ("single-user", ["-v", "-m ghost"], ["extra", "words", "-s"])

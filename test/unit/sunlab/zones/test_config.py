@@ -10,17 +10,17 @@ from sundog.solaris.columns import split_fields
 from sunlab import platform
 from sunlab.commands import zonecfg
 from sunlab.zones import config, instance, listing, registry, schema
-from sunlab.zones.config import Resource, ZoneConfig
+from sunlab.zones.config import ZoneConfig, ZoneResource
 from sunlab.zones.editor import checks, editing, session, show
 from sunlab.zones.install import root
-from sunlab.zones.registry import Zone
-from sunlab.zones.terminal import Keys
+from sunlab.zones.registry import IndexEntry
+from sunlab.zones.terminal import EscapeFilter
 
 TEXT = st.text(st.characters(codec="utf-8", categories=("L", "N", "P", "S", "Zs")), min_size=1, max_size=20)
 
 
 @st.composite
-def resources(draw: st.DrawFn) -> Resource:
+def resources(draw: st.DrawFn) -> ZoneResource:
     kind = draw(st.sampled_from(["fs", "net", "device", "attr", "dataset", "admin", "rctl"]))
     pairs = {name: draw(TEXT) for name in schema.KINDS[kind].properties}
     values: list[str] = []
@@ -28,13 +28,13 @@ def resources(draw: st.DrawFn) -> Resource:
         values = draw(st.lists(TEXT, max_size=2))
     if kind == "rctl":
         values = ["(priv=privileged,limit=10,action=deny)"]
-    return Resource(kind, pairs, values)
+    return ZoneResource(kind, pairs, values)
 
 
 @given(TEXT, st.lists(resources(), max_size=3))
-def test_a_configuration_is_read_as_it_was_written(path: str, found: list[Resource]) -> None:
+def test_a_configuration_is_read_as_it_was_written(path: str, found: list[ZoneResource]) -> None:
     scalars = {"zonepath": path, "brand": "ipkg"}
-    again = config.read(config.written("web1", ZoneConfig(scalars, found)).encode())
+    again = config.read(config.to_xml("web1", ZoneConfig(scalars, found)).encode())
     assert again.scalars == scalars
     assert [(one.kind, one.pairs, one.values) for one in again.resources] == [
         (one.kind, one.pairs, one.values) for one in found
@@ -265,7 +265,7 @@ def test_some_refusals_do_not_count_as_errors(node: Path, capsys: pytest.Capture
     zonecfg.main(["-z", "web1", "create; set zonepath=/a"])
     registry.set_state("web1", "installed")
     (node / "run").mkdir()
-    registry.record("web1", registry.Running(1, 0, 1, "ready"))
+    registry.save_run_state("web1", registry.RunningZone(1, 0, 1, "ready"))
     assert zonecfg.main(["-z", "web1", "set", "zonepath=/b"]) == 0
     assert capsys.readouterr().err == "Zone web1 already installed; set zonepath not allowed.\n"
     assert zonecfg.main(["-z", "web1", "delete", "-F"]) == 1
@@ -274,7 +274,7 @@ def test_some_refusals_do_not_count_as_errors(node: Path, capsys: pytest.Capture
 
 @pytest.mark.parametrize("name", ["-x", "global", "a/b", "SUNWx", "a b", "é", "a" * 64, ".."])
 def test_a_name_that_no_zone_may_have_is_refused(name: str) -> None:
-    assert not registry.valid(name)
+    assert not registry.is_valid_name(name)
 
 
 @pytest.mark.parametrize("arguments", [["-z", "-x", "info"], ["-z", "web1", "-f"], [], ["info"]])
@@ -284,11 +284,11 @@ def test_a_misuse_is_exit_status_2(node: Path, arguments: list[str]) -> None:
 
 @pytest.mark.parametrize("name", ["web1", "a-b_c.d", "0", "a" * 63])
 def test_a_plain_name_is_a_zones(name: str) -> None:
-    assert registry.valid(name)
+    assert registry.is_valid_name(name)
 
 
 def test_the_index_gives_a_uuid_at_the_installation_and_takes_it_at_the_end(node: Path) -> None:
-    registry.keep({"web1": Zone("web1", "configured", "/tank/web:1", "")})
+    registry.save_index({"web1": IndexEntry("web1", "configured", "/tank/web:1", "")})
     registry.set_state("web1", "installed")
     first = registry.index()["web1"]
     assert (len(first.uuid), first.uuid[14], first.path) == (36, "4", "/tank/web:1")
@@ -307,10 +307,10 @@ def test_list_has_the_platforms_fields_and_columns(
     monkeypatch: pytest.MonkeyPatch, system: platform.Platform, count: int, table: str
 ) -> None:
     monkeypatch.setattr(listing, "here", lambda: system)
-    row = listing.Row("-", Zone("web1", "installed", "/tank/a:b", "1234"), "ipkg", "shared")
-    assert len(split_fields(row.colons().rstrip("\n"))) == count
-    assert split_fields(row.colons())[:6] == ["-", "web1", "installed", "/tank/a:b", "1234", "ipkg"]
-    assert row.columns() == table
+    row = listing.ZoneRow("-", IndexEntry("web1", "installed", "/tank/a:b", "1234"), "ipkg", "shared")
+    assert len(split_fields(row.format_parsable().rstrip("\n"))) == count
+    assert split_fields(row.format_parsable())[:6] == ["-", "web1", "installed", "/tank/a:b", "1234", "ipkg"]
+    assert row.format_verbose() == table
 
 
 def test_a_run_file_of_a_dead_zone_does_not_make_it_running(node: Path) -> None:
@@ -341,17 +341,17 @@ def test_a_zone_whose_init_is_dead_is_down_until_its_daemon_has_tidied_up(node: 
 def test_a_tilde_and_a_full_stop_at_the_beginning_of_a_line_leave_the_zone(
     typed: bytes, passed: bytes, over: bool
 ) -> None:
-    assert Keys(b"~").typed(typed) == (passed, over)
+    assert EscapeFilter(b"~").filter_input(typed) == (passed, over)
 
 
 @pytest.mark.parametrize("text, size", [("1k", 1024), ("1.5G", 3 << 29), ("10", 10), ("x", None), ("-1m", None)])
 def test_memory_is_read_with_its_unit(text: str, size: "int | None") -> None:
-    assert schema.in_bytes(text) == size
+    assert schema.parse_size(text) == size
 
 
 @pytest.mark.parametrize("size, text", [(512 << 20, "512M"), (3 << 29, "1.5G"), (100, "100")])
 def test_memory_is_shown_with_its_unit(size: int, text: str) -> None:
-    assert schema.in_units(size) == text
+    assert schema.format_size(size) == text
 
 
 def test_the_platforms_differ_in_what_create_without_a_template_makes(solaris: Path) -> None:

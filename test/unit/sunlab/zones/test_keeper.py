@@ -1,52 +1,54 @@
 """The state machine of a zone's SMF instance on Solaris 11.4 (svc.zones(8))."""
 
-from sunlab.zones.keeper import Keeper
+from sunlab.zones.keeper import ZoneInstanceState
 
 
-def said(keeper: Keeper) -> list[str]:
-    return [str(order) for order in keeper.taken()]
+def said(keeper: ZoneInstanceState) -> list[str]:
+    return [str(order) for order in keeper.take_actions()]
 
 
-def wish(keeper: Keeper, enabled: bool) -> None:
+def wish(keeper: ZoneInstanceState, enabled: bool) -> None:
     keeper.enabled = enabled
-    keeper.look()
+    keeper.reconcile()
 
 
-def zone_is(keeper: Keeper, state: str) -> None:
+def zone_is(keeper: ZoneInstanceState, state: str) -> None:
     keeper.zone = state
-    keeper.look()
+    keeper.reconcile()
 
 
-def goals_are(keeper: Keeper, state: str) -> None:
+def goals_are(keeper: ZoneInstanceState, state: str) -> None:
     keeper.goals = state
-    keeper.look()
+    keeper.reconcile()
 
 
-def added(zone: str = "installed", enabled: bool = False, state: str = "uninitialized", tracks: bool = True) -> Keeper:
-    keeper = Keeper(zone, tracks)
+def added(
+    zone: str = "installed", enabled: bool = False, state: str = "uninitialized", tracks: bool = True
+) -> ZoneInstanceState:
+    keeper = ZoneInstanceState(zone, tracks)
     keeper.enabled = enabled
     keeper.add(state)
     return keeper
 
 
-def booted(keeper: Keeper) -> Keeper:
+def booted(keeper: ZoneInstanceState) -> ZoneInstanceState:
     keeper.start()
     assert "run boot" in said(keeper)
     zone_is(keeper, "running")
-    keeper.done(True)
+    keeper.job_finished(True)
     return keeper
 
 
-def running() -> Keeper:
+def running() -> ZoneInstanceState:
     keeper = booted(added(enabled=True))
     goals_are(keeper, "online")
     assert said(keeper)[-1] == "report online none dependencies_satisfied"
     return keeper
 
 
-def halted(keeper: Keeper) -> None:
+def halted(keeper: ZoneInstanceState) -> None:
     zone_is(keeper, "installed")
-    keeper.done(True)
+    keeper.job_finished(True)
 
 
 def test_an_instance_of_a_halted_zone_is_disabled() -> None:
@@ -55,7 +57,7 @@ def test_an_instance_of_a_halted_zone_is_disabled() -> None:
 
 def test_enabling_boots_the_zone_once_its_dependencies_are_satisfied() -> None:
     keeper = added()
-    keeper.taken()
+    keeper.take_actions()
     wish(keeper, True)
     assert said(keeper) == ["report offline none enable_request"]
     keeper.start()
@@ -78,14 +80,14 @@ def test_a_restarter_that_is_told_to_ignore_goals_is_content_with_the_boot() -> 
 def test_a_boot_that_fails_is_maintenance_at_once() -> None:
     keeper = added(enabled=True)
     keeper.start()
-    keeper.done(False)
+    keeper.job_finished(False)
     assert keeper.state == "maintenance"
 
 
 def test_disabling_does_not_leave_maintenance_and_clearing_does() -> None:
     keeper = added(enabled=True)
     keeper.start()
-    keeper.done(False)
+    keeper.job_finished(False)
     wish(keeper, False)
     assert keeper.state == "maintenance"
     keeper.clear()
@@ -95,7 +97,7 @@ def test_disabling_does_not_leave_maintenance_and_clearing_does() -> None:
 def test_clearing_an_enabled_instance_lets_it_try_again() -> None:
     keeper = added(enabled=True)
     keeper.start()
-    keeper.done(False)
+    keeper.job_finished(False)
     keeper.clear()
     booted(keeper)
 
@@ -104,7 +106,7 @@ def test_disabling_shuts_the_zone_down_and_halts_what_does_not_end() -> None:
     keeper = running()
     wish(keeper, False)
     assert said(keeper) == ["report online disabled disable_request", "run shutdown"]
-    keeper.done(False)
+    keeper.job_finished(False)
     assert said(keeper) == ["run halt"]
     halted(keeper)
     assert said(keeper) == ["report disabled none disable_request"]
@@ -112,7 +114,7 @@ def test_disabling_shuts_the_zone_down_and_halts_what_does_not_end() -> None:
 
 def test_a_zone_that_zoneadm_boots_is_not_booted_by_its_instance_too() -> None:
     keeper = added()
-    keeper.taken()
+    keeper.take_actions()
     keeper.acting = True
     wish(keeper, True)
     keeper.start()
@@ -173,20 +175,20 @@ def test_an_unavailable_zone_is_attached_and_boots_when_that_went_well() -> None
     keeper = added("unavailable", enabled=True)
     assert said(keeper) == ["run attach"]
     zone_is(keeper, "installed")
-    keeper.done(True)
+    keeper.job_finished(True)
     booted(keeper)
 
 
 def test_clearing_tries_to_attach_an_unavailable_zone_again() -> None:
     keeper = added("unavailable", enabled=True)
-    keeper.done(False)
+    keeper.job_finished(False)
     keeper.start()
     assert keeper.state == "maintenance"
-    keeper.taken()
+    keeper.take_actions()
     keeper.clear()
     assert said(keeper) == ["run attach"]
     zone_is(keeper, "installed")
-    keeper.done(True)
+    keeper.job_finished(True)
     assert keeper.state == "offline"
 
 
@@ -208,11 +210,11 @@ def test_a_restart_shuts_down_and_waits_to_be_started() -> None:
 def test_a_disable_during_the_boot_shuts_down_after_it() -> None:
     keeper = added(enabled=True)
     keeper.start()
-    keeper.taken()
+    keeper.take_actions()
     wish(keeper, False)
     assert said(keeper) == []
     zone_is(keeper, "running")
-    keeper.done(True)
+    keeper.job_finished(True)
     assert "run shutdown" in said(keeper)
 
 
