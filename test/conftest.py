@@ -93,7 +93,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     """
     seed = config.getoption("--shuffle")
     if seed is not None:
-        items.sort(key=lambda item: shuffled_place(item, seed))
+        items.sort(key=lambda item: shuffle_key(item, seed))
     ranks = {
         path: next((at for at, part in enumerate(ORDER) if HERE / part in path.parents), 0)
         for path in {item.path for item in items}
@@ -101,7 +101,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     items.sort(key=lambda item: ranks[item.path])
 
 
-def shuffled_place(item: pytest.Item, seed: int) -> tuple[float, ...]:
+def shuffle_key(item: pytest.Item, seed: int) -> tuple[float, ...]:
     """Return a sort key with which a seed gives a file's tests the same order, whichever other tests are selected.
 
     Tests with the same parameters of a shared fixture stay together, or the fixture would be built repeatedly.
