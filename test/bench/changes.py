@@ -54,7 +54,7 @@ def at_rest(site, offline):
     return states == {"offline" if offline else "online"} and all(site.status(one).get("lease_s") for one in site.nodes)
 
 
-def in_force_at(site, node, version):
+def activation_time(site, node, version):
     """Return when the configuration became active on the node, or None. The lab's hosts share one wall clock."""
     return next(
         (
@@ -74,10 +74,10 @@ def measure(site, what, text):
     began_at = time.time()
     site.lab.exec("n1", ["sundog", "apply", "--yes", "/var/tmp/new.yaml"], check=True, timeout=900)
     for node in site.nodes:
-        site.until(f"{node} has it", lambda node=node: in_force_at(site, node, version), 300)
+        site.until(f"{node} has it", lambda node=node: activation_time(site, node, version), 300)
     over_s = time.time() - began_at
     used_s = cpu_s(site) - used_s
-    in_force_s = max(in_force_at(site, node, version) for node in site.nodes) - began_at
+    in_force_s = max(activation_time(site, node, version) for node in site.nodes) - began_at
     print(
         f"{what}: active after {in_force_s:.1f} s, finished after {over_s:.1f} s; {used_s:.1f} s of CPU on all hosts "
         f"({os.cpu_count()} cores, load {load:.1f} before)",

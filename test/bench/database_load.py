@@ -63,7 +63,7 @@ def main():
             wait_good(site, owner)
             if options.minutes:
                 load(site, owner, programs, options)
-            first = owner = planned_move(site, owner)
+            first = owner = switch_over(site, owner)
             for number, kind in enumerate(options.hangs):
                 owner = hang(site, owner, kind, moves=number == 2)
             print(site.sh(first, "sundog log -n 25; sundog incident list"))
@@ -85,12 +85,12 @@ def create_database(lab, node, programs):
     )
 
 
-def answer(site, node):
+def sql_check_result(site, node):
     return site.status(node).get("groups", {}).get("tcp", {}).get("monitors", {}).get("sql", {})
 
 
 def wait_good(site, node):
-    site.until(f"the database answers on {node}", lambda: answer(site, node).get("state") == "good", 300)
+    site.until(f"the database answers on {node}", lambda: sql_check_result(site, node).get("state") == "good", 300)
 
 
 def load(site, owner, programs, options):
@@ -110,7 +110,7 @@ def load(site, owner, programs, options):
         while run.poll() is None:
             time.sleep(2)
             lower()
-            result = answer(site, owner)
+            result = sql_check_result(site, owner)
             summary = f"{result.get('state')}: {result.get('said')}"
             if summary not in seen:
                 print(time.strftime("%T"), summary, flush=True)
@@ -120,7 +120,7 @@ def load(site, owner, programs, options):
         os.fsdecode(run.stdout.read()),
         f"mean load average {sum(loads) / len(loads):.0f}; status every 2 s:",
         json.dumps(seen, indent=1),
-        answer(site, owner).get("warning", ""),
+        sql_check_result(site, owner).get("warning", ""),
         flush=True,
     )
     assert site.owner(owner) == owner and site.sh(owner, f"head -3 {DATA}/postmaster.pid") == started, site.told(owner)
@@ -156,7 +156,7 @@ def idle_weight(host_pid, tasks):
         group.rmdir()
 
 
-def planned_move(site, owner):
+def switch_over(site, owner):
     (other,) = set(NODES[:2]) - {owner}
     wait_good(site, owner)
     began_at = time.monotonic()

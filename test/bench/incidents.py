@@ -16,7 +16,7 @@ FAILOVER = (
 )
 
 
-def write_chronicle(folder: Path, count: int) -> None:
+def write_cluster_history(folder: Path, count: int) -> None:
     with open(folder / "chronicle", "w", encoding="utf-8") as file:
         for number in range(count):
             for step, (code, node, text) in enumerate(FAILOVER):
@@ -36,7 +36,7 @@ def write_chronicle(folder: Path, count: int) -> None:
 def main() -> None:
     for count in map(int, sys.argv[1:] or ("1000", "2000", "4000", "8000")):
         with tempfile.TemporaryDirectory() as folder:
-            write_chronicle(Path(folder), count)
+            write_cluster_history(Path(folder), count)
             began = time.process_time()
             queries.incidents(folder, 20)
             print(f"{count} incidents: {time.process_time() - began:.2f} s of CPU")

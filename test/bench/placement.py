@@ -107,7 +107,7 @@ def configuration(folder):
     )
 
 
-async def other_hosts(daemon):
+async def inject_heartbeats(daemon):
     """Inject a heartbeat from each other node, after every ledger change and at every heartbeat interval."""
     seq = 0
     reported_ledger = None
@@ -179,7 +179,7 @@ async def status_ms(folder):
     await machine.run.begun.wait()
     daemon = machine.run.daemon
     until = time.monotonic() + _STARTS_WITHIN_S
-    others = asyncio.ensure_future(other_hosts(daemon))
+    others = asyncio.ensure_future(inject_heartbeats(daemon))
     try:
         while sum(hosts := spread(daemon.status())) < large.GROUPS or len(hosts) < len(large.HOSTS):
             if time.monotonic() > until:

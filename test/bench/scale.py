@@ -94,7 +94,7 @@ def pid_of_daemon(lab: Lab, node: str) -> int:
     return pids(lab, node, "sundog.daemon.start")[0]
 
 
-def ask(lab: Lab, node: str) -> dict[str, Any]:
+def read_status(lab: Lab, node: str) -> dict[str, Any]:
     """Return the node's status, or an empty dict if its coordinator does not reply.
 
     The control socket is opened from outside the node, so that no program is started.
@@ -110,7 +110,7 @@ def ask(lab: Lab, node: str) -> dict[str, Any]:
         return {}
 
 
-class Record:
+class StoredLedger:
     """The ledger on one node's disk, read from outside without a request to the node."""
 
     def __init__(self, path: Path) -> None:
@@ -152,7 +152,7 @@ class Scale:
         self.lab = lab
         self.nodes = list(lab.spec.nodes)
         self.voters = set(self.nodes[: voters(len(self.nodes))])
-        self.records = {node: Record(lab.path(node, "/var/sundog/ledger")) for node in self.nodes}
+        self.records = {node: StoredLedger(lab.path(node, "/var/sundog/ledger")) for node in self.nodes}
 
     def until_settled(
         self, alive: set[str], dead: set[str], within_s: float = _SETTLES_WITHIN_S
@@ -199,7 +199,7 @@ class Scale:
 
         def look() -> bool:
             on = [node for node in sorted(self.voters) if node in self.lab.init_pids()]
-            leader = next((seen for seen in (ask(self.lab, node).get("leader") for node in on) if seen), None)
+            leader = next((seen for seen in (read_status(self.lab, node).get("leader") for node in on) if seen), None)
             figures[:] = [leader] if leader else []
             return bool(figures)
 
@@ -216,13 +216,13 @@ class Scale:
         time.sleep(5)  # let the activity of the startup end
         leader = self.leader()
         pids = {node: pid_of_daemon(self.lab, node) for node in self.nodes}
-        frames = {node: ask(self.lab, node)["counters"] for node in self.nodes}
+        frames = {node: read_status(self.lab, node)["counters"] for node in self.nodes}
         before = {node: cpu_s(pid) for node, pid in pids.items()}
         began = time.monotonic()
         time.sleep(seconds)
         took = time.monotonic() - began
         used = {node: 100 * (cpu_s(pid) - before[node]) / took for node, pid in pids.items()}
-        later = {node: ask(self.lab, node)["counters"] for node in self.nodes}
+        later = {node: read_status(self.lab, node)["counters"] for node in self.nodes}
         rows: dict[str, dict[str, list[float]]] = {}
         for node in self.nodes:
             row = rows.setdefault(
@@ -352,7 +352,7 @@ def simulate(count: int) -> dict[str, Any]:
     return figures
 
 
-def misses(figures: dict[str, Any]) -> list[str]:
+def find_missed_limits(figures: dict[str, Any]) -> list[str]:
     """Return the design limits that these figures exceed."""
     count = figures["nodes"]
     missed = []
@@ -415,7 +415,7 @@ def main() -> int:
     print("\n".join(table(results)))
     if options.json:
         Path(options.json).write_text(json.dumps(results, indent=2) + "\n", encoding="utf-8")
-    missed = [line for figures in results for line in misses(figures)]
+    missed = [line for figures in results for line in find_missed_limits(figures)]
     for line in missed:
         print(f"scale: {line}", file=sys.stderr)
     return 1 if missed else 0

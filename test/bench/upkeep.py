@@ -34,7 +34,7 @@ INSTALL = (
 )
 
 
-def hand_out_package(site, folder):
+def distribute_package(site, folder):
     image.install_product(folder / "package")
     version = folder / "package/usr/lib/sundog/lib/sundog/version.py"
     text = version.read_text().replace(VERSION, NEWER)
@@ -86,7 +86,7 @@ def stop_all(site):
     )
 
 
-def unnoticed(site, work):
+def runs_without_downtime(site, work):
     client = asking(site.lab, "n3", f"10.{NET}.0.100", 8000, 0.01)
     began = time.monotonic()
     work(site)
@@ -113,7 +113,7 @@ def main():
         site = Site(lab, NODES)
         for node in NODES:
             lab.wait_booted(node, 60)
-        hand_out_package(site, Path(top))
+        distribute_package(site, Path(top))
         site.start()
         site.until("the group is online", lambda: site.owner("n2") and site.status("n2")["nodes"]["n3"]["version"], 60)
         site.bring("n1", "n2", 60)
@@ -125,7 +125,7 @@ def main():
                 + Path(f"/proc/{lab.pid('n1')}/net/tcp6").read_text()
             ),
         )
-        passed = [unnoticed(site, work) for work in (upgrade, stop_all)]
+        passed = [runs_without_downtime(site, work) for work in (upgrade, stop_all)]
         site.sh("n2", "sundog timeouts stretch 5 --for 20s")
         during = owner_after_freeze(site)
         site.until("the timeout multiplier has expired", lambda: site.status("n2")["timeouts"]["wait_s"] == L, 60)

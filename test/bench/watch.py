@@ -42,7 +42,7 @@ def delete_address(site: Watched, node: str) -> None:
     site.sh(node, f"ipadm delete-addr $(ipadm show-addr -p -o addrobj,addr | grep '10.{NET}.0.103' | cut -d: -f1)")
 
 
-def part(site: Watched, node: str) -> None:
+def remove_duplicate_address(site: Watched, node: str) -> None:
     """Remove the address from the other machine, and the cached result, which would otherwise last five minutes."""
     site.sh("client", f"ip address del 10.{NET}.0.104/24 dev net0")
     site.sh(node, "rm -rf /var/run/sundog/addresses")
@@ -75,7 +75,7 @@ CASES = {
         "another machine answers for the address",
         "twin",
         lambda site, node: site.sh("client", f"ip address add 10.{NET}.0.104/24 dev net0"),
-        lambda site, node: part(site, node),
+        lambda site, node: remove_duplicate_address(site, node),
         serves=True,
     ),
     "full": Case(
@@ -88,7 +88,7 @@ CASES = {
 }
 
 
-def noticed(site: Watched, group: str, after: float) -> Optional[float]:
+def detection_time(site: Watched, group: str, after: float) -> Optional[float]:
     """Return when a node first logged a resource of the group as unhealthy or with a warning."""
     for row in site.entries("RESOURCE-ILL", "RESOURCE-WARNING"):
         at = datetime.fromisoformat(row["time"].replace("Z", "+00:00")).timestamp()
@@ -108,7 +108,7 @@ def wait(what: str, found: Callable[[], Optional[float]]) -> float:
         time.sleep(EACH_S)
 
 
-def once(site: Watched, name: str) -> dict[str, float]:
+def measure_case(site: Watched, name: str) -> dict[str, float]:
     """Inject one fault. Return the seconds until it was detected, and until service resumed."""
     case = CASES[name]
     here, other = site.places(case.group)
@@ -133,7 +133,7 @@ def once(site: Watched, name: str) -> dict[str, float]:
 
         wait("an outage", lambda: None if answered() else time.time())
         figures["serves"] = wait("an answer", lambda: time.time() if answered() else None) - begun
-    figures["noticed"] = wait("a journal entry", lambda: noticed(site, case.group, before)) - begun
+    figures["noticed"] = wait("a journal entry", lambda: detection_time(site, case.group, before)) - begun
     case.cure(site, here)
     site.whole()
     return figures
@@ -172,7 +172,7 @@ def times(names: list[str], rounds: int) -> None:
             site.begin(groups(NET))
             for _ in range(rounds):
                 for name in names:
-                    found = once(site, name)
+                    found = measure_case(site, name)
                     print(name, found, file=sys.stderr)
                     for key, value in found.items():
                         figures[name][key].append(value)

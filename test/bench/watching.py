@@ -86,7 +86,7 @@ def longest_pause_s(lab: Lab, seconds: float) -> float:
     return float(listening.stdout)
 
 
-def seen(lab: Lab) -> list[str]:
+def health_states(lab: Lab) -> list[str]:
     return [row["state"] for group in status(lab, "n1").get("groups", {}).values() for row in group["watch"].values()]
 
 
@@ -125,7 +125,7 @@ def main() -> int:
         lab.exec(
             "n2", ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"]
         )
-        wait_for("all resources healthy", lambda: seen(lab) == ["good"] * options.resources, 300)
+        wait_for("all resources healthy", lambda: health_states(lab) == ["good"] * options.resources, 300)
         found = measure(lab, options.seconds)
         lab.exec("n1", ["svcadm", "disable", "-s", MONITOR])
         found["pause_without_s"] = longest_pause_s(lab, options.seconds)

@@ -28,7 +28,7 @@ BEAT_S = 0.2
 KEY = bytes(range(32))
 
 
-def begin(folder: Path, port: int, clusters: int) -> "subprocess.Popen[bytes]":
+def start_witness(folder: Path, port: int, clusters: int) -> "subprocess.Popen[bytes]":
     key = folder / "key"
     key.touch(0o600)
     key.write_bytes(base64.b64encode(KEY))
@@ -50,7 +50,7 @@ def block(writer: str, counter: int) -> Block:
     return Block(writer, (1, writer), (1, writer), Ledger(version=1, groups=groups), 1, counter, 1, True)
 
 
-def beat(port: int, cluster: str, name: str, until: float, writes: bool) -> None:
+def act_as_node(port: int, cluster: str, name: str, until: float, writes: bool) -> None:
     node = WitnessClient("127.0.0.1", port, cluster, name, KEY, 5.0)
     for counter in range(1 << 30):
         if time.monotonic() >= until:
@@ -60,10 +60,10 @@ def beat(port: int, cluster: str, name: str, until: float, writes: bool) -> None
     node.close()
 
 
-def measured(port: int, pid: int, clusters: int, seconds: float) -> dict[str, float]:
+def measure_witness(port: int, pid: int, clusters: int, seconds: float) -> dict[str, float]:
     until = time.monotonic() + seconds
     nodes: list[threading.Thread] = [
-        threading.Thread(target=beat, args=(port, f"c{number}", name, until, name == "n1"))
+        threading.Thread(target=act_as_node, args=(port, f"c{number}", name, until, name == "n1"))
         for number in range(clusters)
         for name in ("n1", "n2")
     ]
@@ -97,9 +97,9 @@ def main() -> int:
     parser.add_argument("--port", type=int, default=31220)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
-        process = begin(Path(folder), options.port, options.clusters)
+        process = start_witness(Path(folder), options.port, options.clusters)
         try:
-            print(json.dumps(measured(options.port, process.pid, options.clusters, options.seconds)))  # noqa: T201
+            print(json.dumps(measure_witness(options.port, process.pid, options.clusters, options.seconds)))  # noqa: T201
         finally:
             process.terminate()
             process.wait()

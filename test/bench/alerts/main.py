@@ -77,7 +77,7 @@ def record(top, who, what, incident=""):
         print(json.dumps([time.time(), who, what, incident]), file=file)
 
 
-def heard(top):
+def read_records(top):
     return [json.loads(line) for line in (top / "heard").read_text().splitlines()]
 
 
@@ -169,10 +169,10 @@ def lay_out(top):
     return file
 
 
-def play(site, top):
+def run_scenario(site, top):
     site.start()
     owner = site.until("the group is online", lambda: site.owner("n3"), 90)
-    site.until("the light is set", lambda: heard(top), 90)
+    site.until("the light is set", lambda: read_records(top), 90)
     other = next(node for node in NODES if node != owner)
     began = time.time()
     record(top, "fault", f"{owner} loses power")
@@ -187,16 +187,16 @@ def play(site, top):
     (top / "back").touch()
     asked = next(node for node in NODES if node != leader)
     try:
-        site.until("four mails are there", lambda: sum(bool(row[3]) for row in heard(top)) >= 4, 80)
+        site.until("four mails are there", lambda: sum(bool(row[3]) for row in read_records(top)) >= 4, 80)
         site.until(
             "nothing waits", lambda: not any(one["waiting"] for one in site.control(asked).ask(op="alerts")["alerts"])
         )
     finally:
-        for at, who, what, incident in heard(top):
+        for at, who, what, incident in read_records(top):
             print(f"{at - began:6.1f} s  {who:9} {what} {incident}")
         print(site.sh(asked, "sundog alert list; sundog incident list; sundog log --code GROUP-BACK", check=False))
     for server in ("postfix", "aiosmtpd"):
-        numbers = [int(row[3].split("@")[0].split(".")[1]) for row in heard(top) if row[1] == server]
+        numbers = [int(row[3].split("@")[0].split(".")[1]) for row in read_records(top) if row[1] == server]
         assert len(numbers) == 2 and numbers[0] < numbers[1], (server, numbers)
 
 
@@ -206,7 +206,7 @@ def main():
         lab.popen("office", [sys.executable, "-W", "ignore", str(Path(__file__).resolve()), folder])
         for node in NODES:
             lab.wait_booted(node, 90)
-        play(Site(lab, NODES), Path(folder))
+        run_scenario(Site(lab, NODES), Path(folder))
 
 
 if __name__ == "__main__":

@@ -70,7 +70,7 @@ def status(name, hosts, groups):
     }
 
 
-def answering(shop):
+def add_metrics_handlers(shop):
     """Add handlers for the operations that a metrics scrape uses besides the status."""
 
     def always(**answer):
@@ -165,7 +165,7 @@ def measure(options, folder, stack):
     shops = [stack.enter_context(coordinator(folder, f"cluster{number}")) for number in range(options.clusters)]
     for shop in shops:
         shop.becomes(**status(Path(shop.path).name, options.hosts, options.groups))
-        answering(shop)
+        add_metrics_handlers(shop)
     console = stack.enter_context(
         subprocess.Popen(
             [sys.executable, __file__, "--serve", *(shop.path for shop in shops)],

@@ -42,7 +42,7 @@ def report(what, rounds):
     )
 
 
-def shoot(window, name, place=None, height=DESKTOP["height"], width=DESKTOP["width"]):
+def take_screenshot(window, name, place=None, height=DESKTOP["height"], width=DESKTOP["width"]):
     if sys.argv[2:]:
         window.page.set_viewport_size({"width": width, "height": height})
         window.settle() if place is None else window.go(place)
@@ -94,9 +94,9 @@ def scale(stack, folder):
     window.go("cluster/orders/overview")
     report("first view, one cluster's picture", [load() for _ in range(ROUNDS)])
     report("a host fails and its groups move", [lose(host) for host in hosts[2 : 2 + ROUNDS]])
-    shoot(window, "large")
+    take_screenshot(window, "large")
     servers["mail"].show(None)
-    shoot(window, "clusters", "")
+    take_screenshot(window, "clusters", "")
 
 
 def cut(stack, folder):
@@ -112,14 +112,14 @@ def cut(stack, folder):
         expect(window.chip(host, "web")).to_contain_text("online")
     window.go("cluster/shop/groups/web")
     window.button("Move").click()
-    shoot(window, "move", height=700)
+    take_screenshot(window, "move", height=700)
     page.keyboard.press("Escape")
-    shoot(window, "what-if", "cluster/shop/what-if?fail=n1", 640)
+    take_screenshot(window, "what-if", "cluster/shop/what-if?fail=n1", 640)
     window.go("cluster/shop/configuration")
     window.unfold("groups.web", "groups.web.resources")
     window.enter("groups.web.failback", "automatic")
     page.locator("[data-path='groups.web']").evaluate("(fold) => { fold.scrollIntoView(); scrollTo(0, 0); }")
-    shoot(window, "builder", height=1000)
+    take_screenshot(window, "builder", height=1000)
 
     window.go("cluster/shop/overview")
     page.evaluate(
@@ -140,15 +140,15 @@ def cut(stack, folder):
             f"{code}: in the journal {known_at - cut_at:.2f} s after the cut, in the picture "
             f"{shown_at - known_at:.2f} s later; load {os.getloadavg()[0]:.1f}"
         )
-    shoot(window, "overview")
+    take_screenshot(window, "overview")
     window.main.get_by_role("link", name="n1 is lost").click()
-    shoot(window, "incident")
+    take_screenshot(window, "incident")
     for view in ("groups/web", "hosts", "events", "operations"):
-        shoot(window, view.partition("/")[0], f"cluster/shop/{view}")
+        take_screenshot(window, view.partition("/")[0], f"cluster/shop/{view}")
     window.field("Theme").select_option("dark")
     window.field("Language").select_option("ja")
-    shoot(window, "monitors", "cluster/shop/monitors?hours=1", 680)
-    shoot(window, "phone", "cluster/shop/overview", 1100, PHONE["width"])
+    take_screenshot(window, "monitors", "cluster/shop/monitors?hours=1", 680)
+    take_screenshot(window, "phone", "cluster/shop/overview", 1100, PHONE["width"])
 
 
 if __name__ == "__main__":
