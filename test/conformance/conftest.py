@@ -168,10 +168,10 @@ def zone_name(host: Target, zones_dataset: None) -> Iterator[str]:
 
 
 def pytest_collection_modifyitems(items: list[Any]) -> None:
-    name_all([item for item in items if HERE in item.path.parents])
+    check_row_marks([item for item in items if HERE in item.path.parents])
 
 
-def name_all(items: list[Any]) -> None:
+def check_row_marks(items: list[Any]) -> None:
     """Raise UsageError unless every case has a `row` mark with a unique name."""
     taken: dict[str, str] = {}
     for item in items:

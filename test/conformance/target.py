@@ -17,7 +17,7 @@ PREFIX = "site/conf-"
 WITHIN_S = 60.0
 
 
-class Said(NamedTuple):
+class CommandOutput(NamedTuple):
     status: int
     out: str
     err: str
@@ -31,7 +31,7 @@ class Target:
     neighbour: Optional[str] = None  # an address of another host on the first link, if there is one
     spare_disk: Optional[str] = None  # a device that may be overwritten
 
-    def run(self, command: str, text: Optional[str] = None) -> Said:
+    def run(self, command: str, text: Optional[str] = None) -> CommandOutput:
         """Run a command line with /bin/sh, in the C locale and without a terminal, and wait for it."""
         raise NotImplementedError
 
@@ -106,9 +106,9 @@ class LabTarget(Target):
         self.neighbour = "10.86.0.2" if node == "n1" else "10.86.0.1"
         self.spare_disk = "/dev/dsk/c0t1d0s0"
 
-    def run(self, command: str, text: Optional[str] = None) -> Said:
+    def run(self, command: str, text: Optional[str] = None) -> CommandOutput:
         process = self.lab.exec(self.node, ["/bin/sh", "-c", command], input=text, check=False)
-        return Said(process.returncode, process.stdout, process.stderr)
+        return CommandOutput(process.returncode, process.stdout, process.stderr)
 
     def fail_disk(self, fails: bool) -> bool:
         self.lab.disk(self.node, "c0t1d0s0", "fail" if fails else "ok")
@@ -133,7 +133,7 @@ class LocalTarget(Target):
         pools = [m for m in root.stdout.split() if m.count("/") == 1 and m != "/"]
         self.zones = f"{pools[0]}/conf-zones" if pools else self.zones
 
-    def run(self, command: str, text: Optional[str] = None) -> Said:
+    def run(self, command: str, text: Optional[str] = None) -> CommandOutput:
         process = subprocess.run(
             ["/bin/sh", "-c", command],
             input=text,
@@ -143,7 +143,7 @@ class LocalTarget(Target):
             stdin=None if text is not None else subprocess.DEVNULL,
             env={"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"},
         )
-        return Said(process.returncode, process.stdout, process.stderr)
+        return CommandOutput(process.returncode, process.stdout, process.stderr)
 
 
 # ---- manifests

@@ -22,7 +22,7 @@ def writer(lone: Target) -> Iterator[LabTarget]:
     lone.run("rm -f /run/sunlab-attaching")
 
 
-def boots(host: LabTarget, command: str) -> float:
+def reboot_with(host: LabTarget, command: str) -> float:
     """Run a command that ends this boot, and wait for the next boot. Return the time at which the command was run."""
     before = host.lab.init_pids()[host.node]
     at = time.time()
@@ -34,31 +34,31 @@ def boots(host: LabTarget, command: str) -> float:
     return at
 
 
-def wrote_for(host: LabTarget, command: str) -> float:
+def seconds_written_after(host: LabTarget, command: str) -> float:
     """Return for how many seconds after the command the host kept writing."""
-    at = boots(host, command)
+    at = reboot_with(host, command)
     return float(host.do("tail -1 /var/tmp/alive")) - at
 
 
 @row("UADMIN-REBOOT-01", "i86pc/os/machdep.c, mdboot; common/os/devcfg.c, devtree_freeze")
-def test_a_reboot_waits_for_devices_that_are_being_attached_and_the_host_writes_on(writer: LabTarget) -> None:
-    assert 2.5 < wrote_for(writer, "uadmin 1 1") < 6
+def test_reboot_waits_for_a_device_attach_while_the_host_keeps_writing(writer: LabTarget) -> None:
+    assert 2.5 < seconds_written_after(writer, "uadmin 1 1") < 6
 
 
 @row("UADMIN-DUMP-01", "common/os/panic.c, panicsys; i86pc/os/machdep.c, panic_stopcpus")
 def test_a_dump_stops_the_processors_first(writer: LabTarget) -> None:
-    assert wrote_for(writer, "uadmin 5 1") < 1
+    assert seconds_written_after(writer, "uadmin 5 1") < 1
 
 
 @row("UADMIN-DUMP-02", "common/os/panic.c, in_sync; common/syscall/uadmin.c, AD_NOSYNC; zfs_vfsops.c, zfs_sync")
 @pytest.mark.parametrize(("command", "left"), [("uadmin 5 1", "late\n"), ("uadmin 5 7; uadmin 5 1", "")])
-def test_a_dump_writes_what_ufs_holds_unless_told_not_to(lone: Target, command: str, left: str) -> None:
+def test_dump_syncs_ufs_unless_nosync_is_set(lone: Target, command: str, left: str) -> None:
     assert isinstance(lone, LabTarget)
     found = []
     # a sync(2) by any process of this machine flushes the file systems of all lab hosts
     while left not in found and len(found) < 10:
         lone.do(f"newfs /dev/rdsk/{DISK}; mkdir -p /u; mount -F ufs /dev/dsk/{DISK} /u")
-        boots(lone, f"echo late >/u/file; {command}")
+        reboot_with(lone, f"echo late >/u/file; {command}")
         lone.do(f"mount -F ufs /dev/dsk/{DISK} /u")
         found.append(lone.run("cat /u/file").out)
         lone.do("umount /u")
@@ -66,7 +66,7 @@ def test_a_dump_writes_what_ufs_holds_unless_told_not_to(lone: Target, command: 
 
 
 @row("HALT-TERM-01", "cmd/halt/halt.c, main; common/syscall/uadmin.c, kadmin")
-def test_a_process_that_reboot_asks_to_end_can_tell_why(lone: Target) -> None:
+def test_process_terminated_by_reboot_can_detect_the_reboot(lone: Target) -> None:
     assert isinstance(lone, LabTarget)
     lone.do("rm -f /var/tmp/why; test ! -e /etc/svc/volatile/resetting")
     lone.do(
@@ -74,6 +74,6 @@ def test_a_process_that_reboot_asks_to_end_can_tell_why(lone: Target) -> None:
         "while :; do sleep 0.1; done' >/dev/null 2>&1 &"
     )
     lone.until("test -e /var/tmp/ready")
-    boots(lone, "reboot")
+    reboot_with(lone, "reboot")
     assert lone.do("cat /var/tmp/why") == "/etc/svc/volatile/resetting\n"
     lone.do("rm /var/tmp/ready; test ! -e /etc/svc/volatile/resetting")

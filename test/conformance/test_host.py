@@ -23,7 +23,7 @@ def test_the_version_of_solaris_begins_with_11_4(host: Target) -> None:
 
 @illumos
 @row("HOST-UNAME-03", "illumos uname(1), -v")
-def test_the_version_of_illumos_does_not(host: Target) -> None:
+def test_illumos_version_does_not_begin_with_11_4(host: Target) -> None:
     assert not host.do("uname -v").startswith("11.4")
 
 
@@ -88,7 +88,7 @@ def test_the_services_that_others_depend_on_are_online(host: Target, name: str) 
 
 @both
 @row("HOST-IMPORT-01", "svc:/system/manifest-import")
-def test_restarting_manifest_import_brings_a_new_manifest(host: Target) -> None:
+def test_restarting_manifest_import_imports_a_new_manifest(host: Target) -> None:
     name = "site/conf-imported"
     host.do("mkdir -p /lib/svc/manifest/site")
     host.put(
@@ -132,7 +132,7 @@ def test_a_service_in_maintenance_is_a_defect_until_it_is_repaired(host: Target,
 
 @both
 @row("FMADM-FAULTY-02", "fmadm(8), faulty")
-def test_nothing_faulty_prints_nothing_and_is_no_error(host: Target) -> None:
+def test_fmadm_faulty_without_faults_prints_nothing_and_succeeds(host: Target) -> None:
     if "SMF-8000" not in host.run("fmadm faulty -s").out:
         assert host.run("fmadm faulty") == (0, "", "")
 
@@ -147,7 +147,7 @@ def test_config_lists_modules(host: Target) -> None:
 
 @both
 @row("FMADM-USAGE-01", "fmadm(8), exit status")
-def test_fmadm_says_what_it_does_not_know(host: Target) -> None:
+def test_fmadm_rejects_unknown_subcommands_and_resources(host: Target) -> None:
     assert "Usage: fmadm" in host.fails("fmadm frobnicate", 2)
     host.fails("fmadm repaired svc:/site/conf-ghost:default")
 
@@ -168,7 +168,7 @@ def test_notifications_are_kept_listed_and_deleted(host: Target, service: Make) 
 
 
 @row("NOTIFY-02", "svccfg_libscf.c, uri_split")
-def test_what_is_no_uri_or_event_is_refused(host: Target, service: Make) -> None:
+def test_invalid_notification_uri_or_event_is_refused(host: Target, service: Make) -> None:
     name = service(daemon())
     assert "'nowhere' is not an URI" in host.fails(f"svccfg -s {fmri(name)} setnotify to-maintenance nowhere")
     assert "Invalid input." in host.fails(f"svccfg -s {fmri(name)} listnotify to-nowhere")
@@ -176,14 +176,14 @@ def test_what_is_no_uri_or_event_is_refused(host: Target, service: Make) -> None
 
 @row("INIT-USAGE-01", "init(8), uadmin(8), shutdown(8), exit status")
 @pytest.mark.parametrize("command", ["init", "init 9", "uadmin", "shutdown -x"])
-def test_misuse_of_what_ends_a_host_is_said(host: Target, command: str) -> None:
+def test_invalid_shutdown_commands_print_usage(host: Target, command: str) -> None:
     output = host.run(command)
     assert output.status != 0 and output.err.startswith("Usage: ")
 
 
 @both
 @row("PRIOCNTL-RT-01", "priocntl(1); cmd/priocntl/rtpriocntl.c")
-def test_the_real_time_class_has_a_priority_and_no_limit_of_it(host: Target) -> None:
+def test_real_time_class_accepts_a_priority_but_no_priority_limit(host: Target) -> None:
     host.do("priocntl -s -c RT -p 1 -i pid $$")
     output = host.fails("priocntl -s -c RT -m 1 -p 1 -i pid $$")
     assert "illegal option -- m\n" in output and "usage: priocntl" in output
@@ -191,7 +191,7 @@ def test_the_real_time_class_has_a_priority_and_no_limit_of_it(host: Target) -> 
 
 @both
 @row("DUMPADM-SHOW-01", "dumpadm(8); cmd/dumpadm/dconf.c, dconf_print")
-def test_dumpadm_tells_what_a_panic_leaves(host: Target) -> None:
+def test_dumpadm_shows_the_dump_configuration(host: Target) -> None:
     output = dict(re.findall(r"^ *(.+?) *: (.+)$", host.do("dumpadm"), re.MULTILINE))
     assert {"Dump content", "Dump device", "Savecore directory", "Savecore enabled"} <= set(output)
 
@@ -211,5 +211,5 @@ def test_openssl_encrypts_with_a_password_from_a_file_as_every_version_does(host
 
 @both
 @row("HOST-PS-ETIME-01", "ps(1), etime; cmd/ps/ps.c, print_time")
-def test_ps_tells_the_age_of_one_process_without_a_heading(host: Target) -> None:
+def test_ps_prints_the_elapsed_time_without_a_heading(host: Target) -> None:
     assert re.fullmatch(r"0\d:\d\d", host.do("sh -c 'ps -o etime= -p $$'").strip())

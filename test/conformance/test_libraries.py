@@ -39,7 +39,7 @@ def test_the_headers_have_the_numbers_and_layouts_that_ctypes_relies_on(host: Ta
 @illumos
 @row("LIB-SOCKET-MODE-01", "sockfs/socksubr.c, so_ux_lookup; libsocket/socket/weaks.c, sendto")
 @pytest.mark.parametrize(("folder_mode", "outcome"), [(0o755, "sent"), (0o700, "EACCES")])
-def test_a_folder_protects_a_socket_and_the_mode_of_the_socket_does_not(
+def test_socket_is_protected_by_its_directory_and_not_by_its_own_mode(
     host: Target, place: str, folder_mode: int, outcome: str
 ) -> None:
     assert (
@@ -101,7 +101,7 @@ except OSError as error:
 
 @both
 @row("LIB-UCRED-01", "getpeerucred(3C), ucred_get(3C)")
-def test_getpeerucred_tells_the_effective_uid_and_the_zone(host: Target, place: str) -> None:
+def test_getpeerucred_returns_the_effective_uid_and_the_zone(host: Target, place: str) -> None:
     assert (
         python(
             host,
@@ -171,7 +171,7 @@ except OSError:
 
 @both
 @row("PYTHON-LINUX-01", "omnios-build, disable_epoll.patch; sys/time_impl.h; sys/socket.h")
-def test_python_lacks_what_only_linux_has(host: Target) -> None:
+def test_python_has_no_linux_only_features(host: Target) -> None:
     assert (
         python(
             host,

@@ -6,7 +6,7 @@ import pytest
 
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
-from conformance.test_network import NUMBERS, A, interface, link, settled
+from conformance.test_network import NUMBERS, A, interface, link, wait_for_dad
 
 __all__ = ["interface", "link"]  # fixtures
 
@@ -22,13 +22,13 @@ def test_show_link_has_a_bridge_column_on_illumos(host: Target) -> None:
 
 @solaris
 @row("DLADM-LINK-02", "Solaris 11.4 dladm(8), show-link")
-def test_show_link_has_none_on_solaris(host: Target) -> None:
+def test_show_link_has_no_bridge_column_on_solaris(host: Target) -> None:
     assert host.do("dladm show-link").splitlines()[0].split() == ["LINK", "CLASS", "MTU", "STATE", "OVER"]
 
 
 @both
 @row("DLADM-LINK-03", "dladm(8), show-link -p")
-def test_link_and_state_are_the_fields_to_ask_for(host: Target, link: str) -> None:
+def test_show_link_prints_link_state_and_class_in_parsable_form(host: Target, link: str) -> None:
     assert host.do(f"dladm show-link -p -o link,state {link}") == f"{link}:up\n"
     assert host.do(f"dladm show-link -p -o class {link}") == "vnic\n"
 
@@ -41,7 +41,7 @@ def test_show_phys_has_its_columns(host: Target) -> None:
 
 @both
 @row("DLADM-P-01", "dladm.c, -p requires -o")
-def test_p_needs_o_in_dladm_too(host: Target) -> None:
+def test_dladm_option_p_requires_o(host: Target) -> None:
     assert "-p requires -o" in host.fails("dladm show-link -p")
 
 
@@ -92,7 +92,7 @@ def test_a_vnic_in_use_is_not_deleted(host: Target, interface: str) -> None:
 
 @both
 @row("DLADM-ETHERSTUB-01", "dladm(8), create-etherstub; dladm.c")
-def test_vnics_over_an_etherstub_hear_one_another_and_nobody_else(host: Target) -> None:
+def test_etherstub_is_created_listed_and_not_deleted_while_it_has_vnics(host: Target) -> None:
     stub, one, other = (f"confe{number}" for number in (next(NUMBERS), next(NUMBERS), next(NUMBERS)))
     host.do(f"dladm create-etherstub -t {stub}")
     try:
@@ -122,7 +122,7 @@ def test_addif_makes_a_logical_interface(host: Target, interface: str) -> None:
 
 
 @row("IFCONFIG-02", "ifconfig(8), a name that is none")
-def test_ifconfig_says_what_it_does_not_know(host: Target) -> None:
+def test_ifconfig_rejects_an_unknown_interface(host: Target) -> None:
     output = host.run("ifconfig ghost0")
     assert output.status == 1
     assert re.match(r"ifconfig: (status: SIOCGLIFFLAGS: )?ghost0: no such interface", output.err + output.out)
@@ -131,7 +131,7 @@ def test_ifconfig_says_what_it_does_not_know(host: Target) -> None:
 # ---- route monitor
 
 
-def heard(host: Target, path: str, *changes: str) -> str:
+def capture_route_monitor(host: Target, path: str, *changes: str) -> str:
     """Return the output of `route -n monitor` during the changes. Each change must be reported before the next."""
     host.do(f"sh -c 'exec route -n monitor > {path} 2>&1 &'; sleep 1")
     try:
@@ -146,8 +146,8 @@ def heard(host: Target, path: str, *changes: str) -> str:
 
 @both
 @row("ROUTE-MONITOR-01", "route.c, rtmonitor, print_rtmsg; ip_rts.c, ip_rts_newaddrmsg")
-def test_route_monitor_tells_at_once_of_an_address_that_comes_and_goes(host: Target, interface: str) -> None:
-    output = heard(
+def test_route_monitor_reports_an_added_and_a_deleted_address(host: Target, interface: str) -> None:
+    output = capture_route_monitor(
         host,
         f"/var/tmp/conf-{interface}",
         f"ipadm create-addr -t -T static -a {A} {interface}/v4",
@@ -164,8 +164,8 @@ def test_route_monitor_tells_at_once_of_an_address_that_comes_and_goes(host: Tar
 
 
 @row("ROUTE-MONITOR-02", "route.c, RTM_IFINFO; ip_rts.c, ip_rts_ifmsg")
-def test_route_monitor_tells_of_an_interface_that_comes_up(host: Target, link: str) -> None:
-    output = heard(
+def test_route_monitor_reports_an_interface_that_comes_up(host: Target, link: str) -> None:
+    output = capture_route_monitor(
         host, f"/var/tmp/conf-{link}", f"ipadm create-ip -t {link}; ipadm create-addr -t -T static -a {A} {link}/v4"
     )
     assert re.search(
@@ -178,13 +178,13 @@ def test_route_monitor_tells_of_an_interface_that_comes_up(host: Target, link: s
 
 @both
 @row("ARP-01", "arp(8); RFC 5227, 2.3: announcing an address")
-def test_arp_names_who_has_taken_an_address(host: Target, interface: str) -> None:
+def test_arp_shows_the_new_owner_of_an_address(host: Target, interface: str) -> None:
     other = host.second()
     if other is None:
         pytest.skip("there is no second host here")
     over = other.do("dladm show-phys -p -o link | head -1").strip()
     host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
-    settled(host, f"{interface}/v4")
+    wait_for_dad(host, f"{interface}/v4")
     assert host.run("arp 192.0.2.99") == (1, "192.0.2.99 (192.0.2.99) -- no entry\n", "")
     for mac in ("2:8:20:11:22:31", "2:8:20:11:22:32"):
         taker = f"confa{next(NUMBERS)}"
@@ -192,7 +192,7 @@ def test_arp_names_who_has_taken_an_address(host: Target, interface: str) -> Non
             f"dladm create-vnic -t -l {over} -m {mac} {taker}; ipadm create-ip -t {taker}; "
             f"ipadm create-addr -t -T static -a 192.0.2.99/24 {taker}/v4"
         )
-        settled(other, f"{taker}/v4")
+        wait_for_dad(other, f"{taker}/v4")
         try:
             host.until("ping 192.0.2.99 1")
             host.until(f"arp 192.0.2.99 | grep -w 'at {mac}'")
@@ -204,6 +204,6 @@ def test_arp_names_who_has_taken_an_address(host: Target, interface: str) -> Non
 @row("ARP-02", "arp.c, get: permanent, published")
 def test_arp_names_this_host_for_its_own_address(host: Target, interface: str) -> None:
     host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
-    settled(host, f"{interface}/v4")
+    wait_for_dad(host, f"{interface}/v4")
     mac = host.do(f"dladm show-vnic -p -o macaddress {interface}").strip().replace("\\", "")
     assert host.do("arp 192.0.2.10").startswith(f"192.0.2.10 (192.0.2.10) at {mac} permanent published")

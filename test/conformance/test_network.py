@@ -32,7 +32,7 @@ def interface(host: Target, link: str) -> str:
     return link
 
 
-def settled(host: Target, name: str) -> None:
+def wait_for_dad(host: Target, name: str) -> None:
     """Wait until duplicate address detection has finished."""
     host.until(f'[ "`ipadm show-addr -p -o state {name}`" != tentative ]')
 
@@ -47,7 +47,7 @@ def field(host: Target, name: str, column: str) -> str:
 @both
 @row("IPADM-P-01", "ipadm.c, -p requires -o")
 @pytest.mark.parametrize("command", ["show-addr", "show-if"])
-def test_p_needs_o(host: Target, command: str) -> None:
+def test_option_p_requires_o(host: Target, command: str) -> None:
     assert host.fails(f"ipadm {command} -p") == "ipadm: -p requires -o\n"
 
 
@@ -67,10 +67,10 @@ def test_parsable_fields_have_no_header_and_may_be_named_in_capitals(host: Targe
 
 @both
 @row("IPADM-ADDR-03", "libofmt, escapes")
-def test_colons_in_a_value_have_a_backslash_unless_it_is_alone(host: Target, interface: str) -> None:
+def test_colons_are_escaped_unless_there_is_only_one_field(host: Target, interface: str) -> None:
     host.do(f"ipadm create-addr -t -T addrconf {interface}/v6")
     host.do(f"ipadm create-addr -t -T static -a 2001:db8::5/64 {interface}/six")
-    settled(host, f"{interface}/six")
+    wait_for_dad(host, f"{interface}/six")
     assert field(host, f"{interface}/six", "addrobj,addr") == f"{interface}/six:2001\\:db8\\:\\:5/64"
     assert field(host, f"{interface}/six", "addr") == "2001:db8::5/64"
 
@@ -101,7 +101,7 @@ def test_current_flags_of_the_loopback_interface(host: Target) -> None:
 
 @both
 @row("IPADM-CREATE-IF-01", "ipadm(8), create-ip")
-def test_an_interface_is_made_once(host: Target, interface: str) -> None:
+def test_interface_cannot_be_created_twice(host: Target, interface: str) -> None:
     assert "already exists" in host.fails(f"ipadm create-ip -t {interface}")
     host.do(f"ipadm delete-ip {interface}")
     host.fails(f"ipadm show-if {interface}")
@@ -128,7 +128,7 @@ def test_illumos_makes_the_interface_for_an_address(host: Target, link: str) -> 
 
 @solaris
 @row("IPADM-PLUMB-02", "Solaris 11.4 ipadm(8), create-addr")
-def test_solaris_wants_the_interface_first(host: Target, link: str) -> None:
+def test_solaris_requires_the_interface_before_an_address(host: Target, link: str) -> None:
     host.fails(f"ipadm create-addr -t -T static -a {A} {link}/v4")
 
 
@@ -139,20 +139,20 @@ def test_solaris_wants_the_interface_first(host: Target, link: str) -> None:
 @row("IPADM-CREATE-01", "ipadm(8), create-addr, show-addr")
 def test_a_static_address_becomes_ok(host: Target, interface: str) -> None:
     host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
-    settled(host, f"{interface}/v4")
+    wait_for_dad(host, f"{interface}/v4")
     assert field(host, f"{interface}/v4", "addrobj,type,state,addr") == f"{interface}/v4:static:ok:{A}"
 
 
 @both
 @row("IPADM-CREATE-02", "ipadm(8), local=")
-def test_local_may_be_said_of_the_address(host: Target, interface: str) -> None:
+def test_address_may_have_the_prefix_local(host: Target, interface: str) -> None:
     host.do(f"ipadm create-addr -t -T static -a local={A} {interface}/v4")
     assert field(host, f"{interface}/v4", "addr") == A
 
 
 @both
 @row("IPADM-CREATE-03", "libipadm, IPADM_ADDROBJ_EXISTS")
-def test_an_address_object_is_made_once(host: Target, interface: str) -> None:
+def test_address_object_cannot_be_created_twice(host: Target, interface: str) -> None:
     host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
     assert (
         host.fails(f"ipadm create-addr -t -T static -a 192.0.2.11/24 {interface}/v4")
@@ -169,7 +169,7 @@ def test_an_unknown_type_of_address_is_refused(host: Target, interface: str) -> 
 
 @solaris
 @row("IPADM-CREATE-05", "Solaris 11.4 ipadm(8), create-addr")
-def test_solaris_takes_static_for_granted_and_names_the_object(host: Target, interface: str) -> None:
+def test_solaris_defaults_to_static_and_generates_the_object_name(host: Target, interface: str) -> None:
     host.do(f"ipadm create-addr -t -a {A} {interface}")
     assert A in host.do(f"ipadm show-addr -p -o addr | grep 192.0.2 ; ipadm show-addr {interface}/")
 
@@ -184,7 +184,7 @@ def test_a_deleted_address_is_gone_and_not_deleted_again(host: Target, interface
 
 @both
 @row("IPADM-SHOW-01", "ipadm.c, show-addr of an unknown name")
-def test_an_unknown_address_is_said(host: Target, interface: str) -> None:
+def test_show_addr_rejects_an_unknown_address_object(host: Target, interface: str) -> None:
     result = host.run(f"ipadm show-addr {interface}/ghost")
     assert result == (1, "", "ipadm: Address object not found\n")
 
@@ -193,11 +193,11 @@ def test_an_unknown_address_is_said(host: Target, interface: str) -> None:
 @row("IPADM-DOWN-01", "ipadm(8), down-addr, up-addr")
 def test_an_address_goes_down_and_up(host: Target, interface: str) -> None:
     host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
-    settled(host, f"{interface}/v4")
+    wait_for_dad(host, f"{interface}/v4")
     host.do(f"ipadm down-addr -t {interface}/v4")
     assert field(host, f"{interface}/v4", "state") == "down"
     host.do(f"ipadm up-addr -t {interface}/v4")
-    settled(host, f"{interface}/v4")
+    wait_for_dad(host, f"{interface}/v4")
     assert field(host, f"{interface}/v4", "state") == "ok"
 
 
@@ -211,7 +211,7 @@ def test_a_temporary_address_is_not_persistent(host: Target, interface: str) -> 
 
 @both
 @row("IPADM-DEPRECATED-01", "ipadm(8), deprecated; ip_if.c, ipif_select_source_v4")
-def test_an_address_may_be_the_source_of_nothing(host: Target, interface: str) -> None:
+def test_address_can_be_marked_deprecated(host: Target, interface: str) -> None:
     host.do(f"ipadm create-addr -t -T static -d -a {A} {interface}/v4")
     host.do(f"ipadm set-addrprop -t -p deprecated=on {interface}/v4 && ipadm up-addr -t {interface}/v4")
     assert host.do(f"ipadm show-addrprop -c -o current -p deprecated {interface}/v4") == "on\n"
@@ -226,11 +226,11 @@ def test_a_temporary_address_takes_no_persistent_change(host: Target, interface:
 @row("IPADM-DISABLE-01", "ipadm(8), disable-addr, enable-addr")
 def test_a_persistent_address_is_disabled_and_enabled(host: Target, link: str) -> None:
     host.do(f"ipadm create-ip {link}; ipadm create-addr -T static -a {A} {link}/v4")
-    settled(host, f"{link}/v4")
+    wait_for_dad(host, f"{link}/v4")
     host.do(f"ipadm disable-addr -t {link}/v4")
     assert field(host, f"{link}/v4", "state") == "disabled"
     host.do(f"ipadm enable-addr -t {link}/v4")
-    settled(host, f"{link}/v4")
+    wait_for_dad(host, f"{link}/v4")
     assert field(host, f"{link}/v4", "state") == "ok"
     host.do(f"ipadm delete-addr {link}/v4; ipadm delete-ip {link}")
 
@@ -243,7 +243,7 @@ def test_an_address_that_another_host_has_is_duplicate_and_no_error(host: Target
     if other is None or not mine:
         pytest.skip("there is no second host whose address could be duplicated")
     host.do(f"ipadm create-addr -t -T static -a {other}/24 {interface}/dup")
-    settled(host, f"{interface}/dup")
+    wait_for_dad(host, f"{interface}/dup")
     assert field(host, f"{interface}/dup", "state") == "duplicate"
 
 
@@ -263,7 +263,7 @@ def test_a_bare_ipadm_shows_interfaces_with_their_addresses_on_solaris(host: Tar
 
 @both
 @row("IPADM-V6-01", "ipadm_if.c, IFF_NOLINKLOCAL; ip_if.c, ip_sioctl_addr: ipif_id 0")
-def test_an_interface_without_a_link_local_address_takes_no_other_of_ipv6(host: Target, interface: str) -> None:
+def test_ipv6_address_requires_a_link_local_address(host: Target, interface: str) -> None:
     six = f"ipadm create-addr -t -T static -a 2001:db8::6/64 {interface}/six"
     assert "assign requested address" in host.fails(six)
     host.do(f"ipadm create-addr -t -T addrconf -p stateless=no,stateful=no {interface}/v6; {six}")
@@ -274,9 +274,7 @@ def test_an_interface_without_a_link_local_address_takes_no_other_of_ipv6(host: 
 
 @solaris
 @row("NETADM-01", "Solaris 11.4 netadm(8); nwamd of illumos, ncu_ip.c, nwamd_ncu_handle_if_state_event")
-def test_under_a_reactive_profile_an_address_of_ipadm_does_not_stay(
-    request: pytest.FixtureRequest, host: Target
-) -> None:
+def test_reactive_profile_removes_an_address_created_with_ipadm(request: pytest.FixtureRequest, host: Target) -> None:
     assert re.search("^ncp +DefaultFixed +online", host.do("netadm list -p ncp"), re.M)
     if request.config.getoption("--target") == "local":
         pytest.skip("it would take down the network of this host")
@@ -294,13 +292,13 @@ def test_under_a_reactive_profile_an_address_of_ipadm_does_not_stay(
 
 @illumos
 @row("IPMP-02", "ipadm_addr.c, i_ipadm_validate_create_addr: i_ipadm_is_under_ipmp")
-def test_illumos_makes_no_address_on_a_link_of_a_group(host: Target, interface: str) -> None:
+def test_illumos_refuses_an_address_on_an_ipmp_member(host: Target, interface: str) -> None:
     in_group(host, interface, lambda: host.fails(f"ipadm create-addr -t -T static -a {A} {interface}/v4"))
 
 
 @solaris
 @row("IPMP-03", "Solaris 11.4, Administering TCP/IP Networks, IPMP, and IP Tunnels: IPMP Addressing")
-def test_solaris_makes_a_test_address_there(host: Target, interface: str) -> None:
+def test_solaris_creates_a_test_address_on_an_ipmp_member(host: Target, interface: str) -> None:
     def make() -> None:
         host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
         assert host.do(f"ipadm show-addrprop -c -o current -p deprecated {interface}/v4") == "on\n"
@@ -320,7 +318,7 @@ def in_group(host: Target, interface: str, act: Callable[[], object]) -> None:
 
 @both
 @row("IPMP-01", "ipadm(8), create-ipmp; ipmpstat(8)")
-def test_a_group_is_made_of_interfaces_and_taken_apart(host: Target, interface: str) -> None:
+def test_ipmp_group_is_created_populated_and_deleted(host: Target, interface: str) -> None:
     group = f"confg{next(NUMBERS)}"
     host.do(f"ipadm create-ipmp -t {group}" if host.platform == "illumos" else f"ipadm create-ipmp -t {group}")
     try:

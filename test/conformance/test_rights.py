@@ -8,7 +8,7 @@ from typing import Iterator
 import pytest
 
 from conformance.rows import both, illumos, row, solaris
-from conformance.target import PREFIX, QUIET, Make, Said, Target, daemon, fmri, group
+from conformance.target import PREFIX, QUIET, CommandOutput, Make, Target, daemon, fmri, group
 
 NUMBERS = itertools.count()
 
@@ -28,7 +28,7 @@ def as_user(user: str, command: str) -> str:
     return f"su {user} -c '{quoted}'"
 
 
-def give(host: Target, user: str, *authorisations: str) -> None:
+def grant_authorisations(host: Target, user: str, *authorisations: str) -> None:
     """Grant authorisations to a user. They are listed in auth_attr meanwhile, because usermod accepts no others."""
     file = "/etc/security/auth_attr"
     host.do(f"cp {file} {file}.conf")
@@ -51,7 +51,7 @@ def test_a_user_without_rights_may_do_nothing_to_services(host: Target, service:
 
 @both
 @row("RIGHTS-LOOK-01", "smf_security(7)")
-def test_everybody_may_look(host: Target, service: Make, user: str) -> None:
+def test_any_user_may_read_service_state(host: Target, service: Make, user: str) -> None:
     name = service(QUIET)
     host.reaches(name, "online")
     assert host.do(as_user(user, f"svcs -Ho state {fmri(name)}")).strip() == "online"
@@ -60,11 +60,9 @@ def test_everybody_may_look(host: Target, service: Make, user: str) -> None:
 
 @both
 @row("RIGHTS-ACTION-01", "smf_security(7), action_authorization")
-def test_its_action_authorization_lets_restart_and_temporarily_enable_a_service(
-    host: Target, service: Make, user: str
-) -> None:
+def test_action_authorization_allows_restart_and_temporary_enable(host: Target, service: Make, user: str) -> None:
     name = service(QUIET + group("general", "framework", action_authorization="solaris.smf.manage.conf"))
-    give(host, user, "solaris.smf.manage.conf")
+    grant_authorisations(host, user, "solaris.smf.manage.conf")
     host.reaches(name, "online")
     for command in ("restart", "refresh", "disable -t", "enable -t"):
         host.do(as_user(user, f"svcadm {command} {fmri(name)}"))
@@ -75,7 +73,7 @@ def test_its_action_authorization_lets_restart_and_temporarily_enable_a_service(
 @row("RIGHTS-MANAGE-01", "smf_security(7), solaris.smf.manage")
 def test_solaris_smf_manage_is_for_actions_on_all_services(host: Target, service: Make, user: str) -> None:
     name = service(QUIET)
-    give(host, user, "solaris.smf.manage")
+    grant_authorisations(host, user, "solaris.smf.manage")
     host.reaches(name, "online")
     host.do(as_user(user, f"svcadm restart {fmri(name)}"))
     assert host.run(as_user(user, f"svccfg -s {fmri(name)} addpg config application")).status == 1
@@ -83,34 +81,36 @@ def test_solaris_smf_manage_is_for_actions_on_all_services(host: Target, service
 
 @both
 @row("RIGHTS-MODIFY-01", "smf_security(7), solaris.smf.modify")
-def test_solaris_smf_modify_lets_change_everything(host: Target, service: Make, user: str) -> None:
+def test_solaris_smf_modify_allows_every_change(host: Target, service: Make, user: str) -> None:
     name = service(QUIET)
-    give(host, user, "solaris.smf.modify")
+    grant_authorisations(host, user, "solaris.smf.modify")
     host.do(as_user(user, f"svccfg -s {fmri(name)} addpg config application"))
     host.do(as_user(user, f"svcadm disable {fmri(name)}"))
     host.reaches(name, "disabled")
 
 
 @row("RIGHTS-MODIFY-02", "smf_security(7), solaris.smf.modify.application")
-def test_a_right_for_a_type_of_group_is_for_that_type(host: Target, service: Make, user: str) -> None:
+def test_authorisation_for_a_property_group_type_covers_only_that_type(host: Target, service: Make, user: str) -> None:
     name = service(QUIET)
-    give(host, user, "solaris.smf.modify.application")
+    grant_authorisations(host, user, "solaris.smf.modify.application")
     host.do(as_user(user, f"svccfg -s {fmri(name)} addpg config application"))
     assert "Permission denied." in host.fails(as_user(user, f"svccfg -s {fmri(name)} addpg other framework"))
 
 
 @both
 @row("RIGHTS-VALUE-01", "smf_security(7), value_authorization")
-def test_value_authorization_lets_change_values_and_not_add_properties(host: Target, service: Make, user: str) -> None:
+def test_value_authorization_allows_changing_values_but_not_deleting_properties(
+    host: Target, service: Make, user: str
+) -> None:
     name = service(QUIET + group("config", word="old", value_authorization="solaris.smf.value.conf"))
-    give(host, user, "solaris.smf.value.conf")
+    grant_authorisations(host, user, "solaris.smf.value.conf")
     host.do(as_user(user, f"svccfg -s {PREFIX}{name} setprop config/word = new"))
     assert host.do(f"svcprop -c -p config/word {fmri(name)}") == "new\n"
     host.fails(as_user(user, f"svccfg -s {PREFIX}{name} delprop config/word"))
 
 
 @row("RIGHTS-VALUE-02", "svcadm.c, restarter_setup")
-def test_a_lasting_disable_takes_the_right_to_act_as_well(host: Target, service: Make, user: str) -> None:
+def test_persistent_disable_also_requires_the_action_authorization(host: Target, service: Make, user: str) -> None:
     name = service(
         QUIET
         + group(
@@ -120,16 +120,16 @@ def test_a_lasting_disable_takes_the_right_to_act_as_well(host: Target, service:
             action_authorization="solaris.smf.manage.conf",
         )
     )
-    give(host, user, "solaris.smf.value.conf")
+    grant_authorisations(host, user, "solaris.smf.value.conf")
     assert "Permission denied." in host.fails(as_user(user, f"svcadm disable {fmri(name)}"))
-    give(host, user, "solaris.smf.value.conf", "solaris.smf.manage.conf")
+    grant_authorisations(host, user, "solaris.smf.value.conf", "solaris.smf.manage.conf")
     host.do(as_user(user, f"svcadm disable {fmri(name)}"))
 
 
 @row("RIGHTS-MODIFY-03", "configd, rc_tx_commit")
-def test_the_right_to_framework_groups_does_not_cover_who_may_act(host: Target, service: Make, user: str) -> None:
+def test_modify_framework_does_not_allow_setting_action_authorization(host: Target, service: Make, user: str) -> None:
     name = service(QUIET)
-    give(host, user, "solaris.smf.modify.framework")
+    grant_authorisations(host, user, "solaris.smf.modify.framework")
     command = f"svccfg -s {fmri(name)} setprop general/action_authorization = astring: solaris.smf.manage.conf"
     assert "Permission denied." in host.fails(as_user(user, command))
 
@@ -138,7 +138,7 @@ def test_the_right_to_framework_groups_does_not_cover_who_may_act(host: Target, 
 def test_protected_values_are_not_shown(host: Target, service: Make, user: str) -> None:
     name = service(QUIET + group("secret", word="hidden", read_authorization="solaris.smf.read.conf"))
     assert "hidden" not in host.run(as_user(user, f"svcprop -p secret/word {fmri(name)}")).out
-    give(host, user, "solaris.smf.read.conf")
+    grant_authorisations(host, user, "solaris.smf.read.conf")
     assert host.do(as_user(user, f"svcprop -p secret/word {fmri(name)}")) == "hidden\n"
 
 
@@ -155,7 +155,7 @@ def test_the_profile_service_operator_may_restart(host: Target, service: Make, u
 
 @row("RIGHTS-AUTHS-01", "auths(1)")
 def test_auths_lists_what_was_given(host: Target, user: str) -> None:
-    give(host, user, "solaris.smf.manage.conf")
+    grant_authorisations(host, user, "solaris.smf.manage.conf")
     assert "solaris.smf.manage.conf" in host.do(f"auths {user}").replace("\n", ",").split(",")
 
 
@@ -203,7 +203,7 @@ def test_solaris_reads_fragments_directly(host: Target, user: str) -> None:
 
 @illumos
 @row("RIGHTS-USERMOD-01", "oamuser/user/funcs.c, change_key and check_auth; useradd(8), EXIT STATUS")
-def test_what_usermod_and_useradd_refuse(host: Target, user: str) -> None:
+def test_usermod_and_useradd_refuse_invalid_values(host: Target, user: str) -> None:
     assert "is not a valid authorization" in host.fails(f"usermod -A solaris.conf.none {user}", 3)
     assert "is not a valid authorization" in host.fails(f"usermod -A +solaris.smf.manage {user}", 3)
     assert "is not a valid profile name" in host.fails(f"usermod -P 'Conf None' {user}", 3)
@@ -230,7 +230,7 @@ BIND = "python3 -c \"import socket; socket.socket().bind(('127.0.0.1', 987))\""
 @both
 @row("RIGHTS-LOGIN-01", "unix_cred.c, pam_sm_setcred; project(5); user_attr(5), defaultpriv")
 def test_a_login_gives_the_limits_of_the_project_and_the_default_privileges(host: Target, user: str) -> None:
-    def logged_in(command: str) -> Said:
+    def logged_in(command: str) -> CommandOutput:
         return host.run(f"python3 - {user} {shlex.quote(command)}", LOG_IN)
 
     assert "Permission denied" in logged_in(BIND).err

@@ -21,14 +21,14 @@ def test_a_daemons_notice_is_in_messages_with_host_tag_and_id(host: Target) -> N
 
 @both
 @row("SYSLOG-LINE-02", "log(4D), the names of levels")
-def test_an_error_is_called_error(host: Target) -> None:
+def test_level_err_is_printed_as_error(host: Target) -> None:
     host.do("logger -p local3.err -t conf-err broken")
     host.until(rf"grep 'conf-err: \[ID [0-9]* local3.error\] broken' {MESSAGES}")
 
 
 @both
 @row("SYSLOG-CONF-01", "syslog.conf(5), *.err;kern.debug;daemon.notice;mail.crit")
-def test_what_is_less_urgent_is_not(host: Target) -> None:
+def test_messages_below_the_configured_level_are_not_logged(host: Target) -> None:
     host.do(
         "logger -p daemon.info -t conf-info quiet; logger -p user.notice -t conf-info quiet;"
         " logger -p daemon.notice -t conf-info loud"
@@ -39,7 +39,7 @@ def test_what_is_less_urgent_is_not(host: Target) -> None:
 
 @both
 @row("SYSLOG-SMF-01", "cmd/svc/startd/log.c, method.c")
-def test_svc_startd_tells_of_a_failed_method_and_of_maintenance(host: Target, service: Make) -> None:
+def test_svc_startd_logs_a_failed_method_and_maintenance(host: Target, service: Make) -> None:
     name = service(daemon(start="sh -c 'exit 96'"))
     host.reaches(name, "maintenance")
     failed = (

@@ -8,11 +8,11 @@ from conformance.target import PREFIX, QUIET, Make, Target, daemon, depends, dur
 BROKEN = method("start", "sh -c 'exit 95'") + method("stop", ":true") + duration("transient")
 
 
-def starts(host: Target, name: str) -> int:
+def count_starts(host: Target, name: str) -> int:
     return host.log(name).count("Executing start method")
 
 
-def settled(host: Target, *names: str) -> None:
+def wait_until_settled(host: Target, *names: str) -> None:
     """Wait until none of these instances is in transition."""
     for name in names:
         host.until(f'[ "`svcprop -p restarter/next_state {fmri(name)}`" = none ]')
@@ -27,7 +27,7 @@ def needs(*names: str, grouping: str = "require_all", restart_on: str = "none") 
 
 @both
 @row("DEPEND-ALL-01", "smf(7), require_all")
-def test_require_all_waits_for_every_one(host: Target, service: Make) -> None:
+def test_require_all_waits_for_every_instance(host: Target, service: Make) -> None:
     one = service(QUIET)
     two = service(QUIET)
     host.do(f"svcadm disable {fmri(two)}")
@@ -39,7 +39,7 @@ def test_require_all_waits_for_every_one(host: Target, service: Make) -> None:
 
 
 @row("DEPEND-ALL-02", "graph.c, require_all of a degraded instance")
-def test_a_degraded_instance_satisfies_like_one_online(host: Target, service: Make) -> None:
+def test_degraded_instance_satisfies_a_dependency(host: Target, service: Make) -> None:
     one = service(QUIET.replace(":true", "sh -c 'exit 97'", 1))
     host.reaches(one, "degraded")
     host.reaches(service(needs(one) + QUIET), "online")
@@ -62,7 +62,7 @@ def test_a_service_is_satisfied_by_any_of_its_instances(host: Target, service: M
 
 @both
 @row("DEPEND-ANY-01", "smf(7), require_any")
-def test_require_any_is_content_with_one(host: Target, service: Make) -> None:
+def test_require_any_is_satisfied_by_one_instance(host: Target, service: Make) -> None:
     one = service(QUIET)
     host.reaches(service(needs("ghost", one, grouping="require_any") + QUIET), "online")
 
@@ -73,14 +73,14 @@ def test_an_empty_require_any_is_satisfied(host: Target, service: Make) -> None:
 
 
 @row("DEPEND-ANY-03", "graph.c require_any_satisfied")
-def test_require_any_without_anybody_waits(host: Target, service: Make) -> None:
+def test_require_any_of_absent_instances_waits(host: Target, service: Make) -> None:
     host.reaches(service(needs("ghost", "phantom", grouping="require_any") + QUIET), "offline")
 
 
 @both
 @row("DEPEND-OPTIONAL-01", "graph.c optional_all_satisfied")
 @pytest.mark.parametrize("why", ["absent", "disabled", "maintenance", "hopeless"])
-def test_optional_all_does_not_wait_for_one_that_cannot_come(host: Target, service: Make, why: str) -> None:
+def test_optional_all_does_not_wait_for_an_instance_that_cannot_start(host: Target, service: Make, why: str) -> None:
     if why == "absent":
         other = "ghost"
     elif why == "maintenance":
@@ -97,7 +97,7 @@ def test_optional_all_does_not_wait_for_one_that_cannot_come(host: Target, servi
 
 
 @row("DEPEND-OPTIONAL-02", "graph.c optional_all_satisfied")
-def test_optional_all_waits_for_one_that_is_starting(host: Target, service: Make) -> None:
+def test_optional_all_waits_for_a_starting_instance(host: Target, service: Make) -> None:
     at = folder("optional2")
     slow = method("start", f"sh -c 'while [ ! -f {at} ]; do sleep 0.1; done'") + method("stop", ":true")
     other = service(slow + duration("transient"))
@@ -111,7 +111,7 @@ def test_optional_all_waits_for_one_that_is_starting(host: Target, service: Make
 
 @both
 @row("DEPEND-EXCLUDE-01", "smf(7), exclude_all")
-def test_exclude_all_keeps_it_down_while_the_other_runs(host: Target, service: Make) -> None:
+def test_exclude_all_blocks_the_start_while_the_excluded_instance_runs(host: Target, service: Make) -> None:
     other = service(QUIET)
     host.reaches(other, "online")
     name = service(needs(other, grouping="exclude_all") + QUIET)
@@ -122,7 +122,9 @@ def test_exclude_all_keeps_it_down_while_the_other_runs(host: Target, service: M
 
 @row("DEPEND-EXCLUDE-02", "graph.c exclude_all_satisfied")
 @pytest.mark.parametrize("state", ["absent", "maintenance"])
-def test_exclude_all_is_satisfied_by_what_is_absent_or_in_maintenance(host: Target, service: Make, state: str) -> None:
+def test_exclude_all_is_satisfied_by_an_absent_instance_or_one_in_maintenance(
+    host: Target, service: Make, state: str
+) -> None:
     other = "ghost"
     if state == "maintenance":
         other = service(BROKEN)
@@ -132,7 +134,7 @@ def test_exclude_all_is_satisfied_by_what_is_absent_or_in_maintenance(host: Targ
 
 @both
 @row("DEPEND-FILE-01", "smf(7), file dependencies")
-def test_a_file_counts_when_something_asks_for_it(host: Target, service: Make) -> None:
+def test_file_dependency_is_checked_only_when_the_instance_is_evaluated(host: Target, service: Make) -> None:
     at = folder("file1")
     name = service(depends("file", f"file://localhost{at}", kind="path") + QUIET)
     host.reaches(name, "offline")
@@ -144,7 +146,7 @@ def test_a_file_counts_when_something_asks_for_it(host: Target, service: Make) -
 
 
 @row("DEPEND-FILE-02", "graph.c file_ready")
-def test_exclude_all_of_a_file_wants_it_absent(host: Target, service: Make) -> None:
+def test_exclude_all_of_a_file_requires_its_absence(host: Target, service: Make) -> None:
     at = folder("file2")
     host.do(f"touch {at}")
     name = service(depends("file", f"file://localhost{at}", grouping="exclude_all", kind="path") + QUIET)
@@ -170,7 +172,7 @@ def test_an_excluded_file_stops_nothing_and_prevents_a_restart(host: Target, ser
 
 @both
 @row("DEPEND-CYCLE-01", "graph.c, dependency cycles")
-def test_who_closes_a_cycle_goes_to_maintenance(host: Target, service: Make) -> None:
+def test_instance_that_closes_a_cycle_goes_to_maintenance(host: Target, service: Make) -> None:
     two = f"{service(QUIET)}x"
     one = service(needs(two) + QUIET)
     service(needs(one) + QUIET, two)
@@ -179,7 +181,7 @@ def test_who_closes_a_cycle_goes_to_maintenance(host: Target, service: Make) -> 
 
 
 @row("DEPEND-CYCLE-02", "graph.c, exclude_all makes no cycle")
-def test_two_that_exclude_each_other_are_no_cycle(host: Target, service: Make) -> None:
+def test_mutual_exclusion_is_not_a_cycle(host: Target, service: Make) -> None:
     two = f"{service(QUIET)}x"
     one = service(needs(two, grouping="exclude_all") + QUIET)
     host.reaches(one, "online")
@@ -188,7 +190,7 @@ def test_two_that_exclude_each_other_are_no_cycle(host: Target, service: Make) -
 
 
 @row("DEPEND-INVALID-01", "graph.c, invalid_dependency")
-def test_a_grouping_that_is_none_is_maintenance(host: Target, service: Make) -> None:
+def test_unknown_grouping_leads_to_maintenance(host: Target, service: Make) -> None:
     name = service(QUIET)
     lines = [
         "addpg bad dependency",
@@ -222,7 +224,7 @@ def stop_provider(host: Target, name: str, cause: str) -> None:
     host.reaches(name, "online")
 
 
-REACH = {
+STOPPED_BY = {
     "none": [],
     "error": ["signal", "core"],
     "restart": ["signal", "core", "exit", "restart"],
@@ -232,21 +234,21 @@ REACH = {
 
 @row("DEPEND-RESTART-01", "smf(7), restart_on; graph.c propagate_stop")
 @pytest.mark.parametrize("cause", ["signal", "core", "exit", "restart", "refresh"])
-def test_each_cause_restarts_the_dependents_that_asked_for_it(host: Target, service: Make, cause: str) -> None:
+def test_dependents_restart_according_to_restart_on(host: Target, service: Make, cause: str) -> None:
     one = f"{service(QUIET)}p"
     until_told = f"sh -c 'rm -f {folder(one)}; until test -f {folder(one)}; do sleep 0.1; done'"
     service(daemon().replace("sleep 100000", until_told), one)
     host.reaches(one, "online")
-    names = {on: service(needs(one, restart_on=on) + daemon()) for on in REACH}
+    names = {on: service(needs(one, restart_on=on) + daemon()) for on in STOPPED_BY}
     for name in names.values():
         host.reaches(name, "online")
     stop_provider(host, one, cause)
-    expected = {on: 2 if cause in reach else 1 for on, reach in REACH.items()}
+    expected = {on: 2 if cause in reach else 1 for on, reach in STOPPED_BY.items()}
     for on, name in names.items():
         if expected[on] == 2:
             host.until(f"[ `grep -c 'Executing start' \\`svcs -L {fmri(name)}\\`` -eq 2 ]")
         host.reaches(name, "online")
-    assert {on: starts(host, name) for on, name in names.items()} == expected
+    assert {on: count_starts(host, name) for on, name in names.items()} == expected
     host.do(f"rm -f {folder(one)}")
 
 
@@ -279,17 +281,17 @@ def test_a_disable_leaves_dependents_with_none_or_error_up(host: Target, service
     host.reaches(name, "offline")
 
 
-def gated(name: str, gate: object) -> str:
+def gated_service(name: str, gate: object) -> str:
     """Return a transient service whose start or stop method waits for the file `gate`, and then removes it."""
     waits = f"sh -c 'until test -f {gate}; do sleep 0.1; done; rm {gate}'"
     return "".join(method(one, waits if one == name else ":true") for one in ("start", "stop")) + duration("transient")
 
 
-def shown(host: Target, name: str, state: str) -> None:
+def wait_for_listed_state(host: Target, name: str, state: str) -> None:
     host.until(f'[ "`svcs -Ho state {fmri(name)}`" = "{state}" ]')
 
 
-def started(host: Target, name: str, times: int) -> None:
+def wait_for_starts(host: Target, name: str, times: int) -> None:
     host.until(f"[ `grep -c 'Executing start' \\`svcs -L {fmri(name)}\\`` -ge {times} ]")
     host.reaches(name, "online")
 
@@ -299,8 +301,8 @@ def started(host: Target, name: str, times: int) -> None:
 def test_a_disable_neither_waits_for_a_dependent_that_starts_nor_stops_it(host: Target, service: Make) -> None:
     gate = folder("starting")
     one = service(QUIET)
-    name = service(needs(one, restart_on="restart") + gated("start", gate))
-    shown(host, name, "offline*")
+    name = service(needs(one, restart_on="restart") + gated_service("start", gate))
+    wait_for_listed_state(host, name, "offline*")
     host.do(f"svcadm disable -t {fmri(one)}")
     host.reaches(one, "disabled")
     assert host.state(name) == "offline*"
@@ -310,27 +312,27 @@ def test_a_disable_neither_waits_for_a_dependent_that_starts_nor_stops_it(host: 
 
 @illumos
 @row("DEPEND-DISABLE-04", "graph.c graph_enable_by_vertex")
-def test_an_enable_does_not_call_off_a_disable_that_waits_for_a_dependent(host: Target, service: Make) -> None:
+def test_enable_does_not_cancel_a_disable_that_waits_for_a_dependent(host: Target, service: Make) -> None:
     gate = folder("stopping")
     one = service(QUIET)
-    name = service(needs(one, restart_on="restart") + gated("stop", gate))
+    name = service(needs(one, restart_on="restart") + gated_service("stop", gate))
     host.reaches(name, "online")
     host.do(f"svcadm disable -t {fmri(one)}")
-    shown(host, name, "online*")
+    wait_for_listed_state(host, name, "online*")
     host.do(f"svcadm enable -t {fmri(one)}; touch {gate}")
-    started(host, one, 2)
-    started(host, name, 2)
+    wait_for_starts(host, one, 2)
+    wait_for_starts(host, name, 2)
     assert "Stopping because service disabled." in host.log(one)
     host.do(f"touch {gate}; svcadm disable -s {fmri(name)}")
 
 
 @illumos
 @row("DEPEND-DISABLE-05", "graph.c offline_subtree_leaves")
-def test_a_disable_leaves_no_maintenance_if_a_dependent_has_to_stop_first(host: Target, service: Make) -> None:
+def test_disable_does_not_end_maintenance_if_a_dependent_must_stop_first(host: Target, service: Make) -> None:
     gate = folder("dropped")
     one = service(QUIET)
-    name = service(needs(one, restart_on="restart") + gated("start", gate))
-    shown(host, name, "offline*")
+    name = service(needs(one, restart_on="restart") + gated_service("start", gate))
+    wait_for_listed_state(host, name, "offline*")
     host.do(f"svcadm mark maintenance {fmri(one)}")
     host.reaches(one, "maintenance")
     host.do(f"touch {gate}")
@@ -344,7 +346,7 @@ def test_a_disable_leaves_no_maintenance_if_a_dependent_has_to_stop_first(host: 
 
 @illumos
 @row("DEPEND-RESTART-02", "graph.c propagate_start; transition.c gt_enter_offline")
-def test_any_change_of_a_needed_instance_restarts_what_runs_on_it(host: Target, service: Make) -> None:
+def test_any_state_change_of_a_dependency_restarts_its_dependents(host: Target, service: Make) -> None:
     one = service(QUIET)
     late = service(QUIET)
     host.do(f"svcadm disable -s {fmri(late)}")
@@ -353,15 +355,15 @@ def test_any_change_of_a_needed_instance_restarts_what_runs_on_it(host: Target, 
     )
     for dependent in (name, calm):
         host.reaches(dependent, "online")
-    before = starts(host, name)
+    before = count_starts(host, name)
     host.do(f"svcadm enable -s {fmri(late)}")
-    started(host, name, before + 1)
-    assert starts(host, calm) == 1
+    wait_for_starts(host, name, before + 1)
+    assert count_starts(host, calm) == 1
 
 
 @illumos
 @row("DEPEND-EXCLUDE-03", "graph.c propagate_start, DEPGRP_EXCLUDE_ALL")
-def test_it_stops_as_soon_as_what_it_excludes_is_enabled_though_that_cannot_start(host: Target, service: Make) -> None:
+def test_instance_stops_when_an_excluded_one_is_enabled_even_if_that_cannot_start(host: Target, service: Make) -> None:
     other = service(needs("ghost") + QUIET)
     host.do(f"svcadm disable -s {fmri(other)}")
     name = service(needs(other, grouping="exclude_all") + QUIET)
@@ -392,26 +394,26 @@ def test_a_mark_by_an_administrator_is_no_error_for_dependents(host: Target, ser
 
 
 @row("DEPEND-ANY-04", "graph.c propagate_stop, require_any")
-def test_with_require_any_it_restarts_on_the_other_provider(host: Target, service: Make) -> None:
+def test_require_any_dependent_restarts_on_the_other_provider(host: Target, service: Make) -> None:
     one = service(daemon())
     two = service(daemon())
     name = service(needs(one, two, grouping="require_any", restart_on="restart") + daemon())
     host.reaches(one, "online")
     host.reaches(two, "online")
     host.reaches(name, "online")
-    before = starts(host, name)
+    before = count_starts(host, name)
     host.do(f"svcadm disable {fmri(one)}")
     host.until(f"[ `grep -c 'Executing start' \\`svcs -L {fmri(name)}\\`` -gt {before} ]")
     host.reaches(name, "online")
 
 
 @row("DEPEND-OPTIONAL-03", "graph.c, optional_all with restart")
-def test_with_optional_all_it_goes_down_with_the_other_and_comes_back_without(host: Target, service: Make) -> None:
+def test_optional_all_dependent_restarts_without_a_disabled_provider(host: Target, service: Make) -> None:
     one = service(daemon())
     name = service(needs(one, grouping="optional_all", restart_on="restart") + daemon())
     host.reaches(one, "online")
     host.reaches(name, "online")
-    before = starts(host, name)
+    before = count_starts(host, name)
     host.do(f"svcadm disable {fmri(one)}")
     host.until(f"[ `grep -c 'Executing start' \\`svcs -L {fmri(name)}\\`` -gt {before} ]")
     host.reaches(name, "online")
@@ -420,7 +422,7 @@ def test_with_optional_all_it_goes_down_with_the_other_and_comes_back_without(ho
 
 @both
 @row("DEPEND-DELETE-01", "svccfg(8), delete -f; graph.c")
-def test_a_deleted_provider_restarts_its_dependents_and_its_processes_live_on(host: Target, service: Make) -> None:
+def test_deleting_a_provider_stops_its_dependents_and_leaves_its_processes(host: Target, service: Make) -> None:
     one = service(daemon())
     name = service(needs(one, restart_on="restart") + daemon())
     host.reaches(name, "online")
@@ -432,7 +434,7 @@ def test_a_deleted_provider_restarts_its_dependents_and_its_processes_live_on(ho
 
 
 @row("DEPEND-ORDER-01", "graph.c, start order")
-def test_dependents_start_after_what_they_need_even_when_all_are_enabled_at_once(host: Target, service: Make) -> None:
+def test_instances_enabled_together_start_in_dependency_order(host: Target, service: Make) -> None:
     at = folder("started")
     noted = method("start", f"sh -c 'echo %s >>{at}'") + method("stop", ":true") + duration("transient")
     chain: list[str] = []

@@ -14,14 +14,14 @@ def needs(*names: str, grouping: str = "require_all") -> str:
     return depends("needs", *(fmri(n) for n in names), grouping=grouping)
 
 
-def reason(host: Target, name: str) -> str:
+def read_reason(host: Target, name: str) -> str:
     """Return the text after "Reason: ", followed by the message code."""
     lines = host.do(f"svcs -x {fmri(name)}").splitlines()
     at = next(n for n, line in enumerate(lines) if line.startswith("Reason: "))
     return f"{lines[at][8:]} {lines[at + 1].rsplit('/', 1)[1]}"
 
 
-def stopped(host: Target, service: Make) -> str:
+def create_disabled_service(host: Target, service: Make) -> str:
     name = service(QUIET)
     host.do(f"svcadm disable {fmri(name)}")
     host.reaches(name, "disabled")
@@ -30,7 +30,7 @@ def stopped(host: Target, service: Make) -> str:
 
 @both
 @row("EXPLAIN-FORM-01", "explain.c, print_service")
-def test_a_paragraph_has_its_lines_in_this_order(host: Target, service: Make) -> None:
+def test_explanation_lines_are_in_order(host: Target, service: Make) -> None:
     name = service(transient("sh -c 'exit 96'"))
     host.reaches(name, "maintenance")
     lines = host.do(f"svcs -x {fmri(name)}").splitlines()
@@ -46,7 +46,7 @@ def test_a_paragraph_has_its_lines_in_this_order(host: Target, service: Make) ->
 
 
 @row("EXPLAIN-FORM-02", "explain.c, print_manpage")
-def test_manual_pages_are_named_short_and_with_v_as_a_command(host: Target, service: Make) -> None:
+def test_manual_pages_are_listed_by_name_and_with_v_as_commands(host: Target, service: Make) -> None:
     assert "   See: svc.startd(8)\n" in host.do("svcs -x svc:/system/svc/restarter:default").replace("(1M)", "(8)")
     assert "   See: man -M /usr/share/man -s 8 svc.startd\n" in host.do(
         "svcs -xv svc:/system/svc/restarter:default"
@@ -55,7 +55,7 @@ def test_manual_pages_are_named_short_and_with_v_as_a_command(host: Target, serv
 
 @row("EXPLAIN-USAGE-01", "svcs.c, -x")
 @pytest.mark.parametrize("options", ["-xH", "-x -o state", "-xp", "-xl", "-xa"])
-def test_x_refuses_what_is_for_tables(host: Target, options: str) -> None:
+def test_x_refuses_table_options(host: Target, options: str) -> None:
     host.fails(f"svcs {options}", 2)
 
 
@@ -73,14 +73,14 @@ def test_x_refuses_what_is_for_tables(host: Target, options: str) -> None:
         ("kill -9 $$", "Start method failed repeatedly, last died on Killed (9). SMF-8000-KS"),
     ],
 )
-def test_a_failed_start_is_told_by_its_status(host: Target, service: Make, start: str, expected: str) -> None:
+def test_reason_of_a_failed_start_names_its_status(host: Target, service: Make, start: str, expected: str) -> None:
     name = service(transient(f"sh -c '{start}'"))
     host.reaches(name, "maintenance")
-    assert reason(host, name) == expected
+    assert read_reason(host, name) == expected
 
 
 @row("EXPLAIN-MAINT-02", "explain.c, print_method_failure, other methods")
-def test_a_failed_refresh_is_a_method_that_failed(host: Target, service: Make) -> None:
+def test_failed_refresh_is_reported_as_a_failed_method(host: Target, service: Make) -> None:
     for text, expected in (
         ("exit 95", "Method failed. SMF-8000-8Q"),
         ("exit 1", "Method failed repeatedly. SMF-8000-8Q"),
@@ -89,33 +89,33 @@ def test_a_failed_refresh_is_a_method_that_failed(host: Target, service: Make) -
         host.reaches(name, "online")
         host.do(f"svcadm refresh {fmri(name)}")
         host.reaches(name, "maintenance")
-        assert reason(host, name) == expected
+        assert read_reason(host, name) == expected
 
 
 @both
 @row("EXPLAIN-MAINT-03", "explain.c, service_request")
-def test_a_mark_without_a_terminal_is_told_as_another_services(host: Target, service: Make) -> None:
+def test_mark_without_a_terminal_is_reported_as_a_service_request(host: Target, service: Make) -> None:
     name = service(QUIET)
     host.reaches(name, "online")
     host.do(f"svcadm mark maintenance {fmri(name)}")
     host.reaches(name, "maintenance")
-    assert reason(host, name) == "Maintenance requested by another service. SMF-8000-R4"
+    assert read_reason(host, name) == "Maintenance requested by another service. SMF-8000-R4"
 
 
 @row("EXPLAIN-MAINT-04", "explain.c, restarting_too_quickly")
-def test_restarting_too_quickly_is_said(host: Target, service: Make) -> None:
+def test_restarting_too_quickly_is_reported(host: Target, service: Make) -> None:
     name = service(daemon().replace("sleep 100000", "sleep 0.02"))
     host.reaches(name, "maintenance")
-    assert reason(host, name) == "Restarting too quickly. SMF-8000-L5"
+    assert read_reason(host, name) == "Restarting too quickly. SMF-8000-L5"
 
 
 @row("EXPLAIN-MAINT-05", "explain.c, dependency_cycle")
-def test_who_completes_a_cycle_is_said(host: Target, service: Make) -> None:
+def test_dependency_cycle_is_reported(host: Target, service: Make) -> None:
     two = f"{service(QUIET)}x"
     one = service(needs(two) + QUIET)
     service(needs(one) + QUIET, two)
     host.reaches(two, "maintenance")
-    assert reason(host, two) == "Completes a dependency cycle. SMF-8000-HP"
+    assert read_reason(host, two) == "Completes a dependency cycle. SMF-8000-HP"
 
 
 # ---- disabled, degraded, starting
@@ -123,12 +123,12 @@ def test_who_completes_a_cycle_is_said(host: Target, service: Make) -> None:
 
 @both
 @row("EXPLAIN-DISABLED-01", "explain.c, disabled")
-def test_disabled_for_good_and_for_now_are_told_apart(host: Target, service: Make) -> None:
-    name = stopped(host, service)
-    assert reason(host, name) == "Disabled by an administrator. SMF-8000-05"
+def test_persistent_and_temporary_disable_have_different_reasons(host: Target, service: Make) -> None:
+    name = create_disabled_service(host, service)
+    assert read_reason(host, name) == "Disabled by an administrator. SMF-8000-05"
     host.do(f"svcadm enable {fmri(name)}; svcadm disable -t {fmri(name)}")
     host.reaches(name, "disabled")
-    assert reason(host, name) == "Temporarily disabled by an administrator. SMF-8000-1S"
+    assert read_reason(host, name) == "Temporarily disabled by an administrator. SMF-8000-1S"
 
 
 @illumos
@@ -138,7 +138,7 @@ def test_the_comment_of_a_temporary_disable_is_shown(host: Target, service: Make
     host.reaches(name, "online")
     host.do(f"svcadm disable -t -c 'for a test' {fmri(name)}")
     host.reaches(name, "disabled")
-    assert reason(host, name) == "Temporarily disabled by an administrator: for a test SMF-8000-1S"
+    assert read_reason(host, name) == "Temporarily disabled by an administrator: for a test SMF-8000-1S"
 
 
 @row("EXPLAIN-DEGRADED-01", "explain.c, degraded")
@@ -147,23 +147,23 @@ def test_a_degraded_instance_has_a_reason_and_no_impact(host: Target, service: M
     host.reaches(name, "online")
     host.do(f"svcadm mark degraded {fmri(name)}")
     host.reaches(name, "degraded")
-    assert reason(host, name) == "Degraded by an administrator. SMF-8000-DX"
+    assert read_reason(host, name) == "Degraded by an administrator. SMF-8000-DX"
     assert "Impact: None.\n" in host.do(f"svcs -x {fmri(name)}")
 
 
 @row("EXPLAIN-STARTING-01", "explain.c, offline in transition")
-def test_a_running_start_method_is_said(host: Target, service: Make) -> None:
+def test_running_start_method_is_reported(host: Target, service: Make) -> None:
     name = service(method("start", "sleep 1000") + method("stop", ":true"))
     host.until(f'[ "`svcs -Ho state {fmri(name)}`" = "offline*" ]')
-    assert reason(host, name) == "Start method is running. SMF-8000-C4"
+    assert read_reason(host, name) == "Start method is running. SMF-8000-C4"
     host.do(f"kill -9 `svcs -Hp {fmri(name)} | sed 1d | awk '{{ print $2 }}'`")
 
 
 @both
 @row("EXPLAIN-RESTARTER-01", "explain.c, uninitialized")
-def test_a_restarter_that_is_not_there_is_said(host: Target, service: Make) -> None:
+def test_absent_restarter_is_reported(host: Target, service: Make) -> None:
     name = service(f"<restarter><service_fmri value='svc:/{PREFIX}ghost:default'/></restarter>" + QUIET)
-    assert reason(host, name) == f'Restarter "svc:/{PREFIX}ghost:default" does not exist. SMF-8000-3P'
+    assert read_reason(host, name) == f'Restarter "svc:/{PREFIX}ghost:default" does not exist. SMF-8000-3P'
 
 
 # ---- offline
@@ -173,20 +173,20 @@ def test_a_restarter_that_is_not_there_is_said(host: Target, service: Make) -> N
 @row("EXPLAIN-OFFLINE-01", "explain.c, baddeps")
 def test_an_absent_service_or_file_is_a_missing_dependency(host: Target, service: Make) -> None:
     name = service(needs("ghost") + QUIET)
-    assert reason(host, name) == f"Dependency {fmri('ghost')} is absent. SMF-8000-E2"
+    assert read_reason(host, name) == f"Dependency {fmri('ghost')} is absent. SMF-8000-E2"
     path = folder("ghostfile")
     other = service(depends("file", f"file://localhost{path}", kind="path") + QUIET)
-    assert reason(host, other) == f"Dependency file://localhost{path} is absent. SMF-8000-E2"
+    assert read_reason(host, other) == f"Dependency file://localhost{path} is absent. SMF-8000-E2"
 
 
 @both
 @row("EXPLAIN-OFFLINE-02", "explain.c, determine_summary")
 def test_the_end_of_the_chain_is_the_reason(host: Target, service: Make) -> None:
-    one = stopped(host, service)
+    one = create_disabled_service(host, service)
     two = service(needs(one) + QUIET)
     three = service(needs(two) + QUIET)
     host.reaches(three, "offline")
-    assert reason(host, three) == f"Service {fmri(one)} is disabled. SMF-8000-GE"
+    assert read_reason(host, three) == f"Service {fmri(one)} is disabled. SMF-8000-GE"
 
 
 @row("EXPLAIN-OFFLINE-03", "explain.c, determine_summary, maintenance")
@@ -205,13 +205,13 @@ def test_an_excluded_service_that_runs_is_the_reason(host: Target, service: Make
     host.reaches(one, "online")
     two = service(needs(one, grouping="exclude_all") + QUIET)
     host.reaches(two, "offline")
-    assert reason(host, two) == f"Service {fmri(one)} is running. SMF-8000-FJ"
+    assert read_reason(host, two) == f"Service {fmri(one)} is running. SMF-8000-FJ"
 
 
 @row("EXPLAIN-OFFLINE-05", "explain.c, require_any")
 def test_all_members_of_a_require_any_are_reasons(host: Target, service: Make) -> None:
-    one = stopped(host, service)
-    two = stopped(host, service)
+    one = create_disabled_service(host, service)
+    two = create_disabled_service(host, service)
     name = service(needs(one, two, grouping="require_any") + QUIET)
     host.reaches(name, "offline")
     out = host.do(f"svcs -x {fmri(name)}")
@@ -221,7 +221,7 @@ def test_all_members_of_a_require_any_are_reasons(host: Target, service: Make) -
 @both
 @row("EXPLAIN-PATH-01", "explain.c, Path")
 def test_v_shows_the_path_to_the_cause(host: Target, service: Make) -> None:
-    one = stopped(host, service)
+    one = create_disabled_service(host, service)
     two = service(needs(one) + QUIET)
     three = service(needs(two) + QUIET)
     host.reaches(three, "offline")
@@ -235,8 +235,8 @@ def test_v_shows_the_path_to_the_cause(host: Target, service: Make) -> None:
 
 @both
 @row("EXPLAIN-IMPACT-01", "explain.c, determine_impact")
-def test_impact_counts_all_that_wait_and_v_lists_them(host: Target, service: Make) -> None:
-    one = stopped(host, service)
+def test_impact_counts_all_blocked_dependents_and_v_lists_them(host: Target, service: Make) -> None:
+    one = create_disabled_service(host, service)
     two = service(needs(one) + QUIET)
     assert "Impact: 1 dependent service is not running.  (Use -v for list.)\n" in host.do(f"svcs -x {fmri(one)}")
     three = service(needs(two) + QUIET)
@@ -249,9 +249,9 @@ def test_impact_counts_all_that_wait_and_v_lists_them(host: Target, service: Mak
 
 @both
 @row("EXPLAIN-CAUSES-01", "explain.c, g_causes")
-def test_without_operands_only_causes_are_told(host: Target, service: Make) -> None:
-    blocking = stopped(host, service)
-    idle = stopped(host, service)
+def test_without_operands_only_root_causes_are_listed(host: Target, service: Make) -> None:
+    blocking = create_disabled_service(host, service)
+    idle = create_disabled_service(host, service)
     waiting = service(needs(blocking) + QUIET)
     host.reaches(waiting, "offline")
     out = host.do("svcs -x")
@@ -260,9 +260,9 @@ def test_without_operands_only_causes_are_told(host: Target, service: Make) -> N
 
 
 @row("EXPLAIN-CAUSES-02", "explain.c, impact_compar")
-def test_the_cause_with_most_impact_is_told_first(host: Target, service: Make) -> None:
-    small = stopped(host, service)
-    big = stopped(host, service)
+def test_cause_with_most_impact_is_listed_first(host: Target, service: Make) -> None:
+    small = create_disabled_service(host, service)
+    big = create_disabled_service(host, service)
     for on in (small, big, big):
         host.reaches(service(needs(on) + QUIET), "offline")
     out = host.do("svcs -x")
@@ -271,15 +271,17 @@ def test_the_cause_with_most_impact_is_told_first(host: Target, service: Make) -
 
 @illumos
 @row("EXPLAIN-ZONE-01", "explain.c, Zone")
-def test_with_z_the_zone_is_told(host: Target, service: Make) -> None:
-    name = stopped(host, service)
+def test_capital_z_prints_the_zone(host: Target, service: Make) -> None:
+    name = create_disabled_service(host, service)
     assert f"{fmri(name)} (conformance {name})\n  Zone: global\n" in host.do(f"svcs -xZ {fmri(name)}")
 
 
 @solaris
 @row("EXPLAIN-MESSAGE-01", "Solaris 11.4 messages")
-def test_messages_of_solaris_are_oracles(host: Target, service: Make) -> None:
-    assert "   See: http://support.oracle.com/msg/SMF-8000-05\n" in host.do(f"svcs -x {fmri(stopped(host, service))}")
+def test_solaris_links_to_oracle_messages(host: Target, service: Make) -> None:
+    assert "   See: http://support.oracle.com/msg/SMF-8000-05\n" in host.do(
+        f"svcs -x {fmri(create_disabled_service(host, service))}"
+    )
 
 
 @both
@@ -305,7 +307,7 @@ def test_x_counts_the_dependents_that_are_not_running(host: Target, service: Mak
 
 
 @row("SVCS-X-03", "explain.c, reasons")
-def test_x_of_what_an_administrator_disabled(host: Target, service: Make) -> None:
+def test_x_reports_an_administrative_disable(host: Target, service: Make) -> None:
     name = service(daemon())
     host.do(f"svcadm disable {fmri(name)}")
     host.reaches(name, "disabled")
@@ -316,7 +318,7 @@ def test_x_of_what_an_administrator_disabled(host: Target, service: Make) -> Non
 
 
 @row("SVCS-X-04", "explain.c, impact")
-def test_x_of_what_runs_has_no_impact(host: Target, service: Make) -> None:
+def test_x_of_an_online_instance_shows_no_impact(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
     output = host.do(f"svcs -x {fmri(name)}")

@@ -1,7 +1,7 @@
 """The libraries that methods include: smf_include.sh and its Python equivalent (smf_method(7))."""
 
 from conformance.rows import both, illumos, row, solaris
-from conformance.smf.test_methods import said, transient
+from conformance.smf.test_methods import read_method_output, transient
 from conformance.target import Make, Target, fmri, method
 
 # ---- smf_include.sh
@@ -20,14 +20,14 @@ def test_the_shell_library_has_its_functions_and_constants(host: Target) -> None
 
 
 @row("METHOD-INCLUDE-02", "smf_include.sh, smf_clear_env")
-def test_smf_clear_env_takes_the_variables_away(host: Target, service: Make) -> None:
+def test_smf_clear_env_unsets_the_variables(host: Target, service: Make) -> None:
     name = service(transient("sh -c '. /lib/svc/share/smf_include.sh; smf_clear_env; env | grep ^SMF_[FMRZ]; exit 0'"))
     host.reaches(name, "online")
-    assert not [line for line in said(host, name) if line.startswith(("SMF_FMRI", "SMF_METHOD"))]
+    assert not [line for line in read_method_output(host, name) if line.startswith(("SMF_FMRI", "SMF_METHOD"))]
 
 
 @row("METHOD-INCLUDE-03", "smf_include.sh, smf_kill_contract")
-def test_smf_kill_contract_says_a_bad_contract_and_a_time_out(host: Target, service: Make) -> None:
+def test_smf_kill_contract_reports_an_invalid_contract_and_a_timeout(host: Target, service: Make) -> None:
     include = ". /lib/svc/share/smf_include.sh; "
     host.fails(include + "smf_kill_contract ghost TERM 1 1", 1)
     name = service(method("start", "sh -c 'trap \"\" TERM; sleep 100000' &") + method("stop", ":kill -9"))

@@ -14,7 +14,7 @@ def aux(host: Target, name: str) -> str:
     return host.do(f"svcprop -p restarter/auxiliary_state {fmri(name)}").strip()
 
 
-def said(host: Target, name: str) -> list[str]:
+def read_method_output(host: Target, name: str) -> list[str]:
     """Return the lines that the methods themselves wrote to the log."""
     return [line for line in host.log(name).splitlines() if not line.startswith("[ ")]
 
@@ -24,10 +24,10 @@ def said(host: Target, name: str) -> list[str]:
 
 @both
 @row("METHOD-ENV-01", "smf_method(7), Environment Variables")
-def test_a_method_is_told_who_and_what_it_is(host: Target, service: Make) -> None:
+def test_method_gets_the_smf_environment_variables(host: Target, service: Make) -> None:
     name = service(transient("env"))
     host.reaches(name, "online")
-    lines = said(host, name)
+    lines = read_method_output(host, name)
     for line in (
         f"SMF_FMRI={fmri(name)}",
         "SMF_METHOD=start",
@@ -43,7 +43,7 @@ def test_a_method_gets_the_variables_of_etc_default_init_but_not_cmask(host: Tar
     name = service(transient("env"))
     host.reaches(name, "online")
     wanted = host.do("egrep '^(TZ|LANG)=' /etc/default/init | tr -d \"'\\\"\"").split()
-    lines = said(host, name)
+    lines = read_method_output(host, name)
     assert wanted and set(wanted) <= set(lines)
     assert not any(line.startswith("CMASK=") for line in lines)
 
@@ -53,13 +53,13 @@ def test_a_method_gets_the_variables_of_etc_default_init_but_not_cmask(host: Tar
 def test_input_is_empty_and_both_outputs_go_to_the_log(host: Target, service: Make) -> None:
     name = service(transient("sh -c 'cat; echo to-out; echo to-err >&2'"))
     host.reaches(name, "online")
-    assert said(host, name)[-2:] == ["to-out", "to-err"]
+    assert read_method_output(host, name)[-2:] == ["to-out", "to-err"]
     assert host.do(f"svcs -L {fmri(name)}") == f"/var/svc/log/site-conf-{name}:default.log\n"
 
 
 @both
 @row("METHOD-LOG-01", "startd/log.c, method.c")
-def test_the_log_tells_each_step_in_these_words(host: Target, service: Make) -> None:
+def test_log_records_each_step(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
     host.do(f"svcadm refresh {fmri(name)}")
@@ -82,7 +82,7 @@ def test_the_log_tells_each_step_in_these_words(host: Target, service: Make) -> 
 
 @both
 @row("METHOD-ABSENT-01", "method.c, LIBSCF_PGROUP_ABSENT")
-def test_an_absent_start_or_stop_is_said_and_counts_as_success(host: Target, service: Make) -> None:
+def test_absent_start_or_stop_method_is_logged_and_succeeds(host: Target, service: Make) -> None:
     name = service(duration("transient"))
     host.reaches(name, "online")
     host.do(f"svcadm disable {fmri(name)}")
@@ -126,7 +126,7 @@ def test_kill_takes_a_number(host: Target, service: Make) -> None:
 def test_tokens_for_the_restarter_method_service_instance_and_fmri(host: Target, service: Make) -> None:
     name = service(transient("echo %% %r %m %s %i %f"))
     host.reaches(name, "online")
-    assert said(host, name)[-1] == f"% svc.startd start site/conf-{name} default {fmri(name)}"
+    assert read_method_output(host, name)[-1] == f"% svc.startd start site/conf-{name} default {fmri(name)}"
 
 
 @row("METHOD-TOKEN-02", "smf_method(7), %{prop[:,]}")
@@ -137,25 +137,25 @@ def test_property_tokens_of_a_group_and_of_the_group_application(host: Target, s
         )
     )
     host.reaches(name, "online")
-    assert said(host, name)[-1] == "deep shallow"
+    assert read_method_output(host, name)[-1] == "deep shallow"
 
 
 @row("METHOD-TOKEN-03", "smf_method(7), %{prop[:,]}")
-def test_several_values_are_put_together_with_the_separator_that_the_token_names(host: Target, service: Make) -> None:
+def test_multiple_values_are_joined_with_the_separator_of_the_token(host: Target, service: Make) -> None:
     several = (
         "<property_group name='config' type='application'><property name='words' type='astring'><astring_list>"
         "<value_node value='a'/><value_node value='b'/></astring_list></property></property_group>"
     )
     name = service(transient("echo %{config/words} %{config/words,} %{config/words:}", more=several))
     host.reaches(name, "online")
-    assert said(host, name)[-1] == "a b a,b a:b"
+    assert read_method_output(host, name)[-1] == "a b a,b a:b"
 
 
 @row("METHOD-TOKEN-04", "smf_method(7), quoting")
 def test_values_are_quoted_for_the_shell(host: Target, service: Make) -> None:
     name = service(transient("echo %{config/odd}", more=group("config", odd="a  b;c&d|e<f>g'h\"i`j")))
     host.reaches(name, "online")
-    assert said(host, name)[-1] == "a  b;c&d|e<f>g'h\"i`j"
+    assert read_method_output(host, name)[-1] == "a  b;c&d|e<f>g'h\"i`j"
 
 
 @row("METHOD-TOKEN-05", "smf_method(7), %{property FMRI}")
@@ -163,11 +163,11 @@ def test_a_token_may_name_a_property_of_another_instance(host: Target, service: 
     other = service(transient(":true", more=group("config", word="afar")))
     name = service(transient(f"echo %{{{fmri(other)}/:properties/config/word}}"))
     host.reaches(name, "online")
-    assert said(host, name)[-1] == "afar"
+    assert read_method_output(host, name)[-1] == "afar"
 
 
 @row("METHOD-TOKEN-06", "expand.c, current values")
-def test_a_stop_method_may_use_the_contract_that_is_no_part_of_a_snapshot(host: Target, service: Make) -> None:
+def test_token_may_name_the_contract_which_is_in_no_snapshot(host: Target, service: Make) -> None:
     kill = "smf_kill_contract %{restarter/contract} TERM 1"
     name = service(daemon(stop=f"sh -c '. /lib/svc/share/smf_include.sh; {kill}'"))
     host.reaches(name, "online")
@@ -178,7 +178,7 @@ def test_a_stop_method_may_use_the_contract_that_is_no_part_of_a_snapshot(host: 
 @both
 @row("METHOD-TOKEN-07", "smf_method(7), invalid expansion")
 @pytest.mark.parametrize("token", ["%x", "%{config/ghost}", "%{ghost}"])
-def test_a_token_that_means_nothing_is_maintenance_at_once(host: Target, service: Make, token: str) -> None:
+def test_invalid_token_leads_to_maintenance_at_once(host: Target, service: Make, token: str) -> None:
     name = service(transient(f"echo {token}"))
     host.reaches(name, "maintenance")
     assert aux(host, name) == "method_failed"
@@ -191,7 +191,7 @@ def test_a_token_that_means_nothing_is_maintenance_at_once(host: Target, service
 @both
 @row("METHOD-EXIT-01", "smf_method(7), SMF_EXIT_ERR_FATAL, _CONFIG, _NOSMF, _PERM")
 @pytest.mark.parametrize("status", [95, 96, 99, 100])
-def test_these_statuses_are_maintenance_without_another_try(host: Target, service: Make, status: int) -> None:
+def test_fatal_exit_status_leads_to_maintenance_without_retry(host: Target, service: Make, status: int) -> None:
     name = service(transient(f"sh -c 'exit {status}'"))
     host.reaches(name, "maintenance")
     assert aux(host, name) == "method_failed"
@@ -219,7 +219,7 @@ def test_a_method_that_is_killed_has_failed_like_any_other(host: Target, service
 
 
 @row("METHOD-EXIT-04", "method.c update_fault_count")
-def test_a_success_forgets_the_failures_before(host: Target, service: Make) -> None:
+def test_success_resets_the_failure_count(host: Target, service: Make) -> None:
     at = folder("exit4")
     name = service(transient(f"sh -c 'echo x >>{at}; case `wc -l <{at} | tr -d \" \"` in 3|6) exit 0;; esac; exit 1'"))
     host.reaches(name, "online")
@@ -239,7 +239,7 @@ def test_94_is_success_without_a_daemon(host: Target, service: Make) -> None:
 
 @solaris
 @row("METHOD-EXIT-06", "Solaris 11.4 smf_method(7), exit statuses")
-def test_94_is_a_failure_where_nobody_defined_it(host: Target, service: Make) -> None:
+def test_94_is_a_failure_on_solaris(host: Target, service: Make) -> None:
     name = service(method("start", "sh -c 'exit 94'") + method("stop", ":kill"))
     host.reaches(name, "maintenance")
     assert aux(host, name) == "fault_threshold_reached"
@@ -270,7 +270,7 @@ def test_102_is_success_without_a_daemon_on_solaris(host: Target, service: Make)
 
 @illumos
 @row("METHOD-EXIT-10", "smf_method(7), exit statuses")
-def test_102_is_a_failure_where_nobody_defined_it(host: Target, service: Make) -> None:
+def test_102_is_a_failure_on_illumos(host: Target, service: Make) -> None:
     name = service(method("start", "sh -c 'exit 102'") + method("stop", ":kill"))
     host.reaches(name, "maintenance")
 
@@ -288,7 +288,7 @@ def test_a_failing_stop_is_tried_three_times_too(host: Target, service: Make) ->
 
 
 @row("METHOD-REFRESH-01", "method.c, refresh methods are retried")
-def test_a_failing_refresh_is_maintenance_in_the_end(host: Target, service: Make) -> None:
+def test_failing_refresh_leads_to_maintenance_after_three_attempts(host: Target, service: Make) -> None:
     name = service(daemon() + method("refresh", "sh -c 'exit 1'"))
     host.reaches(name, "online")
     host.do(f"svcadm refresh {fmri(name)}")
@@ -301,7 +301,7 @@ def test_a_failing_refresh_is_maintenance_in_the_end(host: Target, service: Make
 
 @both
 @row("METHOD-TIME-01", "restarter.c timeout_now")
-def test_a_start_past_its_time_is_killed_and_three_of_them_are_maintenance(host: Target, service: Make) -> None:
+def test_start_is_killed_at_its_timeout_and_three_timeouts_lead_to_maintenance(host: Target, service: Make) -> None:
     name = service(method("start", "sleep 1000", timeout_s=1) + method("stop", ":true"))
     host.reaches(name, "maintenance")
     log = host.log(name)
@@ -311,7 +311,7 @@ def test_a_start_past_its_time_is_killed_and_three_of_them_are_maintenance(host:
 
 @illumos
 @row("METHOD-TIME-02", "svc.startd(8), timeout_retry")
-def test_without_timeout_retry_the_first_is_maintenance(host: Target, service: Make) -> None:
+def test_without_timeout_retry_the_first_timeout_leads_to_maintenance(host: Target, service: Make) -> None:
     retry = (
         "<property_group name='startd' type='framework'>"
         "<propval name='timeout_retry' type='boolean' value='false'/></property_group>"
@@ -323,7 +323,7 @@ def test_without_timeout_retry_the_first_is_maintenance(host: Target, service: M
 
 @both
 @row("METHOD-TIME-03", "method.c, assured_kill")
-def test_a_daemon_that_ignores_the_stop_is_killed_and_that_is_maintenance(host: Target, service: Make) -> None:
+def test_daemon_that_ignores_the_stop_is_killed_and_enters_maintenance(host: Target, service: Make) -> None:
     name = service(method("start", "sh -c 'trap \"\" TERM; sleep 100000' &") + method("stop", ":kill", timeout_s=1))
     host.reaches(name, "online")
     host.until(f"svcs -Hp {fmri(name)} | grep sleep")
@@ -338,47 +338,49 @@ def test_a_daemon_that_ignores_the_stop_is_killed_and_that_is_maintenance(host: 
 
 @both
 @row("METHOD-CONTEXT-01", "smf_method(7), Method Definition")
-def test_without_a_context_it_is_root_in_the_root_folder(host: Target, service: Make) -> None:
+def test_method_without_a_context_runs_as_root_in_the_root_directory(host: Target, service: Make) -> None:
     name = service(transient("sh -c 'pwd; id -u 2>/dev/null || /usr/xpg4/bin/id -u'"))
     host.reaches(name, "online")
-    assert said(host, name)[-2:] == ["/", "0"]
+    assert read_method_output(host, name)[-2:] == ["/", "0"]
 
 
 @both
 @row("METHOD-CONTEXT-02", "smf_method(7), Method Context")
-def test_a_context_gives_user_group_and_folder(host: Target, service: Make) -> None:
+def test_context_sets_user_group_and_working_directory(host: Target, service: Make) -> None:
     inside = (
         "<method_context working_directory='/var/tmp'><method_credential user='daemon' group='mail'/></method_context>"
     )
     group_id = host.do("grep '^mail:' /etc/group").split(":")[2]
     name = service(transient("python3 -c 'import os; print(os.getcwd(), os.getuid(), os.getgid())'", inside))
     host.reaches(name, "online")
-    assert said(host, name)[-1] == f"/var/tmp 1 {group_id}"
+    assert read_method_output(host, name)[-1] == f"/var/tmp 1 {group_id}"
 
 
 @both
 @row("METHOD-CONTEXT-03", "smf_method(7), working_directory")
-def test_with_a_user_the_folder_is_his_home(host: Target, service: Make) -> None:
+def test_default_working_directory_is_the_users_home(host: Target, service: Make) -> None:
     home = host.do("grep '^root:' /etc/passwd").split(":")[5]
     name = service(transient("pwd", "<method_context><method_credential user='root'/></method_context>"))
     host.reaches(name, "online")
-    assert said(host, name)[-1] == home
+    assert read_method_output(host, name)[-1] == home
 
 
 @both
 @row("METHOD-CONTEXT-04", "smf_method(7), invalid context settings")
-def test_an_unknown_user_is_maintenance(host: Target, service: Make) -> None:
+def test_unknown_user_leads_to_maintenance(host: Target, service: Make) -> None:
     name = service(transient("true", "<method_context><method_credential user='ghost0'/></method_context>"))
     host.reaches(name, "maintenance")
 
 
 @both
 @row("METHOD-CONTEXT-05", "smf_method(7), environment")
-def test_a_context_adds_variables_but_none_of_smf(host: Target, service: Make) -> None:
+def test_context_adds_variables_but_cannot_override_those_of_smf(host: Target, service: Make) -> None:
     inside = (
         "<method_context><method_environment><envvar name='CONF_WORD' value='a b'/>"
         "<envvar name='SMF_FMRI' value='lie'/></method_environment></method_context>"
     )
     name = service(transient("env", inside))
     host.reaches(name, "online")
-    assert "CONF_WORD=a b" in said(host, name) and f"SMF_FMRI={fmri(name)}" in said(host, name)
+    assert "CONF_WORD=a b" in read_method_output(host, name) and f"SMF_FMRI={fmri(name)}" in read_method_output(
+        host, name
+    )

@@ -91,7 +91,7 @@ def test_svcs_checks_the_name_of_a_restarter_that_does_not_exist(host: Target) -
 
 @illumos
 @row("STARTD-NEW-01", "graph.c, configure_vertex")
-def test_an_instance_is_taken_up_when_it_gets_general_enabled(host: Target, service: Make) -> None:
+def test_instance_is_managed_once_it_has_general_enabled(host: Target, service: Make) -> None:
     name = service(QUIET)
     new = fmri(name, "new")
     host.do(
@@ -115,7 +115,7 @@ def test_an_instance_is_taken_up_when_it_gets_general_enabled(host: Target, serv
 
 @illumos
 @row("STARTD-NEW-02", "graph.c, set_dependencies")
-def test_an_instance_that_is_taken_up_with_half_a_dependency_goes_to_maintenance(host: Target, service: Make) -> None:
+def test_new_instance_with_a_partial_dependency_goes_to_maintenance(host: Target, service: Make) -> None:
     name = service(QUIET)
     host.do(
         batch(

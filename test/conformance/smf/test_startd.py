@@ -18,12 +18,12 @@ def kill_members(host: Target, name: str, sig: str = "KILL") -> None:
     host.do(f"kill -{sig} `svcs -Hp {fmri(name)} | sed 1d | awk '{{ print $2 }}'`")
 
 
-def told(host: Target, name: str, text: str) -> None:
+def wait_for_log(host: Target, name: str, text: str) -> None:
     """Wait until the log has this text."""
     host.until(f"grep -- '{text}' `svcs -L {fmri(name)}`")
 
 
-def typed(name: str, **properties: str) -> str:
+def integer_group(name: str, **properties: str) -> str:
     """Return the XML of a framework group with integer properties."""
     found = "".join(f"<propval name='{k}' type='integer' value='{v}'/>" for k, v in properties.items())
     return f"<property_group name='{name}' type='framework'>{found}</property_group>"
@@ -149,7 +149,7 @@ def test_a_changed_property_counts_after_a_refresh(host: Target, service: Make) 
 
 @both
 @row("STARTD-CONTRACT-01", "restarter.c contract_action, RSTOP_SIGNAL")
-def test_a_killed_process_is_a_fault_the_stop_method_runs_and_it_is_started_again(host: Target, service: Make) -> None:
+def test_killed_process_causes_a_stop_and_a_restart(host: Target, service: Make) -> None:
     name = service(daemon(stop="echo stopped by method"))
     host.reaches(name, "online")
     old = value(host, name, "restarter/contract")
@@ -162,20 +162,20 @@ def test_a_killed_process_is_a_fault_the_stop_method_runs_and_it_is_started_agai
 
 
 @row("STARTD-CONTRACT-02", "restarter.c contract_action, RSTOP_EXIT")
-def test_when_all_processes_have_exited_it_is_started_again(host: Target, service: Make) -> None:
+def test_empty_contract_causes_a_restart(host: Target, service: Make) -> None:
     at = folder("contract2")
     name = service(daemon().replace("sleep 100000", f"sh -c 'test -f {at} || {{ touch {at}; exit 0; }}; sleep 100000'"))
-    told(host, name, "Stopping because all processes in service exited.")
+    wait_for_log(host, name, "Stopping because all processes in service exited.")
     host.reaches(name, "online")
     host.do(f"rm {at}")
 
 
 @row("STARTD-CONTRACT-03", "restarter.c contract_action, RSTOP_CORE")
-def test_a_core_dump_is_told_apart(host: Target, service: Make) -> None:
+def test_core_dump_has_its_own_log_message(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
     kill_members(host, name, "ABRT")
-    told(host, name, "Stopping because process dumped core.")
+    wait_for_log(host, name, "Stopping because process dumped core.")
     host.reaches(name, "online")
 
 
@@ -187,7 +187,7 @@ def test_one_of_several_processes_that_exits_is_no_event(host: Target, service: 
     host.until(f"test -f {at}")
     old = value(host, name, "restarter/contract")
     host.do(f"svcadm refresh {fmri(name)}")  # an event that is certainly later
-    told(host, name, "Rereading configuration.")
+    wait_for_log(host, name, "Rereading configuration.")
     assert value(host, name, "restarter/contract") == old
     host.do(f"rm {at}")
 
@@ -214,7 +214,7 @@ def test_a_daemon_that_leaves_its_session_is_still_in_the_contract_and_killed(ho
 
 
 @row("STARTD-CONTRACT-06", "svc.startd(8), restart_on any_fault")
-def test_a_start_method_with_any_fault_does_not_mind_that_all_have_exited(host: Target, service: Make) -> None:
+def test_restart_on_any_fault_ignores_an_empty_contract(host: Target, service: Make) -> None:
     mind = "<propval name='restart_on' type='astring' value='any_fault'/>"
     name = service(method("start", "sleep 0.2 &", inside=mind) + method("stop", ":kill"))
     host.reaches(name, "online")
@@ -262,7 +262,7 @@ def test_a_transient_service_has_no_contract_and_is_not_watched(host: Target, se
 
 @both
 @row("STARTD-TRANSIENT-02", "method.c, :kill with no contract")
-def test_kill_is_no_stop_method_for_a_transient_service(host: Target, service: Make) -> None:
+def test_kill_is_an_invalid_stop_method_for_a_transient_service(host: Target, service: Make) -> None:
     name = service(method("start", ":true") + method("stop", ":kill") + duration("transient"))
     host.reaches(name, "online")
     host.do(f"svcadm disable {fmri(name)}")
@@ -306,14 +306,14 @@ def test_a_child_service_ends_as_a_whole_when_one_of_its_process_group_is_killed
 
 
 @row("STARTD-CHILD-02", "wait.c, SMF_EXIT_ERR_CONFIG")
-def test_a_child_service_that_exits_with_96_is_maintenance(host: Target, service: Make) -> None:
+def test_child_service_exit_96_leads_to_maintenance(host: Target, service: Make) -> None:
     name = service(method("start", "sh -c 'sleep 0.1; exit 96'") + method("stop", ":kill") + duration("child"))
     host.reaches(name, "maintenance")
 
 
 @illumos
 @row("STARTD-CHILD-03", "svc.startd(8), startd/duration wait")
-def test_wait_is_another_word_for_child(host: Target, service: Make) -> None:
+def test_duration_wait_is_a_synonym_of_child(host: Target, service: Make) -> None:
     name = service(method("start", "sleep 100000") + method("stop", ":kill") + duration("wait"))
     host.reaches(name, "online")
     assert len(host.do(f"svcs -Hp {fmri(name)}").splitlines()) == 2
@@ -335,10 +335,10 @@ def test_the_fifth_start_in_a_row_is_not_run_or_on_solaris_the_tenth(host: Targe
 
 @illumos
 @row("STARTD-RATE-02", "svc.startd(8), critical_failure_count")
-def test_an_instance_may_have_a_rule_of_its_own(host: Target, service: Make) -> None:
+def test_instance_may_have_its_own_restart_limit(host: Target, service: Make) -> None:
     name = service(
         daemon().replace("sleep 100000", "sleep 0.05")
-        + typed("startd", critical_failure_count="3", critical_failure_period="100")
+        + integer_group("startd", critical_failure_count="3", critical_failure_period="100")
     )
     host.reaches(name, "maintenance")
     assert host.log(name).count("Executing start method") == 2
@@ -349,14 +349,14 @@ def test_an_instance_may_have_a_rule_of_its_own(host: Target, service: Make) -> 
 def test_a_count_that_is_never_reached_switches_the_rule_off(host: Target, service: Make) -> None:
     name = service(
         daemon().replace("sleep 100000", "sleep 0.2")
-        + typed("startd", critical_failure_count="1000000", critical_failure_period="1")
+        + integer_group("startd", critical_failure_count="1000000", critical_failure_period="1")
     )
     host.until(f"grep 'Executing start method' `svcs -L {fmri(name)}` | sed -n 6p | grep .")
     assert "Restarting too quickly" not in host.log(name)
 
 
 @row("STARTD-RATE-03", "restarter.c reset_start_times")
-def test_a_restart_by_an_administrator_counts_anew(host: Target, service: Make) -> None:
+def test_administrative_restart_resets_the_start_count(host: Target, service: Make) -> None:
     name = service(daemon())
     for _ in range(CRASHES):
         host.reaches(name, "online")
@@ -384,7 +384,7 @@ def test_a_mark_without_a_terminal_is_a_service_request_and_runs_the_stop_method
 
 @both
 @row("STARTD-MAINT-02", "restarter.c unmaintain_instance")
-def test_clear_starts_what_was_in_maintenance(host: Target, service: Make) -> None:
+def test_clear_starts_an_instance_in_maintenance(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
     host.do(f"svcadm mark maintenance {fmri(name)}")
@@ -409,7 +409,7 @@ def test_enable_does_not_leave_maintenance_and_disable_does(host: Target, servic
 
 
 @row("STARTD-MAINT-04", "restarter.c maintain_instance, not started")
-def test_a_mark_of_a_disabled_instance_is_maintenance_at_once(host: Target, service: Make) -> None:
+def test_marked_disabled_instance_enters_maintenance_without_a_stop(host: Target, service: Make) -> None:
     name = service(daemon())
     host.do(f"svcadm disable {fmri(name)}")
     host.reaches(name, "disabled")
@@ -421,7 +421,7 @@ def test_a_mark_of_a_disabled_instance_is_maintenance_at_once(host: Target, serv
 
 @both
 @row("STARTD-DEGRADED-01", "smf_method(7), SMF_EXIT_MON_DEGRADE; svc.startd(8)")
-def test_what_starts_degraded_is_watched_and_stopped_like_one_online(host: Target, service: Make) -> None:
+def test_degraded_instance_is_watched_and_stopped_like_an_online_one(host: Target, service: Make) -> None:
     name = service(method("start", f"sh -c '{DAEMON} exit 97'") + method("stop", ":kill"))
     host.reaches(name, "degraded")
     contract = value(host, name, "restarter/contract")

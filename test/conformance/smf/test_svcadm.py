@@ -23,7 +23,7 @@ def test_a_pattern_without_match_is_named(host: Target) -> None:
 
 @both
 @row("SVCADM-ENABLE-01", "svcadm.c, enable -t")
-def test_t_lives_in_general_ovr_and_a_plain_enable_erases_it(host: Target, service: Make) -> None:
+def test_t_writes_general_ovr_and_a_plain_enable_erases_it(host: Target, service: Make) -> None:
     name = service(daemon())
     host.do(f"svcadm disable -t {fmri(name)}")
     assert host.do(f"svcprop -p general_ovr/enabled {fmri(name)}") == "false\n"
@@ -35,7 +35,7 @@ def test_t_lives_in_general_ovr_and_a_plain_enable_erases_it(host: Target, servi
 
 
 @row("SVCADM-RESTART-01", "svcadm(8), restart")
-def test_a_restart_of_what_does_not_run_is_silently_nothing(host: Target, service: Make) -> None:
+def test_restart_of_a_disabled_instance_is_silently_ignored(host: Target, service: Make) -> None:
     name = service(daemon())
     host.do(f"svcadm disable {fmri(name)}")
     host.reaches(name, "disabled")
@@ -54,7 +54,7 @@ def test_a_restart_gives_another_contract(host: Target, service: Make) -> None:
 
 @both
 @row("SVCADM-CLEAR-01", "svcadm.c, clear")
-def test_clear_of_what_is_not_in_maintenance_is_refused(host: Target, service: Make) -> None:
+def test_clear_of_an_online_instance_is_refused(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
     assert (
@@ -84,7 +84,7 @@ def test_enable_does_not_leave_maintenance_and_disable_does(host: Target, servic
 
 
 @row("SVCADM-V-01", "svcadm.c, -v")
-def test_v_says_what_was_done(host: Target, service: Make) -> None:
+def test_v_reports_the_change(host: Target, service: Make) -> None:
     name = service(daemon())
     assert host.do(f"svcadm -v disable {fmri(name)}") == f"{fmri(name)} disabled.\n"
     assert host.do(f"svcadm -v enable -t {fmri(name)}") == f"{fmri(name)} temporarily enabled.\n"
@@ -92,7 +92,7 @@ def test_v_says_what_was_done(host: Target, service: Make) -> None:
 
 @both
 @row("SVCADM-SYNC-01", "synch.c")
-def test_s_returns_when_the_instance_is_there(host: Target, service: Make) -> None:
+def test_s_returns_when_the_instance_has_reached_the_state(host: Target, service: Make) -> None:
     name = service(daemon())
     host.do(f"svcadm disable -s {fmri(name)}")
     assert host.state(name) == "disabled"
@@ -102,7 +102,7 @@ def test_s_returns_when_the_instance_is_there(host: Target, service: Make) -> No
 
 @both
 @row("SVCADM-SYNC-02", "synch.c, exit 3")
-def test_s_of_what_ends_in_maintenance_is_3(host: Target, service: Make) -> None:
+def test_s_exits_3_for_an_instance_in_maintenance(host: Target, service: Make) -> None:
     name = service(BROKEN)
     host.reaches(name, "maintenance")
     assert (
@@ -112,7 +112,7 @@ def test_s_of_what_ends_in_maintenance_is_3(host: Target, service: Make) -> None
 
 @both
 @row("SVCADM-SYNC-03", "synch.c, exit 4")
-def test_s_of_what_needs_something_disabled_is_4(host: Target, service: Make) -> None:
+def test_s_exits_4_for_a_disabled_dependency(host: Target, service: Make) -> None:
     base = service(daemon())
     host.do(f"svcadm disable -s {fmri(base)}")
     top = service(depends("base", fmri(base)) + daemon())
@@ -145,7 +145,7 @@ def test_general_ovr_is_a_framework_group_that_does_not_persist(host: Target, se
 
 
 @row("SVCADM-RECURSE-01", "svcadm.c, enable_fmri_rec")
-def test_r_enables_what_it_requires_first(host: Target, service: Make) -> None:
+def test_r_enables_dependencies_recursively(host: Target, service: Make) -> None:
     one = service(QUIET)
     two = service(depends("on", fmri(one)) + QUIET)
     three = service(depends("on", fmri(two)) + QUIET)
@@ -189,7 +189,7 @@ def test_a_comment_is_kept_shown_and_erased_by_enable(host: Target, service: Mak
 
 @illumos
 @row("SVCADM-COMMENT-02", "svcadm.c, comment too long")
-def test_a_comment_may_be_too_long(host: Target, service: Make) -> None:
+def test_overlong_comment_is_refused(host: Target, service: Make) -> None:
     name = service(daemon())
     assert host.fails(f"svcadm disable -c {'x' * 1024} {fmri(name)}") == "svcadm: disable -c comment too long.\n"
     assert host.do(f"svcprop -c -p general/enabled {fmri(name)}") == "true\n"
@@ -228,7 +228,7 @@ def test_a_whole_service_or_a_glob_means_all_its_instances(host: Target, service
 
 @both
 @row("SVCADM-MARK-02", "svcadm.c, force_degraded")
-def test_only_what_is_online_can_be_marked_degraded(host: Target, service: Make) -> None:
+def test_only_an_online_instance_can_be_marked_degraded(host: Target, service: Make) -> None:
     name = service(QUIET)
     host.do(f"svcadm disable {fmri(name)}")
     host.reaches(name, "disabled")
@@ -261,7 +261,7 @@ def test_t_is_not_for_degraded_and_other_states_are_usage_errors(host: Target, s
         ("mark maintenance", "Action maint_on set for %."),
     ],
 )
-def test_v_has_a_sentence_for_each_action(host: Target, service: Make, command: str, expected: str) -> None:
+def test_v_prints_a_message_for_each_action(host: Target, service: Make, command: str, expected: str) -> None:
     name = service(daemon())
     host.reaches(name, "online")
     assert host.do(f"svcadm -v {command} {fmri(name)}") == expected.replace("%", fmri(name)) + "\n"
@@ -300,7 +300,7 @@ def test_disable_s_waits_until_it_is_disabled(host: Target, service: Make) -> No
 
 
 @row("SVCADM-SYNC-05", "svcadm.c, wait_fmri_disabled")
-def test_disable_s_of_what_fails_to_stop_is_3(host: Target, service: Make) -> None:
+def test_disable_s_exits_3_if_the_stop_fails(host: Target, service: Make) -> None:
     name = service(daemon(stop="sh -c 'exit 95'"))
     host.reaches(name, "online")
     pid = host.do(f"svcs -Hp {fmri(name)}").split("\n")[1].split()[1]
@@ -312,7 +312,7 @@ def test_disable_s_of_what_fails_to_stop_is_3(host: Target, service: Make) -> No
 
 
 @row("SVCADM-SYNC-06", "synch.c, file_has_potential")
-def test_a_missing_file_is_hopeless(host: Target, service: Make) -> None:
+def test_s_exits_4_for_a_missing_file(host: Target, service: Make) -> None:
     name = service(depends("file", f"file://localhost{folder('nowhere')}", kind="path") + QUIET)
     assert (
         host.fails(f"svcadm enable -s {fmri(name)}", 4)
@@ -321,7 +321,7 @@ def test_a_missing_file_is_hopeless(host: Target, service: Make) -> None:
 
 
 @row("SVCADM-SYNC-07", "synch.c, fmri_has_potential")
-def test_an_absent_service_is_not_hopeless_so_that_s_waits(host: Target, service: Make) -> None:
+def test_s_keeps_waiting_for_an_absent_service(host: Target, service: Make) -> None:
     name = service(depends("ghost", "svc:/site/conf-ghost:default") + QUIET)
     out = folder("waits")
     host.do(
@@ -331,7 +331,7 @@ def test_an_absent_service_is_not_hopeless_so_that_s_waits(host: Target, service
 
 
 @row("SVCADM-SYNC-08", "synch.c, exclude")
-def test_an_excluded_service_that_is_enabled_is_hopeless(host: Target, service: Make) -> None:
+def test_s_exits_4_if_an_excluded_service_is_enabled(host: Target, service: Make) -> None:
     other = service(QUIET)
     name = service(depends("not", fmri(other), grouping="exclude_all") + QUIET)
     host.fails(f"svcadm enable -s {fmri(name)}", 4)
@@ -339,7 +339,7 @@ def test_an_excluded_service_that_is_enabled_is_hopeless(host: Target, service: 
 
 @solaris
 @row("SVCADM-TIMEOUT-01", "Solaris 11.4 svcadm(8), -T; pkg(7) smf.py")
-def test_with_t_capital_waiting_ends_with_5(host: Target, service: Make) -> None:
+def test_capital_t_timeout_exits_5(host: Target, service: Make) -> None:
     name = service(method("start", "sleep 1000") + method("stop", ":true") + duration("transient"))
     host.fails(f"svcadm enable -s -T 1 {fmri(name)}", 5)
 
@@ -355,7 +355,7 @@ def test_illumos_has_no_t_capital(host: Target, service: Make) -> None:
 
 @both
 @row("SVCADM-MILESTONE-01", "svcadm.c, validate_milestone")
-def test_what_is_no_milestone_is_a_usage_error(host: Target) -> None:
+def test_unknown_milestone_is_a_usage_error(host: Target) -> None:
     stderr = host.fails("svcadm milestone network", 2)
     assert stderr.startswith('"network" is not a valid major milestone.\nUsage: svcadm milestone [-d] <milestone>\n')
     assert "\tsvc:/milestone/multi-user-server:default\n" in stderr
@@ -363,7 +363,7 @@ def test_what_is_no_milestone_is_a_usage_error(host: Target) -> None:
 
 
 @row("SVCADM-MILESTONE-02", "svcadm.c, set_milestone; graph.c dgraph_set_milestone")
-def test_a_milestone_disables_the_rest_for_now_and_all_brings_it_back(lone: Target) -> None:
+def test_milestone_temporarily_disables_other_instances_and_all_restores_them(lone: Target) -> None:
     host = lone
     host.load("tied", QUIET)
     host.reaches("tied", "online")
@@ -383,7 +383,7 @@ def test_a_milestone_disables_the_rest_for_now_and_all_brings_it_back(lone: Targ
 
 
 @row("SVCADM-MILESTONE-03", "graph.c vertex_subgraph_dependencies_shutdown")
-def test_what_is_enabled_on_the_way_to_a_milestone_is_disabled_again(lone: Target) -> None:
+def test_instance_enabled_during_a_milestone_change_is_disabled_again(lone: Target) -> None:
     host = lone
     gate = "/var/tmp/conf-milestone.gate"
     waits = f"sh -c 'until test -f {gate}; do sleep 0.1; done; rm {gate}'"

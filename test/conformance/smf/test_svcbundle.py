@@ -8,13 +8,13 @@ MINIMUM = "svcbundle -s service-name=site/conf-bundle -s start-method='/bin/echo
 
 @illumos
 @row("SVCBUNDLE-ILLUMOS-01", "cmd/svc/Makefile: illumos has no svcbundle")
-def test_illumos_has_none(host: Target) -> None:
+def test_illumos_has_no_svcbundle(host: Target) -> None:
     assert host.run("svcbundle help").status == 127
 
 
 @solaris
 @row("SVCBUNDLE-PRINT-01", "svcbundle(8), standard output")
-def test_a_manifest_is_printed_valid_transient_and_behind_multi_user(host: Target) -> None:
+def test_default_manifest_is_valid_transient_and_depends_on_multi_user(host: Target) -> None:
     host.do(f"{MINIMUM} > /var/tmp/conf-bundle.xml && svccfg validate /var/tmp/conf-bundle.xml")
     text = host.do("cat /var/tmp/conf-bundle.xml; rm /var/tmp/conf-bundle.xml")
     assert text.startswith('<?xml version="1.0" ?>\n<!DOCTYPE service_bundle\n')
@@ -55,7 +55,7 @@ def test_a_manifest_is_imported_with_its_properties(host: Target) -> None:
 
 @solaris
 @row("SVCBUNDLE-INSTALL-01", "svcbundle(8), -i")
-def test_installing_is_having_the_service(host: Target) -> None:
+def test_i_installs_and_starts_the_service(host: Target) -> None:
     host.do(f"{MINIMUM} -i")
     try:
         host.until("svcs -Ho state svc:/site/conf-bundle:default | grep online")
@@ -66,7 +66,7 @@ def test_installing_is_having_the_service(host: Target) -> None:
 
 @solaris
 @row("SVCBUNDLE-USAGE-01", "svcbundle(8), help and errors")
-def test_names_are_told_and_mistakes_refused(host: Target) -> None:
+def test_help_lists_names_and_invalid_arguments_are_refused(host: Target) -> None:
     assert "service-name" in host.do("svcbundle help") and "start-method" in host.do("svcbundle help start-method")
     assert "service-name is missing" in host.fails("svcbundle -s start-method=/bin/true", 1)
     host.fails("svcbundle -s service-name=site/conf-x", 1)

@@ -16,7 +16,7 @@ def test_an_unknown_option_is_a_usage_error(host: Target) -> None:
 
 @both
 @row("SVCCFG-LANG-01", "svccfg_main.c, vmessage")
-def test_operands_are_one_command_and_its_error_has_no_place(host: Target) -> None:
+def test_error_in_operands_has_no_line_number(host: Target) -> None:
     assert (
         host.fails(f"svccfg select {PREFIX}ghost")
         == f"svccfg: Pattern '{PREFIX}ghost' doesn't match any instances or services\n"
@@ -43,7 +43,7 @@ def test_an_error_on_standard_input_names_it(host: Target) -> None:
 
 
 @row("SVCCFG-LANG-04", "svccfg_engine.c, engine_source")
-def test_a_file_that_is_not_there_is_said(host: Target) -> None:
+def test_missing_command_file_is_reported(host: Target) -> None:
     assert (
         host.fails("svccfg -f /var/tmp/conf-ghost")
         == "svccfg: Could not open /var/tmp/conf-ghost: No such file or directory.\n"
@@ -61,7 +61,7 @@ def test_a_file_that_is_not_there_is_said(host: Target) -> None:
         ("setprop a/b = astring: x y", "Syntax error."),
     ],
 )
-def test_what_is_no_command_is_said(host: Target, command: str, expected: str) -> None:
+def test_invalid_command_is_reported(host: Target, command: str, expected: str) -> None:
     assert host.fails(f"svccfg {command}") == f"svccfg: {expected}\n"
 
 
@@ -118,9 +118,7 @@ def test_a_new_property_needs_a_type_and_an_existing_group(host: Target, service
         ("delpropvalue config/ghost y", "No such property config/ghost."),
     ],
 )
-def test_each_mistake_with_a_property_has_its_sentence(
-    host: Target, service: Make, command: str, expected: str
-) -> None:
+def test_each_property_error_has_its_message(host: Target, service: Make, command: str, expected: str) -> None:
     name = service(QUIET)
     host.do(change(name, "addpg config application", "setprop config/word = astring: a"))
     assert host.fails(f"svccfg -s {fmri(name)} {command}") == f"svccfg: {expected}\n"
@@ -153,7 +151,7 @@ def test_values_are_added_and_deleted_by_pattern(host: Target, service: Make) ->
 
 
 @row("SVCCFG-PROP-05", "lscf_delprop")
-def test_delprop_takes_a_property_and_delpg_the_group(host: Target, service: Make) -> None:
+def test_delprop_deletes_a_property_and_delpg_the_group(host: Target, service: Make) -> None:
     name = service(QUIET)
     host.do(
         change(
@@ -171,7 +169,7 @@ def test_delprop_takes_a_property_and_delpg_the_group(host: Target, service: Mak
 
 @both
 @row("SVCCFG-LIST-01", "listprop, list_prop_info")
-def test_listprop_lines_its_columns_up_and_quotes_for_people(host: Target, service: Make) -> None:
+def test_listprop_aligns_columns_and_quotes_values(host: Target, service: Make) -> None:
     name = service(QUIET)
     host.do(
         change(
@@ -263,7 +261,7 @@ def test_solaris_accepts_a_dot_in_an_instance_name(host: Target, service: Make) 
 
 @both
 @row("SVCCFG-DELETE-01", "lscf_instance_delete")
-def test_what_may_be_running_is_not_deleted_without_f(host: Target, service: Make) -> None:
+def test_running_instance_is_not_deleted_without_f(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
     assert (
@@ -314,7 +312,7 @@ def change_after_a_refresh(host: Target, name: str) -> None:
 
 @both
 @row("SVCCFG-SNAP-01", "lscf_revert")
-def test_revert_takes_the_snapshots_values_back(host: Target, service: Make) -> None:
+def test_revert_restores_the_values_of_the_snapshot(host: Target, service: Make) -> None:
     name = service(QUIET)
     change_after_a_refresh(host, name)
     assert value(host, name, "config/word") == "new"
@@ -324,7 +322,7 @@ def test_revert_takes_the_snapshots_values_back(host: Target, service: Make) -> 
 
 
 @row("SVCCFG-SNAP-02", "lscf_selectsnap")
-def test_a_snapshot_can_be_looked_at_and_not_changed(host: Target, service: Make) -> None:
+def test_snapshot_can_be_read_but_not_changed(host: Target, service: Make) -> None:
     name = service(QUIET)
     change_after_a_refresh(host, name)
     assert "old" in host.do(change(name, "selectsnap running", "listprop config/word"))
@@ -333,7 +331,7 @@ def test_a_snapshot_can_be_looked_at_and_not_changed(host: Target, service: Make
 
 
 @row("SVCCFG-SNAP-03", "lscf_refresh")
-def test_refresh_makes_changes_count_and_asks_for_an_instance(host: Target, service: Make) -> None:
+def test_refresh_applies_changes_and_requires_an_instance(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
     host.do(change(name, "addpg config application", "setprop config/word = astring: here", "refresh"))
@@ -346,7 +344,7 @@ def test_refresh_makes_changes_count_and_asks_for_an_instance(host: Target, serv
 
 @both
 @row("SVCCFG-EXPORT-01", "svccfg(8), export; service_bundle.dtd.1")
-def test_what_is_exported_is_a_manifest_that_gives_the_same_service(host: Target, service: Make) -> None:
+def test_exported_manifest_recreates_the_same_service(host: Target, service: Make) -> None:
     context = (
         "<method_context working_directory='/var/tmp'><method_credential user='root' group='root'/>"
         "<method_environment><envvar name='A' value='b c'/></method_environment></method_context>"
@@ -395,7 +393,7 @@ def test_an_archive_has_all_services(host: Target, service: Make) -> None:
 
 @both
 @row("SVCCFG-PROFILE-01", "lscf_profile_extract, svccfg apply")
-def test_a_profile_says_what_is_enabled_and_can_be_applied(host: Target, service: Make) -> None:
+def test_profile_can_be_extracted_and_applied(host: Target, service: Make) -> None:
     name = service(QUIET + group("config", word="one"))
     host.reaches(name, "online")
     out = host.do("svccfg extract")
@@ -419,7 +417,7 @@ def test_a_profile_says_what_is_enabled_and_can_be_applied(host: Target, service
 
 @solaris
 @row("SVCCFG-LAYER-01", "Solaris 11.4 svccfg(8), listprop -l, delcust")
-def test_solaris_tells_layers_and_deletes_customizations(host: Target, service: Make) -> None:
+def test_solaris_lists_layers_and_deletes_customizations(host: Target, service: Make) -> None:
     name = service(QUIET + group("config", word="shipped"))
     host.do(f"svccfg -s {PREFIX}{name} setprop config/word = mine")
     out = host.do(f"svccfg -s {PREFIX}{name} listprop -l all config/word")

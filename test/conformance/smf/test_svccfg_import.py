@@ -22,7 +22,7 @@ def customise(host: Target, name: str, *commands: str) -> None:
 
 @both
 @row("SVCCFG-IMPORT-01", "svccfg(8), import")
-def test_a_new_instance_is_enabled_as_its_manifest_says_and_not_again(host: Target, service: Make) -> None:
+def test_enabled_is_set_only_by_the_first_import(host: Target, service: Make) -> None:
     name = service(QUIET)
     host.reaches(name, "online")
     reimport(host, name, QUIET, enabled=False)
@@ -39,7 +39,7 @@ def test_an_unchanged_property_takes_the_manifests_new_value(host: Target, servi
 
 @both
 @row("SVCCFG-IMPORT-03", "svccfg_libscf.c, add_upgrade_entries")
-def test_an_administrators_value_is_kept_and_a_conflict_is_said(host: Target, service: Make) -> None:
+def test_customised_value_is_kept_and_a_conflict_is_reported(host: Target, service: Make) -> None:
     name = service(QUIET + group("config", word="one"))
     customise(host, name, "setprop config/word = mine")
     assert reimport(host, name, QUIET + group("config", word="one")) == ""
@@ -79,7 +79,7 @@ def test_a_manifest_may_delete_a_group_even_one_that_was_changed(host: Target, s
 
 
 @row("SVCCFG-IMPORT-10", "svccfg_libscf.c, process_old_pg")
-def test_a_group_that_the_manifest_drops_goes_unless_it_was_changed(host: Target, service: Make) -> None:
+def test_group_dropped_from_the_manifest_is_deleted_unless_customised(host: Target, service: Make) -> None:
     name = service(QUIET + group("config", word="one"))
     other = service(QUIET + group("config", word="one"))
     assert reimport(host, name, QUIET) == ""
@@ -106,7 +106,7 @@ def test_a_group_that_the_manifest_drops_goes_unless_it_was_changed(host: Target
         (["setprop config/b = count: 1"], {"word": "one", "b": "x"}, '(new property "config/b" has different type).'),
     ],
 )
-def test_each_conflict_has_its_sentence(
+def test_each_conflict_has_its_message(
     host: Target, service: Make, commands: list[str], after: dict[str, str], expected: str
 ) -> None:
     name = service(QUIET + group("config", word="one"))
@@ -117,7 +117,7 @@ def test_each_conflict_has_its_sentence(
 
 @both
 @row("SVCCFG-IMPORT-12", "smf(7), snapshots")
-def test_previous_is_what_was_there_before_the_import(host: Target, service: Make) -> None:
+def test_previous_snapshot_holds_the_values_before_the_import(host: Target, service: Make) -> None:
     name = service(QUIET + group("config", word="one"))
     host.reaches(name, "online")
     reimport(host, name, QUIET + group("config", word="two"))
@@ -133,7 +133,7 @@ def test_previous_is_what_was_there_before_the_import(host: Target, service: Mak
 
 
 @row("SVCCFG-IMPORT-13", "svccfg_libscf.c, lscf_dependent_import, upgrade_dependents")
-def test_dependents_collide_and_go_with_their_manifest(host: Target, service: Make) -> None:
+def test_dependent_name_collides_until_its_manifest_drops_it(host: Target, service: Make) -> None:
     target = service(QUIET)
     tie = (
         f"<dependent name='conf-tie' grouping='require_all' restart_on='none'>"
@@ -168,7 +168,7 @@ def test_the_same_manifest_again_changes_no_property_and_refreshes(host: Target,
 
 
 @row("SVCCFG-IMPORT-14", "svccfg_engine.c, engine_import; mhash_test_file, SVCCFG_CHECKHASH")
-def test_a_folder_is_counted_and_what_is_known_is_passed_over(host: Target, service: Make) -> None:
+def test_directory_import_counts_manifests_and_skips_unchanged_ones(host: Target, service: Make) -> None:
     name = service(QUIET)
     path = folder("import14")
     host.do(f"mkdir -p {path}; cp /var/tmp/conf-{name}.xml {path}/a.xml; : >{path}/note")
@@ -201,7 +201,7 @@ def test_a_folder_is_counted_and_what_is_known_is_passed_over(host: Target, serv
         ("version='1'>", "version='1'><bogus/>", "Document is not valid."),
     ],
 )
-def test_what_is_no_manifest_is_said(host: Target, old: str, new: str, expected: str) -> None:
+def test_invalid_manifest_is_reported(host: Target, old: str, new: str, expected: str) -> None:
     path = folder("import15")
     host.put(str(path), manifest("never", QUIET).replace(old, new, 1))
     assert host.fails(f"svccfg import {path}").splitlines()[-1] == f"svccfg: {expected}"
@@ -237,7 +237,7 @@ def test_a_broken_manifest_changes_nothing(host: Target, service: Make) -> None:
 
 @both
 @row("SVCCFG-VALIDATE-01", "svccfg(8), validate")
-def test_validate_says_nothing_of_a_good_manifest_and_fails_for_a_bad_one(host: Target) -> None:
+def test_validate_is_silent_for_a_valid_manifest_and_fails_for_an_invalid_one(host: Target) -> None:
     path = folder("validate")
     host.put(str(path), manifest("never", QUIET))
     assert host.run(f"svccfg validate {path}") == (0, "", "")
@@ -248,7 +248,7 @@ def test_validate_says_nothing_of_a_good_manifest_and_fails_for_a_bad_one(host: 
 
 
 @row("SVCCFG-INVENTORY-01", "svccfg(8), inventory")
-def test_inventory_lists_what_a_manifest_has(host: Target) -> None:
+def test_inventory_lists_the_entities_of_a_manifest(host: Target) -> None:
     path = folder("inventory")
     host.put(str(path), manifest("never", QUIET))
     assert host.do(f"svccfg inventory {path}; rm {path}") == f"svc:/{PREFIX}never:default\nsvc:/{PREFIX}never\n"

@@ -39,7 +39,7 @@ def test_a_group_is_all_its_properties_with_types(host: Target, service: Make) -
 
 @both
 @row("SVCPROP-ABSENT-01", "svcprop.c, absent group and property")
-def test_what_is_absent_is_named(host: Target, service: Make) -> None:
+def test_absent_group_or_property_is_reported(host: Target, service: Make) -> None:
     name = service(BODY)
     assert (
         host.fails(f"svcprop -p ghost {fmri(name)}")
@@ -52,7 +52,7 @@ def test_what_is_absent_is_named(host: Target, service: Make) -> None:
 
 
 @row("SVCPROP-ABSENT-02", "svcprop(1), -q")
-def test_q_is_silent_about_what_is_absent(host: Target, service: Make) -> None:
+def test_q_suppresses_the_error_for_an_absent_group(host: Target, service: Make) -> None:
     name = service(BODY)
     assert host.fails(f"svcprop -q -p ghost {fmri(name)}") == ""
 
@@ -74,7 +74,7 @@ def test_a_change_is_seen_after_a_refresh_and_at_once_with_c(host: Target, servi
 
 
 @row("SVCPROP-VIEW-02", "svcprop(1), -s")
-def test_a_snapshot_that_is_not_there_is_refused(host: Target, service: Make) -> None:
+def test_absent_snapshot_is_refused(host: Target, service: Make) -> None:
     name = service(BODY)
     assert host.fails(f"svcprop -s ghost {fmri(name)}") == "svcprop: No such snapshot.\n"
 
@@ -102,7 +102,7 @@ def test_an_unknown_option_and_no_operand_are_usage_errors(host: Target) -> None
 
 @both
 @row("SVCPROP-VIEW-04", "svcprop(1), -C")
-def test_c_capital_shows_what_is_attached_to_the_instance_itself(host: Target, service: Make) -> None:
+def test_capital_c_shows_only_the_instances_own_properties(host: Target, service: Make) -> None:
     name = service(BODY)
     host.fails(f"svcprop -q -C -p config/text {fmri(name)}")
     assert host.do(f"svcprop -c -p config/plain {fmri(name)}") == "x\n"
@@ -120,7 +120,7 @@ def test_s_reads_a_snapshot(host: Target, service: Make) -> None:
 
 
 @row("SVCPROP-VIEW-06", "svcprop(1), composition")
-def test_an_instances_own_value_is_before_its_services(host: Target, service: Make) -> None:
+def test_instance_value_overrides_service_value(host: Target, service: Make) -> None:
     name = service(BODY)
     host.do(f"svccfg -s {fmri(name)} addpg config application")
     host.do(f"svccfg -s {fmri(name)} setprop config/plain = astring: own")
@@ -175,9 +175,7 @@ def test_several_values_are_separated_by_one_blank(host: Target, service: Make) 
         ("{a}!~", "{a}!~"),
     ],
 )
-def test_what_the_bourne_shell_would_take_apart_gets_a_backslash(
-    host: Target, service: Make, raw: str, expected: str
-) -> None:
+def test_shell_metacharacters_are_escaped(host: Target, service: Make, raw: str, expected: str) -> None:
     name = service(daemon() + group("config", odd=raw))
     assert host.do(f"svcprop -p config/odd {fmri(name)}") == f"{expected}\n"
 
@@ -192,7 +190,7 @@ def test_an_empty_list_has_nothing_after_its_type(host: Target, service: Make) -
 
 
 @row("SVCPROP-SEVERAL-01", "svcprop.c, several entities")
-def test_several_entities_are_told_by_their_whole_names(host: Target, service: Make) -> None:
+def test_multiple_entities_are_printed_with_full_names(host: Target, service: Make) -> None:
     one = service(BODY)
     two = service(BODY)
     assert sorted(host.do(f"svcprop -p config/plain {fmri(one)} {fmri(two)}").splitlines()) == sorted(
@@ -224,7 +222,7 @@ def test_the_property_that_is_named_last_is_printed_first(host: Target, service:
         ("a/b=c", "svcprop: Invalid component name `b=c'.\n"),
     ],
 )
-def test_what_can_be_no_property_is_a_usage_error(host: Target, service: Make, operand: str, expected: str) -> None:
+def test_invalid_property_name_is_a_usage_error(host: Target, service: Make, operand: str, expected: str) -> None:
     assert host.fails(f"svcprop -p '{operand}' {fmri(service(BODY))}", 2).startswith(expected)
 
 
@@ -278,7 +276,7 @@ def test_w_waits_until_the_group_is_written(host: Target, service: Make) -> None
 
 
 @row("SVCPROP-WAIT-03", "svcprop.c, do_wait")
-def test_w_is_for_a_group_of_the_instance_itself_that_is_there(host: Target, service: Make) -> None:
+def test_w_requires_an_existing_group_of_the_instance_itself(host: Target, service: Make) -> None:
     name = service(BODY)
     for what in ("ghost", "config/plain", "general/ghost"):
         assert host.fails(f"svcprop -w -p {what} {fmri(name)}") == "svcprop: Not found.\n"
@@ -291,7 +289,7 @@ def test_w_is_for_a_group_of_the_instance_itself_that_is_there(host: Target, ser
 
 
 @row("SVCPROP-WAIT-04", "svcprop.c, do_wait")
-def test_w_of_a_group_that_goes_or_changes(host: Target, service: Make) -> None:
+def test_w_returns_when_the_group_is_changed_or_deleted(host: Target, service: Make) -> None:
     name = service(BODY)
     out = folder("wait4")
     for change, expected in (
@@ -310,7 +308,7 @@ def test_w_of_a_group_that_goes_or_changes(host: Target, service: Make) -> None:
 
 @solaris
 @row("SVCPROP-LAYER-01", "Solaris 11.4 svcprop(1), -l")
-def test_l_tells_the_layer_of_each_value(host: Target, service: Make) -> None:
+def test_l_prints_the_layer_of_each_value(host: Target, service: Make) -> None:
     name = service(BODY)
     host.do(f"svccfg -s {PREFIX}{name} setprop config/plain = mine")
     out = host.do(f"svcprop -l all -p config/plain svc:/{PREFIX}{name}")

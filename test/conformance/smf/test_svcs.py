@@ -117,7 +117,7 @@ def test_a_transient_service_has_no_contract(host: Target, service: Make) -> Non
 
 
 @row("SVCS-LIST-01", "svcs(1), no operands")
-def test_what_is_disabled_is_listed_only_with_a(host: Target, service: Make) -> None:
+def test_disabled_instance_is_listed_only_with_a(host: Target, service: Make) -> None:
     name = service(daemon())
     host.do(f"svcadm disable {fmri(name)}")
     host.reaches(name, "disabled")
@@ -126,7 +126,7 @@ def test_what_is_disabled_is_listed_only_with_a(host: Target, service: Make) -> 
 
 
 @row("SVCS-LIST-02", "svcs(1), no operands")
-def test_what_is_temporarily_disabled_is_listed(host: Target, service: Make) -> None:
+def test_temporarily_disabled_instance_is_listed(host: Target, service: Make) -> None:
     name = service(daemon())
     host.do(f"svcadm disable -t {fmri(name)}")
     host.reaches(name, "disabled")
@@ -186,7 +186,7 @@ def test_l_shows_everything_in_order(host: Target, service: Make) -> None:
 
 
 @row("SVCS-L-02", "svcs.c, -l")
-def test_l_says_when_enabled_is_temporary(host: Target, service: Make) -> None:
+def test_l_marks_a_temporary_enabled_state(host: Target, service: Make) -> None:
     name = service(daemon())
     host.do(f"svcadm disable -t {fmri(name)}")
     assert "enabled      false (temporary)\n" in host.do(f"svcs -l {fmri(name)}")
@@ -205,7 +205,7 @@ def test_l_refuses_columns(host: Target) -> None:
     "options",
     ["-l", "-d", "-D", "-l -H x", "-l -o fmri x", "-d -D x", "-l -d x", "-d -s fmri x", "-d -a x", "-l -R x y", "-z"],
 )
-def test_what_does_not_go_together_is_a_usage_error(host: Target, options: str) -> None:
+def test_conflicting_options_are_a_usage_error(host: Target, options: str) -> None:
     result = host.run(f"svcs {options}")
     assert (result.status, result.out) == (2, "") and result.err
 
@@ -218,7 +218,7 @@ def test_a_with_operands_is_ignored_with_a_warning(host: Target, service: Make) 
 
 
 @row("SVCS-MATCH-03", "svcs(1), abbreviations")
-def test_what_abbreviates_a_name_and_what_does_not(host: Target, service: Make) -> None:
+def test_only_valid_abbreviations_match(host: Target, service: Make) -> None:
     name = service(daemon())
     for good in (
         f"conf-{name}",
@@ -292,7 +292,7 @@ def test_the_header_of_the_contract_is_at_the_left_and_its_number_at_the_right(h
 
 
 @row("SVCS-O-01", "svcs.c, main")
-def test_of_several_o_the_last_counts(host: Target, service: Make) -> None:
+def test_last_o_option_takes_precedence(host: Target, service: Make) -> None:
     assert host.do(f"svcs -Ho state -o inst {fmri(service(QUIET))}") == "default\n"
 
 
@@ -313,7 +313,7 @@ def test_r_lists_the_instances_of_a_restarter(host: Target, service: Make) -> No
 
 
 @row("SVCS-R-02", "svcs.c, add_restarter")
-def test_r_wants_a_whole_instance(host: Target) -> None:
+def test_r_requires_a_valid_instance_fmri(host: Target) -> None:
     assert (
         host.fails("svcs -R system/svc/restarter")
         == 'svcs: Restarter FMRI "system/svc/restarter" does not designate an instance.\n'
@@ -322,7 +322,7 @@ def test_r_wants_a_whole_instance(host: Target) -> None:
 
 
 @row("SVCS-DEP-03", "svcs.c, walk_dependencies")
-def test_what_is_excluded_is_no_dependency(host: Target, service: Make) -> None:
+def test_excluded_instance_is_not_listed_as_a_dependency(host: Target, service: Make) -> None:
     one = service(QUIET)
     two = service(QUIET)
     name = service(depends("a", fmri(one)) + depends("b", fmri(two), grouping="exclude_all") + QUIET)
@@ -332,7 +332,7 @@ def test_what_is_excluded_is_no_dependency(host: Target, service: Make) -> None:
 
 
 @row("SVCS-DEP-04", "svcs.c, list_svc_or_inst_fmri")
-def test_dependencies_that_are_no_services_or_not_there_are_left_out_and_exit_1(host: Target, service: Make) -> None:
+def test_d_omits_files_and_absent_services_and_exits_1(host: Target, service: Make) -> None:
     one = service(QUIET)
     name = service(depends("a", fmri(one)) + depends("f", "file://localhost/etc/passwd", kind="path") + QUIET)
     result = host.run(f"svcs -Hdo fmri {fmri(name)}")
@@ -386,7 +386,7 @@ def test_l_of_several_has_an_empty_line_between(host: Target, service: Make) -> 
 
 
 @row("SVCS-L-05", "svcs.c, print_detailed_dependency")
-def test_l_tells_the_state_of_each_entity(host: Target, service: Make) -> None:
+def test_l_shows_the_state_of_each_dependency(host: Target, service: Make) -> None:
     one = service(QUIET)
     host.reaches(one, "online")
     path = folder("here")

@@ -21,11 +21,11 @@ def test_rows_are_sorted_up_and_down_by_columns(host: Target, service: Make) -> 
 
 @row("SVCS-SORT-03", "svcs.c, add_sort_column")
 @pytest.mark.parametrize("column", ["bogus", "state,fmri"])
-def test_what_is_no_column_cannot_be_sorted_by(host: Target, column: str) -> None:
+def test_unknown_sort_column_is_refused(host: Target, column: str) -> None:
     assert host.fails(f"svcs -s {column}") == f'svcs: Unrecognized sort column "{column}".\n'
 
 
-def in_three_states(host: Target, service: Make) -> list[str]:
+def create_three_states(host: Target, service: Make) -> list[str]:
     """Create a failed, an online and a disabled service, and return them in the reverse of svcs's sort order."""
     gone = service(QUIET)
     up = service(QUIET)
@@ -40,12 +40,12 @@ def in_three_states(host: Target, service: Make) -> list[str]:
 @both
 @row("SVCS-SORT-02", "svcs.c, default sort")
 def test_by_default_rows_are_sorted_by_state_first(host: Target, service: Make) -> None:
-    names = in_three_states(host, service)
+    names = create_three_states(host, service)
     assert [line.split()[-1] for line in host.do(f"svcs -H {' '.join(names)}").splitlines()] == names[::-1]
 
 
 @illumos
 @row("SVCS-SORT-04", "svcs.c, main: the default sort belongs to the default columns")
 def test_with_chosen_columns_rows_stay_in_the_order_of_the_operands(host: Target, service: Make) -> None:
-    names = in_three_states(host, service)
+    names = create_three_states(host, service)
     assert host.do(f"svcs -Ho fmri {' '.join(names)}").split() == names

@@ -6,7 +6,7 @@ from conformance.rows import illumos, row, solaris
 from conformance.target import DAEMON, QUIET, Make, Target, daemon, duration, fmri, folder, method
 
 
-def started(host: Target, name: str) -> str:
+def read_start_timestamp(host: Target, name: str) -> str:
     return host.do(f"svcprop -p restarter/start_method_timestamp {fmri(name)}")
 
 
@@ -15,14 +15,14 @@ def started(host: Target, name: str) -> str:
 def test_restart_s_waits_until_it_is_online_again(host: Target, service: Make) -> None:
     name = service(method("start", f"sh -c 'sleep 0.3; {DAEMON}'") + method("stop", ":kill"))
     host.reaches(name, "online")
-    before = started(host, name)
+    before = read_start_timestamp(host, name)
     host.do(f"svcadm restart -s {fmri(name)}")
-    assert (host.state(name), started(host, name) != before) == ("online", True)
+    assert (host.state(name), read_start_timestamp(host, name) != before) == ("online", True)
 
 
 @solaris
 @row("WAIT-RESTART-02", "Solaris 11.4 svcadm(8), restart -s")
-def test_restart_s_of_what_fails_to_start_again_is_3(host: Target, service: Make) -> None:
+def test_restart_s_exits_3_if_the_start_fails(host: Target, service: Make) -> None:
     marker = folder("wait-good")
     host.do(f"touch {marker}")
     name = service(
@@ -64,7 +64,7 @@ def test_mark_s_and_clear_s_wait_for_the_state(host: Target, service: Make) -> N
 
 @solaris
 @row("WAIT-TIMEOUT-01", "Solaris 11.4 svcadm(8), -T; pkg(7)'s smf.py")
-def test_the_seconds_may_have_a_blank_before_them_and_need_s(host: Target, service: Make) -> None:
+def test_capital_t_accepts_a_leading_space_and_requires_s(host: Target, service: Make) -> None:
     name = service(QUIET)
     host.do(f"svcadm enable -s '-T 60' {fmri(name)}")
     host.do(f"svcadm disable -s '-T 60' -t {fmri(name)}")
@@ -74,7 +74,7 @@ def test_the_seconds_may_have_a_blank_before_them_and_need_s(host: Target, servi
 
 @illumos
 @row("WAIT-ILLUMOS-01", "illumos svcadm(8)")
-def test_illumos_waits_for_enable_and_disable_alone(host: Target, service: Make) -> None:
+def test_illumos_waits_only_for_enable_and_disable(host: Target, service: Make) -> None:
     name = service(QUIET)
     for verb in ("restart", "refresh", "clear", "mark"):
         host.fails(f"svcadm {verb} -s {fmri(name)} {fmri(name)}", 2)

@@ -17,7 +17,7 @@ IQN = "iqn.2026-01.com.example:conf"
 IMPORT = f"zpool import -f -o cachefile=none {POOL}"
 
 
-def switch(host: Target, verb: str, *services: str) -> None:
+def set_services(host: Target, verb: str, *services: str) -> None:
     """Enable or disable services until the next boot.
 
     Poll for the state, because `svcadm -s` takes seconds to notice it.
@@ -34,19 +34,19 @@ def unit(host: Target) -> Iterator[str]:
     if not isinstance(host, LabTarget):
         pytest.skip("the test disables COMSTAR, which would interrupt anything that this host serves")
     host.do(f"zpool create -f -o cachefile=none {POOL} {host.spare_disk} && zfs create -V 8m {VOLUME}")
-    switch(host, "enable")
+    set_services(host, "enable")
     guid = host.do(f"stmfadm create-lu {DEVICE}").split()[-1]
     yield guid
-    switch(host, "enable")
+    set_services(host, "enable")
     host.run(
         f"itadm delete-target -f {IQN}; stmfadm delete-lu {guid}; stmfadm delete-tg conf; "
         f"stmfadm delete-tg conf2; {IMPORT}; zpool destroy -f {POOL}"
     )
-    switch(host, "disable")
+    set_services(host, "disable")
 
 
 @row("STMF-LU-01", "stmf_sbd/sbd.c, sbd_import_lu, sbd_open_zfs_meta")
-def test_the_guid_travels_with_the_volume_and_its_views_do_not(host: Target, unit: str) -> None:
+def test_guid_moves_with_the_volume_but_views_do_not(host: Target, unit: str) -> None:
     other = host.second()
     assert other is not None
     host.do(f"stmfadm add-view {unit} && stmfadm delete-lu -k {unit} && zpool export {POOL}")
@@ -60,8 +60,8 @@ def test_the_guid_travels_with_the_volume_and_its_views_do_not(host: Target, uni
 
 
 @row("STMF-LU-02", "stmfsvc.c, svcStop; stmf_sbd/sbd.c, sbd_delete_lu")
-def test_a_unit_holds_its_pool_also_when_the_service_is_disabled(host: Target, unit: str) -> None:
-    switch(host, "disable", "stmf")
+def test_unit_keeps_its_pool_busy_even_while_stmf_is_disabled(host: Target, unit: str) -> None:
+    set_services(host, "disable", "stmf")
     assert "    Operational Status: Offline\n" in host.do("stmfadm list-lu -v")
     assert host.fails(f"zfs destroy {VOLUME}") == f"cannot destroy '{VOLUME}': dataset is busy\n"
     assert host.fails(f"zpool export -f {POOL}") == f"cannot export '{POOL}': pool is busy\n"
@@ -70,7 +70,7 @@ def test_a_unit_holds_its_pool_also_when_the_service_is_disabled(host: Target, u
 
 
 @row("STMF-BOOT-01", "libstmf/common/stmf.c, addGuidToDiskStore; stmf_sbd/sbd.c, sbd_lp_cb")
-def test_a_host_keeps_targets_and_views_and_takes_up_the_units_that_it_finds(host: Target, unit: str) -> None:
+def test_targets_and_views_survive_a_reboot_and_units_are_registered_again(host: Target, unit: str) -> None:
     assert isinstance(host, LabTarget)
     host.do(f"itadm create-target -n {IQN} && stmfadm add-view -n 3 {unit}")
     host.lab.kill(host.node)
@@ -78,14 +78,14 @@ def test_a_host_keeps_targets_and_views_and_takes_up_the_units_that_it_finds(hos
     host.lab.wait_booted(host.node, 60)
     assert "    Operational Status: unregistered\n" in host.do(f"stmfadm list-lu -v {unit}")
     host.do(IMPORT)
-    switch(host, "enable")
+    set_services(host, "enable")
     assert "    Operational Status: Online\n" in host.do(f"stmfadm list-lu -v {unit}")
     assert host.do(f"stmfadm list-view -l {unit}").endswith("    LUN          : 3\n")
     assert host.do("itadm list-target").split()[-3:] == [IQN, "online", "0"]
 
 
 @row("STMF-VIEW-01", "stmf/lun_map.c, stmf_add_view_entry")
-def test_views_that_meet_share_neither_unit_nor_number(host: Target, unit: str) -> None:
+def test_overlapping_views_cannot_share_a_unit_or_a_lun(host: Target, unit: str) -> None:
     assert host.fails(f"stmfadm add-view -t conf {unit}") == "stmfadm: invalid target group\n"
     host.do(f"stmfadm create-tg conf && stmfadm add-view -n 0 -t conf {unit}")
     assert host.fails(f"stmfadm add-view -n 1 {unit}") == "stmfadm: view entry exists\n"
@@ -93,7 +93,7 @@ def test_views_that_meet_share_neither_unit_nor_number(host: Target, unit: str) 
 
 
 @row("STMF-GROUP-01", "stmf/lun_map.c, stmf_add_group_member")
-def test_a_target_joins_one_group_and_only_while_it_is_offline(host: Target, unit: str) -> None:
+def test_target_joins_only_one_group_and_only_while_offline(host: Target, unit: str) -> None:
     host.do(f"itadm create-target -n {IQN} && stmfadm create-tg conf && stmfadm create-tg conf2")
     assert host.fails(f"stmfadm add-tg-member -g conf {IQN}") == "stmfadm: STMF target must be offline\n"
     host.do(f"stmfadm offline-target {IQN} && stmfadm add-tg-member -g conf {IQN}")
@@ -101,18 +101,18 @@ def test_a_target_joins_one_group_and_only_while_it_is_offline(host: Target, uni
 
 
 @row("ITADM-NAME-01", "libiscsit.c, validate_iscsi_name; cmd/itadm/itadm.c, create_target")
-def test_the_name_of_a_target_needs_a_year_and_a_month(host: Target, unit: str) -> None:
+def test_target_name_requires_a_valid_year_and_month(host: Target, unit: str) -> None:
     for name in ("iqn.conf.example", "iqn.2026-13.com.example:conf"):
         assert host.fails(f"itadm create-target -n {name}", 14).startswith(f"Invalid iSCSI name {name}\n")
     assert "iqn." not in host.do("itadm list-target")
 
 
 @row("ITADM-TARGET-01", "cmd/itadm/itadm.c, main, create_target, delete_target")
-def test_itadm_needs_its_service_and_ends_with_the_errors_number(host: Target, unit: str) -> None:
+def test_itadm_requires_its_service_and_exits_with_the_errno(host: Target, unit: str) -> None:
     assert host.do(f"itadm create-target -n {IQN}") == f"Target {IQN} successfully created\n"
     assert host.fails(f"itadm create-target -n {IQN}", 17) == (
         f"iSCSI target {IQN} already configured\nitadm create-target failed with error 17\n"
     )
     assert "online or busy" in host.fails(f"itadm delete-target {IQN}", 16)
-    switch(host, "disable", "iscsi/target")
+    set_services(host, "disable", "iscsi/target")
     assert "service must be online" in host.fails(f"itadm delete-target -f {IQN}")

@@ -10,7 +10,7 @@ DISK = "c0t3d0s6"
 
 @row("RDSK-CACHE-01", "common/fs/specfs/specvnops.c, spec_write, spec_fsync; sd.c, DKIOCFLUSHWRITECACHE")
 @pytest.mark.parametrize(("how", "left"), [("oflag=dsync conv=notrunc", "before"), ("conv=fsync,notrunc", "after!")])
-def test_only_fsync_gets_what_is_written_out_of_a_disks_cache(host: Target, how: str, left: str) -> None:
+def test_only_fsync_flushes_the_write_cache_of_a_disk(host: Target, how: str, left: str) -> None:
     if not isinstance(host, LabTarget):
         pytest.skip("the test cannot cut the power of this host's disks")
     host.do(f"printf before | dd of=/dev/rdsk/{DISK} conv=fsync,notrunc")
@@ -23,7 +23,7 @@ def test_only_fsync_gets_what_is_written_out_of_a_disks_cache(host: Target, how:
 
 
 @row("RDSK-NAMES-01", "cmd/devfsadm/disk_link.c, diskctrl: each host enumerates its controllers")
-def test_two_hosts_may_have_one_disk_on_controllers_of_other_numbers(host: Target) -> None:
+def test_shared_disk_may_have_a_different_controller_number_on_each_host(host: Target) -> None:
     other = host.second()
     if other is None:
         pytest.skip("there is no other host")
@@ -33,7 +33,7 @@ def test_two_hosts_may_have_one_disk_on_controllers_of_other_numbers(host: Targe
 
 
 @row("ZPOOL-WHOLE-01", "lib/libzfs/common/libzfs_pool.c, zpool_label_disk")
-def test_a_pool_on_a_whole_disk_leaves_no_other_slice(host: Target) -> None:
+def test_pool_on_a_whole_disk_removes_the_other_slices(host: Target) -> None:
     if not isinstance(host, LabTarget):
         pytest.skip("the test overwrites a whole disk")
     assert len(host.do("dd if=/dev/rdsk/c0t2d0s6 bs=512 count=1")) == 512

@@ -10,7 +10,7 @@ from conformance.target import Target
 POOL = "confshare"
 TOP = f"/{POOL}/top"
 SERVER = "svc:/network/smb/server:default"
-ROWS = f"grep '^/{POOL}' /etc/dfs/sharetab | cut -f 1-3"
+LIST_SHARES = f"grep '^/{POOL}' /etc/dfs/sharetab | cut -f 1-3"
 
 
 @pytest.fixture
@@ -28,13 +28,15 @@ def pool(host: Target) -> Iterator[str]:
         f"zfs create -o mountpoint={TOP}/own {POOL}/own"
     )
     yield POOL
-    host.run(f"{ROWS} | while read place name kind; do unshare -F $kind $place; done; svcadm disable -s {SERVER}")
+    host.run(
+        f"{LIST_SHARES} | while read place name kind; do unshare -F $kind $place; done; svcadm disable -s {SERVER}"
+    )
     host.do(f"zpool list {POOL} || zpool import {POOL}; zpool destroy -f {POOL}")
 
 
 @illumos
 @row("SHARE-02", "libshare.c, checksubdirgroup and sa_add_share; issubdir.c")
-def test_nfs_refuses_a_folder_above_or_below_a_share_of_the_same_file_system(host: Target, pool: str) -> None:
+def test_nfs_refuses_nested_shares_in_one_file_system(host: Target, pool: str) -> None:
     host.do(f"share -F nfs {TOP}")
     assert host.fails(f"share -F nfs {TOP}/sub", 32) == f"Could not share: {TOP}/sub: path is a subpath of share\n"
     assert host.fails(f"share -F nfs /{pool}", 32) == f"Could not share: /{pool}: path is parent of a share\n"
@@ -51,23 +53,23 @@ def test_nfs_and_smb_shares_nest_only_if_nfs_comes_first(host: Target, pool: str
 
 @illumos
 @row("SHARE-04", "sharemgr, sa_legacy_share; libshare_smb.c, smb_enable_resource")
-def test_what_share_refuses_and_what_it_ignores(host: Target, pool: str) -> None:
+def test_share_refuses_bad_arguments_and_ignores_a_refusal_by_the_smb_server(host: Target, pool: str) -> None:
     assert host.fails(f"share -F nfs {TOP}/none", 32) == f"Could not share: {TOP}/none: bad path\n"
     assert "operation not allowed" in host.fails(f"share -F smb {TOP} a@b", 32)
     assert host.fails(f"share -F conf {TOP}", 13) == "Invalid protocol specified: conf\n"
     assert host.fails("share -o ro", 32).startswith("usage: ")
     # The server refuses the name of a built-in share, but the command succeeds.
     host.do(f"svcadm enable -rst {SERVER} && share -F smb {TOP} 'c$'")
-    assert host.do(ROWS) == f"{TOP}\t-@smb\tsmb\n"
+    assert host.do(LIST_SHARES) == f"{TOP}\t-@smb\tsmb\n"
 
 
 @illumos
 @row("SHARE-05", "smb_share.c, smb_shr_unload; libsharecore.c, sa_fillshare; smb_kshare.c, shr_root_node")
-def test_a_restart_of_the_smb_server_ends_a_share_and_leaves_its_row(host: Target, pool: str) -> None:
+def test_smb_server_restart_drops_a_share_but_leaves_its_sharetab_row(host: Target, pool: str) -> None:
     host.do(f"svcadm enable -rst {SERVER} && share -F smb {TOP} conftop")
     assert "busy" in host.fails(f"zpool export {pool}")
     host.do(f"svcadm disable -st {SERVER} && svcadm enable -st {SERVER}")
-    assert host.do(ROWS) == f"{TOP}\t-@smb\tsmb\n"
+    assert host.do(LIST_SHARES) == f"{TOP}\t-@smb\tsmb\n"
     host.do(f"zpool export {pool}")
 
 
@@ -75,6 +77,6 @@ def test_a_restart_of_the_smb_server_ends_a_share_and_leaves_its_row(host: Targe
 @row("SHARE-06", "libshare_smb.c, smb_disable_share; libsharecore.c, parse_sharetab_impl")
 def test_unshare_removes_only_a_stored_share_from_the_smb_server(host: Target, pool: str) -> None:
     host.do(f"svcadm enable -rst {SERVER} && share -F smb {TOP} conftop && unshare -F smb {TOP}")
-    assert host.do(ROWS) == ""
+    assert host.do(LIST_SHARES) == ""
     assert "busy" in host.fails(f"zpool export {pool}")
     host.do(f"share -F smb -p {TOP} conftop && unshare -F smb -p {TOP} && zpool export {pool}")

@@ -40,7 +40,7 @@ def other(host: Target, hosts: Callable[[str], Target]) -> Target:
 
 @illumos
 @row("ZPOOL-LIST-01", "zpool(8), list")
-def test_default_columns_of_illumos(host: Target, pool: str) -> None:
+def test_list_has_the_default_columns_of_illumos(host: Target, pool: str) -> None:
     assert host.do(f"zpool list {pool}").splitlines()[0].split() == [
         "NAME",
         "SIZE",
@@ -58,7 +58,7 @@ def test_default_columns_of_illumos(host: Target, pool: str) -> None:
 
 @solaris
 @row("ZPOOL-LIST-02", "Solaris 11.4 zpool(8), list")
-def test_default_columns_of_solaris(host: Target, pool: str) -> None:
+def test_list_has_the_default_columns_of_solaris(host: Target, pool: str) -> None:
     assert host.do(f"zpool list {pool}").splitlines()[0].split() == [
         "NAME",
         "SIZE",
@@ -73,7 +73,7 @@ def test_default_columns_of_solaris(host: Target, pool: str) -> None:
 
 @both
 @row("ZPOOL-LIST-03", "zpool(8), -H -p -o")
-def test_scripts_get_tabs_and_exact_numbers(host: Target, pool: str) -> None:
+def test_scripted_list_has_tabs_and_exact_numbers(host: Target, pool: str) -> None:
     assert host.do(f"zpool list -H -o name,health {pool}") == f"{pool}\tONLINE\n"
     name, health, guid = host.do(f"zpool list -Hpo name,health,guid {pool}").rstrip("\n").split("\t")
     assert (name, health) == (pool, "ONLINE") and guid.isdigit()
@@ -83,13 +83,13 @@ def test_scripts_get_tabs_and_exact_numbers(host: Target, pool: str) -> None:
 
 @both
 @row("ZPOOL-LIST-04", "zpool_main.c, no such pool")
-def test_a_pool_that_is_not_there_is_said(host: Target) -> None:
+def test_list_reports_a_missing_pool(host: Target) -> None:
     assert host.run("zpool list confghost") == (1, "", "cannot open 'confghost': no such pool\n")
 
 
 @both
 @row("ZPOOL-LIST-05", "zpool_main.c, no pools")
-def test_without_pools_that_is_said_and_is_no_error(lone_zfs: Target) -> None:
+def test_list_and_status_succeed_without_pools(lone_zfs: Target) -> None:
     assert lone_zfs.run("zpool list") == (0, "no pools available\n", "")
     assert lone_zfs.run("zpool status -x") == (0, "no pools available\n", "")
 
@@ -99,14 +99,14 @@ def test_without_pools_that_is_said_and_is_no_error(lone_zfs: Target) -> None:
 
 @both
 @row("ZPOOL-STATUS-01", "zpool(8), status -x")
-def test_a_healthy_pool_is_told_in_a_line(host: Target, pool: str) -> None:
+def test_status_x_reports_a_healthy_pool_in_one_line(host: Target, pool: str) -> None:
     assert host.do(f"zpool status -x {pool}") == f"pool '{pool}' is healthy\n"
     assert host.do("zpool status -x") == "all pools are healthy\n"
 
 
 @both
 @row("ZPOOL-STATUS-02", "zpool(8), status")
-def test_status_has_a_block_with_the_tree_of_devices(host: Target, pool: str, disk: str) -> None:
+def test_status_shows_the_device_tree(host: Target, pool: str, disk: str) -> None:
     out = host.do(f"zpool status {pool}")
     assert out.startswith(f"  pool: {pool}\n state: ONLINE\n") and "\n  scan: none requested\nconfig:\n" in out
     assert re.search(rf"^\t  {disk.rpartition('/')[2]} +ONLINE       0     0     0$", out, re.M)
@@ -114,14 +114,14 @@ def test_status_has_a_block_with_the_tree_of_devices(host: Target, pool: str, di
 
 
 @row("ZPOOL-GET-01", "zpool(8), get -H -o")
-def test_get_gives_properties_to_scripts(host: Target, pool: str) -> None:
+def test_get_prints_properties_with_and_without_a_header(host: Target, pool: str) -> None:
     assert host.do(f"zpool get -H -o property,value health {pool}") == "health\tONLINE\n"
     assert host.do(f"zpool get health {pool}").splitlines()[0].split() == ["NAME", "PROPERTY", "VALUE", "SOURCE"]
 
 
 @both
 @row("ZPOOL-PROP-01", "zpool_main.c, invalid property")
-def test_a_property_that_is_none_is_refused(host: Target, pool: str) -> None:
+def test_unknown_property_is_refused(host: Target, pool: str) -> None:
     assert "invalid property 'ghost'" in host.fails(f"zpool set ghost=1 {pool}")
     assert "invalid property 'ghost'" in host.fails(f"zpool get ghost {pool}", 2)
 
@@ -134,7 +134,7 @@ def test_solaris_has_no_multihost(host: Target, pool: str) -> None:
 
 @illumos
 @row("ZPOOL-MULTIHOST-02", "zpoolprops(7), multihost")
-def test_multihost_is_off_and_can_be_set(host: Target, pool: str) -> None:
+def test_multihost_is_off_by_default_and_can_be_set(host: Target, pool: str) -> None:
     assert host.do(f"zpool get -H -o value multihost {pool}") == "off\n"
     host.do(f"zpool set multihost=on {pool}")
     assert host.do(f"zpool get -H -o value,source multihost {pool}") == "on\tlocal\n"
@@ -155,7 +155,7 @@ def test_a_busy_pool_is_not_exported(host: Target, pool: str) -> None:
 
 @both
 @row("ZPOOL-SHARES-01", "libzfs_mount.c, zpool_disable_datasets; zpool_main.c, do_import")
-def test_an_export_that_is_refused_leaves_nothing_shared(host: Target, pool: str) -> None:
+def test_failed_export_leaves_the_pool_unshared(host: Target, pool: str) -> None:
     mount_point = host.do(f"zfs get -H -o value mountpoint {pool}").strip()
     host.do(f"zfs set sharenfs=on {pool}; zfs share {pool} || true; grep '^{mount_point}' /etc/dfs/sharetab")
     pid = host.do(f"cd {mount_point}; sleep 100 > /dev/null 2>&1 & echo $!").strip()
@@ -167,7 +167,7 @@ def test_an_export_that_is_refused_leaves_nothing_shared(host: Target, pool: str
 
 @both
 @row("ZPOOL-SPARE-01", "zpool(8), hot spares; libzfs_pool.c, zpool_export_common")
-def test_a_pool_that_uses_a_spare_of_another_pool_is_not_exported(host: Target) -> None:
+def test_pool_with_an_active_shared_spare_is_not_exported(host: Target) -> None:
     files = [f"/var/tmp/conf-spare{number}" for number in range(3)]
     for file in files:
         host.do(f"dd if=/dev/zero of={file} bs=1024 count=1 seek=100000 2>&1")
@@ -186,7 +186,7 @@ def test_a_pool_that_uses_a_spare_of_another_pool_is_not_exported(host: Target) 
 
 @both
 @row("ZPOOL-EXPORT-02", "Configuring Storage Devices With COMSTAR; stmfadm(8), create-lu, delete-lu")
-def test_a_volume_that_is_served_keeps_its_pool(host: Target, pool: str) -> None:
+def test_pool_with_a_logical_unit_is_not_exported(host: Target, pool: str) -> None:
     if host.run("test -x /usr/sbin/stmfadm && svcs -Ho state stmf | grep online").status:
         pytest.skip("this host serves no volumes")
     host.do(f"zfs create -V 16m {pool}/volume")
@@ -209,7 +209,7 @@ def test_an_exported_pool_is_listed_and_imported(host: Target, pool: str) -> Non
 
 @both
 @row("ZPOOL-IMPORT-02", "zpool_main.c, import")
-def test_a_pool_is_imported_once(host: Target, pool: str) -> None:
+def test_imported_pool_cannot_be_imported_again(host: Target, pool: str) -> None:
     assert host.fails(f"zpool import {pool}") == (
         f"cannot import '{pool}': a pool with that name is already created/imported,\n"
         "and no additional pools with that name were found\n"
@@ -218,19 +218,19 @@ def test_a_pool_is_imported_once(host: Target, pool: str) -> None:
 
 @both
 @row("ZPOOL-IMPORT-03", "zpool_main.c, import")
-def test_a_pool_that_nobody_has_is_said(host: Target) -> None:
+def test_import_reports_a_missing_pool(host: Target) -> None:
     assert host.fails("zpool import confghost") == "cannot import 'confghost': no such pool available\n"
 
 
 @both
 @row("ZPOOL-IMPORT-04", "zpool_main.c, -c with -d")
-def test_c_and_d_do_not_go_together(host: Target) -> None:
+def test_import_c_and_d_are_mutually_exclusive(host: Target) -> None:
     assert host.fails("zpool import -c /x -d /y", 2).startswith("-c is incompatible with -d\n")
 
 
 @both
 @row("ZPOOL-IMPORT-05", "zpool(8), import -R")
-def test_an_alternate_root_is_no_business_of_the_cache_file(host: Target, pool: str) -> None:
+def test_import_with_an_alternate_root_uses_no_cache_file(host: Target, pool: str) -> None:
     host.do(f"zpool export {pool}; zpool import -R /var/tmp/conf-root {pool}")
     assert re.search(rf"^{pool} +altroot +/var/tmp/conf-root ", host.do(f"zpool get all {pool}"), re.M)
     assert host.do(f"zpool get -H -o value altroot {pool}; zpool get -H -o value cachefile {pool}") == (
@@ -240,7 +240,7 @@ def test_an_alternate_root_is_no_business_of_the_cache_file(host: Target, pool: 
 
 @both
 @row("ZPOOL-IMPORT-06", "zpool(8), import -N")
-def test_n_mounts_nothing(host: Target, pool: str) -> None:
+def test_import_n_mounts_nothing(host: Target, pool: str) -> None:
     host.do(f"zpool export {pool}; zpool import -N -o cachefile=none {pool}")
     assert host.do(f"zpool list -Ho health {pool}") == "ONLINE\n"
     host.fails(f"mount | grep -w {pool}")
@@ -248,7 +248,7 @@ def test_n_mounts_nothing(host: Target, pool: str) -> None:
 
 @both
 @row("ZPOOL-IMPORT-07", "zpool(8), import -d")
-def test_d_is_searched_instead_of_dev_dsk(host: Target, pool: str) -> None:
+def test_import_d_replaces_the_default_search_directory(host: Target, pool: str) -> None:
     host.do(f"zpool export {pool}; mkdir -p /var/tmp/conf-empty")
     assert host.fails(f"zpool import -d /var/tmp/conf-empty {pool}") == (
         f"cannot import '{pool}': no such pool available\n"
@@ -258,7 +258,7 @@ def test_d_is_searched_instead_of_dev_dsk(host: Target, pool: str) -> None:
 
 @both
 @row("ZPOOL-IMPORT-08", "zpool_main.c, nothing to import")
-def test_nothing_to_import_is_said_and_is_no_error(host: Target) -> None:
+def test_import_listing_succeeds_without_pools(host: Target) -> None:
     host.do("mkdir -p /var/tmp/conf-empty")
     assert host.run("zpool import -d /var/tmp/conf-empty; rmdir /var/tmp/conf-empty") == (
         0,
@@ -294,7 +294,7 @@ def test_a_pool_in_use_elsewhere_is_refused_in_two_lines_on_solaris(host: Target
 
 @both
 @row("ZPOOL-INUSE-03", "zpool_main.c, show_import, ZFS-8000-EY")
-def test_the_listing_tells_that_another_system_had_it_last(host: Target, pool: str, other: Target) -> None:
+def test_import_listing_shows_that_another_system_last_used_the_pool(host: Target, pool: str, other: Target) -> None:
     out = other.do("zpool import")
     assert "status: The pool was last accessed by another system.\n" in out
     assert re.search(r"^   see: http://[a-z.]+/msg/ZFS-8000-EY$", out, re.M)
@@ -302,7 +302,7 @@ def test_the_listing_tells_that_another_system_had_it_last(host: Target, pool: s
 
 @both
 @row("ZPOOL-INUSE-04", "zpool(8), export and import")
-def test_an_exported_pool_is_imported_anywhere(host: Target, pool: str, other: Target) -> None:
+def test_exported_pool_can_be_imported_on_any_host(host: Target, pool: str, other: Target) -> None:
     host.do(f"zpool export {pool}")
     other.do(f"zpool import -o cachefile=none {pool}; zpool export {pool}")
     host.do(f"zpool import -o cachefile=none {pool}")
@@ -310,7 +310,7 @@ def test_an_exported_pool_is_imported_anywhere(host: Target, pool: str, other: T
 
 @illumos
 @row("ZPOOL-INUSE-05", "spa.c, spa_activity_check; zpool_import(3LIB)")
-def test_with_multihost_even_force_is_refused(host: Target, pool: str, other: Target) -> None:
+def test_multihost_refuses_even_a_forced_import(host: Target, pool: str, other: Target) -> None:
     host.do(f"zpool set multihost=on {pool}")
     hostid = host.do("hostid").strip()
     name = host.do("uname -n").strip()
@@ -326,7 +326,7 @@ def test_with_multihost_even_force_is_refused(host: Target, pool: str, other: Ta
 
 @both
 @row("ZFS-LIST-01", "zfs(8), list")
-def test_zfs_lists_for_scripts_and_says_what_is_not_there(host: Target, pool: str) -> None:
+def test_zfs_list_prints_scripted_output_and_reports_a_missing_dataset(host: Target, pool: str) -> None:
     host.do(f"zfs create {pool}/a")
     assert host.do(f"zfs list -H -r -o name {pool}") == f"{pool}\n{pool}/a\n"
     assert host.fails(f"zfs list {pool}/ghost") == f"cannot open '{pool}/ghost': dataset does not exist\n"
@@ -345,14 +345,14 @@ def test_a_file_system_in_use_is_unmounted_only_by_force(host: Target, pool: str
 
 @both
 @row("ZFS-MOUNT-01", "zfs(8), mount")
-def test_what_is_mounted_is_not_mounted_again(host: Target, pool: str) -> None:
+def test_zfs_mount_refuses_a_mounted_or_missing_file_system(host: Target, pool: str) -> None:
     assert host.fails(f"zfs mount {pool}") == f"cannot mount '{pool}': filesystem already mounted\n"
     assert host.fails(f"zfs mount {pool}/ghost") == f"cannot open '{pool}/ghost': dataset does not exist\n"
 
 
 @both
 @row("ZPOOL-DEVICE-01", "zpool(8), Virtual Devices: shorthand names")
-def test_a_disk_may_be_named_without_its_folder(host: Target, pool: str, disk: str) -> None:
+def test_disk_may_be_given_by_its_short_name(host: Target, pool: str, disk: str) -> None:
     short = disk.rpartition("/")[2]
     # The error names the pool that uses the disk, so the short name was resolved.
     assert f"'{pool}'" in host.fails(f"zpool create conftwo {short}")
@@ -365,7 +365,7 @@ def test_a_disk_may_be_named_without_its_folder(host: Target, pool: str, disk: s
 
 @both
 @row("ZPOOL-CREATE-01", "zpool(8), create")
-def test_a_name_that_is_taken_is_not_taken_again(host: Target, pool: str, disk: str) -> None:
+def test_create_refuses_a_disk_of_an_active_pool(host: Target, pool: str, disk: str) -> None:
     assert host.fails(f"zpool create -f {pool} {disk}") == (
         "invalid vdev specification\nthe following errors must be manually repaired:\n"
         f"{disk} is part of active pool '{pool}'\n"
@@ -378,7 +378,7 @@ def test_a_name_that_is_taken_is_not_taken_again(host: Target, pool: str, disk: 
 
 @both
 @row("FUSER-CU-01", "fuser(8), -c -u; cmd/fuser/fuser.c, report_process")
-def test_fuser_tells_numbers_on_one_stream_and_letters_with_users_on_the_other(host: Target, pool: str) -> None:
+def test_fuser_prints_pids_to_stdout_and_letters_and_users_to_stderr(host: Target, pool: str) -> None:
     pid = host.do(f"cd /{pool}; sleep 100 > /dev/null 2>&1 & echo $!").strip()
     try:
         result = host.run(f"fuser -cu /{pool}")
@@ -390,7 +390,7 @@ def test_fuser_tells_numbers_on_one_stream_and_letters_with_users_on_the_other(h
 
 @both
 @row("ZPOOL-IMPORT-D-01", "zpool(8), import -d; lib/libzutil/common/zutil_import.c")
-def test_a_pool_is_imported_by_its_guid_from_a_folder_of_links(host: Target, pool: str, disk: str) -> None:
+def test_pool_is_imported_by_guid_from_a_directory_of_links(host: Target, pool: str, disk: str) -> None:
     guid = host.do(f"zpool list -H -o guid {pool}").strip()
     links = f"/var/tmp/{pool}.disks"
     host.do(f"zpool export {pool}; mkdir -p {links}; ln -s {disk} {links}/")

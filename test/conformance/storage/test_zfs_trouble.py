@@ -9,7 +9,7 @@ from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
 
 POOL = "confill"
-FOLDER = "/var/tmp/conf-pools"
+DIRECTORY = "/var/tmp/conf-pools"
 
 
 @pytest.fixture
@@ -48,7 +48,7 @@ def test_a_pool_whose_only_disk_fails_is_suspended_on_solaris(host: Target, susp
 
 @illumos
 @row("ZPOOL-SUSPENDED-02", "libzfs_pool.c, zpool_get_prop, ZPOOL_PROP_HEALTH; libzfs_status.c, ZFS-8000-HC")
-def test_illumos_tells_a_suspended_pool_by_its_message_alone(host: Target, suspended: str) -> None:
+def test_illumos_reports_a_suspended_pool_only_by_its_message_id(host: Target, suspended: str) -> None:
     assert host.do(f"zpool list -H -o health {suspended}") != "SUSPENDED\n"
     output = host.do("zpool status -x")
     assert re.search(r"^action: Make sure the affected devices are connected, then run 'zpool clear'", output, re.M)
@@ -76,12 +76,14 @@ def test_a_resilver_hides_that_a_pool_is_suspended(host: Target, pool: str) -> N
     if not host.slow_disk():
         pytest.skip("no disk here can be made to fail")
     host.fail_disk(False)
-    host.do(f"mkdir -p {FOLDER}; for f in a b; do dd if=/dev/zero of={FOLDER}/$f bs=1024k count=64; done")
+    host.do(f"mkdir -p {DIRECTORY}; for f in a b; do dd if=/dev/zero of={DIRECTORY}/$f bs=1024k count=64; done")
     try:
-        host.do(f"zpool add -f {pool} {FOLDER}/a && for i in `seq 200`; do mkdir /{pool}/$i; echo > /{pool}/$i/x; done")
-        host.do(f"zpool export {pool} && zpool import -d /dev/dsk -d {FOLDER} -o cachefile=none {pool}")
+        host.do(
+            f"zpool add -f {pool} {DIRECTORY}/a && for i in `seq 200`; do mkdir /{pool}/$i; echo > /{pool}/$i/x; done"
+        )
+        host.do(f"zpool export {pool} && zpool import -d /dev/dsk -d {DIRECTORY} -o cachefile=none {pool}")
         host.slow_disk()
-        host.run(f"zpool attach -f {pool} {FOLDER}/a {FOLDER}/b > /dev/null 2>&1 &")
+        host.run(f"zpool attach -f {pool} {DIRECTORY}/a {DIRECTORY}/b > /dev/null 2>&1 &")
         host.until(f"zpool status {pool} | grep 'resilver in progress'")
         host.fail_disk(True)
         host.until(f"zfs list {pool} 2>&1 | grep 'currently suspended'")
@@ -89,7 +91,7 @@ def test_a_resilver_hides_that_a_pool_is_suspended(host: Target, pool: str) -> N
         assert "currently being resilvered" in output and "ZFS-8000" not in output
     finally:
         host.fail_disk(False)
-        host.do(f"zpool clear {pool}; rm -r {FOLDER}")
+        host.do(f"zpool clear {pool}; rm -r {DIRECTORY}")
 
 
 # ---- in use
@@ -97,29 +99,30 @@ def test_a_resilver_hides_that_a_pool_is_suspended(host: Target, pool: str) -> N
 
 @both
 @row("ZPOOL-LOFS-01", "zfs_vfsops.c, zfs_umount: vfs_count; lofs(4FS)")
-def test_a_file_system_that_lofs_shows_elsewhere_keeps_its_pool_busy(host: Target, pool: str) -> None:
+def test_lofs_mount_keeps_the_pool_busy(host: Target, pool: str) -> None:
     host.do(
-        f"zfs create {pool}/home; mkdir -p /{pool}/home/ann {FOLDER}.lofs; mount -F lofs /{pool}/home/ann {FOLDER}.lofs"
+        f"zfs create {pool}/home; mkdir -p /{pool}/home/ann {DIRECTORY}.lofs; mount -F lofs /{pool}/home/ann "
+        f"{DIRECTORY}.lofs"
     )
     try:
-        assert re.search(rf"^/{pool}/home/ann - {FOLDER}.lofs lofs - no ", host.do("mount -p"), re.M)
+        assert re.search(rf"^/{pool}/home/ann - {DIRECTORY}.lofs lofs - no ", host.do("mount -p"), re.M)
         assert host.fails(f"zpool export {pool}") == (
             f"cannot unmount '/{pool}/home': Device busy\ncannot export '{pool}': pool is busy\n"
         )
     finally:
-        host.do(f"umount {FOLDER}.lofs; rmdir {FOLDER}.lofs")
+        host.do(f"umount {DIRECTORY}.lofs; rmdir {DIRECTORY}.lofs")
     host.do(f"zpool export {pool}; zpool import -o cachefile=none {pool}")
 
 
 @both
 @row("ZPOOL-SPACE-01", "zfs(8), mountpoint; getmntent(3C)")
-def test_a_mount_point_may_have_a_blank(host: Target, pool: str) -> None:
-    host.do(f"zfs set mountpoint='{FOLDER} of ann/our files' {pool}")
-    assert host.run(f"cd '{FOLDER} of ann/our files' && zpool export {pool}").err.startswith(
-        f"cannot unmount '{FOLDER} of ann/our files': Device busy\n"
+def test_mount_point_may_contain_spaces(host: Target, pool: str) -> None:
+    host.do(f"zfs set mountpoint='{DIRECTORY} of ann/our files' {pool}")
+    assert host.run(f"cd '{DIRECTORY} of ann/our files' && zpool export {pool}").err.startswith(
+        f"cannot unmount '{DIRECTORY} of ann/our files': Device busy\n"
     )
-    host.do(f"zpool export {pool}; rm -r '{FOLDER} of ann'; zpool import -o cachefile=none {pool}")
-    host.do(f"zfs set mountpoint=/{pool} {pool}; rm -r '{FOLDER} of ann'")
+    host.do(f"zpool export {pool}; rm -r '{DIRECTORY} of ann'; zpool import -o cachefile=none {pool}")
+    host.do(f"zfs set mountpoint=/{pool} {pool}; rm -r '{DIRECTORY} of ann'")
 
 
 # ---- not mounted
@@ -152,7 +155,7 @@ def test_an_import_mounts_no_descendant_of_a_dataset_with_canmount_noauto(host: 
 
 @both
 @row("ZPOOL-FULL-01", "dsl_dir.c, dsl_dir_tempreserve_impl: ENOSPC; zpool(8), capacity")
-def test_a_full_pool_refuses_what_is_written_and_takes_a_removal(host: Target, pool: str) -> None:
+def test_full_pool_refuses_writes_but_allows_a_removal(host: Target, pool: str) -> None:
     output = host.fails(f"dd if=/dev/urandom of=/{pool}/all bs=1024k")
     assert "No space left on device" in output
     host.fails(f"dd if=/dev/urandom of=/{pool}/more bs=1024k count=1")
@@ -167,27 +170,27 @@ def test_a_full_pool_refuses_what_is_written_and_takes_a_removal(host: Target, p
 
 @both
 @row("ZPOOL-NAMESAKES-01", "zpool_main.c, zpool_do_import: more than one matching pool")
-def test_of_two_pools_of_one_name_the_wanted_one_is_imported_by_its_guid(host: Target) -> None:
-    host.do(f"mkdir -p {FOLDER}")
+def test_pool_with_a_duplicate_name_is_imported_by_guid(host: Target) -> None:
+    host.do(f"mkdir -p {DIRECTORY}")
     guids = []
     try:
         for name in ("a", "b"):
             host.do(
-                f"dd if=/dev/zero of={FOLDER}/{name} bs=1024k count=64; "
-                f"zpool create -o cachefile=none {POOL} {FOLDER}/{name}; echo {name} > /{POOL}/which"
+                f"dd if=/dev/zero of={DIRECTORY}/{name} bs=1024k count=64; "
+                f"zpool create -o cachefile=none {POOL} {DIRECTORY}/{name}; echo {name} > /{POOL}/which"
             )
             guids.append(host.do(f"zpool list -H -o guid {POOL}").strip())
             host.do(f"zpool export {POOL}")
-        assert host.fails(f"zpool import -d {FOLDER} {POOL}") == (
+        assert host.fails(f"zpool import -d {DIRECTORY} {POOL}") == (
             f"cannot import '{POOL}': more than one matching pool\nimport by numeric ID instead\n"
         )
-        listed = host.do(f"zpool import -d {FOLDER}")
+        listed = host.do(f"zpool import -d {DIRECTORY}")
         assert sorted(re.findall(r"^ *id: (\d+)$", listed, re.M)) == sorted(guids)
-        host.do(f"zpool import -d {FOLDER} -o cachefile=none {guids[1]}")
+        host.do(f"zpool import -d {DIRECTORY} -o cachefile=none {guids[1]}")
         assert host.do(f"cat /{POOL}/which") == "b\n"
-        assert "already exists" in host.fails(f"zpool import -d {FOLDER} {guids[0]}")
+        assert "already exists" in host.fails(f"zpool import -d {DIRECTORY} {guids[0]}")
     finally:
-        host.run(f"zpool destroy -f {POOL}; rm -r {FOLDER}")
+        host.run(f"zpool destroy -f {POOL}; rm -r {DIRECTORY}")
 
 
 # ---- a stale half of a mirror
@@ -195,18 +198,18 @@ def test_of_two_pools_of_one_name_the_wanted_one_is_imported_by_its_guid(host: T
 
 @both
 @row("ZPOOL-STALE-01", "spa.c, spa_ld_select_uberblock and spa_vdev_detach; libzfs_pool.c, zpool_find_vdev")
-def test_a_stale_half_is_imported_without_complaint_and_the_missing_half_is_detached_by_its_guid(host: Target) -> None:
-    host.do(f"mkdir -p {FOLDER}/away")
+def test_stale_mirror_half_imports_silently_and_the_missing_half_is_detached_by_guid(host: Target) -> None:
+    host.do(f"mkdir -p {DIRECTORY}/away")
     try:
-        host.do("; ".join(f"dd if=/dev/zero of={FOLDER}/{name} bs=1024k count=64" for name in "ab"))
-        host.do(f"zpool create -o cachefile=none {POOL} mirror {FOLDER}/a {FOLDER}/b")
-        host.do(f"zpool export {POOL} && mv {FOLDER}/b {FOLDER}/away && zpool import -d {FOLDER} {POOL}")
+        host.do("; ".join(f"dd if=/dev/zero of={DIRECTORY}/{name} bs=1024k count=64" for name in "ab"))
+        host.do(f"zpool create -o cachefile=none {POOL} mirror {DIRECTORY}/a {DIRECTORY}/b")
+        host.do(f"zpool export {POOL} && mv {DIRECTORY}/b {DIRECTORY}/away && zpool import -d {DIRECTORY} {POOL}")
         host.do(f"echo paid > /{POOL}/order && zpool export {POOL}")
-        host.do(f"mv {FOLDER}/away/b {FOLDER} && mv {FOLDER}/a {FOLDER}/away")
-        host.do(f"zpool import -d {FOLDER} -o cachefile=none {POOL}")
+        host.do(f"mv {DIRECTORY}/away/b {DIRECTORY} && mv {DIRECTORY}/a {DIRECTORY}/away")
+        host.do(f"zpool import -d {DIRECTORY} -o cachefile=none {POOL}")
         assert host.do(f"ls /{POOL}") == ""
         (missing,) = re.findall(r"^\s+(\d+) +UNAVAIL", host.do(f"zpool status {POOL}"), re.M)
         host.do(f"zpool detach {POOL} {missing}")
         assert host.do(f"zpool list -H -o health {POOL}") == "ONLINE\n"
     finally:
-        host.run(f"zpool destroy -f {POOL}; rm -r {FOLDER}")
+        host.run(f"zpool destroy -f {POOL}; rm -r {DIRECTORY}")

@@ -49,9 +49,7 @@ def plain(host: Target, name: str) -> str:
 
 @both
 @row("SHARED-IP-01", "ip.c, the comment on ipif_zoneid; ipclassifier.c, IPCL_ZONE_MATCH; zones(7)")
-def test_a_server_in_a_zone_is_asked_only_through_addresses_of_the_zone(
-    host: Target, shared: Zone, address: str
-) -> None:
+def test_server_in_a_zone_is_reachable_only_at_the_zones_addresses(host: Target, shared: Zone, address: str) -> None:
     shared.adm("boot")
     port = next(PORTS)
     asked = plain(host, address)
@@ -66,7 +64,7 @@ def test_a_server_in_a_zone_is_asked_only_through_addresses_of_the_zone(
 
 @both
 @row("SHARED-IP-02", "vplat.c, unconfigure_shared_network_interfaces; ipmgmt_persist.c, ipmgmt_aobjmap_op")
-def test_an_address_goes_with_its_zone_and_leaves_its_name_behind(host: Target, shared: Zone, address: str) -> None:
+def test_address_is_removed_with_its_zone_but_its_name_remains(host: Target, shared: Zone, address: str) -> None:
     shared.adm("boot")
     asked = plain(host, address)
     host.do(f"ipadm set-addrprop -t -p zone={shared.name} {address}")
@@ -79,7 +77,7 @@ def test_an_address_goes_with_its_zone_and_leaves_its_name_behind(host: Target, 
 
 @both
 @row("SHARED-IP-03", "ipadm_addr.c, i_ipadm_set_zone; ip_if.c, ip_sioctl_slifzone")
-def test_only_a_zone_that_is_up_takes_an_address_and_never_an_interfaces_first(
+def test_address_is_assigned_only_to_a_zone_that_is_up_and_never_an_interfaces_first(
     host: Target, shared: Zone, interface: str, address: str
 ) -> None:
     assert "Invalid argument" in host.fails(f"ipadm set-addrprop -t -p zone={shared.name} {address}")

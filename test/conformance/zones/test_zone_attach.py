@@ -16,7 +16,7 @@ def test_a_detached_zone_is_configured_and_attached_again(host: Target, zone: Zo
 
 @illumos
 @row("ZONEADM-DETACH-02", "zoneadm.c, SUNWdetached.xml")
-def test_detach_leaves_a_description_in_the_zonepath(host: Target, zone: Zone) -> None:
+def test_detach_writes_a_manifest_to_the_zonepath(host: Target, zone: Zone) -> None:
     zone.adm("detach")
     host.do(f"test -f {zone.path}/SUNWdetached.xml")
     zone.adm("attach")
@@ -34,7 +34,7 @@ def test_a_dry_run_changes_nothing(host: Target, zone: Zone) -> None:
 
 @both
 @row("ZONEADM-ATTACH-01", "zoneadm(8), attach -F")
-def test_f_attaches_without_checks(host: Target, zone: Zone) -> None:
+def test_forced_attach_skips_the_checks(host: Target, zone: Zone) -> None:
     zone.adm("detach")
     zone.adm("attach -F")
     assert zone.state() == "installed"
@@ -42,7 +42,7 @@ def test_f_attaches_without_checks(host: Target, zone: Zone) -> None:
 
 @both
 @row("ZONEADM-ATTACH-02", "brands(7), attach -u")
-def test_u_is_for_the_brand(host: Target, zone: Zone) -> None:
+def test_attach_accepts_the_brands_update_option(host: Target, zone: Zone) -> None:
     zone.adm("detach")
     zone.adm("attach -u")
     assert zone.state() == "installed"
@@ -70,7 +70,7 @@ def test_a_configured_zone_is_not_detached_again(host: Target, zone: Zone) -> No
 
 @illumos
 @row("ZONEADM-ATTACH-03", "zoneadm.c, attach_func")
-def test_f_and_n_exclude_one_another(host: Target, zone: Zone) -> None:
+def test_force_and_dry_run_are_mutually_exclusive(host: Target, zone: Zone) -> None:
     zone.adm("detach")
     assert "-F and -n flags are mutually exclusive" in zone.fails("attach -F -n /dev/null")
     zone.adm("attach")
@@ -87,7 +87,7 @@ def test_capital_u_attaches_an_incomplete_zone(host: Target, zone: Zone) -> None
 
 @illumos
 @row("ZONEADM-DETACH-06", "omniosorg/pkg5, ipkg/detach: its options")
-def test_no_detach_is_forced_on_illumos(host: Target, zone: Zone) -> None:
+def test_illumos_has_no_forced_detach(host: Target, zone: Zone) -> None:
     assert host.run(f"zoneadm -z {zone.name} detach -F").status != 0 and zone.state() == "installed"
 
 

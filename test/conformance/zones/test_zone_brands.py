@@ -13,7 +13,7 @@ from conformance.zone import Zone, silent_publisher
 ZBE = "org.opensolaris.libbe:parentbe"
 
 
-class Pooled(Zone):
+class ZoneOnPool(Zone):
     """A zone on a pool of its own, which both hosts see."""
 
     def __init__(self, host: Target, other: Target, name: str) -> None:
@@ -21,11 +21,11 @@ class Pooled(Zone):
         self.other = other
         self.path = f"/conf-zp/{name}"
 
-    def on(self, host: Target) -> "Pooled":
+    def on(self, host: Target) -> "ZoneOnPool":
         """Detach the zone, import its pool on the other host, and configure the zone there."""
         self.host.do("zpool export conf-zp")
         host.do("zpool import -o cachefile=none conf-zp")
-        there = Pooled(host, self.host, self.name)
+        there = ZoneOnPool(host, self.host, self.name)
         if host.run(f"zoneadm -z {self.name} list").status:
             there.configure()
         return there
@@ -52,11 +52,11 @@ def exclusive_net(zone: Zone, properties: str) -> Iterator[None]:
 
 
 @pytest.fixture
-def pooled(host: Target) -> Iterator[Pooled]:
+def pooled(host: Target) -> Iterator[ZoneOnPool]:
     other = host.second()
     if other is None or host.spare_disk is None:
         pytest.skip("there is no second host with the same disks")
-    zone = Pooled(host, other, "conf-pooled")
+    zone = ZoneOnPool(host, other, "conf-pooled")
     host.do(f"zpool create -f -o cachefile=none conf-zp {host.spare_disk}")
     zone.configure()
     zone.adm("install")
@@ -70,7 +70,7 @@ def pooled(host: Target) -> Iterator[Pooled]:
 
 @solaris
 @row("ZONE-SOLARIS-ATTACH-01", "Creating and Using Oracle Solaris Zones, About Orphaned Zone Boot Environments")
-def test_each_host_keeps_a_boot_environment_of_its_own_and_with_it_old_data(pooled: Pooled) -> None:
+def test_each_host_keeps_its_own_boot_environment_with_stale_data(pooled: ZoneOnPool) -> None:
     pooled.adm("boot")
     pooled.note("first")
     pooled.adm("halt")
@@ -88,7 +88,7 @@ def test_each_host_keeps_a_boot_environment_of_its_own_and_with_it_old_data(pool
 
 @solaris
 @row("ZONE-SOLARIS-ATTACH-02", "the same, attach-last-booted-zbe and deny-zbe-clone")
-def test_the_one_last_booted_is_taken_over_as_it_is(pooled: Pooled) -> None:
+def test_last_booted_boot_environment_is_attached_unchanged(pooled: ZoneOnPool) -> None:
     zone = pooled
     for number in range(3):
         zone.adm("boot")
@@ -102,7 +102,7 @@ def test_the_one_last_booted_is_taken_over_as_it_is(pooled: Pooled) -> None:
 
 @solaris
 @row("ZONE-KZ-ATTACH-01", "Creating and Using Oracle Solaris Kernel Zones, Storage Information From Host Data")
-def test_a_kernel_zone_that_another_host_has_is_taken_by_force_alone(host: Target, zone_name: str) -> None:
+def test_kernel_zone_in_use_by_another_host_attaches_only_by_force(host: Target, zone_name: str) -> None:
     other = host.second()
     if other is None or host.spare_disk is None:
         pytest.skip("there is no second host with the same disks")
@@ -127,7 +127,7 @@ def test_a_kernel_zone_that_another_host_has_is_taken_by_force_alone(host: Targe
 
 @illumos
 @row("ZONE-IPKG-ATTACH-01", "omniosorg/pkg5, ipkg/attach and shared/log.ksh")
-def test_why_an_attach_is_refused_stands_in_a_log_file_alone(host: Target, zone: Zone) -> None:
+def test_reason_for_a_failed_attach_is_only_in_the_log_file(host: Target, zone: Zone) -> None:
     zone.adm("detach")
     host.do(f"cp {zone.path}/root/etc/release /var/tmp/release; echo older > {zone.path}/root/etc/release")
     said = host.run(f"zoneadm -z {zone.name} attach")
@@ -138,7 +138,7 @@ def test_why_an_attach_is_refused_stands_in_a_log_file_alone(host: Target, zone:
 
 @illumos
 @row("ZONE-IPKG-ATTACH-02", "omniosorg/pkg5, ipkg/attach: pkg goes to no earlier version")
-def test_a_zone_with_later_packages_than_the_host_is_not_attached(host: Target, zone: Zone) -> None:
+def test_zone_with_newer_packages_than_the_host_is_not_attached(host: Target, zone: Zone) -> None:
     zone.adm("detach")
     release = f"{zone.path}/root/etc/release"
     host.do(f"cp {release} /var/tmp/release; sed 's/r151/r951/' /var/tmp/release > {release}")
@@ -150,7 +150,7 @@ def test_a_zone_with_later_packages_than_the_host_is_not_attached(host: Target, 
 
 @illumos
 @row("ZONE-IPKG-ATTACH-03", "omniosorg/pkg5, ipkg/attach: get_zonepath_ds of the parent directory")
-def test_a_zone_whose_parent_directory_is_no_dataset_is_not_attached(host: Target, pooled: Pooled) -> None:
+def test_zone_whose_parent_directory_is_not_a_dataset_is_not_attached(host: Target, pooled: ZoneOnPool) -> None:
     pooled.adm("detach")
     dataset = f"conf-zp/{pooled.name}"
     path = "/conf-zp/plain/zone"
@@ -166,7 +166,7 @@ def test_a_zone_whose_parent_directory_is_no_dataset_is_not_attached(host: Targe
 
 @illumos
 @row("ZONE-IPKG-INSTALL-01", "omniosorg/pkg5, ipkg/common.ksh: create_active_ds")
-def test_a_zone_is_not_installed_in_a_plain_directory(host: Target, pooled: Pooled, zone_name: str) -> None:
+def test_a_zone_is_not_installed_in_a_plain_directory(host: Target, pooled: ZoneOnPool, zone_name: str) -> None:
     host.do(f"mkdir /conf-zp/plain && zonecfg -z {zone_name} 'create -b; set zonepath=/conf-zp/plain/zone'")
     said = host.run(f"zoneadm -z {zone_name} install")
     assert said.status != 0 and "the zonepath must be a ZFS dataset" in said.out + said.err
@@ -214,7 +214,7 @@ def test_a_zone_does_not_boot_if_its_link_is_missing_or_has_an_ip_interface(host
 
 @solaris
 @row("ZONE-KZ-KEY-01", "Creating and Using Oracle Solaris Kernel Zones, Host Data and Host ID: keysource")
-def test_a_kernel_zone_is_no_others_whose_configuration_has_another_key(host: Target, zone_name: str) -> None:
+def test_kernel_zone_does_not_attach_with_a_different_key(host: Target, zone_name: str) -> None:
     other = host.second()
     if other is None or host.spare_disk is None:
         pytest.skip("there is no second host with the same disks")
@@ -236,7 +236,7 @@ def test_a_kernel_zone_is_no_others_whose_configuration_has_another_key(host: Ta
 
 @illumos
 @row("ZONE-IPKG-DETACH-01", "omniosorg/pkg5, ipkg/detach")
-def test_a_detach_removes_what_the_zone_knows_of_its_host(host: Target, zone: Zone) -> None:
+def test_detach_removes_the_linked_image_data(host: Target, zone: Zone) -> None:
     host.do(f"test -d {zone.path}/root/var/pkg/linked")
     zone.adm("detach")
     host.fails(f"test -e {zone.path}/root/var/pkg/linked")
@@ -244,7 +244,7 @@ def test_a_detach_removes_what_the_zone_knows_of_its_host(host: Target, zone: Zo
 
 @illumos
 @row("ZONE-HALT-LAST-01", "zoneadmd.c, zone_halt and zone_wait_shutdown")
-def test_a_halt_waits_for_the_last_script_of_the_brand_and_a_shutdown_does_not(pooled: Pooled) -> None:
+def test_halt_waits_for_the_poststate_script_and_shutdown_does_not(pooled: ZoneOnPool) -> None:
     pooled.adm("boot")
     pooled.adm("shutdown")
     assert pooled.state() == "installed"
@@ -254,7 +254,7 @@ def test_a_halt_waits_for_the_last_script_of_the_brand_and_a_shutdown_does_not(p
 
 @illumos
 @row("ZONE-SHUTDOWN-TWICE-01", "zoneadmd.c, zone_graceful_shutdown")
-def test_a_second_shutdown_is_refused_while_the_first_goes_on(host: Target, zone: Zone) -> None:
+def test_second_shutdown_is_refused_while_the_first_is_in_progress(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     host.until(f'[ "`svcs -z {zone.name} -Ho state milestone/multi-user-server`" = online ]')
     mark = "/root/conf-stopping"

@@ -11,7 +11,7 @@ from conformance.zone import Zone
 
 @both
 @row("ZONEADM-LIST-01", "zoneadm(8), list")
-def test_list_has_names_alone_and_running_ones_by_default(host: Target, zone: Zone) -> None:
+def test_list_prints_only_the_names_of_running_zones_by_default(host: Target, zone: Zone) -> None:
     assert zone.name not in host.do("zoneadm list").split()
     assert zone.name in host.do("zoneadm list -i").split()
     assert host.do("zoneadm list").split()[0] == "global"
@@ -20,7 +20,7 @@ def test_list_has_names_alone_and_running_ones_by_default(host: Target, zone: Zo
 
 @both
 @row("ZONEADM-LIST-02", "zoneadm.c, zone_print")
-def test_v_has_a_header_and_columns(host: Target, zone: Zone) -> None:
+def test_verbose_list_has_a_header_and_columns(host: Target, zone: Zone) -> None:
     lines = host.do("zoneadm list -cv").splitlines()
     assert lines[0].split() == ["ID", "NAME", "STATUS", "PATH", "BRAND", "IP"]
     assert next(line for line in lines if zone.name in line).split()[:4] == ["-", zone.name, "installed", zone.path]
@@ -29,7 +29,7 @@ def test_v_has_a_header_and_columns(host: Target, zone: Zone) -> None:
 
 @illumos
 @row("ZONEADM-LIST-03", "zoneadm.c, -p")
-def test_p_has_seven_fields_on_illumos(host: Target, zone: Zone) -> None:
+def test_parsable_list_has_seven_fields_on_illumos(host: Target, zone: Zone) -> None:
     fields = host.do("zoneadm list -cp").splitlines()[0].split(":")
     assert fields[:4] == ["0", "global", "running", "/"] and fields[4] == "" and fields[6] == "shared"
     assert len(zone.adm("list -p").rstrip("\n").split(":")) == 7
@@ -37,14 +37,14 @@ def test_p_has_seven_fields_on_illumos(host: Target, zone: Zone) -> None:
 
 @solaris
 @row("ZONEADM-LIST-04", "recorded output of 11.x")
-def test_p_has_nine_fields_and_an_empty_one_on_solaris(host: Target, zone: Zone) -> None:
+def test_parsable_list_has_nine_fields_and_an_empty_one_on_solaris(host: Target, zone: Zone) -> None:
     assert host.do("zoneadm list -cp").splitlines()[0] == "0:global:running:/::solaris:shared:-:none:"
     assert len(zone.adm("list -p").rstrip("\n").split(":")) == 10
 
 
 @both
 @row("ZONEADM-LIST-05", "zoneadm(8), -p")
-def test_a_colon_in_the_path_has_a_backslash(host: Target, zone_name: str) -> None:
+def test_colon_in_the_zonepath_is_escaped(host: Target, zone_name: str) -> None:
     host.do(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/a:b'")
     assert f":{zone_name}:configured:{host.zones}/a\\:b:" in host.do("zoneadm list -cp")
 
@@ -74,7 +74,7 @@ def test_the_columns_have_their_widths(host: Target, zone: Zone) -> None:
 
 @both
 @row("ZONEADM-LIST-08", "zoneadm.c, ip-type")
-def test_an_exclusive_zone_is_said_to_be_so(host: Target, zone_name: str) -> None:
+def test_list_shows_an_exclusive_ip_zone_as_exclusive(host: Target, zone_name: str) -> None:
     for kind, shown in (("exclusive", "excl"), ("shared", "shared")):
         host.do(f"zonecfg -z {zone_name} 'create -F -b; set zonepath={host.zones}/{zone_name}; set ip-type={kind}'")
         assert host.do(f"zoneadm -z {zone_name} list -p").rstrip("\n").split(":")[6] == shown
@@ -96,12 +96,12 @@ def test_one_zone_is_listed_in_any_state_and_takes_no_i_or_c(host: Target, zone:
 
 @both
 @row("ZONEADM-GHOST-01", "zoneadm.c, zone_get_state")
-def test_a_zone_that_is_not_there_is_said(host: Target) -> None:
+def test_unknown_zone_is_reported(host: Target) -> None:
     assert "No such zone configured" in host.fails("zoneadm -z conf-ghost boot")
 
 
 @row("ZONEADM-USAGE-01", "zoneadm(8), exit status")
-def test_misuse_is_exit_2(host: Target, zone: Zone) -> None:
+def test_usage_error_exits_with_2(host: Target, zone: Zone) -> None:
     host.fails("zoneadm", 2)
     zone.fails("frobnicate", 2)
     host.fails("zoneadm list -x", 2)
@@ -123,7 +123,7 @@ def test_installed_ready_running_and_back(host: Target, zone: Zone) -> None:
 
 @both
 @row("ZONEADM-SAME-01", "zoneadmd.c, already halted, booted, ready")
-def test_what_is_so_already_is_said_and_is_no_error(host: Target, zone: Zone) -> None:
+def test_transition_to_the_current_state_is_reported_but_succeeds(host: Target, zone: Zone) -> None:
     def said(command: str) -> str:
         found = host.run(f"zoneadm -z {zone.name} {command}")
         assert found.status == 0
@@ -153,7 +153,7 @@ def test_an_installed_zone_is_not_installed_or_attached_again(host: Target, zone
 
 @both
 @row("ZONEADM-ERROR-03", "zoneadm.c, sanity_check")
-def test_what_is_running_is_not_detached_uninstalled_moved_or_marked(host: Target, zone: Zone) -> None:
+def test_running_zone_is_not_detached_uninstalled_moved_or_marked(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     for command in ("detach", "uninstall -F", f"move {zone.path}2", "mark incomplete"):
         verb = command.split()[0]
@@ -162,7 +162,7 @@ def test_what_is_running_is_not_detached_uninstalled_moved_or_marked(host: Targe
 
 @both
 @row("ZONEADM-ERROR-04", "zoneadm.c, shutdown and reboot")
-def test_what_does_not_run_is_neither_shut_down_nor_rebooted(host: Target, zone: Zone) -> None:
+def test_zone_that_is_not_running_is_neither_shut_down_nor_rebooted(host: Target, zone: Zone) -> None:
     assert "not running" in zone.fails("shutdown")
     assert "not running" in zone.fails("reboot")
 
@@ -195,7 +195,7 @@ def test_services_come_up_after_boot_has_returned(host: Target, zone: Zone) -> N
 
 @both
 @row("ZONEADM-SHUTDOWN-01", "zoneadm(8), shutdown")
-def test_shutdown_ends_its_services_and_r_boots_again(host: Target, zone: Zone) -> None:
+def test_shutdown_stops_the_services_and_r_boots_again(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     before = zone.field(0)
     zone.adm("shutdown -r")
@@ -206,7 +206,7 @@ def test_shutdown_ends_its_services_and_r_boots_again(host: Target, zone: Zone) 
 
 @both
 @row("ZONEADM-REBOOT-01", "zoneadm(8), reboot")
-def test_reboot_brings_it_back(host: Target, zone: Zone) -> None:
+def test_zone_runs_again_after_a_reboot(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     zone.adm("reboot")
     assert zone.state() == "running"
@@ -222,7 +222,7 @@ def test_ready_takes_a_running_zone_back_to_ready(host: Target, zone: Zone) -> N
 
 @both
 @row("ZONEADM-READY-02", "zoneadm(8), boot of a ready zone")
-def test_a_ready_zone_has_the_id_with_which_it_then_runs(host: Target, zone: Zone) -> None:
+def test_ready_zone_keeps_its_id_when_it_boots(host: Target, zone: Zone) -> None:
     zone.adm("ready")
     before = zone.field(0)
     assert before.isdigit()
@@ -240,7 +240,7 @@ def test_a_ready_zone_is_neither_shut_down_nor_rebooted(host: Target, zone: Zone
 
 @both
 @row("ZONEADM-GLOBAL-01", "zoneadm.c, sanity_check")
-def test_nothing_is_done_to_the_global_zone(host: Target) -> None:
+def test_operations_on_the_global_zone_are_refused(host: Target) -> None:
     for command in ("boot", "halt", "reboot", "detach"):
         assert f"{command} operation is invalid for the global zone." in host.fails(f"zoneadm -z global {command}")
 
@@ -253,7 +253,7 @@ def test_errors_name_the_zone(host: Target, zone: Zone) -> None:
 
 @illumos
 @row("ZONEADM-HALT-01", "zoneadmd.c, a zone that is not installed")
-def test_a_configured_zone_has_nothing_to_halt(host: Target, zone_name: str) -> None:
+def test_configured_zone_cannot_be_halted(host: Target, zone_name: str) -> None:
     host.do(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}'")
     assert "configured" in host.fails(f"zoneadm -z {zone_name} halt")
 
@@ -269,7 +269,7 @@ def test_halt_kills_everything_in_the_zone(host: Target, zone: Zone) -> None:
 
 @both
 @row("ZONEADM-VERIFY-01", "zoneadm(8), verify")
-def test_verify_says_what_would_stand_against_a_boot(host: Target, zone: Zone) -> None:
+def test_verify_reports_problems_that_would_prevent_a_boot(host: Target, zone: Zone) -> None:
     assert zone.adm("verify") == ""
     host.do(f"chmod 755 {zone.path}")
     said = zone.fails("verify")
@@ -279,7 +279,7 @@ def test_verify_says_what_would_stand_against_a_boot(host: Target, zone: Zone) -
 
 @both
 @row("ZONEADM-MARK-02", "zoneadm(8), mark")
-def test_mark_knows_few_states(host: Target, zone: Zone) -> None:
+def test_mark_accepts_only_some_states(host: Target, zone: Zone) -> None:
     zone.fails("mark", 2)
     zone.fails("mark running", 2)
 
@@ -309,7 +309,7 @@ def test_a_zone_is_cloned_and_the_clone_boots(host: Target, zone: Zone, zone_nam
 
 @both
 @row("ZONEADM-CLONE-02", "zoneadm.c, clone_func")
-def test_a_clone_needs_a_source_that_is_there_and_halted(host: Target, zone: Zone, zone_name: str) -> None:
+def test_clone_needs_an_existing_halted_source(host: Target, zone: Zone, zone_name: str) -> None:
     host.do(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}'")
     assert "No such zone configured" in host.fails(f"zoneadm -z {zone_name} clone conf-ghost")
     zone.adm("boot")
@@ -341,7 +341,7 @@ def test_s_boots_to_single_user(host: Target, zone: Zone) -> None:
 
 @both
 @row("ZONEADM-BOOTARGS-02", "zoneadm(8), boot -- -m milestone=")
-def test_m_boots_to_a_milestone_this_time(host: Target, zone: Zone) -> None:
+def test_m_selects_the_milestone_for_one_boot(host: Target, zone: Zone) -> None:
     zone.adm("boot -- -m verbose,milestone=none")
     host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user`" = disabled ]')
     zone.adm("reboot")
@@ -350,7 +350,7 @@ def test_m_boots_to_a_milestone_this_time(host: Target, zone: Zone) -> None:
 
 @both
 @row("ZONEADM-BOOTARGS-03", "zonecfg(8), bootargs")
-def test_the_configured_boot_arguments_hold_where_none_are_given(host: Target, zone: Zone) -> None:
+def test_configured_boot_arguments_apply_when_none_are_given(host: Target, zone: Zone) -> None:
     host.do(f"zonecfg -z {zone.name} 'set bootargs=\"-m milestone=single-user\"'")
     try:
         zone.adm("boot")
@@ -372,14 +372,14 @@ def test_unknown_boot_arguments_are_warned_of_and_the_zone_boots(host: Target, z
 
 @illumos
 @row("ZONEADM-BOOTARGS-05", "zoneadmd.c, -i")
-def test_an_init_that_is_not_there_fails_the_boot(host: Target, zone: Zone) -> None:
+def test_missing_init_fails_the_boot(host: Target, zone: Zone) -> None:
     assert "could not stat" in zone.fails("boot -- -i /sbin/conf-ghost")
     assert zone.state() == "installed"
 
 
 @illumos
 @row("ZONEADM-MOUNT-01", "zoneadm.c, mount and unmount")
-def test_a_zone_is_mounted_and_nothing_else_is_done_to_it_then(host: Target, zone: Zone) -> None:
+def test_mounted_zone_refuses_other_operations(host: Target, zone: Zone) -> None:
     assert "must be mounted before unmount." in zone.fails("unmount")
     zone.adm("mount")
     try:
@@ -394,7 +394,7 @@ def test_a_zone_is_mounted_and_nothing_else_is_done_to_it_then(host: Target, zon
 
 @both
 @row("ZONEADM-UNINSTALL-01", "zoneadm(8), uninstall -F")
-def test_uninstalling_takes_the_files(host: Target, zone_name: str) -> None:
+def test_uninstall_removes_the_files(host: Target, zone_name: str) -> None:
     host.do(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}'")
     host.do(f"zoneadm -z {zone_name} install; test -d {host.zones}/{zone_name}/root/etc")
     host.do(f"zoneadm -z {zone_name} uninstall -F")

@@ -14,7 +14,7 @@ def test_a_usage_error_is_exit_2(host: Target) -> None:
 
 @both
 @row("ZONECFG-GHOST-01", "zonecfg.c, no such zone")
-def test_a_zone_that_is_not_configured_is_said_with_exit_1(host: Target) -> None:
+def test_unconfigured_zone_is_reported_with_exit_1(host: Target) -> None:
     assert host.fails("zonecfg -z conf-ghost info") == "conf-ghost: No such zone configured\n"
 
 
@@ -31,7 +31,7 @@ def test_a_configuration_is_made_exported_and_deleted(host: Target, zone_name: s
 
 @both
 @row("ZONECFG-EXPORT-01", "zonecfg(8), export and -f")
-def test_what_is_exported_configures_a_zone_of_the_same_kind(host: Target, zone_name: str) -> None:
+def test_export_configures_an_equivalent_zone(host: Target, zone_name: str) -> None:
     host.do(
         f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; set hostid=1845715f; add attr; "
         'set name=owner; set type=string; set value="one; two"; end\''
@@ -53,7 +53,7 @@ def test_an_error_in_a_file_is_exit_1(host: Target, zone_name: str) -> None:
 
 @both
 @row("ZONECFG-FILE-02", "zonecfg_lex.l: a carriage return is no blank")
-def test_a_carriage_return_belongs_to_its_word(host: Target, zone_name: str) -> None:
+def test_carriage_return_is_part_of_the_token(host: Target, zone_name: str) -> None:
     host.put(f"/var/tmp/{zone_name}", "create -b\r\nset zonepath=/zones/web1\r\n")
     assert host.run(f"zonecfg -z {zone_name} -f /var/tmp/{zone_name}").status != 0
     host.do(f"rm /var/tmp/{zone_name}")
@@ -120,7 +120,7 @@ def test_info_prints_properties_and_resources(host: Target, zone_name: str) -> N
 
 @both
 @row("ZONECFG-BOGUS-01", "zonecfg.c, validate_zonename")
-def test_a_name_that_no_zone_may_have_is_exit_2(host: Target) -> None:
+def test_invalid_zone_name_exits_with_2(host: Target) -> None:
     assert host.fails("zonecfg -z conf%x info", 2).startswith("conf%x: Bogus zone name\n")
 
 
@@ -162,7 +162,7 @@ def test_export_writes_a_file_too(host: Target, zone: Zone) -> None:
 
 @both
 @row("ZONECFG-EXPORT-03", "zonecfg(8), export to another host")
-def test_what_one_host_exports_configures_the_zone_on_another(host: Target, zone_name: str) -> None:
+def test_export_of_one_host_configures_the_zone_on_another(host: Target, zone_name: str) -> None:
     other = host.second()
     if other is None:
         return
@@ -195,7 +195,7 @@ def test_a_zone_without_a_path_is_not_saved(host: Target, zone_name: str) -> Non
 
 @both
 @row("ZONECFG-VERIFY-02", "zonecfg.c, verify of a shared-IP net")
-def test_an_address_is_wanted_of_a_shared_interface(host: Target, zone_name: str) -> None:
+def test_shared_ip_net_requires_an_address(host: Target, zone_name: str) -> None:
     said = host.fails(
         f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; "
         "set ip-type=shared; add net; set physical=net0; end'"
@@ -225,7 +225,7 @@ def test_the_global_zone_is_in_the_index(host: Target, zone: Zone) -> None:
 
 @illumos
 @row("ZONECFG-ATTACH-01", "zonecfg(8), create -a")
-def test_a_detached_zone_is_configured_from_what_it_left(host: Target, zone: Zone, zone_name: str) -> None:
+def test_detached_zone_is_configured_from_its_manifest(host: Target, zone: Zone, zone_name: str) -> None:
     zone.adm("detach")
     host.do(f"zonecfg -z {zone_name} create -a {zone.path}")
     assert f"set zonepath={zone.path}\n" in host.do(f"zonecfg -z {zone_name} export")
@@ -240,7 +240,7 @@ def test_the_default_of_illumos_has_no_interface(host: Target, zone_name: str) -
 
 @solaris
 @row("ZONECFG-CREATE-02", "Solaris 11.4 zonecfg(8), SYSdefault")
-def test_the_default_of_solaris_has_an_automatic_interface_and_is_said(host: Target, zone_name: str) -> None:
+def test_default_template_of_solaris_has_an_anet_and_is_announced(host: Target, zone_name: str) -> None:
     assert "SYSdefault" in host.do(f"zonecfg -z {zone_name} create")
     out = host.do(f"zonecfg -z {zone_name} export")
     assert "add anet\nset linkname=net0\n" in out and "set ip-type=exclusive\n" in out
@@ -248,7 +248,7 @@ def test_the_default_of_solaris_has_an_automatic_interface_and_is_said(host: Tar
 
 @solaris
 @row("ZONECFG-PRIORITY-01", "Solaris 11.4, Zones Boot Ordering")
-def test_solaris_knows_boot_priorities_and_smf_dependencies(host: Target, zone_name: str) -> None:
+def test_solaris_supports_boot_priorities_and_smf_dependencies(host: Target, zone_name: str) -> None:
     host.do(
         f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; set boot-priority=high; "
         "add smf-dependency; set fmri=svc:/milestone/network:default; set grouping=require_any; end'"

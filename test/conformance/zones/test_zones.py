@@ -9,7 +9,7 @@ from conformance.zone import Zone
 
 @both
 @row("ZLOGIN-01", "zlogin(1), exit status")
-def test_the_status_of_a_command_is_zlogins_own(host: Target, zone: Zone) -> None:
+def test_zlogin_exits_with_the_status_of_the_command(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     assert host.do(f"zlogin {zone.name} zonename") == f"{zone.name}\n"
     host.fails(f"zlogin {zone.name} 'exit 7'", 7)
@@ -17,7 +17,7 @@ def test_the_status_of_a_command_is_zlogins_own(host: Target, zone: Zone) -> Non
 
 
 @row("ZLOGIN-02", "zlogin(1)")
-def test_nobody_logs_in_to_a_zone_that_does_not_run(host: Target, zone: Zone) -> None:
+def test_zlogin_refuses_a_zone_that_is_not_running(host: Target, zone: Zone) -> None:
     assert "login allowed only to running zones" in host.fails(f"zlogin {zone.name} true")
 
 
@@ -43,7 +43,7 @@ def test_a_zone_may_have_a_host_id_of_its_own(host: Target, zone: Zone) -> None:
 
 @illumos
 @row("ZONES-SMF-01", "svcadm(8), -z")
-def test_services_of_a_zone_are_ruled_from_the_global_zone(host: Target, zone: Zone) -> None:
+def test_services_of_a_zone_are_managed_from_the_global_zone(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`" = online ]')
     host.do(f"svcadm -z {zone.name} disable -t milestone/multi-user-server")
@@ -113,7 +113,7 @@ def test_the_restarter_of_zones_is_named(host: Target, zone: Zone) -> None:
 
 @solaris
 @row("ZONES-SMF-06", "Solaris 11.4, How the Zones Delegated Restarter Works")
-def test_detaching_takes_the_instance_and_attaching_makes_it(host: Target, zone: Zone) -> None:
+def test_detach_deletes_the_instance_and_attach_creates_it(host: Target, zone: Zone) -> None:
     instance = f"svc:/system/zones/zone:{zone.name}"
     zone.adm("detach")
     host.fails(f"svcs -H {instance}")
@@ -135,7 +135,7 @@ def test_a_disable_does_not_leave_maintenance_and_a_clear_does(host: Target, zon
 
 @solaris
 @row("ZONES-SMF-08", "Solaris 11.4, About the Zone SMF Instance Service State")
-def test_the_instance_is_as_the_zones_goals(host: Target, zone: Zone) -> None:
+def test_instance_follows_the_zones_goals(host: Target, zone: Zone) -> None:
     instance = f"svc:/system/zones/zone:{zone.name}"
     host.do(f"svcadm enable {instance}")
     host.until(f'[ "`svcs -Ho state {instance}`" = online ]')
@@ -162,7 +162,7 @@ def test_an_unavailable_zone_neither_boots_nor_moves_until_it_is_attached(host: 
 
 @illumos
 @row("ZONES-UNAVAILABLE-02", "zoneadm.c, mark")
-def test_illumos_has_no_such_state(host: Target, zone: Zone) -> None:
+def test_illumos_has_no_unavailable_state(host: Target, zone: Zone) -> None:
     zone.fails("mark unavailable", 2)
 
 
@@ -171,7 +171,7 @@ def test_illumos_has_no_such_state(host: Target, zone: Zone) -> None:
 
 @both
 @row("ZLOGIN-03", "zlogin(1), standard streams")
-def test_the_streams_of_a_command_are_zlogins(host: Target, zone: Zone) -> None:
+def test_zlogin_passes_its_standard_streams_to_the_command(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     said = host.run(f"zlogin {zone.name} 'cat; echo wrong >&2'", "through\n")
     assert (said.out, said.err) == ("through\n", "wrong\n")
@@ -179,7 +179,7 @@ def test_the_streams_of_a_command_are_zlogins(host: Target, zone: Zone) -> None:
 
 @both
 @row("ZLOGIN-04", "zlogin.c, zones that are not there")
-def test_zlogin_knows_which_zones_there_are(host: Target) -> None:
+def test_zlogin_rejects_unknown_zones(host: Target) -> None:
     assert "zone 'conf-ghost' unknown" in host.fails("zlogin conf-ghost true")
     host.fails("zlogin global true")
     host.fails("zlogin", 2)
@@ -187,7 +187,7 @@ def test_zlogin_knows_which_zones_there_are(host: Target) -> None:
 
 @both
 @row("ZONES-INSIDE-01", "zoneadm.c, in a non-global zone")
-def test_a_zone_sees_itself_and_rules_no_zone(host: Target, zone: Zone) -> None:
+def test_zone_sees_only_itself_and_cannot_manage_zones(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     assert host.do(f"zlogin {zone.name} '/usr/sbin/zoneadm list'") == f"{zone.name}\n"
     fields = host.do(f"zlogin {zone.name} '/usr/sbin/zoneadm list -p'").split(":")
@@ -197,7 +197,7 @@ def test_a_zone_sees_itself_and_rules_no_zone(host: Target, zone: Zone) -> None:
 
 @both
 @row("ZONES-INSIDE-02", "reboot(8), halt(8) in a zone")
-def test_a_zone_may_end_itself(host: Target, zone: Zone) -> None:
+def test_zone_can_halt_itself(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`" = online ]')
     host.run(f"zlogin {zone.name} /usr/sbin/halt")
@@ -206,7 +206,7 @@ def test_a_zone_may_end_itself(host: Target, zone: Zone) -> None:
 
 @illumos
 @row("ZONES-AUTOBOOT-01", "illumos svc:/system/zones, method svc-zones")
-def test_the_zones_service_boots_what_has_autoboot_and_shuts_all_down(lone: Target, host: Target) -> None:
+def test_zones_service_boots_autoboot_zones_and_shuts_all_zones_down(lone: Target, host: Target) -> None:
     name = "conf-auto"
     lone.do(
         f"mkdir -p {lone.zones}; chmod 700 {lone.zones}; "
