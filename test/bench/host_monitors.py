@@ -15,7 +15,7 @@ TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
 from lab.single_host import single_host  # noqa: E402
-from lab.watching import Watched, lay_out  # noqa: E402
+from lab.watching import ServingSite, write_lab_files  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
 
 SECONDS = 70
@@ -52,7 +52,7 @@ def cost(folder):
 
 def ping(folder):
     target = f"10.{NET}.0.200"
-    plan = lay_out(
+    plan = write_lab_files(
         folder,
         f"ping{os.getpid()}",
         NET,
@@ -61,7 +61,7 @@ def ping(folder):
         monitors={"db": {"router": f"type: ping, targets: [{target}], every: 3s"}},
     )
     with Lab.up(plan) as lab:
-        site = Watched(lab, NET)
+        site = ServingSite(lab, NET)
         for node in site.nodes:
             lab.wait_booted(node, 90)
         site.begin(["db"])

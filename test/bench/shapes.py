@@ -14,7 +14,7 @@ from pathlib import Path
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
-from lab.shapes import play  # noqa: E402
+from lab.shapes import run_faults  # noqa: E402
 from simulation.drawn.shapes import FAULTS, SHAPES  # noqa: E402
 
 
@@ -28,7 +28,7 @@ def main():
     print(f"| shape | {' | '.join(FAULTS)} |")
     for name in arguments.shapes or SHAPES:
         with tempfile.TemporaryDirectory(prefix="shape-") as folder:
-            cells = play(Path(folder), SHAPES[name], arguments.timeout).values()
+            cells = run_faults(Path(folder), SHAPES[name], arguments.timeout).values()
         print(f"| {name} | {' | '.join(f'{moved} in {took_s:.1f} s' for moved, took_s in cells)} |", flush=True)
 
 

@@ -17,7 +17,7 @@ from pathlib import Path
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
-from lab.client import asking  # noqa: E402
+from lab.client import start_polling  # noqa: E402
 from lab.site import COORDINATOR, FAILFAST, Site, layout  # noqa: E402
 from sundog.version import VERSION  # noqa: E402
 from sunlab import image  # noqa: E402
@@ -87,7 +87,7 @@ def stop_all(site):
 
 
 def runs_without_downtime(site, work):
-    client = asking(site.lab, "n3", f"10.{NET}.0.100", 8000, 0.01)
+    client = start_polling(site.lab, "n3", f"10.{NET}.0.100", 8000, 0.01)
     began = time.monotonic()
     work(site)
     *missed, answers = client.communicate("", timeout=10)[0].splitlines()

@@ -17,7 +17,7 @@ from typing import Callable, Mapping, NamedTuple, Optional
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
-from lab.watching import Watched, groups, lay_out  # noqa: E402
+from lab.watching import ServingSite, groups, write_lab_files  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
 
 NET = 91
@@ -32,17 +32,17 @@ class Case(NamedTuple):
 
     what: str
     group: str
-    cause: Callable[[Watched, str], object]
-    cure: Callable[[Watched, str], object] = lambda site, node: None
+    cause: Callable[[ServingSite, str], object]
+    cure: Callable[[ServingSite, str], object] = lambda site, node: None
     writes: bool = False
     serves: bool = False  # the service stays up, and the fault is only reported
 
 
-def delete_address(site: Watched, node: str) -> None:
+def delete_address(site: ServingSite, node: str) -> None:
     site.sh(node, f"ipadm delete-addr $(ipadm show-addr -p -o addrobj,addr | grep '10.{NET}.0.103' | cut -d: -f1)")
 
 
-def remove_duplicate_address(site: Watched, node: str) -> None:
+def remove_duplicate_address(site: ServingSite, node: str) -> None:
     """Remove the address from the other machine, and the cached result, which would otherwise last five minutes."""
     site.sh("client", f"ip address del 10.{NET}.0.104/24 dev net0")
     site.sh(node, "rm -rf /var/run/sundog/addresses")
@@ -88,7 +88,7 @@ CASES = {
 }
 
 
-def detection_time(site: Watched, group: str, after: float) -> Optional[float]:
+def detection_time(site: ServingSite, group: str, after: float) -> Optional[float]:
     """Return when a node first logged a resource of the group as unhealthy or with a warning."""
     for row in site.entries("RESOURCE-ILL", "RESOURCE-WARNING"):
         at = datetime.fromisoformat(row["time"].replace("Z", "+00:00")).timestamp()
@@ -108,7 +108,7 @@ def wait(what: str, found: Callable[[], Optional[float]]) -> float:
         time.sleep(EACH_S)
 
 
-def measure_case(site: Watched, name: str) -> dict[str, float]:
+def measure_case(site: ServingSite, name: str) -> dict[str, float]:
     """Inject one fault. Return the seconds until it was detected, and until service resumed."""
     case = CASES[name]
     here, other = site.places(case.group)
@@ -141,10 +141,10 @@ def measure_case(site: Watched, name: str) -> dict[str, float]:
 
 def build(
     folder: Path, wanted: Mapping[str, Mapping[str, str]], pools: Mapping[str, str], zone: str = "", watch: str = ""
-) -> Watched:
+) -> ServingSite:
     """Start the lab. The restart limit is never reached, so that all rounds behave the same."""
     lab = Lab.up(
-        lay_out(
+        write_lab_files(
             folder,
             f"bw{int(time.time()) % 10000}",
             NET,
@@ -156,7 +156,7 @@ def build(
     try:
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
-        site = Watched(lab, NET)
+        site = ServingSite(lab, NET)
         site.prepare(pools, zone)
         return site
     except BaseException:

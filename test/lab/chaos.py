@@ -37,13 +37,13 @@ from lab.chaos_site import (  # noqa: E402
     FAULTY,
     GROUPS,
     NODES,
+    POOL_GROUPS,
     TIMEOUT_S,
-    WRITTEN,
-    begin,
+    boot_cluster,
     journal,
     kill_daemon,
-    lay_out,
     owners,
+    write_lab_files,
 )
 from lab.chaos_watch import WATCHED  # noqa: E402
 from lab.site import Site  # noqa: E402
@@ -170,7 +170,7 @@ class Storm:
             except (OSError, LabError):  # the host has just reset itself
                 return
             self.busy.add(node)
-            longest = 0.6 * TIMEOUT_S if any(f" {group.mount} " in pools for group in WRITTEN) else 3 * TIMEOUT_S
+            longest = 0.6 * TIMEOUT_S if any(f" {group.mount} " in pools for group in POOL_GROUPS) else 3 * TIMEOUT_S
             self.later(f"freeze {node}", 0.1, longest, lambda: self.thaw(node))
 
     def thaw(self, node: str) -> None:
@@ -222,7 +222,7 @@ class Chaos:
         self.events.append((time.time(), "chaos", text))
 
     def run(self, minutes: float) -> Report:
-        begin(self.lab)
+        boot_cluster(self.lab)
         watch = subprocess.Popen(
             [sys.executable, "-m", "lab.chaos_watch", self.lab.spec.lab, str(self.watched)],
             env={"PYTHONPATH": f"{TOP}/lib:{TOP}/test", "PATH": "/usr/sbin:/usr/bin"},
@@ -349,7 +349,7 @@ class Chaos:
         if not self.all_online():
             return  # Already reported as a violation. Writes that cannot be read do not count as lost.
         responses = answers.read(self.polls)
-        for group in WRITTEN:
+        for group in POOL_GROUPS:
             owner = owners(self.lab, "n1")[group.name]
             acknowledged = answers.acknowledged_writes(responses, group.name)
             lost = sorted(acknowledged - set(shop.stored_writes(self.lab, owner, group.name)))
@@ -391,7 +391,7 @@ class Chaos:
 
 def run(folder: Path, minutes: float, seed: int, storm_s: float) -> Report:
     """Run the chaos test in a new lab. Return the report, and leave the evidence in `folder`."""
-    with Lab.up(lay_out(folder)) as lab:
+    with Lab.up(write_lab_files(folder)) as lab:
         chaos = Chaos(lab, folder, seed, storm_s)
         try:
             report = chaos.run(minutes)

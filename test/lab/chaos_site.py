@@ -22,7 +22,7 @@ DAEMONS = {"sundogd": "sundog.daemon.start", "failfast": "sundog.failfast.main"}
 
 
 @dataclass(frozen=True)
-class Kind:
+class GroupSpec:
     """A group, and the signs that show from outside where it runs: its address, mount point and listening TCP port."""
 
     name: str
@@ -37,13 +37,13 @@ class Kind:
 
 #: A pool with a zone and an address, a pool with a service, an address alone, a service without a pool.
 GROUPS = (
-    Kind("web", f"10.{NET}.0.101", "/shopweb", 80),
-    Kind("db", f"10.{NET}.0.102", "/shopdb", 5432),
-    Kind("ip", f"10.{NET}.0.103"),
-    Kind("tcp", f"10.{NET}.0.104", port=7000),
+    GroupSpec("web", f"10.{NET}.0.101", "/shopweb", 80),
+    GroupSpec("db", f"10.{NET}.0.102", "/shopdb", 5432),
+    GroupSpec("ip", f"10.{NET}.0.103"),
+    GroupSpec("tcp", f"10.{NET}.0.104", port=7000),
 )
 #: The groups that store their writes on a pool. No fault may lose a write that they have acknowledged.
-WRITTEN = tuple(group for group in GROUPS if group.mount)
+POOL_GROUPS = tuple(group for group in GROUPS if group.mount)
 
 _CLUSTER = """cluster: chaos
 key_file: /etc/sundog/key
@@ -80,7 +80,7 @@ groups:
 """
 
 
-def lay_out(folder: Path) -> Path:
+def write_lab_files(folder: Path) -> Path:
     """Write the files of the lab, which is named after this process. Return the path of the lab file."""
     (folder / "cluster.yaml").write_text(_CLUSTER.format(net=NET, timeout=TIMEOUT_S))
     shop.write_key(folder)
@@ -108,7 +108,7 @@ def lay_out(folder: Path) -> Path:
     return folder / "lab.yaml"
 
 
-def begin(lab: Lab) -> None:
+def boot_cluster(lab: Lab) -> None:
     """Boot the hosts, create the pools, start the cluster and wait until all groups are online.
 
     Raise DemoFailed on failure, and also if the process of a daemon cannot be found: no storm could kill that daemon.

@@ -36,7 +36,7 @@ _SOCK_DIAG_BY_FAMILY = 20
 _NLM_F_REQUEST_DUMP = 0x301
 _TCP_LISTEN = 10
 #: A request for all listening IPv4 TCP sockets: nlmsghdr and inet_diag_req_v2 (sock_diag(7)).
-_WHO_LISTENS = struct.pack(
+_LIST_LISTENERS = struct.pack(
     "=IHHIIBBxxI48x",
     72,
     _SOCK_DIAG_BY_FAMILY,
@@ -47,13 +47,13 @@ _WHO_LISTENS = struct.pack(
     socket.IPPROTO_TCP,
     1 << _TCP_LISTEN,
 )
-_PORT_AT = 20  # in a reply: after nlmsghdr and four bytes of inet_diag_msg
+_PORT_OFFSET = 20  # in a reply: after nlmsghdr and four bytes of inet_diag_msg
 WATCHED = frozenset(sign for group in GROUPS for sign in group.signs)
 
 Held = dict[str, frozenset[str]]  # node -> groups
 
 
-def ports(pid: int) -> list[int]:
+def listening_ports(pid: int) -> list[int]:
     """Return the listening TCP ports in the network namespace of a process.
 
     This uses netlink, because reading net/tcp would walk all connections of the machine.
@@ -62,7 +62,7 @@ def ports(pid: int) -> list[int]:
         kernel = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _NETLINK_SOCK_DIAG)
     found = []
     with kernel:
-        kernel.send(_WHO_LISTENS)
+        kernel.send(_LIST_LISTENERS)
         while True:
             replies = kernel.recv(65536)
             while replies:
@@ -71,7 +71,7 @@ def ports(pid: int) -> list[int]:
                     if struct.unpack_from("=i", replies, 16)[0]:
                         raise RuntimeError("the kernel cannot list listening sockets: it needs tcp_diag")
                     return found
-                found.append(struct.unpack_from("!H", replies, _PORT_AT)[0])
+                found.append(struct.unpack_from("!H", replies, _PORT_OFFSET)[0])
                 replies = replies[length:]
 
 
@@ -80,14 +80,14 @@ def signs_of(pid: int) -> frozenset[str]:
     try:
         mounts = Path(f"/proc/{pid}/mounts").read_text()
         routes = Path(f"/proc/{pid}/net/fib_trie").read_text()
-        listening = ports(pid)
+        listening = listening_ports(pid)
     except (OSError, ValueError):
         return frozenset()
     found = {line.split(" ")[1] for line in mounts.splitlines()} | set(LOCAL.findall(routes))
     return WATCHED & (found | {f"port {port}" for port in listening})
 
 
-def held(signs: frozenset[str]) -> frozenset[str]:
+def groups_with_signs(signs: frozenset[str]) -> frozenset[str]:
     return frozenset(group.name for group in GROUPS if signs & group.signs)
 
 
@@ -156,7 +156,7 @@ class Watch:
 
         A sample reads the nodes one after another, so the first may have released the group before the last took it.
         """
-        return all(group in held(signs) and power_is == "on" for signs, power_is in map(self.see, nodes))
+        return all(group in groups_with_signs(signs) and power_is == "on" for signs, power_is in map(self.see, nodes))
 
     def run(self) -> None:
         due = time.monotonic()

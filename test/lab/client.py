@@ -19,7 +19,7 @@ while not over.wait(float(sys.argv[3])):
         print("missed at", time.strftime("%T"), error)
 print("answers:", answers)
 """
-_UNTIL_IT_LISTENS = """
+_WAIT_FOR_LISTENER = """
 import socket, sys, time
 while True:
     try:
@@ -30,12 +30,12 @@ while True:
 """
 
 
-def asking(lab: Lab, node: str, address: str, port: int, every_s: float = 0.05) -> "subprocess.Popen[Any]":
+def start_polling(lab: Lab, node: str, address: str, port: int, every_s: float = 0.05) -> "subprocess.Popen[Any]":
     """Start the client on `node` once the server listens.
 
     The wait is needed because a group is online before a server that it starts in the background listens.
     """
-    lab.exec(node, ["/usr/bin/python3", "-IS", "-c", _UNTIL_IT_LISTENS, address, str(port)])
+    lab.exec(node, ["/usr/bin/python3", "-IS", "-c", _WAIT_FOR_LISTENER, address, str(port)])
     return lab.popen(
         node,
         ["/usr/bin/python3", "-c", _CLIENT, address, str(port), str(every_s)],
@@ -45,7 +45,7 @@ def asking(lab: Lab, node: str, address: str, port: int, every_s: float = 0.05) 
     )
 
 
-def missed(client: "subprocess.Popen[Any]") -> str:
+def stop_polling(client: "subprocess.Popen[Any]") -> str:
     """Stop the client. Return its list of failed requests, which is "" if there were none."""
     output, _ = client.communicate("", timeout=60)
     lost, _, answers = str(output).rpartition("answers: ")

@@ -10,7 +10,7 @@ import pytest
 
 from sunlab.lab import Lab
 
-_LEAVES_WITHIN_S = 10.0  # time for a process to exit while all CPUs are busy
+_EXIT_WITHIN_S = 10.0  # time for a process to exit while all CPUs are busy
 
 
 def hierarchy(controller: str) -> Path:
@@ -38,7 +38,7 @@ def command_line(pid: int) -> str:
         return ""
 
 
-class Limited:
+class ResourceLimit:
     """A context that puts the processes of `node`, except those in `free`, under a limit. New processes inherit it."""
 
     def __init__(self, lab: Lab, node: str, controller: str, free: Iterable[int] = ()) -> None:
@@ -48,7 +48,7 @@ class Limited:
         self.node = node
         self.free = set(free)
 
-    def __enter__(self) -> "Limited":
+    def __enter__(self) -> "ResourceLimit":
         self.group.mkdir()
         for pid in processes(self.lab, self.node):
             if pid not in self.free:
@@ -59,7 +59,7 @@ class Limited:
         (self.group / name).write_text(value)
 
     def __exit__(self, *_: object) -> None:
-        deadline = time.monotonic() + _LEAVES_WITHIN_S
+        deadline = time.monotonic() + _EXIT_WITHIN_S
         while True:
             # Retry: a process may have forked before it was moved, and another may still be exiting.
             for pid in (self.group / "cgroup.procs").read_text().split():

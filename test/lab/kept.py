@@ -23,7 +23,7 @@ PATIENCE_S = 180.0
 CLUSTER = "/etc/sundog/cluster.yaml"
 
 
-class Asked(Site):
+class QueriedSite(Site):
     """A site that is queried through the control socket.
 
     Polling with commands costs more CPU than the cluster itself.
@@ -107,7 +107,7 @@ class Asked(Site):
         self.until(f"the leader accepts '{request} {self.group} {node}'", is_accepted, PATIENCE_S)
 
 
-class Kept(Asked):
+class ReusableSite(QueriedSite):
     """A site that can be restored to its initial state between tests.
 
     `folder` holds the files of the lab. A test sets `spent` if the lab cannot be restored after it.
@@ -173,10 +173,10 @@ class Kept(Asked):
             )
 
 
-SiteType = TypeVar("SiteType", bound=Kept)
+SiteType = TypeVar("SiteType", bound=ReusableSite)
 
 
-class Keeper:
+class LabCache:
     """Keeps one lab at a time, because even an idle lab uses CPU. The module fixture that owns it must `close` it."""
 
     def __init__(self, request: pytest.FixtureRequest) -> None:

@@ -18,7 +18,7 @@ from sunlab.lab import Lab
 NET = 125
 WITHIN_S = 150
 _ZONE = "create -b\nset zonepath=/p{0}/z\nset brand=sparse\nset autoboot=false\nset ip-type=shared\n"
-_VOTE = "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t0d0s0}}}"
+_QUORUM_DISK = "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t0d0s0}}}"
 
 
 def address(group):
@@ -36,7 +36,7 @@ def resources(group, zones):
     }
 
 
-def lay_out(folder: Path, shape, timeout):
+def write_lab_files(folder: Path, shape, timeout):
     zoned = shape.groups if shape.zones else ()
     tied = len(shape.nodes) % 2 == 0
     disks = {"c0t0d0s0": {"size": "8M"}, **{f"c0t{group[1:]}d0s0": {"size": "96M"} for group in zoned}}
@@ -45,7 +45,7 @@ def lay_out(folder: Path, shape, timeout):
         "shape",
         NET,
         shape.nodes,
-        _VOTE if tied else "",
+        _QUORUM_DISK if tied else "",
         disks=disks,
         files={f"/etc/sundog/zones/{group}.cfg": _ZONE.format(group) for group in zoned},
     )
@@ -160,9 +160,9 @@ class Scenario:
             self.lab.wait_booted(node, WITHIN_S)
 
 
-def play(folder, shape, timeout="3s"):
+def run_faults(folder, shape, timeout="3s"):
     """Return the number of moved groups and the recovery time for each fault. Raise AssertionError if a check fails."""
-    with Lab.up(lay_out(folder, shape, timeout)) as lab:
+    with Lab.up(write_lab_files(folder, shape, timeout)) as lab:
         scenario = Scenario(lab, shape)
         scenario.start()
         return {fault: scenario.survive(fault) for fault in FAULTS}

@@ -18,12 +18,12 @@ SCRIPTS = {
 }
 
 
-def blocks(page, heading):
+def code_blocks(page, heading):
     section = (DOCS / page).read_text(encoding="utf-8").split(f"## {heading}\n")[1].split("\n## ")[0]
     return re.findall(r"```\w*\n(.*?)```", section, re.DOTALL)
 
 
-class Single(Site):
+class SingleHost(Site):
     def sh(self, node, line, check=True):
         return str(self.lab.exec(node, ["/bin/sh", "-ec", line], check=check, timeout=120).stdout)
 
@@ -42,7 +42,7 @@ class Single(Site):
 @contextmanager
 def single_host(folder, edit):
     """Yield a single host whose group is online. `edit` transforms the text of the page's configuration."""
-    configuration, commands = blocks("single.md", "Set up single mode")
+    configuration, commands = code_blocks("single.md", "Set up single mode")
     for name, text in SCRIPTS.items():
         (folder / name).write_text(f"#!/bin/sh\n{text}\n")
     networks = {f"lan{number}": f"10.61.{number}" for number in range(3)}
@@ -59,7 +59,7 @@ def single_host(folder, edit):
     )
     with Lab.up(folder / "lab.yaml") as lab:
         lab.wait_booted("n1", 120)
-        site = Single(lab, ("n1",), "web")
+        site = SingleHost(lab, ("n1",), "web")
         site.put("/var/tmp/single.yaml", edit(configuration))
         site.sh("n1", f"cd /var/tmp\n{commands}")
         site.until("the group is online", lambda: site.owner("n1") == "office")

@@ -35,7 +35,7 @@ ORDER = (
 DOCTYPE = "<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>"
 
 
-class Said(NamedTuple):
+class CommandResult(NamedTuple):
     status: int
     out: str
     err: str
@@ -97,11 +97,11 @@ class Host:
 
     # --- commands
 
-    def run(self, command: str, *args: str, text: str = "") -> Said:
+    def run(self, command: str, *args: str, text: str = "") -> CommandResult:
         answer = client.call(command, list(args), text, self.door)
         assert answer is not None, (self.home / "console").read_text()
         pick: Callable[[str], str] = lambda key: "".join(t for k, t in answer if k == key)  # noqa: E731
-        return Said(int(pick("exit")), pick("out"), pick("err"))
+        return CommandResult(int(pick("exit")), pick("out"), pick("err"))
 
     def do(self, command: str, *args: str, text: str = "") -> str:
         """Run a command that must succeed, and return its output."""

@@ -22,7 +22,7 @@ from unit.console.served import serve
 EXIT_STATUSES = {"ok": 0, "degraded": 1, "stopped": 1, "critical": 2}
 
 
-class Verdict(NamedTuple):
+class ReportedHealth(NamedTuple):
     """The health and problems that one source reports. Each problem is (code, name of the subject, node or "")."""
 
     health: Optional[str]
@@ -83,7 +83,7 @@ class Observer:
         while True:
             seen = {}
             # The cheap sources come first, and the first that disagrees ends the round.
-            for source, verdict in self._verdicts(nodes or list(self.lab.init_pids()), commands):
+            for source, verdict in self._reports(nodes or list(self.lab.init_pids()), commands):
                 seen[source] = verdict
                 if not is_expected(verdict) or len(set(seen.values())) > 1:
                     break
@@ -112,9 +112,9 @@ class Observer:
 
         self.site.until(f"sundog_{name} with {labels} is {expected}", matches, 120)
 
-    def _verdicts(self, nodes, commands):
+    def _reports(self, nodes, commands):
         for node in nodes:
-            yield f"the coordinator of {node}", Verdict.of_status(self.site.status(node))
+            yield f"the coordinator of {node}", ReportedHealth.of_status(self.site.status(node))
         yield "the console's API", self._from_api()
         yield "/metrics", self._from_metrics()
         for node in nodes if commands else ():
@@ -122,18 +122,20 @@ class Observer:
 
     def _from_api(self):
         (cluster,) = self.client.get("/api/v1/clusters").json["clusters"]
-        return Verdict.of_status(cluster["status"] or {})._replace(health=cluster["health"])
+        return ReportedHealth.of_status(cluster["status"] or {})._replace(health=cluster["health"])
 
     def _from_metrics(self):
         families = text_string_to_metric_families(self.client.get("/metrics").text)
         self.samples = [sample for family in families for sample in family.samples]
         states = [one.labels["state"] for one in self.samples if one.name == "sundog_cluster_health" and one.value]
         problems = [one.labels for one in self.samples if one.name == "sundog_problem"]
-        return Verdict(" ".join(states), frozenset((one["code"], one["subject"], one["node"]) for one in problems))
+        return ReportedHealth(
+            " ".join(states), frozenset((one["code"], one["subject"], one["node"]) for one in problems)
+        )
 
     def _from_commands(self, node):
         printed = self.lab.exec(node, ["/bin/sh", "-c", "sundog status --json"], check=False).stdout
-        verdict = Verdict.of_status(json.loads(printed or "{}"))
+        verdict = ReportedHealth.of_status(json.loads(printed or "{}"))
         self.exit_status = self.lab.exec(node, ["/bin/sh", "-c", "sundog health"], check=False).returncode
         if self.exit_status != EXIT_STATUSES.get(verdict.health):
             return verdict._replace(health=f"{verdict.health}, but 'sundog health' exits with {self.exit_status}")

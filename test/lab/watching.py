@@ -28,7 +28,7 @@ PORTS = {"shop": (101, 80), "files": (102, 7000), "db": (103, 7001), "twin": (10
 ZONE = "create -b\nset zonepath=/shop/web1\nset brand=sparse\nset autoboot=false\nset ip-type=shared\n"
 #: A probe that queries the server and prints the response. A flag file makes it fail on one host. It imports `_socket`,
 #: because `socket` would double its cost.
-ASK = """#!/usr/bin/python3 -IS
+PROBE_SCRIPT = """#!/usr/bin/python3 -IS
 import _socket, posix, sys
 if posix.access("/var/tmp/refuse." + sys.argv[1], posix.F_OK):
     print("connection refused")
@@ -62,7 +62,7 @@ def groups(net: int) -> dict[str, Mapping[str, str]]:
     }
 
 
-def lay_out(
+def write_lab_files(
     folder: Path,
     name: str,
     net: int,
@@ -109,7 +109,7 @@ def lay_out(
     write_key(folder)
     for part in ("store.py", "shop.xml"):
         shutil.copy(PARTS / part, folder / part)
-    for file, text in {"web1.cfg": ZONE, "ask": ASK}.items():
+    for file, text in {"web1.cfg": ZONE, "ask": PROBE_SCRIPT}.items():
         (folder / file).write_text(text)
     lab: dict[str, Any] = {
         "lab": name,
@@ -140,7 +140,7 @@ def lay_out(
     return folder / "lab.yaml"
 
 
-class Watched(Site):
+class ServingSite(Site):
     """A two-node site with a client. `net` is the second byte of its public addresses."""
 
     def __init__(self, lab: Lab, net: int) -> None:
@@ -244,7 +244,7 @@ class Watched(Site):
         """
         self.until(
             f"explain {group} shows for {node}: {words}",
-            lambda: all(word in self._verdict(group, node) for word in words),
+            lambda: all(word in self._placement_result(group, node) for word in words),
             60,
         )
         rows = self.sh("n1", f"sundog explain {group}", check=False).splitlines()
@@ -254,9 +254,11 @@ class Watched(Site):
 
     def fit(self, group: str, node: str) -> None:
         """Wait until `node` is ready for the group."""
-        self.until(f"{node} is ready for {group}", lambda: self._verdict(group, node) in ("fits", "chosen"), 60)
+        self.until(
+            f"{node} is ready for {group}", lambda: self._placement_result(group, node) in ("fits", "chosen"), 60
+        )
 
-    def _verdict(self, group: str, node: str) -> str:
+    def _placement_result(self, group: str, node: str) -> str:
         with suppress(LabError, SundogError):
             explanation = self.control("n1").explain(group)
             return "".join(
@@ -320,14 +322,14 @@ class Watched(Site):
         """
         self.whole()
         for group in self.status("n1")["groups"]:
-            self.until(f"{group} is stable and has no failure", partial(self._at_rest, group), 90)
+            self.until(f"{group} is stable and has no failure", partial(self._is_stable, group), 90)
             if self.entry(group)["state"] == "online":
                 here, other = self.places(group)
                 if PORTS.get(group, (0, 0))[1]:
                     self.serves(group, here, 60)
                 self.fit(group, other)
 
-    def _at_rest(self, group: str) -> bool:
+    def _is_stable(self, group: str) -> bool:
         """Return whether the group is in its wanted state on both nodes, without a bad check or a failure.
 
         Failures are cleared here too, because a failover that the previous test caused may record one late.

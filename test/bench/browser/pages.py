@@ -17,8 +17,8 @@ from pathlib import Path
 from playwright.sync_api import expect
 
 from lab.console import shop_site
-from lab.console.stand_in import standing_in, status_of
-from lab.console.window import DESKTOP, PHONE, chromium, opened
+from lab.console.stand_in import fake_coordinator_at, healthy_status
+from lab.console.window import DESKTOP, PHONE, chromium, open_window
 from sundog.health.problem import Problem
 from sundog.incident.story import parse_timestamp
 from unit.console.served import serve
@@ -54,11 +54,11 @@ def scale(stack, folder):
     hosts = [f"n{n}" for n in range(1, 33)]
     groups = [f"app{n:03}" for n in range(500)]
     servers = {
-        name: stack.enter_context(standing_in(folder / name, status_of(name, hosts, groups)))
+        name: stack.enter_context(fake_coordinator_at(folder / name, healthy_status(name, hosts, groups)))
         for name in ("billing", "files", "mail", "orders", "web")
     }
     console = stack.enter_context(serve({name: [one.server_address] for name, one in servers.items()}, folder))
-    window = stack.enter_context(opened(stack.enter_context(chromium()), console))
+    window = stack.enter_context(open_window(stack.enter_context(chromium()), console))
     page = window.page
     orders = servers["orders"]
     page.add_init_script(SHOWN)
@@ -101,9 +101,9 @@ def scale(stack, folder):
 
 def cut(stack, folder):
     browser = stack.enter_context(chromium())
-    lab = stack.enter_context(shop_site.running(folder))
-    console = stack.enter_context(serve({"shop": shop_site.sockets(lab)}, folder))
-    window = stack.enter_context(opened(browser, console))
+    lab = stack.enter_context(shop_site.running_shop(folder))
+    console = stack.enter_context(serve({"shop": shop_site.control_sockets(lab)}, folder))
+    window = stack.enter_context(open_window(browser, console))
     client = console.browser()
     page = window.page
     window.go("cluster/shop/overview")

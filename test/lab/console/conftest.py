@@ -2,7 +2,7 @@
 
 import pytest
 
-from lab.console.window import chromium, opened
+from lab.console.window import chromium, open_window
 
 
 @pytest.fixture(scope="module")
@@ -13,7 +13,7 @@ def browser():
 
 @pytest.fixture(scope="module")
 def logged_in(browser, console):
-    with opened(browser, console) as window:
+    with open_window(browser, console) as window:
         yield window
 
 

@@ -15,7 +15,7 @@ ALERT = "alerts:\n  log: {type: syslog}\n"
 
 
 @contextmanager
-def running(folder, timeout="3s", more=MONITOR + ALERT):
+def running_shop(folder, timeout="3s", more=MONITOR + ALERT):
     """Start the cluster. The default timeout lets the nodes survive a browser that uses all processors."""
     description = shop.copy_files(folder)
     configuration = folder / "cluster.yaml"
@@ -27,11 +27,11 @@ def running(folder, timeout="3s", more=MONITOR + ALERT):
         shop.make_pools(lab)
         shop.start_cluster(lab)
         for group in shop.ADDRESSES:
-            owner(lab, group)
+            wait_for_owner(lab, group)
         yield lab
 
 
-def owner(lab, group):
+def wait_for_owner(lab, group):
     """Wait until all nodes agree that the group is online, and return its owner."""
     site = Site(lab, shop.NODES, group)
     return site.until(
@@ -39,5 +39,5 @@ def owner(lab, group):
     )
 
 
-def sockets(lab):
+def control_sockets(lab):
     return [f"/proc/{lab.pid(node)}/root/run/sundog/control" for node in shop.NODES]

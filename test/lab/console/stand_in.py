@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 LINKS = ("private", "public")
 
 
-def status_of(name, hosts, groups):
+def healthy_status(name, hosts, groups):
     """Return the status of a healthy cluster whose groups are spread evenly."""
     return {
         "cluster": name,
@@ -44,7 +44,7 @@ def status_of(name, hosts, groups):
     }
 
 
-class StandIn(socketserver.ThreadingUnixStreamServer):
+class FakeCoordinator(socketserver.ThreadingUnixStreamServer):
     """A fake coordinator. `asked` records every request. If `status` is None, it closes every connection."""
 
     daemon_threads = True
@@ -111,8 +111,8 @@ class Client(socketserver.StreamRequestHandler):
 
 
 @contextmanager
-def standing_in(path, status):
-    with StandIn(path, status) as server:
+def fake_coordinator_at(path, status):
+    with FakeCoordinator(path, status) as server:
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         try:
             yield server

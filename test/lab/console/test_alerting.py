@@ -154,7 +154,7 @@ def site(observer):
     return observer.site
 
 
-def test_a_dead_witness_is_sent_by_default_and_so_is_its_return(observer, site):
+def test_witness_failure_and_recovery_are_alerted_by_default(observer, site):
     site.witness.stop()
     try:
         opened = site.until_opened("vote-lost")

@@ -5,19 +5,19 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from lab.console.stand_in import standing_in, status_of
-from lab.console.window import opened
+from lab.console.stand_in import fake_coordinator_at, healthy_status
+from lab.console.window import open_window
 from sundog.health.problem import Problem, overall_health
 from sunlab.demo.shop import PARTS
 from unit.console.served import serve, until
 
 MARKUP = "<img src=x>"
-STATUS = status_of("annex", ["n1", "n2"], [MARKUP, "constructor"])
+STATUS = healthy_status("annex", ["n1", "n2"], [MARKUP, "constructor"])
 
 
 @pytest.fixture(scope="module")
 def annex(tmp_path_factory):
-    with standing_in(tmp_path_factory.mktemp("annex") / "control", STATUS) as server:
+    with fake_coordinator_at(tmp_path_factory.mktemp("annex") / "control", STATUS) as server:
         yield server
 
 
@@ -88,7 +88,7 @@ def test_a_form_and_a_draft_outlive_the_session(window, console, annex):
     assert [one["text"] for one in asked(annex, "note")] == ["half a sen"]
 
 
-def test_what_the_page_asks_by_itself_does_not_prolong_the_session(window, console, annex):
+def test_background_requests_do_not_prolong_the_session(window, console, annex):
     window.go("cluster/annex/incidents")
     session = list(console.console.sessions.open.values())[-1]
     used_at = session.used_at
@@ -119,9 +119,9 @@ def test_files_are_imported_edited_and_exported_without_a_cluster(window):
     assert (PARTS / "zones/web1.cfg").read_bytes() in archive
 
 
-def test_the_administrator_of_one_group_is_offered_only_that(browser, console, annex):
+def test_group_administrator_is_offered_only_that_group(browser, console, annex):
     annex.rights["alice"] = {"read": False, "manage": False, "configure": False, "groups": ["constructor"]}
-    with opened(browser, console, "alice", timezone_id="Asia/Tokyo") as window:
+    with open_window(browser, console, "alice", timezone_id="Asia/Tokyo") as window:
         window.go("cluster/annex/groups/constructor")
         expect(window.main).to_contain_text("2026-01-01 09:00:00")
         window.field("Time zone").select_option("UTC")
@@ -132,7 +132,7 @@ def test_the_administrator_of_one_group_is_offered_only_that(browser, console, a
         expect(window.field("Views").get_by_role("link")).to_have_text(["Overview", "Groups", "Monitors", "Events"])
 
 
-def test_a_silent_cluster_comes_first_and_keeps_its_last_picture(window, annex):
+def test_unreachable_cluster_comes_first_and_keeps_its_last_state(window, annex):
     expect(window.main.locator("h2")).to_have_text(["remote", "annex"])
     expect(window.main.locator("article").first).to_contain_text("This cluster is unreachable.")
     window.go("cluster/annex/overview")
@@ -185,7 +185,7 @@ def test_the_problems_are_shown_with_their_remedies_as_text_and_in_japanese(wind
     expect(window.main).to_contain_text("n1 は構成を適用できません: the disk is full")
 
 
-def test_the_page_shows_the_coordinators_verdict_and_forms_none_of_its_own(window, show):
+def test_page_shows_the_coordinators_health_and_derives_none(window, show):
     pill = window.main.locator(".pill")
     show(with_problems(Problem("cluster-stopped", "annex", None, "it was stopped", "start it", planned=True)))
     expect(pill).to_have_text("stopped")
@@ -226,7 +226,7 @@ def test_tabs_share_one_stream_and_it_outlives_the_tab_that_has_it(window, conso
     expect(window.main).to_contain_text("Nothing needs attention.")
 
 
-def test_a_dialog_warns_of_a_lost_answer_and_does_not_stay_over_another_cluster(window):
+def test_dialog_warns_of_a_lost_reply_and_closes_on_another_cluster(window):
     expect(window.field("Clusters").locator("a span")).to_have_text(["annex", "remote"])
     window.go("cluster/annex/events")
     window.page.route("**/note", lambda route: route.fulfill(status=504, body="Gateway Time-out"), times=1)
@@ -237,7 +237,7 @@ def test_a_dialog_warns_of_a_lost_answer_and_does_not_stay_over_another_cluster(
     expect(window.dialog).to_have_count(0)
 
 
-def test_a_page_that_wakes_without_its_console_calls_nothing_healthy(window):
+def test_health_is_unknown_when_the_page_wakes_without_its_console(window):
     window.go("cluster/annex/overview")
     window.page.route("**/session", lambda route: route.abort())
     window.page.evaluate("() => { let now = Date.now(); Date.now = () => now += 60000; }")

@@ -7,8 +7,8 @@ import pytest
 from playwright.sync_api import expect
 
 from lab.console import shop_site
-from lab.console.shop_site import owner
-from lab.console.window import PHONE, opened
+from lab.console.shop_site import wait_for_owner
+from lab.console.window import PHONE, open_window
 from sundog.cli.main import sundog
 from sunlab.demo.shop import NODES, wait_for
 from unit.console.served import serve, until
@@ -38,13 +38,13 @@ VIEWS = [
 
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory):
-    with shop_site.running(tmp_path_factory.mktemp("shop"), more=MONITOR) as up:
+    with shop_site.running_shop(tmp_path_factory.mktemp("shop"), more=MONITOR) as up:
         yield up
 
 
 @pytest.fixture(scope="module")
 def console(lab, tmp_path_factory):
-    with serve({"shop": shop_site.sockets(lab)}, tmp_path_factory.mktemp("console")) as served:
+    with serve({"shop": shop_site.control_sockets(lab)}, tmp_path_factory.mktemp("console")) as served:
         yield served
 
 
@@ -77,7 +77,7 @@ def alert(ask):
     until(lambda: ask("export")["version"] > now["version"])
 
 
-def commands_are_understood(place):
+def assert_commands_parse(place):
     """Check that `sundog` can parse each command line that the page shows."""
     for line in place.locator(".command code").all_inner_texts():
         command = sundog
@@ -93,17 +93,17 @@ def fill_in(window, name, within=None, **fields):
     for label, text in fields.items():
         window.dialog.get_by_label(label).fill(text)
     window.settle()
-    commands_are_understood(window.dialog)
+    assert_commands_parse(window.dialog)
 
 
-def carry_out(window, name, within=None, **fields):
+def perform_action(window, name, within=None, **fields):
     fill_in(window, name, within, **fields)
     window.confirm(name)
 
 
 def test_a_group_is_moved_by_the_keyboard_alone(window, lab):
     page = window.page
-    source = owner(lab, "db")
+    source = wait_for_owner(lab, "db")
     target = [node for node in NODES if node != source][-1]
     for control in (window.main.get_by_role("link", name="shop"), window.chip(source, "db"), window.button("Move")):
         window.tab_to(control)
@@ -116,21 +116,21 @@ def test_a_group_is_moved_by_the_keyboard_alone(window, lab):
     window.tab_to(window.button("Move", window.dialog))
     page.keyboard.press("Enter")
     expect(page.get_by_label("Last action")).to_contain_text(f"db online {target}")
-    assert owner(lab, "db") == target
+    assert wait_for_owner(lab, "db") == target
     expect(page.locator("details", has_text=f"SMF status on {target}")).to_contain_text("State: online since")
     expect(window.main.locator(".bars").first).to_contain_text(re.compile(f"starts on {target}.*first answer.*orders"))
 
 
-def test_a_restart_brings_a_group_back_on_its_host(window, ask, lab):
-    host = owner(lab, "db")
+def test_restart_brings_a_group_back_on_the_same_node(window, ask, lab):
+    host = wait_for_owner(lab, "db")
     epoch = ask("status")["status"]["groups"]["db"]["epoch"]
     window.go("cluster/shop/groups/db")
-    carry_out(window, "Restart")
-    assert owner(lab, "db") == host and ask("status")["status"]["groups"]["db"]["epoch"] > epoch
+    perform_action(window, "Restart")
+    assert wait_for_owner(lab, "db") == host and ask("status")["status"]["groups"]["db"]["epoch"] > epoch
 
 
 def test_maintenance_begins_and_ends_by_clicks(window, ask, lab):
-    host = owner(lab, "db")
+    host = wait_for_owner(lab, "db")
     for view, name, row in (
         ("hosts", "Drain", host),
         ("monitors", "Freeze", None),
@@ -138,11 +138,11 @@ def test_maintenance_begins_and_ends_by_clicks(window, ask, lab):
         ("operations", "Extend timeouts", None),
     ):
         window.go(f"cluster/shop/{view}")
-        carry_out(window, name, row and window.row(row), Reason="it's <b>patch</b> day")
+        perform_action(window, name, row and window.row(row), Reason="it's <b>patch</b> day")
         window.go("cluster/shop/overview")
         expect(window.main.locator(".banner")).to_contain_text("it's <b>patch</b> day")
-        wait_for(f"{host} is empty", lambda: host not in (owner(lab, "db"), owner(lab, "web")), 60)
-        carry_out(window, "Resume")
+        wait_for(f"{host} is empty", lambda: host not in (wait_for_owner(lab, "db"), wait_for_owner(lab, "web")), 60)
+        perform_action(window, "Resume")
         expect(window.main.locator(".banner")).to_have_count(0)
     assert ask("status")["status"]["maintenance"] == []
 
@@ -173,7 +173,7 @@ def test_a_form_edit_is_applied_with_the_comments_and_another_persons_change(win
     until(lambda: lab.path("n3", "/etc/sundog/cluster.yaml").read_text() == both)
 
     expect(window.button("Roll back")).to_have_count(before["version"] + 1)
-    carry_out(window, "Roll back", window.row(str(before["version"])))
+    perform_action(window, "Roll back", window.row(str(before["version"])))
     expect(window.field("cluster.yaml")).to_have_value(before["source"])
 
 
@@ -200,7 +200,7 @@ def findings_in_all_views(window):
     for view in VIEWS:
         window.go(view)
         expect(window.page.get_by_role("alert")).to_have_count(0)
-        commands_are_understood(window.main)
+        assert_commands_parse(window.main)
         findings += window.findings()
     return findings
 
@@ -211,12 +211,12 @@ def test_axe_finds_nothing_in_any_view(window, alert):
 
 
 def test_axe_finds_nothing_in_any_view_in_japanese_on_a_dark_phone(browser, console, alert):
-    with opened(browser, console, locale="ja-JP", color_scheme="dark", viewport=PHONE) as window:
+    with open_window(browser, console, locale="ja-JP", color_scheme="dark", viewport=PHONE) as window:
         expect(window.page.locator("h1")).to_have_text("すべてのクラスタ")
         assert findings_in_all_views(window) == []
 
 
-def test_trials_show_their_results_and_pass_axe(window, alert):
+def test_check_actions_show_their_results_and_pass_axe(window, alert):
     for view, name, fields, result in (
         ("monitors", "Test", {}, "good"),
         ("monitors", "Replay", {}, "Failures with these settings"),
@@ -236,8 +236,8 @@ def test_trials_show_their_results_and_pass_axe(window, alert):
 
 
 @pytest.mark.spoils_lab
-def test_the_picture_follows_a_power_cut_to_where_the_forecast_said(window, lab):
-    dead = owner(lab, "web")
+def test_diagram_follows_a_failover_to_the_forecast_node(window, lab):
+    dead = wait_for_owner(lab, "web")
     window.go("cluster/shop/what-if")
     window.field(dead).check()
     heir = window.row("web").get_by_role("cell").nth(1).inner_text()

@@ -130,11 +130,11 @@ def run(site, node, line):
     site.lab.exec(node, ["/bin/sh", "-c", line], timeout=WITHIN_S)
 
 
-def recovers(observer):
+def wait_until_healthy(observer):
     observer.until("ok", commands=False)
 
 
-def test_a_healthy_cluster_is_ok_and_its_answers_have_their_described_types(observer, site):
+def test_healthy_cluster_is_ok_and_its_replies_match_their_types(observer, site):
     assert observer.until("ok").problems == set()
     assert serving(site) == {True}
     observer.until_metric("alert_failing", [0], alert="log")
@@ -151,14 +151,14 @@ def test_a_dead_witness_and_a_dead_quorum_disk_are_lost_votes_and_no_node_is_bla
     observer.until("degraded", has=[("vote-lost", "w1")], lacks=["node-down", "vote-unreachable", "link-lost"])
     observer.until_metric("vote_answering", [0], holder="w1")
     site.witness.start()
-    recovers(observer)
+    wait_until_healthy(observer)
     for node in NODES:
         site.lab.disk(node, DISK, "fail")
     observer.until("degraded", has=[("vote-lost", "disk1")], lacks=["node-down", ("vote-lost", "w1")])
     observer.until_metric("vote_answering", [0], holder="disk1")
     for node in NODES:
         site.lab.disk(node, DISK, "ok")
-    recovers(observer)
+    wait_until_healthy(observer)
 
 
 def test_a_node_that_comes_back_with_an_old_vote_file_has_lost_its_vote(observer, site):
@@ -176,7 +176,7 @@ def test_a_node_that_comes_back_with_an_old_vote_file_has_lost_its_vote(observer
     )
     observer.until("degraded", has=[("vote-lost", "n3", "n3")], lacks=["node-down", "report-missing"])
     run(site, "n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
-    recovers(observer)
+    wait_until_healthy(observer)
 
 
 def test_a_resource_that_fails_on_n2_is_critical_on_every_node(observer, site):
@@ -185,7 +185,7 @@ def test_a_resource_that_fails_on_n2_is_critical_on_every_node(observer, site):
     assert serving(site) == {False}
     observer.until_metric("group_ill", [1])
     site.sh("n2", "rm /tmp/broken")
-    recovers(observer)
+    wait_until_healthy(observer)
 
 
 def test_a_host_monitor_that_fails_on_n2_is_shown_on_every_node(observer, site):
@@ -193,16 +193,16 @@ def test_a_host_monitor_that_fails_on_n2_is_shown_on_every_node(observer, site):
     observer.until("degraded", has=[("host-monitor-failed", "fan", "n2")])
     observer.until_metric("monitor_state", [1], monitor="fan", node="n2", state="bad")
     site.sh("n2", "rm /tmp/hot")
-    recovers(observer)
+    wait_until_healthy(observer)
 
 
-def test_a_page_that_was_good_and_answers_403_is_critical(observer, site):
+def test_verified_http_monitor_that_gets_403_is_critical(observer, site):
     site.sh("n2", "touch /tmp/no-page")
     observer.until("critical", has=[("group-unhealthy", "tcp", "n2")])
     observer.until_metric("monitor_state", [1], monitor="page", state="bad")
     assert any("403" in one["message"] for one in site.status("n1")["problems"])
     site.sh("n2", "rm /tmp/no-page")
-    recovers(observer)
+    wait_until_healthy(observer)
 
 
 def test_the_results_of_a_hung_monitord_are_unknown_and_not_good(observer, site):
@@ -213,7 +213,7 @@ def test_the_results_of_a_hung_monitord_are_unknown_and_not_good(observer, site)
     observer.until_metric("monitor_state", [1], monitor="page", state="unknown")
     observer.until_metric("monitor_good", [], monitor="page")
     signal_monitord(site, signal.SIGCONT)
-    recovers(observer)
+    wait_until_healthy(observer)
 
 
 def test_a_full_var_sundog_is_shown_on_every_node(observer, site):
@@ -224,7 +224,7 @@ def test_a_full_var_sundog_is_shown_on_every_node(observer, site):
             observer.until("degraded", has=[("state-disk-full", "n1", "n1")], lacks=["node-down"])
         finally:
             site.sh("n1", "touch /tmp/enough")
-    recovers(observer)
+    wait_until_healthy(observer)
 
 
 def test_the_reason_of_a_drain_makes_no_group_unhealthy(observer, site):
@@ -240,7 +240,7 @@ def test_the_reason_of_a_drain_makes_no_group_unhealthy(observer, site):
         group = site.status(node)["groups"]["tcp"]
         assert (group["cause"]["code"], group["ill"]) == ("drained", "") and "x; stays: y" in group["why"]
     run(site, "n1", "sundog node resume n2")
-    recovers(observer)
+    wait_until_healthy(observer)
 
 
 def test_a_stopped_cluster_is_stopped_and_not_healthy(observer, site):
@@ -248,7 +248,7 @@ def test_a_stopped_cluster_is_stopped_and_not_healthy(observer, site):
     observer.until("stopped", has=["cluster-stopped"])
     observer.until_metric("group_online", [0])
     run(site, "n1", "sundog cluster start")
-    recovers(observer)
+    wait_until_healthy(observer)
 
 
 @pytest.mark.spoils_lab

@@ -7,12 +7,12 @@ from playwright.sync_api import expect, sync_playwright
 
 from unit.console.served import PASSWORD, USER
 
-PATIENCE_MS = 60_000
+TIMEOUT_MS = 60_000
 DESKTOP = {"width": 1360, "height": 860}
 PHONE = {"width": 360, "height": 740}
 #: The address bar's pages use half of an idle browser's CPU time. The other entries repeat Playwright's list, which
 #: this option overrides.
-UNWANTED = (
+DISABLED_FEATURES = (
     "WebUIOmniboxPopup",
     "WebUIOmniboxAimPopup",
     "WebUIOmniboxFullPopup",
@@ -33,7 +33,7 @@ UNWANTED = (
 @contextmanager
 def chromium():
     """Start a browser that can reach only loopback, and accepts the self-signed certificates of test consoles."""
-    expect.set_options(timeout=PATIENCE_MS)
+    expect.set_options(timeout=TIMEOUT_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
             executable_path="/usr/bin/chromium-headless-shell",
@@ -42,7 +42,7 @@ def chromium():
                 "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
                 "--disable-gpu",
                 "--ignore-certificate-errors",
-                f"--disable-features={','.join(UNWANTED)}",
+                f"--disable-features={','.join(DISABLED_FEATURES)}",
             ],
         )
         try:
@@ -52,10 +52,10 @@ def chromium():
 
 
 @contextmanager
-def opened(browser, console, user=USER, **options):
+def open_window(browser, console, user=USER, **options):
     """Yield a logged-in window. A script error or a violation of the content security policy fails the test."""
     with browser.new_context(**{"viewport": DESKTOP, "locale": "en-GB", **options}) as context:
-        context.set_default_timeout(PATIENCE_MS)
+        context.set_default_timeout(TIMEOUT_MS)
         page = context.new_page()
         errors = []
         page.on("pageerror", lambda error: errors.append(error.stack))

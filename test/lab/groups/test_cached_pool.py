@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
 NODES = ("n1", "n2", "n3")
 
 
-def having(site: Site) -> "list[str]":
+def nodes_with_pool(site: Site) -> "list[str]":
     return [node for node in NODES if "tank" in site.sh(node, "zpool list -H -o name")]
 
 
@@ -21,7 +21,7 @@ def epoch(site: Site) -> int:
     return int(site.status("n2").get("groups", {}).get("tcp", {}).get("epoch", 0))
 
 
-def test_it_is_the_clusters_from_then_on_and_one_that_came_up_with_its_host_is_never_live_twice(tmp_path: Path) -> None:
+def test_cached_pool_is_adopted_and_never_imported_on_two_hosts_after_a_boot(tmp_path: Path) -> None:
     file = layout(tmp_path, "cache", 92, NODES, server="zpool, pool: tank", disks={"c0t1d0s0": {"size": "96M"}})
     with Lab.up(file) as lab:
         for node in NODES:
@@ -30,7 +30,7 @@ def test_it_is_the_clusters_from_then_on_and_one_that_came_up_with_its_host_is_n
         site.sh("n1", "zpool create -f tank /dev/dsk/c0t1d0s0")
         site.start()
         owner = site.until("the group is online", lambda: site.owner("n2"))
-        assert having(site) == [owner]
+        assert nodes_with_pool(site) == [owner]
         assert site.sh(owner, "zpool get cachefile tank").split()[-2:] == ["none", "local"]
         site.sh(owner, "zpool set cachefile= tank")
         before = epoch(site)
@@ -44,4 +44,4 @@ def test_it_is_the_clusters_from_then_on_and_one_that_came_up_with_its_host_is_n
             lab.wait_booted(node, 60)
         site.until("the group is online again", lambda: epoch(site) > before and site.owner("n2"), 60)
         assert "adopts tcp (partial)" in site.sh(owner, f"cat $(svcs -L {COORDINATOR})").rpartition("start 2")[2]
-        assert having(site) == [site.owner("n2")]
+        assert nodes_with_pool(site) == [site.owner("n2")]

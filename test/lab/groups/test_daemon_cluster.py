@@ -6,7 +6,7 @@ from typing import Iterator
 
 import pytest
 
-from lab.kept import Keeper, Kept
+from lab.kept import LabCache, ReusableSite
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
@@ -24,21 +24,21 @@ WEB = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.
 
 
 @pytest.fixture(scope="module")
-def keeper(request: pytest.FixtureRequest) -> Iterator[Keeper]:
-    with closing(Keeper(request)) as keeper:
+def keeper(request: pytest.FixtureRequest) -> Iterator[LabCache]:
+    with closing(LabCache(request)) as keeper:
         yield keeper
 
 
-def laid_out(folder: Path) -> Path:
+def write_lab_files(folder: Path) -> Path:
     return layout(folder, "daemon", 81, NODES, server=f"exec, start: '{START}'", timeout_s=RESTARTS_WITHIN_S)
 
 
 @pytest.fixture
-def site(keeper: Keeper) -> Kept:
-    return keeper.site(laid_out, Kept)
+def site(keeper: LabCache) -> ReusableSite:
+    return keeper.site(write_lab_files, ReusableSite)
 
 
-def test_the_group_comes_up_and_a_killed_daemon_moves_nothing(site: Kept) -> None:
+def test_group_stays_online_when_its_coordinator_is_killed_or_restarted(site: ReusableSite) -> None:
     assert "10.81.0.100" in site.sh("n1", "ipadm show-addr")
     server = site.sh("n1", "svcs -H -o ctid svc:/system/sundog/resource/exec:tcp,server")
     epoch = site.status("n1")["groups"]["tcp"]["epoch"]
@@ -71,7 +71,7 @@ def test_the_group_comes_up_and_a_killed_daemon_moves_nothing(site: Kept) -> Non
     assert site.sh("n1", "cat /var/run/sundog/boot_id") == booted
 
 
-def test_what_a_start_method_that_was_killed_has_begun_is_ended_before_another_node_starts_it(site: Kept) -> None:
+def test_processes_of_a_killed_start_method_end_before_the_group_fails_over(site: ReusableSite) -> None:
     site.request("n2", "offline")
     site.until("the group is offline", lambda: site.status("n2")["groups"]["tcp"]["state"] == "offline")
     site.sh("n1", "touch /var/tmp/dies")
@@ -82,7 +82,7 @@ def test_what_a_start_method_that_was_killed_has_begun_is_ended_before_another_n
     site.sh("n1", "rm /var/tmp/dies")
 
 
-def test_frames_of_another_key_are_counted_and_their_node_is_no_member(site: Kept) -> None:
+def test_node_with_another_key_is_excluded_and_its_frames_are_counted(site: ReusableSite) -> None:
     site.sh(
         "n3",
         f"svcadm disable -s {COORDINATOR}; cp -p /etc/sundog/key /root/key; "
@@ -94,7 +94,7 @@ def test_frames_of_another_key_are_counted_and_their_node_is_no_member(site: Kep
     site.sh("n3", f"svcadm disable -s {COORDINATOR}; cp -p /root/key /etc/sundog/key")
 
 
-def test_svcadm_on_the_group_instance_speaks_for_the_whole_cluster(site: Kept) -> None:
+def test_svcadm_on_the_group_instance_acts_on_the_whole_cluster(site: ReusableSite) -> None:
     site.sh("n1", f"svcadm disable {GROUP}")
     site.until(
         "the group is offline everywhere",
@@ -104,7 +104,7 @@ def test_svcadm_on_the_group_instance_speaks_for_the_whole_cluster(site: Kept) -
     site.until("the group is online where it was enabled", lambda: site.owner("n3") == "n2")
 
 
-def test_disabling_the_coordinator_hands_the_groups_over_without_a_reset(site: Kept) -> None:
+def test_disabling_the_coordinator_switches_groups_over_without_a_reset(site: ReusableSite) -> None:
     booted = site.sh("n1", "cat /var/run/sundog/boot_id")
     site.sh("n1", f"svcadm disable {COORDINATOR}")
     site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"))
@@ -114,14 +114,14 @@ def test_disabling_the_coordinator_hands_the_groups_over_without_a_reset(site: K
     assert "starts on n" in timeline and "floating-ip " in timeline
 
 
-def test_shutting_a_host_down_hands_its_groups_over_though_smf_stops_them_before_the_coordinator(site: Kept) -> None:
+def test_host_shutdown_switches_groups_over_although_smf_stops_them_before_the_coordinator(site: ReusableSite) -> None:
     site.sh("n1", "init 5", check=False)
     site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"))
     site.until("the host is off", lambda: "n1" not in site.lab.init_pids())
     assert not site.said("TAKEOVER"), "the group must move without waiting for the lease to expire"
 
 
-def test_a_daemon_that_stays_dead_costs_the_host_and_not_the_group(site: Kept) -> None:
+def test_host_is_reset_and_group_fails_over_if_the_coordinator_stays_down(site: ReusableSite) -> None:
     site.spent = True
     booted = site.sh("n1", "cat /var/run/sundog/boot_id")
     daemon = "/usr/lib/sundog/sundogd"
@@ -137,7 +137,7 @@ def test_a_daemon_that_stays_dead_costs_the_host_and_not_the_group(site: Kept) -
 # ---- two hosts that run an SMF service, and a third host that is refused
 
 
-def with_a_twin(folder: Path) -> Path:
+def with_duplicate_hostid(folder: Path) -> Path:
     """Write the files of a lab in which n3 has the hostid of n2."""
     file = layout(
         folder,
@@ -154,7 +154,7 @@ def with_a_twin(folder: Path) -> Path:
     return file
 
 
-class Pair(Kept):
+class Pair(ReusableSite):
     def prepare(self) -> None:
         self.nodes = NODES[:2]
 
@@ -174,22 +174,22 @@ class Pair(Kept):
 
 
 @pytest.fixture
-def pair(keeper: Keeper) -> Pair:
-    return keeper.site(with_a_twin, Pair)
+def pair(keeper: LabCache) -> Pair:
+    return keeper.site(with_duplicate_hostid, Pair)
 
 
-def test_a_key_file_that_others_can_read_is_refused_with_what_to_do(pair: Pair) -> None:
+def test_key_file_that_others_can_read_is_refused_with_a_remedy(pair: Pair) -> None:
     pair.sh("n3", "chmod 644 /etc/sundog/key")
     assert "chmod 600 /etc/sundog/key" in pair.refusal()
     pair.sh("n3", "chmod 600 /etc/sundog/key")
 
 
-def test_a_host_with_another_hosts_id_is_refused_with_the_reason(pair: Pair) -> None:
+def test_duplicate_hostid_is_refused_with_the_reason(pair: Pair) -> None:
     assert "hostid" in pair.refusal()
     assert pair.owner("n2") == "n1"
 
 
-def test_a_service_of_the_host_that_fails_for_good_takes_its_group_elsewhere(pair: Pair) -> None:
+def test_group_fails_over_when_its_smf_service_keeps_failing(pair: Pair) -> None:
     pair.spent = True
     pair.sh("n1", "touch /var/tmp/broken; kill -9 $(svcs -Hp site/web | awk 'NR == 2 {print $2}')")
     pair.until("the group is online elsewhere", lambda: pair.owner("n2") == "n2")

@@ -54,7 +54,7 @@ def observer(tmp_path_factory):
             yield observer
 
 
-def agreed(observer, op, key, claim, **words):
+def wait_for_agreement(observer, op, key, claim, **words):
     """Wait until every node and the console's API give the same reply, and `claim` holds for it. Return the reply."""
     site = observer.site
 
@@ -70,14 +70,14 @@ def agreed(observer, op, key, claim, **words):
     return site.until(f"all sources agree on the {key}", answer, WITHIN_S)[0]
 
 
-def settled(observer):
+def wait_until_settled(observer):
     """Wait until the cluster is healthy and has no open incident. Return the owner and the incident IDs so far."""
     observer.until("ok", commands=False)
-    found = agreed(observer, "incidents", "incidents", lambda found: all(one["ended"] for one in found))
+    found = wait_for_agreement(observer, "incidents", "incidents", lambda found: all(one["ended"] for one in found))
     return observer.site.owner("n1"), [one["id"] for one in found]
 
 
-def metrics_agree(observer, group):
+def wait_for_downtime_metric(observer, group):
     """Wait until /metrics has the downtime of the group's incidents. Return it."""
     incidents = observer.site.control("n1").ask(op="incidents")["incidents"]
     away_s = sum(outcome["away_s"] for one in incidents for outcome in one["groups"] if outcome["group"] == group)
@@ -100,20 +100,20 @@ def reboot(site, node):
     site.lab.wait_booted(node, 60)
 
 
-def test_a_power_cut_has_one_id_and_a_group_created_after_it_has_no_outage(observer):
+def test_power_cut_has_one_incident_id_and_a_group_created_later_has_no_downtime(observer):
     site = observer.site
-    owner, _ = settled(observer)
+    owner, _ = wait_until_settled(observer)
     other = next(node for node in NODES if node != owner)
     site.lab.kill(owner)
     site.until("the group is online elsewhere", lambda: site.owner(other) not in (None, owner), WITHIN_S)
     mailed = site.control(other).ask(op="incidents")["incidents"][-1]
     reboot(site, owner)
-    cut = agreed(
+    cut = wait_for_agreement(
         observer, "incidents", "incidents", lambda found: found and found[-1]["nodes"] and found[-1]["nodes"][0]["back"]
     )[-1]
     assert (cut["id"], cut["nodes"][0]["node"], cut["late"]) == (mailed["id"], owner, False)
     assert json.loads(site.sh(owner, f"sundog incident show {mailed['id']} --json"))["incident"] == cut
-    assert metrics_agree(observer, "tcp") >= cut["groups"][0]["away_s"] >= 3
+    assert wait_for_downtime_metric(observer, "tcp") >= cut["groups"][0]["away_s"] >= 3
 
     text = site.lab.path(other, "/etc/sundog/cluster.yaml").read_text().replace("groups:\n", f"groups:\n{LATER}\n")
     site.lab.exec(
@@ -122,14 +122,14 @@ def test_a_power_cut_has_one_id_and_a_group_created_after_it_has_no_outage(obser
         input=text,
         timeout=WITHIN_S,
     )
-    (start,) = agreed(observer, "timeline", "moves", bool, group="later")
+    (start,) = wait_for_agreement(observer, "timeline", "moves", bool, group="later")
     assert (start["from"], start["away_s"], [one["kind"] for one in start["phases"]]) == (None, None, ["started"])
-    assert metrics_agree(observer, "later") == 0
+    assert wait_for_downtime_metric(observer, "later") == 0
 
 
 def test_drain_and_init_6_are_no_incident(observer):
     site = observer.site
-    owner, before = settled(observer)
+    owner, before = wait_until_settled(observer)
     other = next(node for node in NODES if node != owner)
     site.lab.exec(other, ["sundog", "node", "drain", owner, "--reason", "patches"], timeout=WITHIN_S)
     site.sh(owner, "init 5", check=False)  # like `init 6`, but the test decides when the host boots
@@ -142,14 +142,14 @@ def test_drain_and_init_6_are_no_incident(observer):
     site.until("the host is off", lambda: owner not in site.lab.init_pids(), WITHIN_S)
     reboot(site, owner)
     site.sh(other, f"sundog node resume {owner}")
-    assert settled(observer)[1] == before
-    planned = agreed(observer, "incidents", "incidents", lambda found: found[-1]["nodes"], planned=True)
+    assert wait_until_settled(observer)[1] == before
+    planned = wait_for_agreement(observer, "incidents", "incidents", lambda found: found[-1]["nodes"], planned=True)
     assert planned[-1]["asked"] and planned[-1]["headline"] == f"{owner} is back"
 
 
-def test_a_database_that_hangs_is_down_from_its_last_good_answer(observer):
+def test_downtime_of_a_hanging_database_counts_from_its_last_good_check(observer):
     site = observer.site
-    owner, before = settled(observer)
+    owner, before = wait_until_settled(observer)
     site.sh(owner, "sundog group restart tcp")  # planned work separates this failure from a recent incident
 
     def check():
@@ -160,7 +160,7 @@ def test_a_database_that_hangs_is_down_from_its_last_good_answer(observer):
     site.until("the server's check is unknown", lambda: check() == "unknown", WITHIN_S)
     time.sleep(HANGS_S)
     site.sh(owner, "touch /var/tmp/refuses")
-    hang = agreed(
+    hang = wait_for_agreement(
         observer,
         "incidents",
         "incidents",
@@ -168,7 +168,7 @@ def test_a_database_that_hangs_is_down_from_its_last_good_answer(observer):
     )[-1]
     away_s = hang["groups"][0]["away_s"]
     assert away_s > HANGS_S + CHECK_S and hang["headline"].startswith(f"resource server of tcp failed on {owner}")
-    moves = agreed(observer, "timeline", "moves", lambda moves: moves[-1]["from"] == owner, group="tcp")
+    moves = wait_for_agreement(observer, "timeline", "moves", lambda moves: moves[-1]["from"] == owner, group="tcp")
     assert moves[-1]["away_s"] == pytest.approx(away_s, abs=0.1)
-    assert metrics_agree(observer, "tcp") >= away_s
+    assert wait_for_downtime_metric(observer, "tcp") >= away_s
     site.sh(owner, "rm /var/tmp/hangs /var/tmp/refuses; sundog group clear tcp")

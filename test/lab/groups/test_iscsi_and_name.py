@@ -44,7 +44,7 @@ zone "example.test" {{ type primary; file "zone"; update-policy {{ grant shop na
 ZONE = f"$TTL 60\n@ SOA ns root 1 60 60 600 60\n@ NS ns\nns A {SERVER}\n"
 
 
-class Unhurried(Site):
+class SlowPollingSite(Site):
     def until(self, what: str, claim: Callable[[], Any], within_s: float = 30.0) -> Any:
         """Poll less often: this test mostly waits, and each query costs the coordinator CPU time."""
 
@@ -87,14 +87,14 @@ def site(tmp_path: Path) -> Iterator[Site]:
         try:
             for node in NODES:
                 lab.wait_booted(node, WITHIN_S)
-            made = Unhurried(lab, NODES, "shop")
-            made.until("the name server answers", lambda: resolved(made, "ns.example.test") == SERVER, WITHIN_S)
+            made = SlowPollingSite(lab, NODES, "shop")
+            made.until("the name server answers", lambda: resolve(made, "ns.example.test") == SERVER, WITHIN_S)
             yield made
         finally:
             named.kill()
 
 
-def resolved(site: Site, name: str) -> str:
+def resolve(site: Site, name: str) -> str:
     return site.lab.exec("dns", ["dig", "-r", "+short", f"@{SERVER}", name], check=False).stdout.strip()
 
 
@@ -103,7 +103,7 @@ def sh(site: Site, node: str, line: str) -> str:
     return site.lab.exec(node, ["/bin/sh", "-c", line], timeout=WITHIN_S).stdout
 
 
-def is_served(site: Site, node: str, guid: str) -> None:
+def assert_served(site: Site, node: str, guid: str) -> None:
     """Wait until the group is online on `node`, and check the LU's GUID, its single initiator and the DNS name."""
     site.until(f"the group is online on {node}", lambda: site.owner(node) == node, WITHIN_S)
     assert sh(site, node, "stmfadm list-lu -v").split()[:6] == ["LU", "Name:", guid, "Operational", "Status:", "Online"]
@@ -115,17 +115,17 @@ def is_served(site: Site, node: str, guid: str) -> None:
     ]
     assert sh(site, node, "itadm list-target").split()[-3:-1] == [TARGET, "online"]
     assert sh(site, node, "zfs get -H -o value sync tank/disk1") == "always\n"
-    assert resolved(site, NAME) == f"10.{NET}.0.{node[1]}"
+    assert resolve(site, NAME) == f"10.{NET}.0.{node[1]}"
 
 
 def move(site: Site, away: str, to: str, guid: str) -> None:
     site.until_fit(to, away, WITHIN_S)
     sh(site, away, f"sundog group move shop --node {to} --no-wait")
-    is_served(site, to, guid)
+    assert_served(site, to, guid)
     assert sh(site, away, "stmfadm list-lu; stmfadm list-target; zpool list") == "no pools available\n"
 
 
-def test_initiators_find_the_same_disk_by_the_same_name_after_a_move_and_a_power_cut(site: Site) -> None:
+def test_initiators_find_the_same_disk_and_name_after_a_switchover_and_a_failover(site: Site) -> None:
     # As in the manual, the pool stays imported, and COMSTAR's services have never run.
     guid = sh(
         site,
@@ -136,14 +136,14 @@ def test_initiators_find_the_same_disk_by_the_same_name_after_a_move_and_a_power
     site.start()
     first = site.until("the group is online", lambda: site.owner("n1"), WITHIN_S)
     second = next(node for node in NODES if node != first)
-    is_served(site, first, guid)
+    assert_served(site, first, guid)
     move(site, first, second, guid)
     assert site.lab.init_pids() == boots, "a host had to be reset to release the pool"
 
     # The host keeps its views across the power cut, and this view is not in the configuration.
     sh(site, second, f"stmfadm create-hg former && stmfadm add-view -t {TARGET} -h former {guid}")
     site.lab.kill(second)
-    is_served(site, first, guid)
+    assert_served(site, first, guid)
     site.lab.boot(second)
     site.lab.wait_booted(second, WITHIN_S)
     move(site, first, second, guid)

@@ -44,23 +44,23 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 @pytest.fixture
 def site(built: Site) -> Site:
     """Wait for good checks first: a server that has had no good result would get a minute to start."""
-    built.until("all checks are good", lambda: watch(built) == {"server": "good", "ip": "good"}, 60)
+    built.until("all checks are good", lambda: check_states(built) == {"server": "good", "ip": "good"}, 60)
     return built
 
 
-def watch(site: Site) -> dict[str, Any]:
+def check_states(site: Site) -> dict[str, Any]:
     found = site.status("n1").get("groups", {}).get("tcp", {}).get("watch", {})
     return {name: row["state"] for name, row in found.items()}
 
 
-def test_the_monitor_comes_up_with_the_coordinator_and_finds_all_well(site: Site) -> None:
-    site.until("all checks are good", lambda: watch(site) == {"server": "good", "ip": "good"}, 30)
+def test_monitor_starts_with_the_coordinator_and_finds_all_resources_healthy(site: Site) -> None:
+    site.until("all checks are good", lambda: check_states(site) == {"server": "good", "ip": "good"}, 30)
     assert site.sh("n1", f"svcprop -c -p sundog/begun {MONITOR}") == "true\n"
 
 
-def test_a_probe_command_that_hangs_could_not_tell_and_one_that_fails_says_no(site: Site) -> None:
+def test_hanging_probe_is_unknown_and_failing_probe_restarts_the_resource(site: Site) -> None:
     site.sh("n1", "touch /var/tmp/hangs")
-    site.until("the check is unknown", lambda: watch(site).get("server") == "unknown")
+    site.until("the check is unknown", lambda: check_states(site).get("server") == "unknown")
     site.sh("n1", "touch /var/tmp/ill; rm /var/tmp/hangs")
     expected = "server of group tcp is restarted on n1: refused"
     site.until(
@@ -68,28 +68,28 @@ def test_a_probe_command_that_hangs_could_not_tell_and_one_that_fails_says_no(si
     )
     site.sh("n1", "rm /var/tmp/ill")
     assert expected in site.sh("n1", "sundog log --local -n 50")
-    site.until("the server is healthy", lambda: watch(site).get("server") == "good")
+    site.until("the server is healthy", lambda: check_states(site).get("server") == "good")
     site.until("the alert is sent", lambda: "tcp recovered on n1" in site.sh("n1", "cat /var/tmp/told", False), 60)
     assert '"cause": "refused"' in site.sh("n1", "sundog incident show --json")
 
 
-def test_the_tasks_on_the_log_and_on_alerts(site: Site) -> None:
+def test_documented_log_and_alert_commands_work(site: Site) -> None:
     assert site.sh("n1", " && ".join(task("Read the cluster log"))).count("backup begins") == 2
     assert "file: sent" in site.sh("n1", " && ".join(task("Test the alerts")))
     assert site.control("n1").ask(op="alert-test")["alerts"][0]["ok"]
     assert site.sh("n1", "cat /var/tmp/told").count("site: this is a test of alert file") == 2
 
 
-def test_who_disables_the_monitor_is_told_in_each_status_what_that_means(site: Site) -> None:
+def test_status_warns_while_the_monitor_is_disabled(site: Site) -> None:
     site.sh("n1", f"svcadm disable {MONITOR}")
-    site.until("no health check runs", lambda: watch(site) == {"server": "waiting", "ip": "waiting"})
+    site.until("no health check runs", lambda: check_states(site) == {"server": "waiting", "ip": "waiting"})
     assert "svcadm enable system/sundog/monitor" in site.sh("n1", "sundog status --json")
     site.sh("n1", f"svcadm restart {COORDINATOR}; svcadm enable {MONITOR}")
-    site.until("all checks are good", lambda: watch(site) == {"server": "good", "ip": "good"}, 30)
+    site.until("all checks are good", lambda: check_states(site) == {"server": "good", "ip": "good"}, 30)
 
 
 @pytest.mark.spoils_lab
-def test_an_address_that_is_deleted_is_back_at_once(site: Site) -> None:
+def test_deleted_address_is_restored_at_once(site: Site) -> None:
     """The routing socket reports the loss long before the next check.
 
     The test spoils the lab, because its incident would absorb those of later tests.

@@ -5,19 +5,19 @@ from pathlib import Path
 
 import pytest
 
-from lab.watching import NODES, Watched, groups, lay_out
+from lab.watching import NODES, ServingSite, groups, write_lab_files
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 NET = 173
 
 
-def test_a_group_whose_link_fails_goes_back_to_the_node_whose_link_had_failed_before(tmp_path: Path) -> None:
+def test_group_fails_over_to_a_node_whose_link_has_recovered(tmp_path: Path) -> None:
     wanted = {"db": groups(NET)["db"]}
-    with Lab.up(lay_out(tmp_path, f"rp{os.getpid() % 100000}", NET, wanted)) as lab:
+    with Lab.up(write_lab_files(tmp_path, f"rp{os.getpid() % 100000}", NET, wanted)) as lab:
         for node in NODES:
             lab.wait_booted(node, 60)
-        site = Watched(lab, NET)
+        site = ServingSite(lab, NET)
         site.begin(wanted)
         first, second = site.places("db")
         site.fit("db", second)

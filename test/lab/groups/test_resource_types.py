@@ -44,11 +44,11 @@ files:
 """
 ZONE = "create -b\nset zonepath=/tank/web1\nset brand=sparse\nset autoboot=false\nset ip-type=shared\n"
 OTHER = "create -b\nset zonepath=/tank/web3\nset autoboot=false\nset ip-type=shared\n"
-ALONE = (
+EXCLUSIVE_IP_ZONE = (
     "create\nset zonepath=/tank/web4\nset autoboot=false\nselect anet linkname=net0\n"
     "set allowed-address=10.79.0.106/24\nend\n"
 )
-ASK = "python3 -c 'import socket; print(socket.create_connection((\"{}\", 80), 5).recv(9))' 2>&1 || true"
+CONNECT = "python3 -c 'import socket; print(socket.create_connection((\"{}\", 80), 5).recv(9))' 2>&1 || true"
 LISTEN = """zlogin {} 'python3 -c "
 import socket
 x = socket.socket(); x.bind((\\"\\", 80)); x.listen(9)
@@ -76,7 +76,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     (folder / "web1.cfg").write_text(ZONE)
     (folder / "web2.cfg").write_text(ZONE.replace("web1", "web2"))
     (folder / "web3.cfg").write_text(OTHER)
-    (folder / "web4.cfg").write_text(ALONE)
+    (folder / "web4.cfg").write_text(EXCLUSIVE_IP_ZONE)
     (folder / "lab.yaml").write_text(
         LAB.format(
             number=os.getpid() % 100000,
@@ -105,7 +105,7 @@ def site(built: Site) -> Site:
     return built
 
 
-def both_ways(site: Site, node: str, kind: str, words: str) -> None:
+def assert_start_and_stop_are_idempotent(site: Site, node: str, kind: str, words: str) -> None:
     """Start the resource twice and stop it twice, and check the probe after each step."""
     for method, online in (("start", True), ("start", True), ("stop", False), ("stop", False)):
         assert site.method(node, f"{kind} {method} group=g resource=r {words}") == 0
@@ -113,7 +113,7 @@ def both_ways(site: Site, node: str, kind: str, words: str) -> None:
 
 
 @pytest.mark.parametrize("node", ["n1", "n3"])
-def test_the_hosts_of_the_lab_are_as_the_product_assumes_a_host(site: Site, node: str) -> None:
+def test_lab_hosts_meet_the_assumptions_of_the_product(site: Site, node: str) -> None:
     site.sh(node, "zpool import -f -o cachefile=none tank")
     done = site.lab.exec(node, ["/usr/sbin/sundog", "check", "--here", "--json"], check=False, timeout=60)
     site.sh(node, "zpool export tank")
@@ -122,18 +122,18 @@ def test_the_hosts_of_the_lab_are_as_the_product_assumes_a_host(site: Site, node
     assert done.returncode == 0 and len(answer["assumptions"]) > 30
 
 
-def test_an_address_comes_and_goes_and_clients_reach_it(site: Site) -> None:
+def test_address_starts_and_stops_and_clients_reach_it(site: Site) -> None:
     words = "address=10.79.0.100/24"
-    both_ways(site, "n1", "floating-ip", words)
+    assert_start_and_stop_are_idempotent(site, "n1", "floating-ip", words)
     assert site.method("n1", f"floating-ip start group=g resource=r {words}") == 0
     assert "ttl" in site.sh("n2", "ping -c 1 -W 5 10.79.0.100")
     assert site.method("n2", f"floating-ip start group=g resource=r {words}") == 1
     assert "10.79.0.100" not in site.sh("n2", "ipadm show-addr")
     assert site.method("n1", f"floating-ip stop group=g resource=r {words}") == 0
-    both_ways(site, "n2", "floating-ip", words)
+    assert_start_and_stop_are_idempotent(site, "n2", "floating-ip", words)
 
 
-def test_another_machine_that_answers_for_an_address_is_told_of(site: Site) -> None:
+def test_duplicate_address_on_another_machine_is_reported(site: Site) -> None:
     for words in ("address=10.79.0.100/24", "address=fd00:79::100/64 interface=net0"):
         address = words[8:].partition("/")[0]
         assert site.method("n1", f"floating-ip start group=g resource=r {words}") == 0
@@ -148,7 +148,7 @@ def test_another_machine_that_answers_for_an_address_is_told_of(site: Site) -> N
             assert site.method("n1", f"floating-ip stop group=g resource=r {words}") == 0
 
 
-def test_a_host_that_would_take_the_address_away_and_one_that_hears_two_owners_are_unfit(site: Site) -> None:
+def test_preflight_reports_a_reactive_network_profile_and_a_duplicate_address(site: Site) -> None:
     preflight = (
         "PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.config.fields import Cidr; from sundog.resource "
         "import floating_ip as f; from sundog.solaris.host import Host; print(f.preflight(Host(), "
@@ -165,12 +165,12 @@ def test_a_host_that_would_take_the_address_away_and_one_that_hears_two_owners_a
         site.sh(node, "/sbin/ip address del 10.79.0.107/24 dev net0")
 
 
-def test_an_ipv6_address_comes_and_goes(site: Site) -> None:
-    both_ways(site, "n1", "floating-ip", "address=fd00:79::100/64 interface=net0")
+def test_ipv6_address_starts_and_stops(site: Site) -> None:
+    assert_start_and_stop_are_idempotent(site, "n1", "floating-ip", "address=fd00:79::100/64 interface=net0")
 
 
-def test_a_pool_moves_and_is_forced_only_by_a_permit(site: Site) -> None:
-    both_ways(site, "n1", "zpool", "pool=tank")
+def test_pool_import_is_forced_only_with_a_permit(site: Site) -> None:
+    assert_start_and_stop_are_idempotent(site, "n1", "zpool", "pool=tank")
     start = "zpool start group=g resource=r pool=tank"
     assert site.method("n1", start) == 0
     site.lab.kill("n1")
@@ -188,7 +188,7 @@ def test_a_pool_moves_and_is_forced_only_by_a_permit(site: Site) -> None:
     assert site.method("n2", "zpool stop group=g resource=r pool=tank") == 0
 
 
-def test_an_older_pool_of_the_same_name_is_never_taken_for_the_groups(site: Site) -> None:
+def test_other_pool_with_the_same_name_is_never_imported(site: Site) -> None:
     known = "/var/run/sundog/force.known"
     words = "zpool start group=g resource=r pool=tank"
     other = site.sh("n1", "zpool create -o cachefile=none tank c0t2d0s0; zpool list -H -o guid tank; zpool export tank")
@@ -215,7 +215,7 @@ def test_an_older_pool_of_the_same_name_is_never_taken_for_the_groups(site: Site
         site.sh("n1", f"zpool import {other} && zpool destroy tank")
 
 
-def test_a_start_mounts_what_is_not_mounted_and_a_busy_pool_is_not_exported_and_says_so(site: Site) -> None:
+def test_start_mounts_missing_file_systems_and_stop_reports_a_busy_pool(site: Site) -> None:
     words = "group=g resource=r pool=tank"
     assert site.method("n2", f"zpool start {words}") == 0
     site.sh("n2", "zfs create tank/a; zfs unmount tank/a")
@@ -280,7 +280,7 @@ def test_nested_shares_start_in_any_order_and_a_lost_smb_share_is_noticed(site: 
         site.sh("n1", f"svcadm disable -st {server} nfs/server; svccfg delete -f {instance}; zpool export tank; true")
 
 
-def test_a_zone_is_configured_attached_booted_and_moves_and_its_server_is_reached_through_its_own_address_only(
+def test_zone_moves_between_hosts_and_is_reachable_only_through_its_own_address(
     site: Site,
 ) -> None:
     pool = "group=g resource=d pool=tank"
@@ -288,24 +288,24 @@ def test_a_zone_is_configured_attached_booted_and_moves_and_its_server_is_reache
     assert site.method("n2", f"zpool start {pool}") == 0
     assert site.method("n2", f"zone start group=g resource=z {words}") == 1  # never installed
     site.sh("n2", "zoneadm -z web2 install && zoneadm -z web2 detach")
-    both_ways(site, "n2", "zone", words)
+    assert_start_and_stop_are_idempotent(site, "n2", "zone", words)
     assert site.method("n2", f"zpool stop {pool}") == 0
     address = "group=g resource=i address=10.79.0.105/24"
     for line in (f"zpool start {pool}", f"zone start group=g resource=z {words}", f"floating-ip start {address}"):
         assert site.method("n1", line) == 0, site.sh("n1", "tail -1 /var/tmp/asked")
     site.sh("n1", LISTEN.format("web2"))
     assert "ttl" in site.sh("n2", "ping -c 1 -W 5 10.79.0.105")
-    assert "refused" in site.sh("n2", ASK.format("10.79.0.105"))
+    assert "refused" in site.sh("n2", CONNECT.format("10.79.0.105"))
     assert site.method("n1", f"floating-ip start {address} zone=web2") == 0
-    site.until(lambda: "hello" in site.sh("n2", ASK.format("10.79.0.105")))
+    site.until(lambda: "hello" in site.sh("n2", CONNECT.format("10.79.0.105")))
     # A reboot of the zone removes the address, and the next start restores it.
     site.sh("n1", "zoneadm -z web2 reboot")
     assert site.method("n1", f"floating-ip probe {address} zone=web2") == 1
-    both_ways(site, "n1", "floating-ip", "address=10.79.0.105/24 zone=web2")
+    assert_start_and_stop_are_idempotent(site, "n1", "floating-ip", "address=10.79.0.105/24 zone=web2")
     site.leave("n1", words)
 
 
-def test_a_zone_starts_again_when_somebody_took_its_pool_away_and_when_that_is_full(site: Site) -> None:
+def test_zone_restarts_after_its_pool_was_exported_and_when_the_pool_is_full(site: Site) -> None:
     """On a full pool zfs-fuse refuses `zfs set`, so the detach fails. illumos uses reserved space (dsl_synctask.h)."""
     pool = "group=g resource=d pool=tank"
     words = "zone=web1 config=/etc/sundog/files/web1.cfg"
@@ -320,7 +320,7 @@ def test_a_zone_starts_again_when_somebody_took_its_pool_away_and_when_that_is_f
     site.sh("n1", "dd if=/dev/zero of=/tank/full bs=64k 2> /dev/null; true")
     try:
         assert "pool tank is full" in site.sh("n1", f"{METHOD} zpool probe pool=tank")
-        both_ways(site, "n1", "zone", words)
+        assert_start_and_stop_are_idempotent(site, "n1", "zone", words)
         # In the lab the zone may or may not survive without a free block, but it must be attached.
         site.method("n1", start)
         assert re.search(":web1:(running|installed|down|shutting_down):", site.sh("n1", "zoneadm list -cp"))
@@ -330,7 +330,7 @@ def test_a_zone_starts_again_when_somebody_took_its_pool_away_and_when_that_is_f
     assert site.method("n1", f"zpool stop {pool}") == 0
 
 
-def test_a_zone_goes_on_after_each_crash_of_its_owner_on_the_other_host_and_on_the_same(site: Site) -> None:
+def test_zone_starts_on_either_host_after_a_crash_of_its_owner(site: Site) -> None:
     zone = "zone=web1 config=/etc/sundog/files/web1.cfg"
     root = "/tank/web1/root/root"
     site.install("n1", "web1")
@@ -350,7 +350,7 @@ def test_a_zone_goes_on_after_each_crash_of_its_owner_on_the_other_host_and_on_t
     site.leave("n1", zone)
 
 
-def test_the_address_of_a_zone_with_a_stack_of_its_own_is_watched_there(site: Site) -> None:
+def test_address_of_an_exclusive_ip_zone_is_checked_inside_the_zone(site: Site) -> None:
     pool = "group=g resource=d pool=tank"
     words = "zone=web4 config=/etc/sundog/files/web4.cfg"
     address = "group=g resource=i address=10.79.0.106/24 zone=web4"
@@ -361,13 +361,13 @@ def test_the_address_of_a_zone_with_a_stack_of_its_own_is_watched_there(site: Si
     assert site.method("n3", f"zone start group=g resource=z {words}") == 0
     site.sh("n3", LISTEN.format("web4"))
     assert site.method("n3", f"floating-ip start {address}") == site.method("n3", f"floating-ip probe {address}") == 0
-    site.until(lambda: "hello" in site.sh("n2", ASK.format("10.79.0.106")))
+    site.until(lambda: "hello" in site.sh("n2", CONNECT.format("10.79.0.106")))
     for line in (f"floating-ip stop {address}", f"zone stop group=g resource=z {words}", f"zpool stop {pool}"):
         assert site.method("n3", line) == 0
     assert site.method("n3", f"floating-ip probe {address}") == 1
 
 
-def test_a_zone_of_solaris_goes_to_and_fro_with_its_newest_data_and_one_boot_environment(site: Site) -> None:
+def test_solaris_zone_keeps_its_newest_data_and_one_boot_environment_across_moves(site: Site) -> None:
     """Covers every sequence of two switchovers or crashes. Each attach is done as Solaris Cluster does it.
 
     At the end the zone restarts on the host that has crashed, where its state is `unavailable`.
@@ -394,8 +394,8 @@ def test_a_zone_of_solaris_goes_to_and_fro_with_its_newest_data_and_one_boot_env
     site.leave("n4", zone)
 
 
-def test_a_service_of_the_host_is_switched_until_the_next_boot(site: Site) -> None:
-    both_ways(site, "n2", "service", "fmri=svc:/network/smb/server:default")
+def test_smf_service_is_enabled_only_until_the_next_boot(site: Site) -> None:
+    assert_start_and_stop_are_idempotent(site, "n2", "service", "fmri=svc:/network/smb/server:default")
     assert site.sh("n2", "svcprop -c -p general/enabled svc:/network/smb/server:default") == "false"
 
 
@@ -436,7 +436,7 @@ def test_the_instances_of_a_configuration_work_under_smf_and_can_be_written_twic
 @pytest.mark.parametrize(
     ("node", "add"), [("n2", complete.PLAIN), ("n3", complete.INCOMPLETE), ("n3", complete.COMPLETE)]
 )
-def test_instances_are_finished_wherever_svccfg_was_killed(site: Site, node: str, add: str) -> None:
+def test_instances_are_completed_wherever_svccfg_was_killed(site: Site, node: str, add: str) -> None:
     cluster = parse(CLUSTER, name="test", types=parameters(), files={})
     run = partial(site.run_on, node)
     lines_left = 0
@@ -465,7 +465,7 @@ def test_instances_are_finished_wherever_svccfg_was_killed(site: Site, node: str
         run([SVCCFG, "-f", "-"], input=deletion_batch(read_states(run, *INSTANCE_PATTERNS).keys()))
 
 
-def test_a_parameter_that_a_release_renames_reaches_a_running_instance_without_a_restart(site: Site) -> None:
+def test_renamed_parameter_reaches_a_running_instance_without_a_restart(site: Site) -> None:
     cluster = parse(CLUSTER, name="test", types=parameters(), files={})
     service = "svc:/system/sundog/resource/floating-ip"
     server, ip, group = instances = group_fmris(cluster.groups["app"])
@@ -490,7 +490,7 @@ def test_a_parameter_that_a_release_renames_reaches_a_running_instance_without_a
         run_svccfg(site.run_on_n2, deletion_batch(set(instances)))
 
 
-def test_commands_of_a_user_have_the_users_project_and_privileges_and_are_otherwise_as_roots(site: Site) -> None:
+def test_commands_run_with_the_users_project_and_privileges_and_otherwise_like_roots(site: Site) -> None:
     site.sh("n1", "useradd -m -s /bin/false -K defaultpriv=basic,net_privaddr app && cp /etc/project /var/tmp/project")
     site.lab.exec(
         "n1",
@@ -516,7 +516,7 @@ echo $(id -un) $(ulimit -n) $(pwd) $LD_NOTHING ${LC_CTYPE-unset} $(grep SigIgn /
 
 
 @pytest.mark.spoils_lab
-def test_a_server_with_a_session_of_its_own_is_ended_with_the_start_that_fails(site: Site) -> None:
+def test_failed_start_also_ends_a_server_in_its_own_session(site: Site) -> None:
     command = "'/usr/bin/setsid /usr/bin/sleep 12345 & echo up >> /var/tmp/starts; /usr/bin/sleep 0.2; exit 1'"
     text = CLUSTER[: CLUSTER.index("      server:")] + f"      server: {{type: exec, start: {command}}}\n"
     server = "svc:/system/sundog/resource/exec:app,server"

@@ -7,7 +7,7 @@ from typing import Iterator
 import pytest
 
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S
-from lab.watching import Watched, lay_out
+from lab.watching import ServingSite, write_lab_files
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("restarts")]
@@ -23,7 +23,9 @@ FORKS = """echo start >> /var/tmp/forks.log
 sleep 100001 &
 sh -c 'until [ -e /var/tmp/go ]; do sleep 0.1; done; echo $$ > /var/tmp/forks.pid; exec sleep 100002' &
 """
-DEAF = "trap 'echo TERM >> /var/tmp/deaf.log' TERM\necho up >> /var/tmp/deaf.log\nwhile :; do sleep 1; done\n"
+IGNORES_SIGTERM = (
+    "trap 'echo TERM >> /var/tmp/deaf.log' TERM\necho up >> /var/tmp/deaf.log\nwhile :; do sleep 1; done\n"
+)
 MANIFEST = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>
 <service_bundle type='manifest' name='web'><service name='site/web' type='service' version='1'>
 <create_default_instance enabled='false'/>
@@ -53,7 +55,7 @@ FILES = {
     "/opt/serve": SERVE,
     "/opt/halt": HALT,
     "/opt/forks": FORKS,
-    "/opt/deaf": DEAF,
+    "/opt/deaf": IGNORES_SIGTERM,
     "/opt/web": WEB_SERVER,
     "/opt/alert": f"(cat; echo) >> {ALERTS}\n",
     "/var/svc/manifest/site/web.xml": MANIFEST,
@@ -61,11 +63,11 @@ FILES = {
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
+def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServingSite]:
     """Yield a site on which every group is offline until a test starts it."""
     manual = dict.fromkeys(GROUPS, "[n1, n2]\n    start: manual")
     alert = "alerts: {note: {type: command, run: /usr/bin/sh /opt/alert}}"
-    file = lay_out(
+    file = write_lab_files(
         tmp_path_factory.mktemp("restarts"),
         f"rs{os.getpid() % 100000}",
         NET,
@@ -82,17 +84,17 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
     with Lab.up(file) as lab:
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
-        built = Watched(lab, NET)
+        built = ServingSite(lab, NET)
         built.start()
         built.until("the format is the newest", lambda: built.journal("FORMAT"), 90)
         yield built
 
 
-def sundog(site: Watched, node: str, line: str) -> str:
+def sundog(site: ServingSite, node: str, line: str) -> str:
     return str(site.lab.exec(node, ["/bin/sh", "-c", f"sundog {line}"], timeout=120).stdout)
 
 
-def bring_up(site: Watched, group: str, node: str, *logs: str) -> None:
+def bring_up(site: ServingSite, group: str, node: str, *logs: str) -> None:
     """Restart the group on `node`, with its failures cleared and these logs empty."""
     sundog(site, node, f"group offline {group}")
     sundog(site, node, f"group clear {group}")
@@ -101,15 +103,15 @@ def bring_up(site: Watched, group: str, node: str, *logs: str) -> None:
     sundog(site, node, f"group online {group} --node {node}")
 
 
-def log(site: Watched, node: str, name: str) -> list[str]:
+def log(site: ServingSite, node: str, name: str) -> list[str]:
     return site.lines(node, f"/var/tmp/{name}.log")
 
 
-def is_up(site: Watched, node: str, group: str) -> bool:
+def is_up(site: ServingSite, node: str, group: str) -> bool:
     return site.state(node, f"svc:/system/sundog/group:{group}") == "online"
 
 
-def kill(site: Watched, node: str, name: str) -> None:
+def kill(site: ServingSite, node: str, name: str) -> None:
     site.sh(node, f"kill $(cat /var/tmp/{name}.pid)")
 
 
@@ -118,8 +120,8 @@ def other(node: str) -> str:
 
 
 @pytest.mark.parametrize(("node", "what"), [("n1", "group suspend db"), ("n2", "suspend")])
-def test_a_suspended_server_stays_stopped_also_under_the_next_coordinator_and_recovers_after_resume(
-    site: Watched, node: str, what: str
+def test_suspended_server_stays_stopped_across_a_coordinator_restart_and_recovers_after_resume(
+    site: ServingSite, node: str, what: str
 ) -> None:
     bring_up(site, "db", node, "app", "other")
     sundog(site, other(node), f"{what} --for 1h --reason upgrade")
@@ -147,7 +149,9 @@ def test_a_suspended_server_stays_stopped_also_under_the_next_coordinator_and_re
     assert site.entry("db", node)["owner"] == node and not site.entry("db", node)["failures"]
 
 
-def test_a_suspended_resource_stays_stopped_through_other_restarts_until_an_operator_starts_it(site: Watched) -> None:
+def test_a_suspended_resource_stays_stopped_through_other_restarts_until_an_operator_starts_it(
+    site: ServingSite,
+) -> None:
     bring_up(site, "db", "n2", "app", "other")
     server = f"{EXEC}db,server"
     sundog(site, "n1", "resource suspend db.server --for 1h --reason upgrade")
@@ -164,7 +168,7 @@ def test_a_suspended_resource_stays_stopped_through_other_restarts_until_an_oper
         sundog(site, "n2", "resource resume db.server")
 
 
-def test_restarts_within_the_budget_are_not_cut_short_by_illumos(site: Watched) -> None:
+def test_illumos_does_not_stop_restarts_below_the_restart_limit(site: ServingSite) -> None:
     bring_up(site, "db", "n2", "app")
     for starts in range(2, 7):
         kill(site, "n2", "db")
@@ -175,7 +179,7 @@ def test_restarts_within_the_budget_are_not_cut_short_by_illumos(site: Watched) 
 
 
 @pytest.mark.parametrize("node", ["n1", "n2"])
-def test_a_server_that_keeps_crashing_moves_after_its_restarts_and_is_alerted(site: Watched, node: str) -> None:
+def test_crashing_server_fails_over_at_the_restart_limit_with_an_alert(site: ServingSite, node: str) -> None:
     group = f"crash-{node}"
     bring_up(site, group, node)
     site.fit(group, other(node))
@@ -197,7 +201,7 @@ def test_a_server_that_keeps_crashing_moves_after_its_restarts_and_is_alerted(si
     )
 
 
-def test_a_suspended_service_of_the_host_stays_stopped_and_an_operator_can_start_it(site: Watched) -> None:
+def test_suspended_smf_service_stays_stopped_and_an_operator_can_start_it(site: ServingSite) -> None:
     bring_up(site, "web", "n1")
     sundog(site, "n2", "group suspend web --for 1h --reason upgrade")
     try:
@@ -220,7 +224,7 @@ def test_a_suspended_service_of_the_host_stays_stopped_and_an_operator_can_start
     sundog(site, "n1", "group offline web")
 
 
-def test_a_service_of_the_host_that_keeps_ending_moves(site: Watched) -> None:
+def test_smf_service_that_keeps_exiting_fails_over(site: ServingSite) -> None:
     bring_up(site, "web", "n2")
     site.fit("web", "n1")
 
@@ -235,14 +239,14 @@ def test_a_service_of_the_host_that_keeps_ending_moves(site: Watched) -> None:
     site.sh("n2", "rm -f /var/tmp/web.end")
 
 
-def test_a_one_shot_runs_once_and_its_stop_command_undoes_it(site: Watched) -> None:
+def test_a_one_shot_runs_once_and_its_stop_command_undoes_it(site: ServingSite) -> None:
     bring_up(site, "route", "n1", "rule")
     site.well("route", "rule")
     sundog(site, "n1", "group offline route")
     assert log(site, "n1", "rule") == ["add", "stop"]
 
 
-def test_a_start_command_that_leaves_no_process_fails_once_on_each_host_and_names_the_remedy(site: Watched) -> None:
+def test_a_start_command_that_leaves_no_process_fails_once_on_each_host_and_names_the_remedy(site: ServingSite) -> None:
     for node in site.nodes:
         site.fit("plain", node)
     done = site.lab.exec("n1", ["sundog", "group", "online", "plain"], check=False, timeout=120)
@@ -251,7 +255,7 @@ def test_a_start_command_that_leaves_no_process_fails_once_on_each_host_and_name
     assert [log(site, node, "plain") for node in site.nodes] == [["add"], ["add"]]
 
 
-def test_a_pid_file_may_be_stale_and_late_and_tells_the_server_from_its_helper(site: Watched) -> None:
+def test_pid_file_may_be_stale_or_late_and_distinguishes_the_server_from_its_helper(site: ServingSite) -> None:
     server = f"{EXEC}forks,server"
     stranger = site.sh("n1", "sleep 100003 > /dev/null 2>&1 & echo $! | tee /var/tmp/forks.pid").strip()
     site.fit("forks", "n1")
@@ -269,7 +273,7 @@ def test_a_pid_file_may_be_stale_and_late_and_tells_the_server_from_its_helper(s
     site.sh("n1", f"kill {stranger}")
 
 
-def test_processes_that_a_stop_command_leaves_get_sigterm_and_then_sigkill(site: Watched) -> None:
+def test_processes_that_a_stop_command_leaves_get_sigterm_and_then_sigkill(site: ServingSite) -> None:
     bring_up(site, "deaf", "n1")
     site.until("the server ignores SIGTERM", lambda: log(site, "n1", "deaf"))
     sundog(site, "n1", "group offline deaf")
@@ -277,7 +281,7 @@ def test_processes_that_a_stop_command_leaves_get_sigterm_and_then_sigkill(site:
     assert "timed out" not in site.sh("n1", f"cat $(svcs -L {EXEC}deaf,server)")
 
 
-def test_an_added_resource_that_failed_to_start_stays_out_of_other_restarts(site: Watched) -> None:
+def test_added_resource_that_failed_to_start_is_not_retried_by_other_restarts(site: ServingSite) -> None:
     bring_up(site, "db", "n1", "other")
     late = f"      late: {{{SH} -c 'echo start >> /var/tmp/late.log; exit 1'}}"
     text = site.sh("n1", "cat /etc/sundog/cluster.yaml")

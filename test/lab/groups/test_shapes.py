@@ -2,11 +2,11 @@
 
 import pytest
 
-from lab.shapes import play
+from lab.shapes import run_faults
 from simulation.drawn.shapes import SHAPES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(280)]
 
 
 def test_two_active_hosts_survive_each_fault(tmp_path):
-    assert play(tmp_path, SHAPES["active-active"])["host drained"][0]
+    assert run_faults(tmp_path, SHAPES["active-active"])["host drained"][0]

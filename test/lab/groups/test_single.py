@@ -4,18 +4,18 @@ import json
 
 import pytest
 
-from lab.single_host import blocks, single_host
+from lab.single_host import code_blocks, single_host
 
 pytestmark = pytest.mark.lab
 #: Runs many monitors in one process. A command for each would take most of the test's time.
-ASK = """import json, sys
+RUN_MONITORS = """import json, sys
 sys.path.insert(0, "/usr/lib/sundog/lib")
 from sundog.monitord.query import tried
 print(json.dumps([tried(spec) for spec in json.load(sys.stdin)]))
 """
 
 
-def hurried(text):
+def with_fast_checks(text):
     for kind in ("http", "disk", "faults"):
         text = text.replace(f"type: {kind},", f"type: {kind}, every: 1s,")
     return text
@@ -23,7 +23,7 @@ def hurried(text):
 
 @pytest.fixture(scope="module")
 def built(tmp_path_factory):
-    with single_host(tmp_path_factory.mktemp("single"), hurried) as host:
+    with single_host(tmp_path_factory.mktemp("single"), with_fast_checks) as host:
         yield host
 
 
@@ -35,9 +35,9 @@ def site(built):
     return built
 
 
-def asked(site, zone="", within_s=60, **monitors):
+def run_monitors(site, zone="", within_s=60, **monitors):
     """Run each monitor type once with its parameters. Return "state: text; warning" for each type."""
-    site.put("/var/tmp/ask.py", ASK)
+    site.put("/var/tmp/ask.py", RUN_MONITORS)
     site.put(
         "/var/tmp/specs",
         json.dumps(
@@ -69,7 +69,7 @@ def test_a_fault_of_the_host_is_shown_until_it_is_repaired(site):
     site.until("the alert is sent", lambda: "GMCA-8000-YN" in site.sh("n1", "cat /var/tmp/told", check=False))
 
 
-def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordinator_stands_still(site):
+def test_host_monitors_check_a_host_and_a_zone_while_the_coordinator_is_paused(site):
     coordinator = site.pid("n1")
     boot = site.lab.pid("n1")
     site.sh("n1", f"kill -STOP {coordinator}")
@@ -91,7 +91,7 @@ def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordina
             "ping": {"targets": "127.0.0.1,"},
         }
         site.lab.unplug("n1", "net2")
-        host = asked(
+        host = run_monitors(
             site,
             **both,
             memory={},
@@ -102,7 +102,7 @@ def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordina
         )
         assert not_good(host) == {"nic": "bad: link net2 is down; "}
         assert "unusable: net2" in host["ipmp"] and "a read of /dev/rdsk/c0t1d0s0 took" in host["root_disk"]
-        zone = asked(site, "web1", console={}, **both, process={"name": "zfs-fuse"})
+        zone = run_monitors(site, "web1", console={}, **both, process={"name": "zfs-fuse"})
         assert not_good(zone) == {"process": "bad: 0 zfs-fuse processes are running, expected at least 1; "}
         assert "shows its login prompt" in zone["console"]
     finally:
@@ -113,7 +113,7 @@ def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordina
 
 def test_nothing_is_restarted_while_the_monitor_is_frozen_or_the_resource_suspended(site):
     (freeze, thaw), (suspend, resume) = (
-        blocks("tasks.md", task)[0].splitlines()
+        code_blocks("tasks.md", task)[0].splitlines()
         for task in ("Freeze a monitor", "Put a resource into maintenance mode")
     )
     server = site.sh("n1", "cat /var/tmp/pid")
@@ -128,11 +128,11 @@ def test_nothing_is_restarted_while_the_monitor_is_frozen_or_the_resource_suspen
     assert site.sh("n1", "cat /var/tmp/pid") != server
     site.until(
         "the check results are stored",
-        lambda: "restart: 2 bad results in a row" in site.sh("n1", blocks("tasks.md", "Tune a monitor")[0]),
+        lambda: "restart: 2 bad results in a row" in site.sh("n1", code_blocks("tasks.md", "Tune a monitor")[0]),
     )
 
 
-def test_the_group_stops_when_the_coordinator_gets_a_second_request_while_it_ends(site):
+def test_group_stops_when_the_coordinator_gets_a_second_request_during_shutdown(site):
     """The coordinator is paused, so that the second request arrives before its first command to svc.startd."""
     pid = site.sh("n1", "svcprop -p restarter/start_pid sundog/coordinator:default").strip()
     try:

@@ -27,7 +27,7 @@ for number in range(int(sys.argv[2])):
 """
 
 
-class Mirrored(Site):
+class MirrorSite(Site):
     asks_each_s = 0.3
 
     def until(self, what, claim, within_s=PATIENCE_S):
@@ -69,7 +69,7 @@ class Mirrored(Site):
         return entry["why"]
 
 
-def described(folder, name, nodes, disks, clients=()):
+def write_lab_files(folder, name, nodes, disks, clients=()):
     file = layout(folder, name, NET, nodes, server="zpool, pool: tank", disks=disks, timeout_s=6)
     lab = json.loads(file.read_text())
     lab["clients"] = {
@@ -79,21 +79,21 @@ def described(folder, name, nodes, disks, clients=()):
     return file
 
 
-def started(lab, nodes, vdevs):
+def start_site(lab, nodes, vdevs):
     for node in nodes:
         lab.wait_booted(node, PATIENCE_S)
-    site = Mirrored(lab, nodes)
+    site = MirrorSite(lab, nodes)
     site.sh("n1", f"zpool create -f tank {vdevs} && zpool export tank")
     site.start()
     site.until("the group is online", lambda: site.owner("n1"))
     return site
 
 
-def test_100_acknowledged_writes_are_kept_unless_an_operator_gives_them_up(tmp_path):
+def test_acknowledged_writes_are_kept_unless_an_operator_accepts_their_loss(tmp_path):
     nodes = ("n1", "n2", "n3")
     disks = {A: {"size": "80M", "array": "east"}, B: {"size": "80M", "array": "west"}}
-    with Lab.up(described(tmp_path, "mir", nodes, disks, ("east", "west"))) as lab:
-        site = started(lab, nodes, f"mirror {A} {B}")
+    with Lab.up(write_lab_files(tmp_path, "mir", nodes, disks, ("east", "west"))) as lab:
+        site = start_site(lab, nodes, f"mirror {A} {B}")
         dead = site.owner("n1")
         first, second = (node for node in nodes if node != dead)
         site.until("the standbys know the pool", lambda: site.owner(first) == site.owner(second) == dead)
@@ -163,7 +163,7 @@ def test_100_acknowledged_writes_are_kept_unless_an_operator_gives_them_up(tmp_p
 
 def test_a_single_host_that_reboots_with_the_stale_half_of_its_log_mirror_waits(tmp_path):
     logs = ("c0t3d0s0", "c0t4d0s0")
-    file = described(tmp_path, "mis", ("n1",), {disk: {"size": "72M", "faults": True} for disk in (A, *logs)})
+    file = write_lab_files(tmp_path, "mis", ("n1",), {disk: {"size": "72M", "faults": True} for disk in (A, *logs)})
     group = yaml.safe_load((tmp_path / "cluster.yaml").read_text())["groups"]["tcp"]
     (tmp_path / "cluster.yaml").write_text(
         yaml.safe_dump(
@@ -175,7 +175,7 @@ def test_a_single_host_that_reboots_with_the_stale_half_of_its_log_mirror_waits(
         )
     )
     with Lab.up(file) as lab:
-        site = started(lab, ("n1",), f"{A} log mirror {' '.join(logs)}")
+        site = start_site(lab, ("n1",), f"{A} log mirror {' '.join(logs)}")
         site.sh("n1", f"zpool offline tank {logs[1]}")
         site.write("n1", "order", 5)
         site.until("the ledger has the stale half", lambda: site.entry("n1").get("stale_pools"))

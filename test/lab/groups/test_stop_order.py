@@ -6,7 +6,7 @@ from typing import Iterator
 import pytest
 
 from lab.site import RESTARTS_WITHIN_S
-from lab.watching import Watched, lay_out
+from lab.watching import ServingSite, write_lab_files
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240), pytest.mark.xdist_group("stop-order")]
@@ -31,7 +31,7 @@ APPLICATION = f"#!/bin/sh\n[ -f {BROKEN} ] && exit 1\nsleep 100000 &\n"
 
 
 @pytest.fixture(scope="module")
-def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
+def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServingSite]:
     wanted = {
         "files": {
             "data": "type: zpool, pool: files",
@@ -41,7 +41,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
             "app": "type: exec, start: /usr/bin/sh /opt/app, needs: [data]",
         }
     }
-    file = lay_out(
+    file = write_lab_files(
         tmp_path_factory.mktemp("order"),
         f"so{os.getpid() % 100000}",
         NET,
@@ -53,7 +53,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
     with Lab.up(file) as lab:
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
-        site = Watched(lab, NET)
+        site = ServingSite(lab, NET)
         site.sh(
             "n1",
             "zpool create -f -o cachefile=none files c0t2d0s0 && mkdir /files/db && touch /files/db/data "
@@ -64,7 +64,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
 
 
 @pytest.fixture
-def site(built: Watched) -> Watched:
+def site(built: ServingSite) -> ServingSite:
     """Bring the group online, and empty the database's log."""
     built.whole()
     for node in built.nodes:
@@ -80,7 +80,7 @@ def site(built: Watched) -> Watched:
     return built
 
 
-def is_pool_untouched(site: Watched, node: str) -> bool:
+def is_pool_untouched(site: ServingSite, node: str) -> bool:
     """Return whether the pool's instance is still enabled, and its stop method has not begun."""
     return (
         site.sh(node, f"svcprop -c -p general_ovr/enabled {POOL}").strip() == "true"
@@ -88,12 +88,12 @@ def is_pool_untouched(site: Watched, node: str) -> bool:
     )
 
 
-def crash_into_a_slow_start(site: Watched, node: str) -> None:
+def crash_into_a_slow_start(site: ServingSite, node: str) -> None:
     site.sh(node, f"touch {SLOW}; kill -9 $(cat /var/tmp/db.pid)")
     site.until("SMF starts the database again", lambda: "start mounted" in site.lines(node, NOTES))
 
 
-def test_a_failed_start_does_not_export_the_pool_under_a_database_and_resets_no_host(site: Watched) -> None:
+def test_a_failed_start_does_not_export_the_pool_under_a_database_and_resets_no_host(site: ServingSite) -> None:
     here, other = site.places("files")
     boots = site.lab.init_pids()
     site.sh(other, f"touch {SLOW} {BROKEN}")
@@ -110,7 +110,7 @@ def test_a_failed_start_does_not_export_the_pool_under_a_database_and_resets_no_
     assert site.lab.init_pids() == boots and not site.journal("STOP-FAILED")
 
 
-def test_a_stop_while_smf_restarts_the_database_waits_for_it_also_under_the_next_coordinator(site: Watched) -> None:
+def test_stop_waits_for_a_restarting_database_even_across_a_coordinator_restart(site: ServingSite) -> None:
     here, _ = site.places("files")
     boots = site.lab.init_pids()
     crash_into_a_slow_start(site, here)
@@ -130,7 +130,7 @@ def test_a_stop_while_smf_restarts_the_database_waits_for_it_also_under_the_next
     assert site.lab.init_pids() == boots
 
 
-def test_svcadm_restart_of_the_pool_waits_for_a_start_method_on_it_and_restarts_all_in_order(site: Watched) -> None:
+def test_svcadm_restart_of_the_pool_waits_for_a_start_method_on_it_and_restarts_all_in_order(site: ServingSite) -> None:
     here, _ = site.places("files")
     crash_into_a_slow_start(site, here)
     site.sh(here, f"svcadm restart {POOL}")
@@ -141,7 +141,7 @@ def test_svcadm_restart_of_the_pool_waits_for_a_start_method_on_it_and_restarts_
     assert site.places("files")[0] == here and not site.entry("files")["failures"]
 
 
-def test_a_resource_that_is_added_restarts_the_groups_own_instance_and_nothing_else(site: Watched) -> None:
+def test_adding_a_resource_restarts_only_the_group_instance(site: ServingSite) -> None:
     here, _ = site.places("files")
     group = "svc:/system/sundog/group:files"
     gate = "/var/tmp/gate"

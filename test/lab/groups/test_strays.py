@@ -81,7 +81,7 @@ def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
         yield lab
 
 
-def on_n1(lab: Lab, group: str) -> Site:
+def bring_to_n1(lab: Lab, group: str) -> Site:
     site = Site(lab, NODES, group)
     site.until("the group is online", lambda: site.owner("n1"), WITHIN_S)
     site.bring("n1", "n1", WITHIN_S)
@@ -89,19 +89,19 @@ def on_n1(lab: Lab, group: str) -> Site:
     return site
 
 
-def group(site: Site, node: str = "n1") -> dict:
+def group_status(site: Site, node: str = "n1") -> dict:
     return site.status(node).get("groups", {}).get(site.group, {})
 
 
 def strays(site: Site, node: str = "n1") -> list[str]:
-    return [one["node"] for one in group(site, node).get("strays", ())]
+    return [one["node"] for one in group_status(site, node).get("strays", ())]
 
 
 def codes(site: Site, node: str) -> list[str]:
     return [entry["code"] for entry in site.control(node).log(1000, False) if entry.get("group") == site.group]
 
 
-def running(site: Site) -> list[str]:
+def nodes_running_server(site: Site) -> list[str]:
     return [node for node in NODES if site.sh(node, f"{PROBE.format(site.group)} && echo yes", check=False)]
 
 
@@ -118,7 +118,7 @@ def await_trust(site: Site) -> None:
 def start_by_hand(site: Site, node: str) -> None:
     serve = SERVE.format(site.group).replace("-n", "-F")
     site.sh(node, f"{serve} </dev/null >/dev/null 2>&1 & echo $! > /var/run/{site.group}.pid")
-    site.until("the server runs", lambda: node in running(site), WITHIN_S)
+    site.until("the server runs", lambda: node in nodes_running_server(site), WITHIN_S)
 
 
 def stop_by_hand(site: Site, node: str) -> None:
@@ -133,11 +133,11 @@ def test_a_pool_that_was_imported_by_hand_during_a_suspension_is_adopted(tmp_pat
         site = Site(lab, NODES)
         site.sh("n1", "zpool create -f tank /dev/dsk/c0t1d0s0 && zpool export tank")
         site.start()
-        on_n1(lab, "tcp")
+        bring_to_n1(lab, "tcp")
         site.until_fit("n3", "n1", WITHIN_S)
         site.sh("n2", "sundog suspend --for 1h --reason rescue")
         lab.kill("n1")
-        site.until("the group is down", lambda: group(site, "n2").get("state") == "offline", WITHIN_S)
+        site.until("the group is down", lambda: group_status(site, "n2").get("state") == "offline", WITHIN_S)
         lab.boot("n1")
         lab.wait_booted("n1", 60)
         site.until("n1 is back", lambda: site.status("n1").get("lease_s"), WITHIN_S)
@@ -150,30 +150,34 @@ def test_a_pool_that_was_imported_by_hand_during_a_suspension_is_adopted(tmp_pat
 
 
 def test_a_server_that_was_started_by_hand_during_a_suspension_does_not_run_twice(lab: Lab) -> None:
-    site = on_n1(lab, "resumed")
+    site = bring_to_n1(lab, "resumed")
     await_trust(site)
     site.sh("n1", "sundog group suspend resumed --for 1h --reason upgrade")
     pids = [row.split()[1] for row in site.sh("n1", "svcs -Hp resource/exec:resumed,app").splitlines()[1:]]
     start_by_hand(site, "n1")  # this copy takes the lock as soon as the cluster's server has ended
     site.sh("n1", f"kill {' '.join(pids)} || true")
     site.sh("n1", "sundog group resume resumed")
-    site.until("Sundog has found the stray", lambda: strays(site) == ["n1"] or "n2" in running(site), WITHIN_S)
-    assert running(site) == ["n1"]
+    site.until(
+        "Sundog has found the stray", lambda: strays(site) == ["n1"] or "n2" in nodes_running_server(site), WITHIN_S
+    )
+    assert nodes_running_server(site) == ["n1"]
 
     site.sh("n1", "sundog group offline resumed --anyway --no-wait")
     site.until(
-        "SMF has stopped", lambda: group(site).get("state") == "stopping" and not group(site).get("doing"), WITHIN_S
+        "SMF has stopped",
+        lambda: group_status(site).get("state") == "stopping" and not group_status(site).get("doing"),
+        WITHIN_S,
     )
     site.sh("n1", "sundog group online resumed --no-wait")
     assert "active outside the cluster on n1" in " ".join(site.sh("n1", "sundog status").split())
-    assert (group(site)["state"], running(site)) == ("stopping", ["n1"])
+    assert (group_status(site)["state"], nodes_running_server(site)) == ("stopping", ["n1"])
     stop_by_hand(site, "n1")
     owner = site.until("the group is online again", lambda: site.owner("n1"), WITHIN_S)
-    site.until("the server runs only on the owner", lambda: running(site) == [owner], WITHIN_S)
+    site.until("the server runs only on the owner", lambda: nodes_running_server(site) == [owner], WITHIN_S)
 
 
 def test_a_server_that_is_started_by_hand_on_the_standby_is_reported(lab: Lab) -> None:
-    site = on_n1(lab, "standby")
+    site = bring_to_n1(lab, "standby")
     await_trust(site)
     start_by_hand(site, "n2")
 
@@ -191,19 +195,21 @@ def test_a_server_that_is_started_by_hand_on_the_standby_is_reported(lab: Lab) -
     site.until_fit("n2", "n1", WITHIN_S)
 
 
-def test_a_switchover_is_given_up_if_the_probe_does_not_confirm_the_stop(lab: Lab) -> None:
-    site = on_n1(lab, "stubborn")
+def test_switchover_is_aborted_if_the_probe_does_not_confirm_the_stop(lab: Lab) -> None:
+    site = bring_to_n1(lab, "stubborn")
     await_trust(site)
     site.sh("n1", "sundog group offline stubborn")  # the probe shows that it can confirm a stop
     site.sh("n1", "sundog group online stubborn")
-    on_n1(lab, "stubborn")
+    bring_to_n1(lab, "stubborn")
     site.sh("n1", "touch /var/run/stuck; sundog group move stubborn --no-wait")
-    site.until("the stop is aborted", lambda: "still runs after its stop" in group(site).get("why", ""), WITHIN_S)
+    site.until(
+        "the stop is aborted", lambda: "still runs after its stop" in group_status(site).get("why", ""), WITHIN_S
+    )
     assert site.owner("n1") == "n1" and not site.sh("n2", "ls /var/run/up", check=False)
 
 
 def test_a_probe_of_a_file_that_is_left_behind_blocks_nothing(lab: Lab) -> None:
-    site = on_n1(lab, "marker")
+    site = bring_to_n1(lab, "marker")
     await_trust(site)
     pid = site.sh("n1", "cat /var/run/app.pid").strip()
     site.sh("n1", f"kill -9 {pid}")
@@ -216,17 +222,17 @@ def test_a_probe_of_a_file_that_is_left_behind_blocks_nothing(lab: Lab) -> None:
     for node in ("n1", "n2"):
         site.until(
             "the probe is reported as untrusted",
-            lambda node=node: group(site, node).get("untrusted_probes") == ["app"],
+            lambda node=node: group_status(site, node).get("untrusted_probes") == ["app"],
             WITHIN_S,
         )
         assert "PROBE-UNTRUSTED" in codes(site, node) and not {"STRAY-ACTIVE", "GROUP-KEPT"} & {*codes(site, node)}
 
 
-def test_probes_that_cannot_tell_nodes_apart_block_nothing(lab: Lab) -> None:
-    site = on_n1(lab, "vague")
+def test_probes_that_succeed_on_every_node_block_nothing(lab: Lab) -> None:
+    site = bring_to_n1(lab, "vague")
     site.until(
         "both probes are reported as untrusted",
-        lambda: group(site, "n2").get("untrusted_probes") == ["yes-man", "afar"],
+        lambda: group_status(site, "n2").get("untrusted_probes") == ["yes-man", "afar"],
         WITHIN_S,
     )
     assert "PROBE-UNTRUSTED" in codes(site, "n2")
@@ -235,25 +241,25 @@ def test_probes_that_cannot_tell_nodes_apart_block_nothing(lab: Lab) -> None:
     assert not {"STRAY-ACTIVE", "GROUP-KEPT"} & {*codes(site, "n1"), *codes(site, "n2")}
 
 
-def test_a_probe_can_be_kept_off_the_standbys(lab: Lab) -> None:
-    site = on_n1(lab, "unasked")
+def test_probe_can_be_disabled_on_standbys(lab: Lab) -> None:
+    site = bring_to_n1(lab, "unasked")
     site.until("the owner runs the probe", lambda: site.sh("n1", "ls /var/run/asked", check=False), WITHIN_S)
     site.sh("n2", "rm -f /var/run/asked; sundog resume")
     assert not site.sh("n2", "ls /var/run/asked", check=False)
 
 
-def test_an_offline_group_waits_for_what_it_cannot_adopt_and_adopts_the_rest(lab: Lab) -> None:
-    site = on_n1(lab, "parts")
+def test_offline_group_waits_for_strays_that_it_cannot_adopt_and_adopts_the_rest(lab: Lab) -> None:
+    site = bring_to_n1(lab, "parts")
     site.sh("n1", "sundog group offline parts")
     site.sh("n2", "dladm create-vnic -t -l net0 web0 && svcadm enable -st site/page")
     site.sh("n3", f"ipadm create-addr -t -T static -a 10.{NET}.0.102/24 net0/byhand")
     site.sh("n1", "sundog group online parts --no-wait")
     site.until(
         "the group waits for the stray address",
-        lambda: "ipadm delete-addr net0/byhand" in group(site).get("why", ""),
+        lambda: "ipadm delete-addr net0/byhand" in group_status(site).get("why", ""),
         WITHIN_S,
     )
     site.until("both nodes have reported", lambda: strays(site) == ["n2", "n3"], WITHIN_S)
-    assert group(site)["state"] == "offline"
+    assert group_status(site)["state"] == "offline"
     site.sh("n3", "ipadm delete-addr net0/byhand")
     assert site.until("the group is online", lambda: site.owner("n1"), WITHIN_S) == "n2"

@@ -11,7 +11,7 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-network")]
 
-IN_ANOTHER = """
+CREATE_IN_NAMESPACE = """
 import sys
 sys.path.insert(0, "/usr/lib/sunlab/lib")
 from sunlab.net import vnic
@@ -35,11 +35,11 @@ def lab() -> Iterator[Lab]:
         yield built
 
 
-def test_a_vnic_in_a_namespace_of_its_own_has_its_own_mac_and_talks_to_the_network(lab: Lab) -> None:
+def test_vnic_in_another_namespace_has_its_own_mac_and_reaches_the_network(lab: Lab) -> None:
     with lab.popen("n1", ["/usr/bin/unshare", "-n", "sh", "-c", "echo $$; exec sleep 1000"], stdout=-1) as zone:
         assert zone.stdout is not None
         pid = zone.stdout.readline().decode().strip()
-        mac = lab.exec("n1", ["/usr/bin/python3", "-IS", "-c", IN_ANOTHER, pid]).stdout.strip()
+        mac = lab.exec("n1", ["/usr/bin/python3", "-IS", "-c", CREATE_IN_NAMESPACE, pid]).stdout.strip()
         assert mac.startswith("02:08:20:")
         inside = ["nsenter", "-t", pid, "-n", "ip"]
         assert mac in lab.exec("n1", [*inside, "link", "show", "net0"]).stdout
@@ -51,7 +51,7 @@ def test_a_vnic_in_a_namespace_of_its_own_has_its_own_mac_and_talks_to_the_netwo
 
 
 @pytest.mark.timeout(240)
-def test_a_vnic_is_well_while_its_zone_has_it_and_clients_hear_where_the_zone_is(lab: Lab) -> None:
+def test_vnic_is_healthy_while_its_zone_uses_it_and_the_address_is_announced(lab: Lab) -> None:
     site = Site(lab)
     nic = "group=g resource=nic vnic=app0 over=net0"
     zone = "group=g resource=zone zone=app config=/var/tmp/app.cfg"

@@ -11,7 +11,7 @@ from typing import Iterator
 import pytest
 
 from lab.manual import commands
-from lab.watching import ORDERS, Watched, groups, lay_out
+from lab.watching import ORDERS, ServingSite, groups, write_lab_files
 from sundog.monitord.judge import UNKNOWN_LIMIT
 from sunlab.lab import Lab
 
@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group
 NET = 89
 SERVER_PID = "pgrep -of '[s]tore.py 7001'"
 #: A server that handles one request at a time, and computes for a third of a second on each.
-SUMS = """#!/usr/bin/python3 -IS
+SLOW_SERVER = """#!/usr/bin/python3 -IS
 import contextlib, socket, time
 door = socket.create_server(("", 7002), backlog=64)
 while True:
@@ -38,7 +38,7 @@ BUSY = {
 ODD = {"server": "type: exec, start: /usr/bin/sleep 987654 &"}
 ODD_PID = "pgrep -xf '/usr/bin/sleep 987654'"
 #: Each check runs commands, so only the checks that a test waits for run more often than the default.
-WATCHES = {("db", "server"): "{every: 2s}", ("files", "data"): "{every: 5s}", ("shop", "zone"): "{every: 5s}"}
+CHECK_INTERVALS = {("db", "server"): "{every: 2s}", ("files", "data"): "{every: 5s}", ("shop", "zone"): "{every: 5s}"}
 #: The monitor `inside` requests the page from inside the zone, which has its own loopback interface.
 MONITORS = {
     "shop": {"inside": "type: http, url: 'http://127.0.0.1/', zone: web1, every: 20s"},
@@ -50,23 +50,23 @@ MONITORS = {
 
 
 @pytest.fixture(scope="module")
-def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
+def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServingSite]:
     """A test that reaches a resource's restart limit has that resource to itself: restarts count for ten minutes."""
     wanted = {**groups(NET), "busy": BUSY, "odd": ODD}
-    for (group, resource), watch in WATCHES.items():
+    for (group, resource), watch in CHECK_INTERVALS.items():
         wanted[group] = {**wanted[group], resource: f"{wanted[group][resource]}, watch: {watch}"}
-    lab_file = lay_out(
+    lab_file = write_lab_files(
         tmp_path_factory.mktemp("watching"),
         f"wa{os.getpid() % 100000}",
         NET,
         wanted,
-        files={"/opt/shop/sums": SUMS},
+        files={"/opt/shop/sums": SLOW_SERVER},
         monitors=MONITORS,
     )
     with Lab.up(lab_file) as lab:
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
-        site = Watched(lab, NET)
+        site = ServingSite(lab, NET)
         site.prepare({"shop": "c0t1d0s0", "files": "c0t2d0s0"}, zone="web1")
         site.begin(wanted)
         site.sh("n1", "sundog group offline busy")
@@ -74,16 +74,16 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
 
 
 @pytest.fixture
-def site(built: Watched) -> Watched:
+def site(built: ServingSite) -> ServingSite:
     built.verify_clean()
     return built
 
 
 @pytest.fixture
-def with_namesakes(tmp_path: Path) -> Iterator[Watched]:
+def with_namesakes(tmp_path: Path) -> Iterator[ServingSite]:
     """Yield a site with name clashes: n1 sees only an older pool `ledger`, and n2 has another zone `web1`."""
     wanted = {"shop": groups(NET)["shop"], "ledger": {"data": "type: zpool, pool: ledger"}}
-    lab_file = lay_out(
+    lab_file = write_lab_files(
         tmp_path,
         f"wn{os.getpid() % 100000}",
         NET,
@@ -99,7 +99,7 @@ def with_namesakes(tmp_path: Path) -> Iterator[Watched]:
     with Lab.up(lab_file) as lab:
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
-        site = Watched(lab, NET)
+        site = ServingSite(lab, NET)
         for node, disk in (("n1", "c0t3d0s0"), ("n2", "c0t4d0s0")):
             site.sh(node, f"zpool create -o cachefile=none ledger {disk}; zpool export ledger")
         site.sh("n2", "zonecfg -z web1 'create -b; set zonepath=/old/web1; set brand=sparse'")
@@ -108,8 +108,8 @@ def with_namesakes(tmp_path: Path) -> Iterator[Watched]:
         yield site
 
 
-def test_a_standby_that_has_another_pool_or_zone_of_that_name_is_unfit_and_says_of_both_what_they_are(
-    with_namesakes: Watched,
+def test_standby_with_another_pool_or_zone_of_the_same_name_is_not_ready_and_identifies_both(
+    with_namesakes: ServingSite,
 ) -> None:
     site = with_namesakes
     ours = site.sh("n2", "zpool list -H -o guid ledger").strip()
@@ -121,7 +121,7 @@ def test_a_standby_that_has_another_pool_or_zone_of_that_name_is_unfit_and_says_
     assert site.places("ledger") == ("n2", "n1")
 
 
-def test_an_address_that_somebody_deletes_is_back(site: Watched) -> None:
+def test_deleted_address_is_restored(site: ServingSite) -> None:
     here, _ = site.places("db")
     name = site.sh(here, f"ipadm show-addr -p -o addrobj,addr | grep 10.{NET}.0.103").partition(":")[0]
     site.sh(here, f"ipadm delete-addr {name}")
@@ -131,7 +131,7 @@ def test_an_address_that_somebody_deletes_is_back(site: Watched) -> None:
     )
 
 
-def test_a_server_that_hangs_is_restarted_and_one_that_refuses_on_one_host_moves(site: Watched) -> None:
+def test_hanging_server_is_restarted_and_server_that_fails_on_one_host_fails_over(site: ServingSite) -> None:
     here, other = site.places("db")
     stopped = site.sh(here, SERVER_PID)
     site.sh(here, f"kill -STOP {stopped}")
@@ -146,7 +146,7 @@ def test_a_server_that_hangs_is_restarted_and_one_that_refuses_on_one_host_moves
         site.sh(here, "rm -f /var/tmp/refuse.7001")
 
 
-def test_a_monitor_asks_in_the_zone_and_what_one_finds_bad_is_restarted(site: Watched) -> None:
+def test_monitor_runs_inside_a_zone_and_a_bad_result_restarts_the_resource(site: ServingSite) -> None:
     there, _ = site.places("shop")
     site.until(
         "the zone's page is good", lambda: site.entry("shop", there)["monitors"]["inside"]["state"] == "good", 60
@@ -162,7 +162,7 @@ def test_a_monitor_asks_in_the_zone_and_what_one_finds_bad_is_restarted(site: Wa
     assert site.places("odd")[0] == here
 
 
-def test_a_group_leaves_a_host_whose_public_cable_is_pulled(site: Watched) -> None:
+def test_group_fails_over_when_the_public_cable_is_pulled(site: ServingSite) -> None:
     here, other = site.places("db")
     site.until(
         "the simulation predicts the failover",
@@ -175,7 +175,7 @@ def test_a_group_leaves_a_host_whose_public_cable_is_pulled(site: Watched) -> No
     assert "net0 has no link" in site.entry("db", other)["why"]
 
 
-def test_another_machine_that_answers_for_an_address_is_named(site: Watched) -> None:
+def test_machine_with_a_duplicate_address_is_identified(site: ServingSite) -> None:
     here, _ = site.places("twin")
     address = f"10.{NET}.0.104/24"
     mac = site.sh("client", "ip -o link show net0").split("link/ether ")[1].split()[0]
@@ -188,7 +188,7 @@ def test_another_machine_that_answers_for_an_address_is_named(site: Watched) -> 
         site.sh("client", f"ip address del {address} dev net0")
 
 
-def test_a_healthy_server_that_is_too_busy_to_answer_its_checks_is_left_alone(site: Watched) -> None:
+def test_a_healthy_server_that_is_too_busy_to_answer_its_checks_is_left_alone(site: ServingSite) -> None:
     def check_text() -> str:
         return str(site.watch("busy", "server").get("said", ""))
 
@@ -209,7 +209,7 @@ def test_a_healthy_server_that_is_too_busy_to_answer_its_checks_is_left_alone(si
         site.control("n1").request("offline", "busy", "")
 
 
-def test_a_zone_boots_again_with_its_changed_file(site: Watched) -> None:
+def test_a_zone_boots_again_with_its_changed_file(site: ServingSite) -> None:
     here, _ = site.places("shop")
     export, vi, apply = commands("Change a zone's configuration")
     file = vi.split()[1].replace("zones/", "")
@@ -219,7 +219,7 @@ def test_a_zone_boots_again_with_its_changed_file(site: Watched) -> None:
     assert "value: ann" in site.sh(here, "zonecfg -z web1 info attr")
 
 
-def test_a_zone_that_ends_boots_again_on_a_pool_that_fills_up_and_moves_when_that_does_not_help(site: Watched) -> None:
+def test_halted_zone_restarts_on_a_nearly_full_pool_and_fails_over_at_the_restart_limit(site: ServingSite) -> None:
     """A full pool is reported in time, and resets no host."""
 
     def boots_again_after(command: str) -> None:
@@ -250,7 +250,7 @@ def test_a_zone_that_ends_boots_again_on_a_pool_that_fills_up_and_moves_when_tha
     assert site.lab.init_pids()[here] == booted
 
 
-def test_a_host_that_alone_lost_the_disk_of_a_pool_is_reset_and_the_other_takes_over(site: Watched) -> None:
+def test_host_that_alone_loses_a_pools_disk_is_reset_and_the_group_fails_over(site: ServingSite) -> None:
     here, other = site.places("files")
     site.until("an order is stored", lambda: site.asked("files", 4711))
     booted = site.lab.init_pids()[here]

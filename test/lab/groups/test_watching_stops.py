@@ -8,20 +8,20 @@ from typing import Iterator
 
 import pytest
 
-from lab.watching import ORDERS, Watched, groups, lay_out
+from lab.watching import ORDERS, ServingSite, groups, write_lab_files
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("watching-stops")]
 NET = 90
 #: A server that ignores SIGTERM.
-DEAF = "#!/bin/sh\ntrap '' TERM\nwhile :; do sleep 1; done\n"
+IGNORES_SIGTERM = "#!/bin/sh\ntrap '' TERM\nwhile :; do sleep 1; done\n"
 #: A process that runs beside a server, and delays the stop of their resource while a flag file exists.
 GATE = "#!/bin/sh\ntrap 'while [ -e /var/tmp/hold ]; do sleep 0.1; done; exit' TERM\nsleep 100000 &\nwait\n"
-SITS = "exec sleep 1000"
+STAY_OPEN = "exec sleep 1000"
 
 
 @pytest.fixture(scope="module")
-def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
+def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServingSite]:
     """Health checks are off, so the coordinators alone detect everything in these tests."""
     files = groups(NET)["files"]
     wanted = {
@@ -30,19 +30,19 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
         "deaf": {"server": "type: exec, start: /usr/bin/sh /opt/shop/deaf &, stop_timeout: 8s"},
         "lone": {"ip": f"type: floating-ip, address: 10.{NET}.0.105/32"},
     }
-    file = lay_out(
+    file = write_lab_files(
         tmp_path_factory.mktemp("stops"),
         f"ws{os.getpid() % 100000}",
         NET,
         wanted,
         "off",
         disks={"c0t3d0s0": {"size": "64M"}, "c0t4d0s0": {"size": "64M"}},
-        files={"/opt/shop/deaf": DEAF, "/opt/shop/gate": GATE},
+        files={"/opt/shop/deaf": IGNORES_SIGTERM, "/opt/shop/gate": GATE},
     )
     with Lab.up(file) as lab:
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
-        site = Watched(lab, NET)
+        site = ServingSite(lab, NET)
         site.prepare({"files": "c0t2d0s0", "outer": "c0t3d0s0", "inner": "c0t4d0s0"})
         site.sh("n1", "zpool import inner; zfs set mountpoint=/outer/inner inner; zpool export inner; rm -rf /outer")
         site.begin(wanted)
@@ -50,17 +50,17 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
 
 
 @pytest.fixture
-def site(built: Watched) -> Watched:
+def site(built: ServingSite) -> ServingSite:
     built.verify_clean()
     return built
 
 
-def move(site: Watched, group: str, node: str, *more: str) -> "subprocess.CompletedProcess[str]":
+def move(site: ServingSite, group: str, node: str, *more: str) -> "subprocess.CompletedProcess[str]":
     return site.lab.exec("n1", ["sundog", "group", "move", group, "--node", node, *more], check=False, timeout=90)
 
 
 @contextmanager
-def shell(site: Watched, node: str, line: str) -> Iterator[None]:
+def shell(site: ServingSite, node: str, line: str) -> Iterator[None]:
     """Run `line` in a user's shell, which is killed at the end of the block."""
     with site.lab.popen(node, ["/bin/sh", "-c", f"echo; {line}"], stdout=subprocess.PIPE) as process:
         try:
@@ -70,12 +70,12 @@ def shell(site: Watched, node: str, line: str) -> Iterator[None]:
             process.kill()
 
 
-def test_a_move_names_who_is_in_the_pool_and_what_is_mounted_of_it_and_stops_nothing_unless_anyway(
-    site: Watched,
+def test_switchover_names_blocking_processes_and_mounts_and_stops_nothing_unless_forced(
+    site: ServingSite,
 ) -> None:
     here, other = site.places("files")
     site.sh(here, "mkdir -p /files/ann /export/ann && mount -F lofs /files/ann /export/ann")
-    with shell(site, here, f"cd /files && {SITS}"):
+    with shell(site, here, f"cd /files && {STAY_OPEN}"):
         site.until("the blocking process runs", lambda: site.sh(here, "pgrep -xf 'sleep 1000'", check=False))
         served_by = site.sh(here, "pgrep -f '[s]tore.py 7000'")
         done = move(site, "files", other)
@@ -88,10 +88,10 @@ def test_a_move_names_who_is_in_the_pool_and_what_is_mounted_of_it_and_stops_not
     site.serves("files", other, 60)
 
 
-def test_a_group_that_turns_out_to_be_used_while_it_stops_is_started_again_where_it_was(site: Watched) -> None:
+def test_stop_is_aborted_if_a_blocking_process_appears_during_it(site: ServingSite) -> None:
     here, other = site.places("files")
     server = site.sh(here, "pgrep -of '[s]tore.py 7000'").strip()
-    slips_in = f"while [ -d /proc/{server} ]; do sleep 0.05; done; cd /files && rm /var/tmp/hold && {SITS}"
+    slips_in = f"while [ -d /proc/{server} ]; do sleep 0.05; done; cd /files && rm /var/tmp/hold && {STAY_OPEN}"
     site.sh(here, "touch /var/tmp/hold")
     with shell(site, here, slips_in):
         done = move(site, "files", other)
@@ -99,7 +99,7 @@ def test_a_group_that_turns_out_to_be_used_while_it_stops_is_started_again_where
         site.serves("files", here, 30)
 
 
-def test_a_process_that_outlives_a_stop_is_named_with_the_end_of_the_wait(site: Watched) -> None:
+def test_process_that_outlives_a_stop_is_reported_with_its_kill_time(site: ServingSite) -> None:
     here, other = site.places("deaf")
     assert move(site, "deaf", other, "--no-wait").returncode == 0
 
@@ -112,7 +112,7 @@ def test_a_process_that_outlives_a_stop_is_named_with_the_end_of_the_wait(site: 
     assert "switchover from" in site.entry("deaf")["why"]
 
 
-def test_an_address_of_its_own_network_finds_its_interface_and_a_hosts_own_named_alike_stays(site: Watched) -> None:
+def test_32_bit_prefix_finds_its_interface_and_a_similarly_named_host_address_stays(site: ServingSite) -> None:
     here, _ = site.places("lone")
     assert f"10.{NET}.0.105/32" in site.sh(here, "ipadm show-addr -p -o addrobj,addr | grep net0/")
     site.sh(here, f"ipadm create-addr -t -T static -a 10.{NET}.0.77/24 net0/sdlan")
@@ -125,7 +125,7 @@ def test_an_address_of_its_own_network_finds_its_interface_and_a_hosts_own_named
     site.sh(here, "ipadm delete-addr net0/sdlan")
 
 
-def test_what_lies_where_a_pool_is_to_be_mounted_is_named_and_empty_folders_are_no_trouble(site: Watched) -> None:
+def test_files_under_a_mount_point_are_reported_and_empty_directories_are_tolerated(site: ServingSite) -> None:
     """The file appears during the stop. Either the standby's preflight or the start finds it, and both must name it."""
     here, other = site.places("files")
     site.sh(here, "touch /var/tmp/hold")
@@ -147,7 +147,7 @@ def test_what_lies_where_a_pool_is_to_be_mounted_is_named_and_empty_folders_are_
     assert site.sh(other, f"ls -d /files/old {ORDERS} || :") == f"{ORDERS}\n"
 
 
-def test_pools_that_mount_below_one_another_move_together(site: Watched) -> None:
+def test_pools_with_nested_mount_points_move_together(site: ServingSite) -> None:
     here, other = site.places("deep")
     site.sh(here, "echo 1 > /outer/inner/one")
     for node in (other, here):
@@ -155,7 +155,7 @@ def test_pools_that_mount_below_one_another_move_together(site: Watched) -> None
         assert site.sh(node, "cat /outer/inner/one; zfs list -H -o mounted outer inner") == "1\nyes\nyes\n"
 
 
-def test_the_move_of_a_group_whose_pool_is_suspended_has_an_end(site: Watched) -> None:
+def test_switchover_of_a_group_with_a_suspended_pool_completes(site: ServingSite) -> None:
     here, other = site.places("files")
     site.lab.disk(here, "c0t2d0s0", "fail")
     for order in (1, 2):

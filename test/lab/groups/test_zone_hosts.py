@@ -16,7 +16,7 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240), pytest.mark.xdist_group("lab-zone-hosts")]
 
 FILE = "/var/tmp/app.cfg"
-WORDS = f"group=g resource=zone zone=app config={FILE}"
+METHOD_ARGS = f"group=g resource=zone zone=app config={FILE}"
 #: Evaluates and prints an expression, with the product's own modules.
 EVALUATE = f"""
 import sys
@@ -66,14 +66,14 @@ def install(site: Site, node: str, text: str, pool_options: str = "") -> None:
 
 
 def start(site: Site, node: str) -> None:
-    assert site.method(node, f"zone start {WORDS}") == 0, site.sh(node, "tail -1 /var/tmp/asked")
+    assert site.method(node, f"zone start {METHOD_ARGS}") == 0, site.sh(node, "tail -1 /var/tmp/asked")
 
 
 def evaluate(site: Site, node: str, expression: str) -> str:
     return site.lab.exec(node, ["/usr/bin/python3", "-I", "-c", EVALUATE, expression], timeout=90).stdout.strip()
 
 
-def test_a_start_asks_a_package_server_that_does_not_answer_only_once(site: Site) -> None:
+def test_start_contacts_an_unresponsive_package_server_only_once(site: Site) -> None:
     install(site, "n1", "create -t sparse\nset zonepath=/tank/app\n")
     with silent_publisher(lambda line: site.sh("n1", line)) as requests:
         start(site, "n1")
@@ -108,7 +108,7 @@ def test_a_host_that_crashed_with_a_zone_deletes_the_vnic_that_the_brand_made(si
 def test_a_zone_at_the_top_of_its_pool_is_refused_with_the_reason(site: Site) -> None:
     install(site, "n1", "create -t sparse\nset zonepath=/zones/app\n", "-m /zones/app")
     assert "/zones, the parent of its zonepath, is not" in evaluate(site, "n1", "zone.preflight(host, p)")
-    assert site.method("n1", f"zone start {WORDS}") == 1
+    assert site.method("n1", f"zone start {METHOD_ARGS}") == 1
     assert "/zones, the parent of its zonepath, is not" in site.sh("n1", "tail -1 /var/tmp/asked")
 
 

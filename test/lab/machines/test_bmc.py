@@ -54,7 +54,7 @@ def reset(lab: Lab, kind: str) -> list[str]:
     )
 
 
-def test_power_off_is_a_power_cut_and_the_controller_lives_on(lab: Lab) -> None:
+def test_power_off_cuts_the_power_and_the_controller_keeps_running(lab: Lab) -> None:
     assert "System Power         : on" in ipmi(lab, "chassis", "status")
     assert "Down/Off" in ipmi(lab, "chassis", "power", "off")
     assert "n2" not in lab.init_pids()
@@ -65,14 +65,14 @@ def test_power_off_is_a_power_cut_and_the_controller_lives_on(lab: Lab) -> None:
 
 
 @pytest.mark.parametrize("verb", ["reset", "cycle"])
-def test_reset_and_cycle_boot_the_node_anew(lab: Lab, verb: str) -> None:
+def test_reset_and_cycle_reboot_the_node(lab: Lab, verb: str) -> None:
     before = lab.init_pids()["n2"]
     ipmi(lab, "chassis", "power", verb)
     until(lambda: lab.init_pids().get("n2", before) != before, "the next boot")
     lab.wait_booted("n2")
 
 
-def test_soft_ends_the_node_in_order(lab: Lab) -> None:
+def test_power_soft_shuts_the_node_down(lab: Lab) -> None:
     ipmi(lab, "chassis", "power", "soft")
     until(lambda: "n2" not in lab.init_pids(), "the node's end", 60)
     lab.boot("n2")
@@ -80,7 +80,7 @@ def test_soft_ends_the_node_in_order(lab: Lab) -> None:
 
 
 @pytest.mark.parametrize(("action", "boots"), [("reset", True), ("poweroff", False), ("cycle", True)])
-def test_a_watchdog_that_is_not_stroked_acts(lab: Lab, action: str, boots: bool) -> None:
+def test_watchdog_without_keepalives_takes_its_action(lab: Lab, action: str, boots: bool) -> None:
     before = lab.init_pids()["n2"]
     ipmi(lab, "mc", "watchdog", "set", "timeout=1", f"action={action}", "use=sms")
     ipmi(lab, "mc", "watchdog", "reset")
@@ -115,14 +115,14 @@ def test_a_wrong_password_and_a_pulled_cable_do_nothing(lab: Lab) -> None:
     assert "on" in ipmi(lab, "chassis", "power", "status")
 
 
-def test_without_the_plug_the_controller_is_dead_too(lab: Lab) -> None:
+def test_controller_is_off_when_the_power_cord_is_pulled(lab: Lab) -> None:
     lab.kill("n2", plug=True)
     assert "Unable to establish" in ipmi(lab, "-N", "1", "-R", "1", "chassis", "power", "status", check=False)
     lab.boot("n2")
     assert "Chassis Power is on" in ipmi(lab, "chassis", "power", "status")
 
 
-def test_redfish_tells_the_power_and_resets(lab: Lab) -> None:
+def test_redfish_reports_the_power_state_and_resets(lab: Lab) -> None:
     status, body = redfish(lab, "/redfish/v1/Systems")
     member = json.loads(body)["Members"][0]["@odata.id"]
     system = json.loads(redfish(lab, member)[1])
@@ -141,7 +141,7 @@ def test_redfish_tells_the_power_and_resets(lab: Lab) -> None:
     assert lab.init_pids()["n2"] != before
 
 
-def test_redfish_refuses_strangers_and_nonsense(lab: Lab) -> None:
+def test_redfish_refuses_wrong_credentials_and_invalid_requests(lab: Lab) -> None:
     assert redfish(lab, "/redfish/v1/Systems/1", login="admin:guess")[0] == "401"
     assert redfish(lab, "/redfish/v1/", login="nobody:x")[0] == "200"
     assert redfish(lab, "/redfish/v1/Systems/2")[0] == "404"
@@ -150,7 +150,7 @@ def test_redfish_refuses_strangers_and_nonsense(lab: Lab) -> None:
     assert "n2" in lab.init_pids()
 
 
-def test_the_end_of_the_lab_is_the_end_of_its_controllers() -> None:
+def test_taking_the_lab_down_stops_its_controllers() -> None:
     wanted = {**plan("bmcend"), "nodes": {"n1": {"addresses": {}, "bmc": {"address": {"private": "192.168.7.101/24"}}}}}
     with Lab.up(wanted) as short:
         board = bmc.pid_of(short.places.node("n1"))

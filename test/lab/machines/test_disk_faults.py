@@ -116,7 +116,7 @@ def waits(lab: Lab) -> bool:
     return "fuse" in found or "request_wait" in found
 
 
-def test_a_hang_that_becomes_a_failure_fails_what_waits(lab: Lab) -> None:
+def test_hang_that_becomes_a_failure_fails_pending_requests(lab: Lab) -> None:
     lab.disk("n1", DISK, "hang")
     with lab.popen("n1", READ, stderr=subprocess.PIPE) as reader:
         until(lambda: waits(lab), "dd to wait for the disk")
@@ -133,7 +133,7 @@ def test_a_fault_outlives_a_boot_and_can_be_set_while_the_host_is_off(lab: Lab) 
     assert lab.exec("n1", READ, check=False).returncode == 1
 
 
-def test_a_fault_that_is_set_in_the_middle_of_a_boot_or_of_an_end_is_in_force(lab: Lab) -> None:
+def test_fault_set_during_boot_or_shutdown_takes_effect(lab: Lab) -> None:
     for fault, code in (("fail", 1), ("ok", 0)):
         if "n1" in lab.init_pids():
             lab.kill("n1")
@@ -202,7 +202,7 @@ def test_a_pool_of_one_failing_disk_is_suspended_until_it_is_healed(lab: Lab) ->
     lab.exec("n1", ["zpool", "destroy", "-f", "tank"])
 
 
-def test_what_was_confirmed_before_the_disk_failed_is_there_for_the_next_host(lab: Lab) -> None:
+def test_synced_writes_before_a_disk_failure_are_visible_to_the_next_host(lab: Lab) -> None:
     lab.exec("n1", ["zpool", "create", "-f", "-o", "cachefile=none", "tank", f"/dev/dsk/{DISK}"])
     for confirmed in (20, 57):
         with lab.popen("n1", ["/usr/bin/python3", "-IS", "-c", COUNTS], stdout=subprocess.PIPE) as writer:
@@ -249,7 +249,7 @@ def test_a_frozen_host_can_have_faults(lab: Lab) -> None:
         (("n1", DISK, "burn"), "'burn' is no fault of a disk; say slow MILLISECONDS, hang, fail, volatile, lose or ok"),
     ],
 )
-def test_what_cannot_be_is_said(lab: Lab, words: "tuple[str, str, str]", said: str) -> None:
+def test_invalid_disk_faults_are_refused(lab: Lab, words: "tuple[str, str, str]", said: str) -> None:
     with pytest.raises(LabError, match=said.replace("{", r"\{")):
         lab.disk(*words)
 

@@ -29,7 +29,7 @@ def lab(hosts: Lab) -> Iterator[Lab]:
         hosts.exec(node, ["zpool", "destroy", "-f", "tank"], check=False)
 
 
-def test_a_pool_in_use_elsewhere_is_refused_with_the_words_of_zfs(lab: Lab) -> None:
+def test_pool_in_use_elsewhere_is_refused_with_the_zfs_message(lab: Lab) -> None:
     result = lab.exec("n2", ["zpool", "import", "tank"], check=False)
     assert result.returncode == 1
     assert result.stderr.startswith(
@@ -56,7 +56,7 @@ def test_an_exported_pool_is_imported_elsewhere_without_force(lab: Lab) -> None:
     assert lab.exec("n1", ["zpool", "list", "-H", "-o", "name"]).stdout.strip() in ("", "no pools available")
 
 
-def test_import_lists_what_is_on_the_shared_disks(lab: Lab) -> None:
+def test_import_lists_the_pools_on_the_shared_disks(lab: Lab) -> None:
     lab.exec("n1", ["zpool", "export", "tank"])
     listed = lab.exec("n2", ["zpool", "import"]).stdout
     assert "pool: tank" in listed

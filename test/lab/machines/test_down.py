@@ -52,12 +52,12 @@ def test_down_leaves_nothing_even_of_a_busy_lab() -> None:
     assert lab.spec.lab not in list_labs()
 
 
-def test_down_twice_and_of_nothing_is_no_error() -> None:
+def test_taking_down_a_missing_lab_is_no_error() -> None:
     take_down("neverwas")
     assert traces("neverwas") == []
 
 
-def test_a_program_that_is_told_to_end_takes_its_lab_with_it() -> None:
+def test_terminated_program_takes_its_lab_down() -> None:
     facts = plan("st")
     program = f"""
 import signal
@@ -82,7 +82,7 @@ def test_a_lab_that_cannot_be_built_leaves_nothing(monkeypatch: pytest.MonkeyPat
     assert traces(facts["lab"]) == []
 
 
-def test_down_clears_up_after_a_supply_that_died_and_touches_no_lab_whose_name_begins_alike() -> None:
+def test_down_cleans_up_after_a_dead_power_supply_and_spares_a_similarly_named_lab() -> None:
     with build("sd") as lab:
         for pid in supplies(lab):
             os.kill(pid, 9)
@@ -96,7 +96,7 @@ def test_down_clears_up_after_a_supply_that_died_and_touches_no_lab_whose_name_b
     assert traces(lab.spec.lab) == []
 
 
-def test_two_labs_with_the_same_hosts_and_addresses_do_not_meet() -> None:
+def test_two_labs_with_the_same_hosts_and_addresses_are_isolated() -> None:
     with build("sa") as one, build("sb") as other:
         one.exec("n1", ["touch", "/etc/mine"])
         assert other.exec("n1", ["ls", "/etc/mine"], check=False).returncode != 0

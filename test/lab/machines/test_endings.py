@@ -68,7 +68,7 @@ def stopped(lab: Lab) -> list[str]:
     return lab.exec("n1", ["sh", "-c", "cat /var/tmp/stopped 2>/dev/null || :"]).stdout.split()
 
 
-def rebooted(lab: Lab, command: list[str]) -> None:
+def reboot_with(lab: Lab, command: list[str]) -> None:
     """Run the command, and wait until the host has booted again."""
     before = lab.init_pids()["n1"]
     lab.exec("n1", command, check=False)
@@ -79,15 +79,15 @@ def rebooted(lab: Lab, command: list[str]) -> None:
 @pytest.mark.parametrize("command", [["init", "6"], ["shutdown", "-y", "-g0", "-i6"]])
 def test_init_6_stops_services_with_dependents_first_and_boots_again(lab: Lab, command: list[str]) -> None:
     lab.exec("n1", ["sh", "-c", "echo kept > /tank/file"])
-    rebooted(lab, command)
+    reboot_with(lab, command)
     assert stopped(lab) == ["above", "base"]
     assert lab.exec("n1", ["cat", "/tank/file"]).stdout == "kept\n"
 
 
 @pytest.mark.parametrize("command", [["reboot"], ["uadmin", "2", "1"]])
-def test_reboot_runs_no_stop_method_and_loses_nothing_that_was_written(lab: Lab, command: list[str]) -> None:
+def test_reboot_runs_no_stop_method_and_loses_no_written_data(lab: Lab, command: list[str]) -> None:
     lab.exec("n1", ["sh", "-c", "echo later > /tank/file"])
-    rebooted(lab, command)
+    reboot_with(lab, command)
     assert stopped(lab) == []
     assert lab.exec("n1", ["cat", "/tank/file"]).stdout == "later\n"
 
@@ -122,7 +122,7 @@ def test_init_s_is_the_milestone_single_user_and_init_3_brings_all_back(lab: Lab
         (["reboot", "-Z"], "usage: reboot"),
     ],
 )
-def test_misuse_is_said_and_the_host_stays_up(lab: Lab, command: list[str], said: str) -> None:
+def test_invalid_usage_prints_an_error_and_the_host_stays_up(lab: Lab, command: list[str], said: str) -> None:
     result = lab.exec("n1", command, check=False)
     assert result.returncode == 1 and said in result.stderr
     assert state(lab, "above") == "online"

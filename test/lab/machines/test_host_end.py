@@ -33,7 +33,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         yield site
 
 
-def ended_in_time(site: Site, command: str) -> None:
+def assert_writes_stop_before_failover(site: Site, command: str) -> None:
     """Bring the owner's host down with `command`, and check that its last write precedes the new owner's first."""
     old = site.until("the group is online", lambda: site.owner("n2") or site.owner("n1"), 90)
     ask = next(node for node in NODES if node != old)
@@ -57,9 +57,9 @@ def ended_in_time(site: Site, command: str) -> None:
     assert last < first, f"{old} wrote for {last - first:.1f} s beside {new}"
 
 
-def test_a_host_whose_lease_is_over_waits_for_no_device(site: Site) -> None:
-    ended_in_time(site, "kill -STOP COORDINATOR")
+def test_reset_after_lease_expiry_does_not_wait_for_a_device_attach(site: Site) -> None:
+    assert_writes_stop_before_failover(site, "kill -STOP COORDINATOR")
 
 
-def test_a_host_that_halt_ends_holds_its_deadline_while_it_still_can(site: Site) -> None:
-    ended_in_time(site, "halt")
+def test_failfast_enforces_its_deadline_during_halt(site: Site) -> None:
+    assert_writes_stop_before_failover(site, "halt")

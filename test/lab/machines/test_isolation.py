@@ -64,7 +64,7 @@ def test_finds_none(lab):
 """
 
 
-def outcome(folder, text):
+def run_pytest(folder, text):
     (folder / "test_it.py").write_text(text)
     result = subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "-p", "lab.isolation", f"--basetemp={folder / 'tmp'}"],
@@ -85,12 +85,12 @@ def outcome(folder, text):
         ("session", "teardown", "4 passed, 1 error"),
     ],
 )
-def test_shared_fixtures_are_built_anew_after_a_test_that_fails_or_spoils_them(tmp_path, scope, phase, expected):
-    summary, output = outcome(tmp_path, SHARING.format(scope=scope, phase=phase))
+def test_shared_fixtures_are_rebuilt_after_a_test_that_fails_or_spoils_them(tmp_path, scope, phase, expected):
+    summary, output = run_pytest(tmp_path, SHARING.format(scope=scope, phase=phase))
     assert summary == expected, output
 
 
 @pytest.mark.lab
 def test_the_faults_that_a_test_leaves_are_undone_before_the_next(tmp_path):
-    summary, output = outcome(tmp_path, FAULTS)
+    summary, output = run_pytest(tmp_path, FAULTS)
     assert summary == "2 passed", output

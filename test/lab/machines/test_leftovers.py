@@ -56,7 +56,7 @@ def mounts_anywhere(name: str) -> list[str]:
     return [line for text in seen.values() for line in text.splitlines() if f"/{name}/" in line or f"-{name}" in line]
 
 
-def shared() -> dict[str, set[str]]:
+def machine_state() -> dict[str, set[str]]:
     """Return the machine's links and active loop devices, which a lab must leave unchanged."""
     loops = {path.name for path in Path("/sys/block").glob("loop*") if (path / "loop/backing_file").exists()}
     return {"links": set(os.listdir("/sys/class/net")), "loops": loops}
@@ -64,7 +64,7 @@ def shared() -> dict[str, set[str]]:
 
 def test_nothing_is_left_of_a_lab_with_zones_addresses_pools_and_a_dead_node(tmp_path: Path) -> None:
     own = set(namespaces([os.getpid()]))
-    before = shared()
+    before = machine_state()
     lab = build(tmp_path, "lo")
     name = lab.spec.lab
     with lab:
@@ -92,4 +92,4 @@ def test_nothing_is_left_of_a_lab_with_zones_addresses_pools_and_a_dead_node(tmp
     assert not (BASE / name).exists()
     groups = [folder for folder, _, _ in os.walk(LabPaths(name).cgroup().parent) if f"sunlab.{name}" in folder]
     assert groups == []
-    until(lambda: shared() == before, f"the host's links and loop devices to be {before} again")
+    until(lambda: machine_state() == before, f"the host's links and loop devices to be {before} again")

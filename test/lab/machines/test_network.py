@@ -41,7 +41,7 @@ def lab(hosts: Lab) -> Lab:
     return hosts
 
 
-def word(lab: Lab, source: str, target: str, address: str) -> str:
+def send_datagram(lab: Lab, source: str, target: str, address: str) -> str:
     """Send one datagram from `source` to an address of `target`, and return what `target` receives."""
     python = ["/usr/bin/python3", "-IS", "-c"]
     with lab.popen(target, [*python, COUNT, address], stdin=-1, stdout=-1) as listener:
@@ -75,7 +75,7 @@ def test_one_network_cut_leaves_the_other(lab: Lab) -> None:
     assert answers(lab, "n1", "10.0.0.2")
 
 
-def test_a_host_cut_off_hears_nobody_until_it_is_healed(lab: Lab) -> None:
+def test_isolated_host_is_unreachable_until_healed(lab: Lab) -> None:
     lab.cut("n1")
     assert not answers(lab, "client", "10.0.0.1")
     assert not answers(lab, "n1", "10.0.0.2")
@@ -91,11 +91,11 @@ def test_two_hosts_cut_from_each_other_still_reach_the_client(lab: Lab) -> None:
     assert answers(lab, "client", "10.0.0.2")
 
 
-def test_cut_one_way_a_host_hears_but_is_not_heard(lab: Lab) -> None:
+def test_one_way_cut_lets_a_host_receive_but_not_send(lab: Lab) -> None:
     with static_arp_entry(lab, "n2", "192.168.7.1"), static_arp_entry(lab, "n1", "192.168.7.2"):
         lab.cut("n1", "private", one_way=True)
-        assert word(lab, "n2", "n1", "192.168.7.1") == "word"
-        assert word(lab, "n1", "n2", "192.168.7.2") == "nothing"
+        assert send_datagram(lab, "n2", "n1", "192.168.7.1") == "word"
+        assert send_datagram(lab, "n1", "n2", "192.168.7.2") == "nothing"
 
 
 def test_a_cut_outlives_a_boot(lab: Lab) -> None:

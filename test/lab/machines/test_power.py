@@ -63,7 +63,7 @@ def test_uadmin_resets_the_host_at_once_and_it_boots_again(lab: Lab, operation: 
     lab.wait_booted("n1")
 
 
-def test_a_host_that_resets_itself_is_on_already_for_who_switches_it_on_just_then(lab: Lab) -> None:
+def test_boot_during_a_self_reset_reports_that_the_host_is_already_on(lab: Lab) -> None:
     old = lab.pid("n1")
     lab.exec("n1", ["uadmin", "2", "1"], check=False)
     until(lambda: lab.init_pids().get("n1") != old, "the old init to be gone")
@@ -91,7 +91,7 @@ def drain(descriptor: int) -> bytes:
         return b""
 
 
-def test_a_frozen_host_is_silent_and_goes_on_where_it_was(lab: Lab) -> None:
+def test_frozen_host_is_silent_and_resumes_where_it_stopped(lab: Lab) -> None:
     with lab.popen("n1", ["sh", "-c", "while :; do echo tick; sleep 0.01; done"], stdout=-1) as clock:
         assert clock.stdout is not None
         assert clock.stdout.readline() == b"tick\n"

@@ -40,7 +40,7 @@ def test_the_example_runs_to_its_end_and_leaves_a_report(tmp_path: Path) -> None
     assert lab not in list_labs()
 
 
-def test_a_failing_step_says_what_was_seen_and_takes_the_lab_down(tmp_path: Path) -> None:
+def test_failing_step_reports_the_actual_result_and_takes_the_lab_down(tmp_path: Path) -> None:
     path, lab = example(tmp_path, "sf")
     path.write_text(
         "lab: scenario-lab.yaml\nsteps:\n  - up:\n  - exec: {on: n1, run: echo purple; exit 3}\n  - heal:\n"

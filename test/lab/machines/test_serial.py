@@ -58,24 +58,24 @@ def test_every_byte_goes_through_unchanged(lab: Lab, sender: str, its: str, rece
     assert listener.heard() == ALL
 
 
-def test_a_pulled_cable_loses_what_is_sent(lab: Lab) -> None:
+def test_pulled_cable_loses_the_bytes_sent(lab: Lab) -> None:
     listener = Listener(lab, "n2", "/dev/term/b", 2)
     lab.unplug("n1", "term/a")
     send(lab, "n1", "/dev/term/a", "aaaa")
-    pass_by(lab)
+    flush_lines(lab)
     lab.plug("n1", "term/a")
     send(lab, "n1", "/dev/term/a", "0102")
     assert listener.heard() == "0102"
 
 
-def pass_by(lab: Lab) -> None:
+def flush_lines(lab: Lab) -> None:
     """Wait until all earlier bytes are delivered. One daemon serves all lines, so a later byte arrives after them."""
     listener = Listener(lab, "n2", "/dev/term/c", 1)
     send(lab, "n1", "/dev/term/c", "ff")
     assert listener.heard() == "ff"
 
 
-def arrived(lab: Lab, end: str) -> int:
+def count_received_bytes(lab: Lab, end: str) -> int:
     """Return the number of unread bytes at one end of a line."""
     port = os.open(os.readlink(lab.places.top / "serial" / end), os.O_RDWR | os.O_NOCTTY)
     try:
@@ -87,7 +87,7 @@ def arrived(lab: Lab, end: str) -> int:
 def test_nothing_is_kept_for_a_host_that_is_off(lab: Lab) -> None:
     lab.kill("n2")
     send(lab, "n1", "/dev/term/a", "dead")
-    until(lambda: arrived(lab, "n2.b") == 2, "the bytes at the dead host's end")
+    until(lambda: count_received_bytes(lab, "n2.b") == 2, "the bytes at the dead host's end")
     lab.boot("n2")
     lab.wait_booted("n2")
     listener = Listener(lab, "n2", "/dev/term/b", 1)
@@ -95,6 +95,6 @@ def test_nothing_is_kept_for_a_host_that_is_off(lab: Lab) -> None:
     assert listener.heard() == "07"
 
 
-def test_a_port_that_is_not_there_is_said(lab: Lab) -> None:
+def test_unplugging_an_unknown_port_is_refused(lab: Lab) -> None:
     with pytest.raises(LabError, match="node n1 has no interface 'term/b'; it has net0, net1, term/a, term/c"):
         lab.unplug("n1", "term/b")

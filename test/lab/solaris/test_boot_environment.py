@@ -29,11 +29,11 @@ def site(tmp_path: Path) -> Iterator[Site]:
         yield site
 
 
-def life(site: Site) -> str:
+def store_id(site: Site) -> str:
     return str(site.control("n2").quorum()["holders"]["n1"]["life"])
 
 
-def boots(site: Site, environment: str, instead_of: str) -> None:
+def switch_boot_environment(site: Site, environment: str, instead_of: str) -> None:
     """Imitate a boot for the coordinator: /var/sundog comes from `environment`, and /var/run/sundog is empty."""
     site.sh(
         "n1",
@@ -44,14 +44,14 @@ def boots(site: Site, environment: str, instead_of: str) -> None:
     site.until("n1 is back", lambda: site.status("n1").get("lease_s"))
 
 
-def test_a_clone_of_the_vote_file_does_not_vote_and_the_cluster_takes_the_node_in_anew(site: Site) -> None:
+def test_cloned_vote_file_does_not_vote_and_the_node_gets_a_new_store_id(site: Site) -> None:
     assert "boot environment rpool/ROOT/be1" in site.sh("n1", "sundog check --here")
-    first = life(site)
+    first = store_id(site)
     site.sh("n1", "zfs snapshot rpool/ROOT/be1@now && zfs clone -o mountpoint=none rpool/ROOT/be1@now rpool/ROOT/be2")
     site.sh("n2", "sundog group offline tcp && sundog group online tcp")
-    boots(site, "be2", instead_of="be1")
+    switch_boot_environment(site, "be2", instead_of="be1")
     assert "VOTE-COPIED" in site.sh("n1", "sundog log --local -n 50")
     assert "ledger.copied" in site.sh("n1", "ls /var/sundog")
-    site.until("n1 has a new store ID", lambda: (now := life(site)) != first and now.endswith("+"))
-    boots(site, "be1", instead_of="be2")
+    site.until("n1 has a new store ID", lambda: (now := store_id(site)) != first and now.endswith("+"))
+    switch_boot_environment(site, "be1", instead_of="be2")
     assert "VOTE-COPIED" not in site.sh("n1", "sundog log --local -n 5")

@@ -60,7 +60,7 @@ def test_an_interface_is_plumbed_given_an_address_and_unplumbed(hosts: Hosts) ->
         ("ifconfig net0 dhcp start", "ifconfig: sunlab: dhcp: not modelled in this lab"),
     ],
 )
-def test_what_cannot_be_done_is_said_and_exits_1(hosts: Hosts, line: str, text: str) -> None:
+def test_invalid_command_prints_an_error_and_exits_1(hosts: Hosts, line: str, text: str) -> None:
     assert hosts.fails("n1", line) == text
 
 

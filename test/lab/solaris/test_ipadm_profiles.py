@@ -40,7 +40,7 @@ def objects(hosts: Hosts, node: str) -> list[str]:
     return hosts.sh(node, "ipadm show-addr -p -o addrobj").splitlines()
 
 
-def shown(hosts: Hosts, node: str, name: str, fields: str) -> str:
+def show_addr(hosts: Hosts, node: str, name: str, fields: str) -> str:
     return hosts.sh(node, f"ipadm show-addr -p -o {fields} {name}")
 
 
@@ -63,11 +63,11 @@ def test_show_addr_prints_the_four_columns_and_all_six_when_asked(hosts: Hosts) 
     ]
 
 
-def test_fields_are_taken_in_any_case_and_colons_are_escaped_where_there_are_two(hosts: Hosts) -> None:
+def test_field_names_ignore_case_and_colons_are_escaped_with_several_fields(hosts: Hosts) -> None:
     hosts.sh("i1", "ipadm create-addr -t -T addrconf net0/first")
     hosts.sh("i1", "ipadm create-addr -t -T static -a fd83::7/64 net0/six")
-    assert shown(hosts, "i1", "net0/six", "AddrObj,ADDR") == "net0/six:fd83\\:\\:7/64"
-    assert shown(hosts, "i1", "net0/six", "addr") == "fd83::7/64"
+    assert show_addr(hosts, "i1", "net0/six", "AddrObj,ADDR") == "net0/six:fd83\\:\\:7/64"
+    assert show_addr(hosts, "i1", "net0/six", "addr") == "fd83::7/64"
 
 
 def test_a_bare_ipadm_is_show_addr_on_illumos_and_a_tree_on_solaris(hosts: Hosts) -> None:
@@ -98,7 +98,7 @@ def test_solaris_invents_a_name_for_an_address_on_a_bare_interface_and_prints_it
     assert hosts.sh("s1", "ipadm create-addr -t -a 10.83.0.30/24 net0") == "net0/v4a"
     hosts.sh("s1", "ipadm create-addr -t -T addrconf net0/first")
     assert hosts.sh("s1", "ipadm create-addr -a fd83::30/64 net0") == "net0/v6"
-    assert shown(hosts, "s1", "net0/v6", "state,persistent") == "ok:U--"
+    assert show_addr(hosts, "s1", "net0/v6", "state,persistent") == "ok:U--"
 
 
 def test_a_persistent_address_comes_back_with_the_host_and_a_temporary_one_does_not(hosts: Hosts) -> None:
@@ -108,8 +108,8 @@ def test_a_persistent_address_comes_back_with_the_host_and_a_temporary_one_does_
     hosts.sh("i1", "ipadm set-addrprop -p deprecated=on net0/kept")
     reboot(hosts, "i1")
     assert "net0/gone" not in objects(hosts, "i1")
-    assert shown(hosts, "i1", "net0/kept", "state,current,persistent") == "ok:U---d:U-d"
-    assert shown(hosts, "i1", "net0/low", "state,current,persistent") == "down:-----:---"
+    assert show_addr(hosts, "i1", "net0/kept", "state,current,persistent") == "ok:U---d:U-d"
+    assert show_addr(hosts, "i1", "net0/low", "state,current,persistent") == "down:-----:---"
     hosts.sh("s1", "ping -q -c 1 -W 5 10.83.0.40")
 
 
@@ -119,18 +119,18 @@ def test_a_persistent_address_taken_meanwhile_by_another_host_is_a_duplicate_aft
     hosts.sh("s1", "ipadm create-addr -t -T static -a 10.83.0.45/24 net0/both")
     hosts.lab.boot("i1")
     hosts.lab.wait_booted("i1")
-    assert shown(hosts, "i1", "net0/both", "state") == "duplicate"
+    assert show_addr(hosts, "i1", "net0/both", "state") == "duplicate"
 
 
-def test_a_disabled_address_is_known_but_not_there_until_it_is_enabled(hosts: Hosts) -> None:
+def test_disabled_address_is_listed_but_inactive_until_enabled(hosts: Hosts) -> None:
     hosts.sh("i1", "ipadm create-addr -T static -a 10.83.0.50/24 net0/web; ipadm disable-addr -t net0/web")
-    assert shown(hosts, "i1", "net0/web", "state,current,persistent,addr") == "disabled:-----:U--:10.83.0.50/24"
+    assert show_addr(hosts, "i1", "net0/web", "state,current,persistent,addr") == "disabled:-----:U--:10.83.0.50/24"
     assert "10.83.0.50" not in hosts.sh("i1", "ip address show net0")
     assert hosts.fails("i1", "ipadm up-addr net0/web") == (
         "ipadm: Could not mark the address up: Operation not supported on disabled object"
     )
     hosts.sh("i1", "ipadm enable-addr -t net0/web")
-    assert shown(hosts, "i1", "net0/web", "state") == "ok"
+    assert show_addr(hosts, "i1", "net0/web", "state") == "ok"
 
 
 def test_the_prefix_of_an_address_can_be_changed_and_shown(hosts: Hosts) -> None:
@@ -144,13 +144,13 @@ def test_the_prefix_of_an_address_can_be_changed_and_shown(hosts: Hosts) -> None
 
 def test_an_addrconf_address_is_the_link_local_one(hosts: Hosts) -> None:
     hosts.sh("i1", "ipadm create-addr -t -T addrconf net0/v6")
-    hosts.until(lambda: shown(hosts, "i1", "net0/v6", "state") == "ok", "the end of duplicate address detection")
-    assert shown(hosts, "i1", "net0/v6", "type,addr").startswith("addrconf:fe80\\:\\:")
+    hosts.until(lambda: show_addr(hosts, "i1", "net0/v6", "state") == "ok", "the end of duplicate address detection")
+    assert show_addr(hosts, "i1", "net0/v6", "type,addr").startswith("addrconf:fe80\\:\\:")
 
 
-def test_a_persistent_vnic_and_its_interface_come_back_and_go_for_good(hosts: Hosts) -> None:
+def test_persistent_vnic_and_interface_survive_a_boot_and_can_be_deleted(hosts: Hosts) -> None:
     hosts.sh("i1", "dladm create-vnic -l net0 -m 2:8:20:0:aa:1 vnic1; ipadm create-if vnic1")
-    assert shown(hosts, "i1", "", "addrobj").count("vnic1") == 0
+    assert show_addr(hosts, "i1", "", "addrobj").count("vnic1") == 0
     assert hosts.sh("i1", "ipadm show-if -p -o state,persistent vnic1") == "down:-46"
     reboot(hosts, "i1")
     assert hosts.sh("i1", "dladm show-vnic -p -o link,over,macaddress") == "vnic1:net0:2\\:8\\:20\\:0\\:aa\\:1"
@@ -180,13 +180,13 @@ def test_a_pulled_cable_shows_everywhere_outlives_a_boot_and_can_be_put_back(hos
     reboot(hosts, "i1")
     assert hosts.sh("i1", "dladm show-phys -p -o state,speed net0; dladm show-link -p -o state net0") == "down:0\ndown"
     assert hosts.sh("i1", "ipadm show-if -p -o state net0") == "failed"
-    assert shown(hosts, "i1", "net0/v4", "state") == "inaccessible"
+    assert show_addr(hosts, "i1", "net0/v4", "state") == "inaccessible"
     assert cli.main(["--lab", hosts.lab.spec.lab, "plug", "i1", "net0"]) == 0
     hosts.sh("s1", "ping -q -c 1 -W 5 10.83.0.1")
-    assert shown(hosts, "i1", "net0/v4", "state") == "ok"
+    assert show_addr(hosts, "i1", "net0/v4", "state") == "ok"
 
 
-def test_a_cable_that_is_not_there_cannot_be_pulled(hosts: Hosts) -> None:
+def test_unplugging_an_unknown_interface_is_refused(hosts: Hosts) -> None:
     with pytest.raises(LabError, match="node i1 has no interface 'net3'; it has net0"):
         hosts.lab.unplug("i1", "net3")
 
@@ -243,13 +243,13 @@ def test_a_cable_that_is_not_there_cannot_be_pulled(hosts: Hosts) -> None:
         ),
     ],
 )
-def test_what_cannot_be_done_is_said_and_exits_1(hosts: Hosts, node: str, line: str, text: str) -> None:
+def test_invalid_command_prints_an_error_and_exits_1(hosts: Hosts, node: str, line: str, text: str) -> None:
     assert hosts.fails(node, line).splitlines()[0] == f"ipadm: {text}"
-    assert shown(hosts, node, "net0/v4", "state") == "ok"
+    assert show_addr(hosts, node, "net0/v4", "state") == "ok"
 
 
 @pytest.mark.parametrize("verb", ["up-addr", "down-addr"])
-def test_a_temporary_address_cannot_be_changed_for_good(hosts: Hosts, verb: str) -> None:
+def test_temporary_address_refuses_persistent_changes(hosts: Hosts, verb: str) -> None:
     hosts.sh("i1", "ipadm create-addr -t -T static -a 10.83.0.9/24 net0/web")
     word = verb.partition("-")[0]
     assert hosts.fails("i1", f"ipadm {verb} net0/web") == (

@@ -40,11 +40,11 @@ def state(hosts: Hosts, node: str) -> str:
     return hosts.sh(node, "ipadm show-addr -p -o state net0/web")
 
 
-def learn(hosts: Hosts, kind: str) -> None:
+def ping_from_client(hosts: Hosts, kind: str) -> None:
     hosts.sh("client", f"ping -q -c 1 -W 5 {FLOATING[kind].partition('/')[0]}")
 
 
-def believed(hosts: Hosts, kind: str) -> str:
+def cached_mac(hosts: Hosts, kind: str) -> str:
     """Return the MAC address of the floating address in the client's neighbour cache."""
     words = hosts.sh("client", f"ip neighbour show {FLOATING[kind].partition('/')[0]}").split()
     return words[words.index("lladdr") + 1]
@@ -59,34 +59,32 @@ def test_a_clients_neighbour_entry_has_switched_when_create_addr_returns_after_a
     hosts: Hosts, kind: str
 ) -> None:
     create(hosts, "n1", kind)
-    learn(hosts, kind)
-    assert believed(hosts, kind) == mac(hosts, "n1")
+    ping_from_client(hosts, kind)
+    assert cached_mac(hosts, kind) == mac(hosts, "n1")
     hosts.lab.kill("n1")
     create(hosts, "n2", kind)
-    assert believed(hosts, kind) == mac(hosts, "n2")
+    assert cached_mac(hosts, kind) == mac(hosts, "n2")
     assert state(hosts, "n2") == "ok"
 
 
 @pytest.mark.parametrize("kind", ["v4", "v6"])
-def test_an_address_that_another_host_answers_for_is_a_duplicate_and_changes_nobodys_table(
-    hosts: Hosts, kind: str
-) -> None:
+def test_address_in_use_is_a_duplicate_and_changes_no_neighbour_cache(hosts: Hosts, kind: str) -> None:
     create(hosts, "n1", kind)
-    learn(hosts, kind)
+    ping_from_client(hosts, kind)
     create(hosts, "n2", kind)
     assert state(hosts, "n2") == "duplicate"
-    assert believed(hosts, kind) == mac(hosts, "n1")
+    assert cached_mac(hosts, kind) == mac(hosts, "n1")
     assert FLOATING[kind].partition("/")[0] not in hosts.sh("n2", "ip address show net0")
 
 
 @pytest.mark.parametrize("kind", ["v4", "v6"])
-def test_a_duplicate_comes_up_by_refresh_once_the_other_host_has_let_go(hosts: Hosts, kind: str) -> None:
+def test_duplicate_comes_up_by_refresh_once_the_other_host_has_released_it(hosts: Hosts, kind: str) -> None:
     create(hosts, "n1", kind)
     create(hosts, "n2", kind)
     hosts.sh("n1", "ipadm delete-addr net0/web")
     hosts.sh("n2", "ipadm refresh-addr net0/web")
     assert state(hosts, "n2") == "ok"
-    learn(hosts, kind)
+    ping_from_client(hosts, kind)
 
 
 def test_an_address_that_is_down_does_not_answer_and_answers_when_it_is_up_again(hosts: Hosts) -> None:
@@ -95,7 +93,7 @@ def test_an_address_that_is_down_does_not_answer_and_answers_when_it_is_up_again
     assert state(hosts, "n1") == "down"
     assert hosts.lab.exec("client", ["ping", "-q", "-c", "1", "-W", "1", "10.79.0.100"], check=False).returncode == 1
     hosts.sh("n1", "ipadm up-addr -t net0/web")
-    learn(hosts, "v4")
+    ping_from_client(hosts, "v4")
 
 
 def test_a_temporary_address_is_gone_after_a_boot_and_the_hosts_own_stays(hosts: Hosts) -> None:
@@ -115,7 +113,7 @@ def test_a_temporary_address_is_gone_after_a_boot_and_the_hosts_own_stays(hosts:
         ("dladm create-aggr -l net0 aggr0", "dladm: sunlab: create-aggr: not modelled in this lab"),
     ],
 )
-def test_what_cannot_be_done_is_said_and_exits_1(hosts: Hosts, line: str, text: str) -> None:
+def test_invalid_command_prints_an_error_and_exits_1(hosts: Hosts, line: str, text: str) -> None:
     assert hosts.fails("n1", line) == text
 
 
@@ -129,7 +127,7 @@ def test_a_vnic_can_be_made_given_an_address_and_removed(hosts: Hosts) -> None:
     assert hosts.sh("n1", "dladm show-link -p -o link") == "net0"
 
 
-def test_deleting_an_interface_takes_its_addresses_and_create_ip_makes_it_anew(hosts: Hosts) -> None:
+def test_deleting_an_interface_removes_its_addresses_and_create_ip_recreates_it(hosts: Hosts) -> None:
     create(hosts, "n2", "v4")
     hosts.sh("n2", "ipadm delete-ip net0")
     assert hosts.sh("n2", "ipadm show-if -p -o ifname") == "lo0"

@@ -38,7 +38,7 @@ def state(hosts: Hosts) -> str:
     return hosts.sh("n1", "ipmpstat -g -P -o state")
 
 
-def carrier(hosts: Hosts) -> str:
+def inbound_interface(hosts: Hosts) -> str:
     return hosts.sh("n1", "ipmpstat -a -P -o inbound")
 
 
@@ -46,12 +46,12 @@ def other(name: str) -> str:
     return {"net0": "net1", "net1": "net0"}[name]
 
 
-def reach(hosts: Hosts) -> None:
+def ping_from_client(hosts: Hosts) -> None:
     hosts.sh("client", "ping -q -c 1 -W 5 10.84.0.100")
 
 
 def test_a_group_shows_its_links_and_addresses(hosts: Hosts) -> None:
-    at = carrier(hosts)
+    at = inbound_interface(hosts)
     assert hosts.sh("n1", "ipmpstat -g").splitlines() == [
         "GROUP       GROUPNAME   STATE     FDT       INTERFACES",
         "ipmp0       ipmp0       ok        --        net0 net1",
@@ -72,11 +72,11 @@ def test_a_group_shows_its_links_and_addresses(hosts: Hosts) -> None:
 
 
 def test_an_address_moves_to_the_other_link_and_clients_learn_it(hosts: Hosts) -> None:
-    reach(hosts)
-    at = carrier(hosts)
+    ping_from_client(hosts)
+    at = inbound_interface(hosts)
     hosts.lab.unplug("n1", at)
-    hosts.until(lambda: carrier(hosts) == other(at), "the move")
-    reach(hosts)
+    hosts.until(lambda: inbound_interface(hosts) == other(at), "the move")
+    ping_from_client(hosts)
     assert state(hosts) == "degraded"
     assert hosts.sh("n1", "ipadm show-addr -p -o state ipmp0/web") == "ok"
     assert hosts.sh("n1", f"ipadm show-if -p -o state {at}") == "failed"
@@ -90,32 +90,32 @@ def test_a_group_without_any_link_has_failed_and_its_address_is_inaccessible_unt
     assert hosts.sh("n1", "ipadm show-addr -p -o state ipmp0/web") == "inaccessible"
     assert hosts.sh("n1", "ipadm show-if -p -o state ipmp0") == "failed"
     hosts.lab.plug("n1", "net1")
-    hosts.until(lambda: carrier(hosts) == "net1", "the move")
-    reach(hosts)
+    hosts.until(lambda: inbound_interface(hosts) == "net1", "the move")
+    ping_from_client(hosts)
 
 
-def test_a_standby_link_carries_nothing_until_it_must(hosts: Hosts) -> None:
+def test_standby_link_is_used_only_while_the_active_link_is_down(hosts: Hosts) -> None:
     hosts.sh("n1", "ipadm set-ifprop -t -p standby=on -m ip net1")
-    assert carrier(hosts) == "net0"
+    assert inbound_interface(hosts) == "net0"
     assert hosts.sh("n1", "ipmpstat -g -P -o interfaces") == "net0 (net1)"
     hosts.lab.unplug("n1", "net0")
-    hosts.until(lambda: carrier(hosts) == "net1", "the standby")
+    hosts.until(lambda: inbound_interface(hosts) == "net1", "the standby")
     hosts.lab.plug("n1", "net0")
-    hosts.until(lambda: carrier(hosts) == "net0", "the way back")
+    hosts.until(lambda: inbound_interface(hosts) == "net0", "the way back")
     hosts.sh("n1", "ipadm set-ifprop -t -p standby=off -m ip net1")
 
 
-def test_a_link_leaves_its_group_only_without_the_groups_addresses(hosts: Hosts) -> None:
-    at = carrier(hosts)
+def test_addresses_stay_in_the_group_when_a_link_is_removed(hosts: Hosts) -> None:
+    at = inbound_interface(hosts)
     assert hosts.fails("n1", "ipadm delete-ipmp ipmp0") == "ipadm: Could not delete ipmp0: IPMP group is not empty"
     assert hosts.fails("n1", f"ipadm delete-ip {at}") == f"ipadm: Could not delete {at}: Interface already in use"
     hosts.sh("n1", f"ipadm remove-ipmp -t -i {at} ipmp0")
-    assert carrier(hosts) == other(at)
-    reach(hosts)
+    assert inbound_interface(hosts) == other(at)
+    ping_from_client(hosts)
     hosts.sh("n1", f"ipadm add-ipmp -t -i {at} ipmp0")
 
 
-def test_a_floating_address_of_a_link_goes_to_its_group_and_is_the_source_of_nothing(hosts: Hosts) -> None:
+def test_floating_address_of_a_member_link_is_put_on_the_group_as_deprecated(hosts: Hosts) -> None:
     call = (
         "PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.config.fields import Cidr; from sundog.resource "
         'import floating_ip as f; from sundog.solaris.host import Host; p = f.Params(Cidr("10.84.0.101/24"), '
@@ -134,5 +134,5 @@ def test_a_persistent_group_comes_back_with_the_host(hosts: Hosts) -> None:
     hosts.lab.kill("n1")
     hosts.lab.boot("n1")
     hosts.lab.wait_booted("n1")
-    assert carrier(hosts) in ("net0", "net1")
-    reach(hosts)
+    assert inbound_interface(hosts) in ("net0", "net1")
+    ping_from_client(hosts)

@@ -42,7 +42,7 @@ def lab(hosts: Lab) -> Iterator[Lab]:
             hosts.boot(node)
         hosts.wait_booted(node)
     sh(hosts, "n1", "zpool create -f -o cachefile=none -o multihost=on tank /dev/dsk/c0t1d0s0")
-    beating(hosts, "n1")
+    wait_for_multihost_write(hosts, "n1")
     yield hosts
     for node in hosts.init_pids():
         hosts.exec(node, ["zpool", "destroy", "-f", "tank"], check=False)
@@ -63,7 +63,7 @@ def sequence(lab: Lab, node: str) -> int:
     return int(dict(line.split("=", 1) for line in text.splitlines() if "=" in line)["sequence"])
 
 
-def beating(lab: Lab, node: str) -> None:
+def wait_for_multihost_write(lab: Lab, node: str) -> None:
     first = sequence(lab, node)
     deadline = time.monotonic() + 20
     while sequence(lab, node) == first:
@@ -71,7 +71,7 @@ def beating(lab: Lab, node: str) -> None:
         time.sleep(0.02)
 
 
-def test_a_pool_that_another_host_keeps_up_is_refused_even_by_force(lab: Lab) -> None:
+def test_pool_active_on_another_host_is_refused_even_with_force(lab: Lab) -> None:
     number = lab.exec("n1", ["hostid"]).stdout.strip()
     last = "Export the pool on the other system, then run 'zpool import'.\n"
     assert fails(lab, "n2", "zpool import -o cachefile=none tank") == (
@@ -92,14 +92,14 @@ def test_a_pool_of_a_dead_host_is_refused_after_the_check_and_taken_by_force(lab
         "cannot import 'tank': pool was previously in use from another system.\nLast accessed by n1 (hostid="
     )
     sh(lab, "n2", "zpool import -f -o cachefile=none tank")
-    beating(lab, "n2")
+    wait_for_multihost_write(lab, "n2")
 
 
 def test_an_exported_pool_is_imported_without_a_check_and_its_process_is_gone(lab: Lab) -> None:
     sh(lab, "n1", "zpool export tank")
     sh(lab, "n2", "zpool import -o cachefile=none tank")
     assert sh(lab, "n2", "zpool get -H -o value multihost tank") == "on\n"
-    beating(lab, "n2")
+    wait_for_multihost_write(lab, "n2")
     deadline = time.monotonic() + 20
     while "zfs-multihost" in sh(lab, "n1", "ps -e -o args="):
         assert time.monotonic() < deadline, "its process is still there"
@@ -132,7 +132,7 @@ def test_a_host_without_an_id_may_not_import_it(lab: Lab, tmp_path: Path) -> Non
         sh(lab, "n2", "cp /var/tmp/hostid /etc/hostid")
 
 
-def test_the_process_belongs_to_no_contract(lab: Lab) -> None:
+def test_multihost_process_belongs_to_no_contract(lab: Lab) -> None:
     pid = sh(lab, "n1", "cat /var/run/multihost/tank").strip()
     group = sh(lab, "n1", f"cat /proc/{pid}/cgroup").strip().rsplit("/", 1)[-1]
     assert not group.isdigit()

@@ -55,13 +55,13 @@ def sh(lab: Lab, node: str, line: str, status: int = 0) -> str:
     return result.stdout + result.stderr
 
 
-def waits(lab: Lab, node: str, pattern: str) -> bool:
+def is_blocked_in_file_system(lab: Lab, node: str, pattern: str) -> bool:
     """Return whether a process that matches `pattern` is waiting in the kernel for a file system."""
     found = sh(lab, node, f"cat /proc/$(pgrep -f -o '{pattern}')/wchan 2>/dev/null || true")
     return "fuse" in found or "request_wait" in found
 
 
-def test_what_one_host_has_closed_the_other_sees(lab: Lab) -> None:
+def test_closed_file_is_visible_on_the_other_host(lab: Lab) -> None:
     sh(lab, "n2", MOUNT)
     for text in ("paid", "shipped"):
         sh(lab, "n1", f"printf {text} >>/far/order")
@@ -85,14 +85,14 @@ def test_files_are_made_changed_and_removed(lab: Lab) -> None:
     )
 
 
-def test_much_data_arrives_as_it_was_sent(lab: Lab) -> None:
+def test_large_file_arrives_unchanged(lab: Lab) -> None:
     sent = sh(lab, "n1", "dd if=/dev/urandom of=/far/big bs=1M count=6 2>/dev/null; md5sum </far/big")
     sh(lab, "n2", MOUNT)
     assert sh(lab, "n2", "md5sum </far/big") == sent
     sh(lab, "n1", "rm /far/big")
 
 
-def test_what_is_removed_while_open_is_there_until_it_is_closed(lab: Lab) -> None:
+def test_removed_open_file_exists_until_it_is_closed(lab: Lab) -> None:
     sh(lab, "n1", "exec 3<>/far/log; echo x >&3; rm /far/log; ls -A /far | grep -q '^[.]nfs'; echo y >&3; exec 3>&-")
     assert sh(lab, "n1", "ls -A /far") == ""
 
@@ -100,7 +100,7 @@ def test_what_is_removed_while_open_is_there_until_it_is_closed(lab: Lab) -> Non
 def test_a_hard_mount_waits_until_the_network_is_healed(lab: Lab) -> None:
     lab.cut("filer")
     with lab.popen("n1", ["sh", "-c", "echo paid >/far/order && echo done"], stdout=subprocess.PIPE) as writer:
-        until(lambda: waits(lab, "n1", "echo paid"), "the write to wait for the NAS")
+        until(lambda: is_blocked_in_file_system(lab, "n1", "echo paid"), "the write to wait for the NAS")
         lab.heal()
         assert writer.stdout is not None
         assert writer.stdout.read() == b"done\n"
@@ -112,7 +112,7 @@ def test_a_hard_mount_goes_on_after_a_power_cut_of_the_nas(lab: Lab) -> None:
     lab.kill("filer")
     assert lab.status()["nas"]["filer"]["power"] == "off"
     with lab.popen("n1", ["sh", "-c", "cat /far/order; rm /far/order"], stdout=subprocess.PIPE) as reader:
-        until(lambda: waits(lab, "n1", "^cat /far/order"), "the read to wait for the NAS")
+        until(lambda: is_blocked_in_file_system(lab, "n1", "^cat /far/order"), "the read to wait for the NAS")
         lab.boot("filer")
         assert reader.stdout is not None
         assert reader.stdout.read() == b"before\n"
@@ -132,10 +132,10 @@ def test_a_process_that_waits_can_be_killed_unless_the_mount_is_nointr(lab: Lab)
         lab.popen("n1", ["ls", "/mnt"], stderr=subprocess.DEVNULL),
     ):
         for place in ("/far", "/mnt"):
-            until(lambda place=place: waits(lab, "n1", f"^ls {place}"), "ls to wait for the NAS")  # type: ignore[misc]
+            until(lambda place=place: is_blocked_in_file_system(lab, "n1", f"^ls {place}"), "ls to wait for the NAS")  # type: ignore[misc]
         sh(lab, "n1", "pkill -9 -x ls")
         lister.wait(20)
-        assert waits(lab, "n1", "^ls /mnt")
+        assert is_blocked_in_file_system(lab, "n1", "^ls /mnt")
         lab.kill("n1")
     assert "n1" not in lab.init_pids()
 
@@ -168,7 +168,7 @@ REFUSED = [
 ]
 
 
-def test_what_cannot_be_mounted_is_said(lab: Lab) -> None:
+def test_invalid_mounts_print_errors(lab: Lab) -> None:
     assert [(command, sh(lab, "n1", command, 33)) for command, _ in REFUSED] == REFUSED
 
 
@@ -196,7 +196,7 @@ def test_down_leaves_nothing_of_a_lab_with_a_nas_that_does_not_answer() -> None:
     sh(lab, "n1", f"mkdir /far; {MOUNT}")
     lab.cut("filer")
     with lab.popen("n1", ["ls", "/far"], stderr=subprocess.DEVNULL):
-        until(lambda: waits(lab, "n1", "^ls /far"), "ls to wait for the NAS")
+        until(lambda: is_blocked_in_file_system(lab, "n1", "^ls /far"), "ls to wait for the NAS")
         lab.down()
     assert traces(name) == []
 
@@ -225,7 +225,7 @@ HAS = """cat /shop/paid /shop/db/paid /orders/paid; cut -f 1-3 /etc/dfs/sharetab
     dladm show-vnic -p -o link,macaddress; zfs get -H -o value quota tank/orders"""
 
 
-def test_a_group_of_all_that_is_mounted_and_shared_moves_and_survives_its_host(lab: Lab) -> None:
+def test_group_of_all_mount_and_share_types_survives_switchover_and_failover(lab: Lab) -> None:
     site = Site(lab, ("n1", "n2"), "shop")
     sh(
         lab,

@@ -46,14 +46,14 @@ def as_ann(lab: Lab, *words: str, node: str = "n1") -> "subprocess.CompletedProc
     return lab.exec(node, ["setpriv", "--reuid", "ann", "--regid", "10", "--clear-groups", *words], check=False)
 
 
-def rights(lab: Lab, *words: str, node: str = "n1") -> None:
+def set_rights(lab: Lab, *words: str, node: str = "n1") -> None:
     lab.exec(node, ["usermod", "-A", "", "-P", "", "ann"])
     lab.exec(node, ["usermod", *words, "ann"])
 
 
 @pytest.mark.parametrize("node", ["n1", "n2"])
 def test_the_package_s_profile_is_there_after_the_boot(lab: Lab, node: str) -> None:
-    rights(lab, "-P", "Sundog Operation", node=node)
+    set_rights(lab, "-P", "Sundog Operation", node=node)
     assert as_ann(lab, "auths", node=node).stdout == "solaris.smf.manage.sundog\n"
     assert as_ann(lab, "profiles", node=node).stdout == "Sundog Operation\nBasic Solaris User\nAll\n"
 
@@ -67,8 +67,8 @@ def test_a_new_fragment_counts_at_once_on_solaris_and_after_the_rbac_service_on_
     until(lambda: lab.exec("n1", ["usermod", "-P", "Mail", "ann"], check=False).returncode == 0, "the merge")
 
 
-def test_an_operator_restarts_his_own_instances_only(lab: Lab) -> None:
-    rights(lab, "-P", "Sundog Operation")
+def test_operator_may_restart_only_sundog_instances(lab: Lab) -> None:
+    set_rights(lab, "-P", "Sundog Operation")
     assert as_ann(lab, "svcadm", "restart", "site/sundog").returncode == 0
     assert as_ann(lab, "svcadm", "disable", "-t", "site/sundog").returncode == 0
     assert as_ann(lab, "svcadm", "enable", "-t", "site/sundog").returncode == 0
@@ -77,17 +77,17 @@ def test_an_operator_restarts_his_own_instances_only(lab: Lab) -> None:
         assert (result.returncode, result.stderr) == (1, f"svcadm: svc:/site/{name}:default: Permission denied.\n")
 
 
-def test_svccfg_takes_changes_from_whom_it_may(lab: Lab) -> None:
+def test_svccfg_accepts_changes_only_from_authorised_users(lab: Lab) -> None:
     change = ("svccfg", "-s", "site/other:default", "setprop", "general/note", "=", "astring:", "x")
-    rights(lab, "-A", "solaris.smf.manage")
+    set_rights(lab, "-A", "solaris.smf.manage")
     result = as_ann(lab, *change)
     assert (result.returncode, result.stderr) == (1, "svccfg: Permission denied.\n")
-    rights(lab, "-A", "solaris.smf.*")
+    set_rights(lab, "-A", "solaris.smf.*")
     assert as_ann(lab, *change).returncode == 0
     assert as_ann(lab, "svccfg", "-s", "site/other:default", "listprop", "general/note").returncode == 0
 
 
-def test_svcprop_keeps_protected_values(lab: Lab) -> None:
+def test_svcprop_hides_protected_values(lab: Lab) -> None:
     for words in (
         ("addpg", "secret", "application"),
         ("setprop", "secret/word", "=", "astring:", "swordfish"),
@@ -95,11 +95,11 @@ def test_svcprop_keeps_protected_values(lab: Lab) -> None:
         ("refresh",),
     ):
         lab.exec("n1", ["svccfg", "-s", "site/other:default", *words])
-    rights(lab, "-A", "solaris.smf.manage")
+    set_rights(lab, "-A", "solaris.smf.manage")
     result = as_ann(lab, "svcprop", "-p", "secret/word", "site/other")
     assert (result.returncode, result.stdout) == (1, "")
     lab.exec("n1", ["tee", "-a", "/etc/security/auth_attr"], input="solaris.a.read:::Read::\n")
-    rights(lab, "-A", "solaris.a.read")
+    set_rights(lab, "-A", "solaris.a.read")
     assert as_ann(lab, "svcprop", "-p", "secret/word", "site/other").stdout == "swordfish\n"
 
 
@@ -110,11 +110,11 @@ def test_pfexec_runs_a_command_with_the_ids_of_its_profile(lab: Lab) -> None:
         input="Web:solaris:cmd:::/usr/bin/id:uid=0\nWeb:solaris:cmd:::/usr/bin/ls:privs=all\n",
     )
     lab.exec("n1", ["tee", "-a", "/etc/security/prof_attr"], input="Web:::d:auths=a.b\n")
-    rights(lab, "-P", "Web")
+    set_rights(lab, "-P", "Web")
     assert as_ann(lab, "pfexec", "id", "-u").stdout == "0\n"
     assert as_ann(lab, "id", "-u").stdout != "0\n"
     assert as_ann(lab, "pfexec", "sh", "-c", "test $(/usr/bin/id -u) != 0 || exit 3; exit 7").returncode == 7
     assert "not modelled in this lab" in as_ann(lab, "pfexec", "ls").stderr
     assert "          /usr/bin/id                uid=0\n" in as_ann(lab, "profiles", "-l").stdout
-    rights(lab, "-P", "Stop")
+    set_rights(lab, "-P", "Stop")
     assert as_ann(lab, "pfexec", "id").returncode == 1

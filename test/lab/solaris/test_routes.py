@@ -45,7 +45,7 @@ def test_a_persistent_route_is_there_after_a_boot_and_a_plain_one_is_not(hosts: 
     assert hosts.sh("n1", "route -p show") == "No persistent routes are defined"
 
 
-def test_a_route_that_is_there_or_is_not_is_said(hosts: Hosts) -> None:
+def test_route_reports_missing_routes_and_unreachable_gateways(hosts: Hosts) -> None:
     assert hosts.fails("n1", "route delete default 10.87.0.200") == (
         "delete net default: gateway 10.87.0.200: not in table"
     )
@@ -55,7 +55,7 @@ def test_a_route_that_is_there_or_is_not_is_said(hosts: Hosts) -> None:
     assert hosts.fails("n1", "route get 192.0.2.1") == "192.0.2.1: not in table"
 
 
-def test_ping_says_alive_or_no_answer_and_arp_names_the_neighbour(hosts: Hosts) -> None:
+def test_ping_reports_reachability_and_arp_shows_the_neighbour(hosts: Hosts) -> None:
     assert hosts.sh("n1", "ping 10.87.0.200") == "10.87.0.200 is alive"
     assert hosts.lab.exec("n1", ["ping", "10.87.0.77", "1"], check=False).stdout == "no answer from 10.87.0.77\n"
     assert hosts.sh("n1", "arp 10.87.0.200") == "10.87.0.200 (10.87.0.200) at 2:8:20:0:1:0"
@@ -64,7 +64,7 @@ def test_ping_says_alive_or_no_answer_and_arp_names_the_neighbour(hosts: Hosts) 
     assert (result.returncode, result.stdout) == (1, "10.87.0.99 (10.87.0.99) -- no entry\n")
 
 
-def test_a_pulled_cable_is_told_by_route_monitor(hosts: Hosts) -> None:
+def test_route_monitor_reports_a_pulled_cable(hosts: Hosts) -> None:
     monitor = hosts.lab.popen("n1", ["route", "-n", "monitor"], stdout=subprocess.PIPE)
     assert monitor.stdout is not None
     try:

@@ -10,7 +10,7 @@ from typing import Iterator
 
 import pytest
 
-from lab.smf_host import DAEMON, DOCTYPE, LIBRARY, Host, Said, duration, method, needs, sundog
+from lab.smf_host import DAEMON, DOCTYPE, LIBRARY, CommandResult, Host, duration, method, needs, sundog
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(60)]
 
@@ -76,8 +76,8 @@ def test_svcs_sorts_by_the_columns_given(host: Host) -> None:
     assert names == sorted(names, reverse=True)
 
 
-def test_svcs_says_so_when_nothing_matches_and_still_prints_the_header(host: Host) -> None:
-    assert host.run("svcs", "ghost") == Said(
+def test_svcs_reports_an_unmatched_pattern_and_still_prints_the_header(host: Host) -> None:
+    assert host.run("svcs", "ghost") == CommandResult(
         1, "STATE          STIME    FMRI\n", "svcs: Pattern 'ghost' doesn't match any instances\n"
     )
     assert host.run("svcs", "-o", "bogus").err == 'svcs: Unknown column "bogus".\n'
@@ -96,7 +96,7 @@ def test_svcs_l_shows_an_instance_in_full(host: Host) -> None:
     assert "\n\nfmri  " in host.do("svcs", "-l", "up", "tied")
 
 
-def test_svcs_l_says_when_enabled_is_temporary(host: Host) -> None:
+def test_svcs_l_shows_when_enabled_is_temporary(host: Host) -> None:
     host.do("svcadm", "enable", "-t", "off")
     assert "\nenabled      true (temporary)\n" in host.do("svcs", "-l", "off")
     host.do("svcadm", "disable", "off")
@@ -114,12 +114,14 @@ def test_svcs_x_explains_maintenance_and_its_impact(host: Host) -> None:
     ]
 
 
-def test_svcs_x_of_what_runs_has_no_impact(host: Host) -> None:
+def test_svcs_x_shows_no_impact_for_an_online_service(host: Host) -> None:
     assert host.do("svcs", "-x", "up").splitlines()[-1] == "Impact: None."
 
 
-def test_svcadm_refuses_what_it_does_not_know(host: Host) -> None:
-    assert host.run("svcadm", "enable", "ghost") == Said(1, "", "svcadm: Pattern 'ghost' doesn't match any instances\n")
+def test_svcadm_refuses_unknown_instances_and_invalid_usage(host: Host) -> None:
+    assert host.run("svcadm", "enable", "ghost") == CommandResult(
+        1, "", "svcadm: Pattern 'ghost' doesn't match any instances\n"
+    )
     assert host.run("svcadm", "clear", "up").err == (
         'svcadm: Instance "svc:/site/up:default" is not in a maintenance or degraded state.\n'
     )
@@ -146,13 +148,13 @@ def test_svcadm_t_writes_the_override_and_a_plain_disable_erases_it(host: Host) 
     assert host.run("svcprop", "-q", "-p", "general_ovr/enabled", "off").status == 1
 
 
-def test_svcadm_v_says_what_it_did(host: Host) -> None:
+def test_svcadm_v_prints_its_actions(host: Host) -> None:
     assert host.do("svcadm", "-v", "disable", "-t", "off") == "svc:/site/off:default temporarily disabled.\n"
     assert host.do("svcadm", "-v", "refresh", "off") == "Action refresh set for svc:/site/off:default.\n"
     host.do("svcadm", "disable", "off")
 
 
-def test_svcadm_is_for_root(host: Host) -> None:
+def test_svcadm_refuses_an_unprivileged_user(host: Host) -> None:
     os.chmod(host.home / "run", 0o755)
     script = (
         f"import sys; sys.path.insert(0, {str(LIBRARY)!r}); from sunlab.smf.client import call; import posix; "
@@ -181,14 +183,14 @@ def test_svcprop_prints_values_types_and_full_names(host: Host) -> None:
     assert host.do("svcprop", "-p", "sundog", "up") == "sundog/name astring a\\ b\n"
 
 
-def test_svcprop_says_what_is_absent(host: Host) -> None:
-    assert host.run("svcprop", "-p", "ghost", "up") == Said(
+def test_svcprop_reports_missing_properties(host: Host) -> None:
+    assert host.run("svcprop", "-p", "ghost", "up") == CommandResult(
         1, "", "svcprop: Couldn't find property group `ghost' for instance `svc:/site/up:default'.\n"
     )
     assert host.run("svcprop", "-p", "sundog/ghost", "up").err == (
         "svcprop: Couldn't find property `sundog/ghost' for instance `svc:/site/up:default'.\n"
     )
-    assert host.run("svcprop", "-qp", "ghost", "up") == Said(1, "", "")
+    assert host.run("svcprop", "-qp", "ghost", "up") == CommandResult(1, "", "")
     assert host.run("svcprop", "ghost").err == "svcprop: Pattern 'ghost' doesn't match any entities\n"
     assert host.run("svcprop", "-Cc", "up").status == 2
 
@@ -203,21 +205,21 @@ def test_svcprop_reads_the_running_snapshot_until_a_refresh(host: Host) -> None:
 
 
 def test_svcprop_w_answers_when_the_group_is_next_written(host: Host) -> None:
-    assert host.run("svcprop", "-w", "-p", "ghost", "off") == Said(1, "", "svcprop: Not found.\n")
+    assert host.run("svcprop", "-w", "-p", "ghost", "off") == CommandResult(1, "", "svcprop: Not found.\n")
     host.do("svcadm", "enable", "-t", "off")
     with ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(host.run, "svcprop", "-w", "-p", "general_ovr/enabled", "off")
         while not waiting.done():
             host.do("svcadm", "enable", "-t", "off")
-        assert waiting.result() == Said(0, "true\n", "")
+        assert waiting.result() == CommandResult(0, "true\n", "")
     host.do("svcadm", "disable", "off")
     assert host.run("svcprop", "-w", "off").err == "svcprop: Cannot wait for an instance.\n"
 
 
-def test_svcadm_s_ends_with_what_became_of_the_instance(host: Host) -> None:
+def test_svcadm_s_exit_status_reflects_the_final_state(host: Host) -> None:
     """`svcadm -s` makes this request every 3 s, and repeats it while the status is -1."""
 
-    def became(wanted: str, name: str) -> Said:
+    def became(wanted: str, name: str) -> CommandResult:
         asked = (host.run("svcadm-synch", wanted, name) for _ in range(1000))
         return next(output for output in asked if output.status != -1)
 
@@ -225,9 +227,11 @@ def test_svcadm_s_ends_with_what_became_of_the_instance(host: Host) -> None:
     host.until_state("off", "disabled")
     host.manifest("needy", needs("off") + DAEMON)
     host.do("svccfg", "import", str(host.home / "manifest/needy.xml"))
-    assert became("enable", "bad") == Said(3, "", 'svcadm: Instance "svc:/site/bad:default" is in maintenance state.\n')
+    assert became("enable", "bad") == CommandResult(
+        3, "", 'svcadm: Instance "svc:/site/bad:default" is in maintenance state.\n'
+    )
     unsatisfied = 'svcadm: Instance "svc:/site/needy:default" has unsatisfied dependencies.\n'
-    assert became("enable", "needy") == Said(4, "", unsatisfied)
+    assert became("enable", "needy") == CommandResult(4, "", unsatisfied)
     assert became("enable", "off").err.endswith("has been disabled by another entity.\n")
     assert [became(*a).status for a in (("enable", "up"), ("disable", "off"), ("disable", "up"))] == [0, 0, 3]
 

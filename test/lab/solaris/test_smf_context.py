@@ -32,7 +32,7 @@ def context(credential: str = "", folder: str = "", environment: str = "") -> st
     )
 
 
-def told(inside: str) -> str:
+def context_printing_service(inside: str) -> str:
     """Return a transient service whose start method prints its directory, IDs and environment."""
     return method("start", "sh -c 'pwd; id -u; id -g; id -G; env'", inside=inside) + WAIT + duration("transient")
 
@@ -49,8 +49,8 @@ def told(inside: str) -> str:
         (context("user='daemon' privileges='basic,net_privaddr'"), "/usr/sbin", ["1", "1"]),
     ],
 )
-def test_a_method_has_the_folder_and_ids_of_its_context(host: Host, inside: str, folder: str, ids: object) -> None:
-    host.manifest("a", told(inside))
+def test_method_has_the_directory_and_ids_of_its_context(host: Host, inside: str, folder: str, ids: object) -> None:
+    host.manifest("a", context_printing_service(inside))
     host.boot()
     if ids is None:  # the user's home does not exist, so chdir(2) fails, which gives status 96
         host.until_state("a", "maintenance")
@@ -73,7 +73,7 @@ def test_a_method_has_the_folder_and_ids_of_its_context(host: Host, inside: str,
     ],
 )
 def test_an_unknown_credential_is_maintenance_at_once(host: Host, credential: str) -> None:
-    host.manifest("a", told(context(credential)))
+    host.manifest("a", context_printing_service(context(credential)))
     host.boot().until_state("a", "maintenance")
     assert host.do("svcprop", "-p", "restarter/auxiliary_state", "site/a") == "method_failed\n"
     assert "Could not interpret" in host.log("a") and "Executing" not in host.log("a")
@@ -89,7 +89,8 @@ def test_a_methods_own_environment_replaces_the_instances_and_smf_names_are_drop
 
     host.manifest(
         "a",
-        context(environment=variables(ONE="1", TWO="2")) + told(context(environment=variables(TWO="3", SMF_FMRI="x"))),
+        context(environment=variables(ONE="1", TWO="2"))
+        + context_printing_service(context(environment=variables(TWO="3", SMF_FMRI="x"))),
     )
     host.boot().until_state("a", "online")
     lines = host.log("a").splitlines()
@@ -117,7 +118,7 @@ def test_a_blank_method_runs_nothing_and_succeeds(host: Host) -> None:
     host.boot().until_state("a", "online")
 
 
-def test_numbers_that_are_none_count_as_absent(host: Host) -> None:
+def test_non_numeric_failure_limits_are_ignored(host: Host) -> None:
     host.manifest("a", DAEMON)
     host.boot().until_state("a", "online")
     for line in (
@@ -143,7 +144,7 @@ def test_a_stop_that_runs_nothing_leaves_the_processes_alone(host: Host, stop: s
     assert host.do("svcs", "-Ho", "ctid", "a").strip() == "-"
 
 
-def test_the_restarter_group_tells_of_the_start_method(host: Host) -> None:
+def test_restarter_property_group_describes_the_start_method(host: Host) -> None:
     host.manifest("a", DAEMON)
     host.manifest("t", method("start", "sleep 1000", timeout_s=60) + WAIT + duration("transient"))
     host.boot().until_state("a", "online")

@@ -45,7 +45,7 @@ def test_a_service_whose_last_process_exits_by_itself_is_restarted_without_an_er
     assert "Stopping" not in host.log("d")
 
 
-def test_the_last_death_of_a_stop_is_no_fault_of_the_start_that_follows(host: Host) -> None:
+def test_last_process_exit_of_a_stop_is_not_a_fault_of_the_next_start(host: Host) -> None:
     """Several processes take a while to exit, so the contract becomes empty after the stop method has returned."""
     host.manifest(
         "a",
@@ -69,7 +69,7 @@ def test_a_worker_that_exits_while_others_live_is_no_event(host: Host) -> None:
     assert host.state("a") == "online" and "Stopping" not in host.log("a")
 
 
-def test_a_daemon_that_ignores_sigterm_is_killed_at_the_stop_time_out_and_ends_in_maintenance(host: Host) -> None:
+def test_daemon_that_ignores_sigterm_is_killed_at_the_stop_timeout_and_enters_maintenance(host: Host) -> None:
     stubborn = f"sh -c 'trap \"\" TERM; : > {host.home}/up; while :; do sleep 1000; done' &"
     host.manifest("a", method("start", stubborn) + method("stop", ":kill", 1))
     host.boot().until_state("a", "online")
@@ -88,7 +88,7 @@ def test_a_start_that_times_out_three_times_is_maintenance_and_leaves_nothing_al
     host.until(lambda: not [c for c in host.contracts.iterdir() if c.is_dir()], "the contracts to be gone")
 
 
-def test_a_failing_start_runs_three_times_and_svcs_says_why(host: Host) -> None:
+def test_failing_start_runs_three_times_and_svcs_shows_the_reason(host: Host) -> None:
     host.manifest("a", method("start", "sh -c 'exit 7'") + method("stop", ":kill"))
     host.boot().until_state("a", "maintenance")
     assert host.log("a").count('Method "start" exited with status 7.') == 3
@@ -104,7 +104,7 @@ def test_a_start_that_is_not_configured_goes_to_maintenance_at_once(host: Host) 
     assert host.log("a").count("Executing") == 1
 
 
-def test_a_command_that_is_not_there_fails_like_a_shell_says(host: Host) -> None:
+def test_missing_command_exits_with_status_127(host: Host) -> None:
     host.manifest("a", method("start", "/nowhere/daemon") + method("stop", ":kill"))
     host.boot().until_state("a", "maintenance")
     assert 'Method "start" exited with status 127.' in host.log("a")
@@ -153,7 +153,7 @@ def test_methods_run_at_the_root_in_the_smf_environment(host: Host) -> None:
     assert log.splitlines()[-2] == "/"
 
 
-def test_a_method_context_changes_user_environment_and_folder(host: Host) -> None:
+def test_method_context_sets_user_environment_and_directory(host: Host) -> None:
     context = (
         "<method_context working_directory='/tmp'><method_credential user='nobody' group='nogroup'/>"
         "<method_environment><envvar name='COLOUR' value='blue'/></method_environment></method_context>"
@@ -269,7 +269,7 @@ def test_a_kill_by_the_administrator_of_a_stopped_contract_is_no_new_event(host:
     assert "outside the service" not in host.log("a")
 
 
-def test_what_a_failed_start_leaves_running_is_told_by_ctstat(host: Host, capfd: pytest.CaptureFixture[str]) -> None:
+def test_ctstat_shows_the_processes_left_by_a_failed_start(host: Host, capfd: pytest.CaptureFixture[str]) -> None:
     host.manifest("a", method("start", "sh -c 'sleep 1000 & exit 95'"))
     host.boot().until_state("a", "maintenance")
     host.do("svcadm", "disable", "a")

@@ -127,7 +127,7 @@ def test_a_zone_waits_for_what_its_smf_dependency_names(node: Node) -> None:
     node.reaches("online")
 
 
-def test_a_restarter_that_is_killed_finds_everything_as_it_was(node: Node) -> None:
+def test_killed_restarter_recovers_the_state_of_its_zones(node: Node) -> None:
     node.sh("zoneadm -z one boot")
     node.reaches("online")
     before = node.sh("cat /var/run/zones/.svc.zones.pid")
@@ -144,7 +144,7 @@ def test_a_restarter_that_is_killed_finds_everything_as_it_was(node: Node) -> No
     node.reaches("disabled")
 
 
-def test_the_restarter_autoboots_zones_at_its_start_and_brings_them_down_at_its_end_when_nobody_answers_for_them(
+def test_restarter_autoboots_zones_when_it_starts_and_halts_them_when_it_stops(
     node: Node,
 ) -> None:
     node.sh("zonecfg -z one set autoboot=true; svcadm restart zones")

@@ -42,7 +42,7 @@ def sh(lab: Lab, node: str, line: str, status: int = 0) -> str:
     return result.stdout + result.stderr
 
 
-def loops(lab: Lab) -> list[str]:
+def loop_devices(lab: Lab) -> list[str]:
     """Return the names of this lab's loop devices. Source: linux/loop.h, LOOP_GET_STATUS64."""
     names = []
     for device in Path("/dev").glob("loop[0-9]*"):
@@ -71,7 +71,7 @@ def test_a_new_ufs_is_mounted_shown_and_unmounted(lab: Lab) -> None:
     assert sh(lab, "n2", "cat /u/order") == "paid"
 
 
-def test_a_logging_ufs_survives_a_power_cut_with_what_was_synced(lab: Lab) -> None:
+def test_logging_ufs_keeps_synced_data_after_a_power_cut(lab: Lab) -> None:
     sh(lab, "n1", f"mount -F ufs {DSK} /u")
     write_fsynced(lab, "n1", "/u/order", "paid")
     lab.kill("n1")
@@ -80,7 +80,7 @@ def test_a_logging_ufs_survives_a_power_cut_with_what_was_synced(lab: Lab) -> No
     assert sh(lab, "n2", "cat /u/order") == "paid"
 
 
-def test_without_a_log_a_power_cut_leaves_what_mount_refuses_until_fsck(lab: Lab) -> None:
+def test_without_logging_mount_is_refused_after_a_power_cut_until_fsck(lab: Lab) -> None:
     sh(lab, "n1", f"mount -F ufs -o nologging {DSK} /u")
     assert "logging" not in sh(lab, "n1", "mount -p | grep ' /u '")
     write_fsynced(lab, "n1", "/u/order", "paid")
@@ -99,7 +99,7 @@ def test_without_a_log_a_power_cut_leaves_what_mount_refuses_until_fsck(lab: Lab
     assert sh(lab, "n2", "cat /u/order") == "paid"
 
 
-def test_what_was_not_synced_does_not_get_to_the_disk_after_the_power_cut(lab: Lab) -> None:
+def test_unsynced_data_does_not_reach_the_disk_after_a_power_cut(lab: Lab) -> None:
     sh(lab, "n1", f"mount -F ufs {DSK} /u")
     image = lab.places.disks / "c0t1d0s0"
     with lab.popen("n1", ["sh", "-c", "while :; do echo x >>/u/log; done"], stderr=subprocess.DEVNULL):
@@ -111,7 +111,7 @@ def test_what_was_not_synced_does_not_get_to_the_disk_after_the_power_cut(lab: L
 
 
 @pytest.mark.parametrize("command", ["reboot", "uadmin 2 1"])
-def test_an_orderly_end_unmounts_it(lab: Lab, command: str) -> None:
+def test_clean_shutdown_unmounts_the_file_system(lab: Lab, command: str) -> None:
     sh(lab, "n1", f"mount -F ufs -o nologging {DSK} /u; echo paid >/u/order")
     before = lab.init_pids()["n1"]
     lab.exec("n1", ["sh", "-c", command], check=False)
@@ -121,7 +121,7 @@ def test_an_orderly_end_unmounts_it(lab: Lab, command: str) -> None:
     assert sh(lab, "n1", "cat /u/order") == "paid\n"
 
 
-def test_a_mounted_file_system_is_not_checked_and_not_made_anew(lab: Lab) -> None:
+def test_fsck_and_newfs_refuse_a_mounted_file_system(lab: Lab) -> None:
     sh(lab, "n1", f"mount -F ufs {DSK} /u")
     assert f"{DSK} IS CURRENTLY MOUNTED READ/WRITE." in sh(lab, "n1", f"fsck -F ufs -n {RDSK}", 33)
     assert "already mounted" in sh(lab, "n1", f"fsck -F ufs -m {RDSK}", 33)
@@ -129,7 +129,7 @@ def test_a_mounted_file_system_is_not_checked_and_not_made_anew(lab: Lab) -> Non
     assert sh(lab, "n1", f"mount -F ufs {DSK} /mnt", 32) == f"mount: {DSK} is already mounted or /mnt is busy\n"
 
 
-def test_a_damaged_file_system_is_told_and_mended(lab: Lab) -> None:
+def test_fsck_reports_and_repairs_damage(lab: Lab) -> None:
     sh(lab, "n1", f"mount -F ufs {DSK} /u; mkdir /u/d; echo x >/u/d/f; umount /u")
     sh(lab, "n1", f"debugfs -w -R 'clri /d' {RDSK}")
     assert "FILE SYSTEM IS BAD" in sh(lab, "n1", f"fsck -F ufs -n {RDSK}", 36)
@@ -138,7 +138,7 @@ def test_a_damaged_file_system_is_told_and_mended(lab: Lab) -> None:
     sh(lab, "n1", f"fsck -F ufs -n {RDSK}")
 
 
-def test_what_is_no_ufs_is_refused(lab: Lab) -> None:
+def test_device_without_ufs_is_refused(lab: Lab) -> None:
     other = "/dev/rdsk/c0t2d0s0"
     assert sh(lab, "n1", "mount -F ufs /dev/dsk/c0t2d0s0 /u", 32) == "mount: /dev/dsk/c0t2d0s0 is not this fstype\n"
     assert "BAD SUPERBLOCK AT BLOCK 16: MAGIC NUMBER WRONG" in sh(lab, "n1", f"fsck -F ufs -y {other}", 39)
@@ -146,7 +146,7 @@ def test_what_is_no_ufs_is_refused(lab: Lab) -> None:
     assert sh(lab, "n1", f"mount -F ufs {RDSK} /u", 32) == f"mount: {RDSK} not a block device\n"
 
 
-def test_a_busy_mount_is_kept_and_a_forced_one_goes(lab: Lab) -> None:
+def test_busy_file_system_is_unmounted_only_with_force(lab: Lab) -> None:
     sh(lab, "n1", f"mount -F ufs {DSK} /u")
     with lab.popen(
         "n1",
@@ -165,7 +165,7 @@ def test_a_busy_mount_is_kept_and_a_forced_one_goes(lab: Lab) -> None:
     sh(lab, "n2", f"mount -F ufs {DSK} /u")
 
 
-def test_vfstab_fills_in_what_is_not_said_and_mounts_at_boot(lab: Lab) -> None:
+def test_vfstab_supplies_missing_arguments_and_mounts_at_boot(lab: Lab) -> None:
     line = f"{DSK} {RDSK} /u ufs 2 yes nologging"
     sh(lab, "n1", f"cp /etc/vfstab /etc/vfstab.kept; echo '{line}' >>/etc/vfstab; mount /u; touch /u/there; sync")
     lab.kill("n1")
@@ -193,7 +193,7 @@ def test_a_ufs_whose_disk_hangs_dies_with_its_host(lab: Lab) -> None:
     ):
         until(lambda: waits(lab), "dd to wait for the disk")
         lab.kill("n1")
-    until(lambda: loops(lab) == [], "the kernel to have unmounted it")
+    until(lambda: loop_devices(lab) == [], "the kernel to have unmounted it")
     sh(lab, "n2", f"mount -F ufs {DSK} /u")
 
 
@@ -202,12 +202,12 @@ def test_no_loop_device_outlives_its_mount_its_host_or_its_lab() -> None:
     try:
         for node, disk in (("n1", "c0t1d0s0"), ("n2", "c0t2d0s0")):
             sh(lab, node, f"newfs /dev/rdsk/{disk}; mkdir /u; mount -F ufs /dev/dsk/{disk} /u")
-        assert loops(lab) == [f"{lab.spec.lab}:c0t1d0s0", f"{lab.spec.lab}:c0t2d0s0"]
+        assert loop_devices(lab) == [f"{lab.spec.lab}:c0t1d0s0", f"{lab.spec.lab}:c0t2d0s0"]
         lab.kill("n1")
-        until(lambda: len(loops(lab)) == 1, "the loop device of n1 to go")
+        until(lambda: len(loop_devices(lab)) == 1, "the loop device of n1 to go")
         sh(lab, "n2", "umount /u")
-        until(lambda: loops(lab) == [], "the loop device of n2 to go")
+        until(lambda: loop_devices(lab) == [], "the loop device of n2 to go")
         sh(lab, "n2", "mount -F ufs /dev/dsk/c0t2d0s0 /u")
     finally:
         lab.down()
-    until(lambda: loops(lab) == [], "the loop devices of the lab to go")
+    until(lambda: loop_devices(lab) == [], "the loop devices of the lab to go")

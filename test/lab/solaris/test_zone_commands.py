@@ -73,7 +73,7 @@ def test_a_zone_that_is_ready_is_neither_rebooted_nor_entered_nor_detached(hosts
     )
 
 
-def test_a_pool_is_busy_while_a_zone_runs_on_it_and_a_zone_whose_daemon_does_not_tidy_up_is_down(hosts: Hosts) -> None:
+def test_running_zone_keeps_its_pool_busy_and_is_down_while_zoneadmd_is_stopped(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web boot")
     mounted = hosts.sh("n1", "zfs mount")
     assert hosts.fails("n1", "zpool export tank") == (
@@ -90,7 +90,7 @@ def test_a_pool_is_busy_while_a_zone_runs_on_it_and_a_zone_whose_daemon_does_not
     hosts.until(lambda: state(hosts, "web") == "installed", "its daemon")
 
 
-def test_a_zone_with_a_process_that_is_not_gone_stays_shutting_down(hosts: Hosts) -> None:
+def test_zone_with_an_unreaped_process_stays_shutting_down(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web boot")
     inside = hosts.lab.popen("n1", ["zlogin", "-S", "web", "echo there; sleep 1000"], stdout=subprocess.PIPE)
     assert inside.stdout is not None
@@ -151,7 +151,7 @@ def test_a_zone_is_not_detached_while_something_is_mounted_below_it(hosts: Hosts
     assert state(hosts, "web") == "installed"
 
 
-def test_attach_n_wants_what_detach_n_says(hosts: Hosts) -> None:
+def test_attach_n_requires_the_manifest_of_detach_n(hosts: Hosts) -> None:
     assert hosts.fails("n1", "zoneadm -z web attach -n /etc/passwd").endswith("/etc/passwd is not an XML file")
 
 
@@ -171,7 +171,7 @@ def test_a_zone_is_cloned_moved_and_uninstalled(hosts: Hosts) -> None:
 # --- zlogin
 
 
-def test_zlogin_runs_a_command_as_it_is_told_and_a_session_is_left_by_a_tilde_and_a_full_stop(hosts: Hosts) -> None:
+def test_zlogin_runs_commands_and_tilde_dot_ends_a_session(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web boot")
     assert (
         hosts.sh("n1", "zlogin -l nobody web 'id -un' 2>&1 || true").count("not available")
@@ -212,7 +212,7 @@ def test_the_console_of_a_zone_asks_for_a_login_and_shows_what_zoneadmd_does(hos
     assert user.end() == 0
 
 
-def test_zonecfg_talks_with_whoever_is_at_a_terminal(hosts: Hosts) -> None:
+def test_zonecfg_is_interactive_on_a_terminal(hosts: Hosts) -> None:
     user = Terminal(hosts.lab, "zonecfg", "-z", "talk")
     user.until("talk: No such zone configured\r\nUse 'create' to begin configuring a new zone.\r\nzonecfg:talk> ")
     for line, answer in (
@@ -282,9 +282,7 @@ def mac(text: str) -> str:
 
 
 @pytest.mark.parametrize("brand, process", [("lx", "init"), ("bhyve", "bhyve")])
-def test_a_guest_has_the_life_of_a_zone_with_a_process_in_place_of_the_guest(
-    hosts: Hosts, brand: str, process: str
-) -> None:
+def test_lx_and_bhyve_zones_run_a_placeholder_process(hosts: Hosts, brand: str, process: str) -> None:
     hosts.sh("n1", f"zonecfg -z guest 'create -b; set brand={brand}; set zonepath=/tank/guest'")
     hosts.sh("n1", "zoneadm -z guest install && zoneadm -z guest boot")
     assert hosts.sh("n1", "zlogin -S guest 'ps -p 1 -o args='").startswith(process)

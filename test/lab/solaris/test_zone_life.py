@@ -61,7 +61,7 @@ def hosts(built: Hosts) -> Hosts:
     return built
 
 
-def test_a_zone_on_a_shared_pool_runs_on_the_other_host_after_a_power_cut_with_all_that_it_had(hosts: Hosts) -> None:
+def test_zone_on_a_shared_pool_boots_on_the_other_host_with_its_data_after_a_power_cut(hosts: Hosts) -> None:
     hosts.boot_zone("n1")
     hosts.lab.exec("n1", ["tee", "/shop/web1/root/opt/write.py"], input=WRITE)
     hosts.sh("n1", "zlogin web1 '/usr/bin/python3 -IS /opt/write.py'")
@@ -118,7 +118,7 @@ def test_halting_kills_what_runs_in_the_zone_and_leaves_no_trace_of_it_or_its_ad
     assert hosts.lab.exec("n1", ["pgrep", "-x", "sleep"], check=False).stdout == ""
 
 
-def test_a_zone_has_its_own_process_tree_and_sees_neither_the_hosts_disks_nor_can_it_change_its_programs(
+def test_zone_has_its_own_process_tree_no_host_disks_and_read_only_programs(
     hosts: Hosts,
 ) -> None:
     hosts.boot_zone("n1")
@@ -162,7 +162,7 @@ def test_a_zone_that_reboots_itself_comes_back_under_a_new_id_and_one_that_halts
     hosts.boot_zone("n1")
 
 
-def test_the_zones_daemon_is_not_in_the_contract_of_whoever_booted_it_and_a_halt_does_without_it(hosts: Hosts) -> None:
+def test_zoneadmd_is_outside_the_callers_contract_and_halt_works_without_it(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web1 boot")
     daemon = hosts.sh("n1", "cat /var/run/zones/web1").split()[2]
     assert hosts.sh("n1", f"cat /proc/{daemon}/cgroup").endswith("/zoneadmd")
@@ -212,11 +212,11 @@ REFUSED = [
 ]
 
 
-def test_a_host_that_only_knows_the_zone_refuses_in_solaris_words(hosts: Hosts) -> None:
+def test_commands_on_a_configured_zone_fail_with_solaris_messages(hosts: Hosts) -> None:
     assert [(line, hosts.fails("n2", line)) for line, _ in REFUSED] == REFUSED
 
 
-def test_a_running_zone_is_not_changed_under_its_feet_and_what_is_done_already_is_no_error(hosts: Hosts) -> None:
+def test_running_zone_refuses_changes_and_repeated_boot_or_halt_is_no_error(hosts: Hosts) -> None:
     assert hosts.lab.exec("n1", ["zoneadm", "-z", "web1", "halt"]).stderr == "zone 'web1': zone is already halted\n"
     hosts.sh("n1", "zoneadm -z web1 boot")
     assert hosts.lab.exec("n1", ["zoneadm", "-z", "web1", "boot"]).stderr == "zone 'web1': zone is already booted\n"

@@ -13,7 +13,7 @@ NET = 94
 ENDS_WITHIN_S = 5 * RESTARTS_WITHIN_S
 
 
-class Served(Site):
+class NoResetSite(Site):
     """A cluster in which no host may be reset. `inits` records the init processes for comparison."""
 
     def begin(self) -> None:
@@ -56,8 +56,8 @@ class Served(Site):
         return [node for node in self.nodes if f"10.{NET}.0.100" in self.sh(node, "ipadm show-addr")]
 
 
-def up(file: Path, nodes: tuple[str, ...]) -> Iterator[Served]:
+def boot_site(file: Path, nodes: tuple[str, ...]) -> Iterator[NoResetSite]:
     with Lab.up(file) as lab:
         for node in nodes:
             lab.wait_booted(node, 60)
-        yield Served(lab, nodes)
+        yield NoResetSite(lab, nodes)

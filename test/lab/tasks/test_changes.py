@@ -14,7 +14,7 @@ NODES = ("n1", "n2")
 SERVER = "svcs -H -o ctid svc:/system/sundog/resource/exec:web,server"
 
 
-def test_a_day_of_changes(tmp_path):
+def test_documented_change_and_preview_commands_work(tmp_path):
     file = layout(
         tmp_path,
         "chg",

@@ -35,7 +35,7 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, 
     yield top, top / "env"
 
 
-def test_every_file_of_the_library_the_lab_and_the_demo_is_there(installed: tuple[Path, Path]) -> None:
+def test_every_file_of_the_library_the_lab_and_the_demo_is_installed(installed: tuple[Path, Path]) -> None:
     top, env = installed
     site = next(env.glob("lib/python3*/site-packages"))
     run("sh", "-c", f"git -C '{TOP}' archive HEAD lib | tar x", cwd=top)

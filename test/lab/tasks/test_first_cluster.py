@@ -53,7 +53,7 @@ def lab() -> Iterator[Lab]:
         yield found
 
 
-def test_what_the_page_has_typed_makes_a_cluster_and_prints_what_it_says(lab: Lab) -> None:
+def test_commands_of_the_page_build_a_cluster_and_print_the_documented_output(lab: Lab) -> None:
     code = ""
     waiting = {}
     for step in steps(PAGE.read_text(encoding="utf-8")):
@@ -76,10 +76,10 @@ def test_what_the_page_has_typed_makes_a_cluster_and_prints_what_it_says(lab: La
         for terminal in [waiting.pop(host) for host in list(waiting)]:
             assert masked(terminal.run().text) == masked(terminal.step.shown)
     assert not waiting
-    leaves_and_comes_back(Site(lab, HOSTS, "web"))
+    remove_and_add_fourth_node(Site(lab, HOSTS, "web"))
 
 
-def leaves_and_comes_back(site: Site) -> None:
+def remove_and_add_fourth_node(site: Site) -> None:
     """Remove n4 and add it again, with the commands of docs/tasks.md."""
 
     def typed(host: str, command: str, answers: str = "", code: str = "") -> Terminal:

@@ -62,7 +62,7 @@ def failures(site: Site, node: str) -> list:
     return [(one["node"], one["group"]) for one in site.status(node).get("layout_failures", ())]
 
 
-def add_a_resource_that_the_owner_cannot_set_up(good: Site, text: str) -> None:
+def check_adding_a_resource_that_the_owner_cannot_set_up(good: Site, text: str) -> None:
     """Check that the group keeps running, even across a coordinator restart, and that a rollback ends the failure."""
     more = "      more: {type: service, fmri: 'svc:/site/plain:other'}\n      app: "
     servers = good.sh("n2", f"svcs -Hp {APP}").splitlines()[1:]
@@ -103,7 +103,7 @@ def test_a_group_that_one_host_cannot_set_up_fails_apply_and_runs_elsewhere(site
     assert again.returncode == 1 and json.loads(again.stdout)["layout_failures"][0]["node"] == "n2"
     assert site.lab.path("n2", "/var/sundog/journal").read_text().count("CONFIG-NOT-TAKEN") == 1
 
-    add_a_resource_that_the_owner_cannot_set_up(good, text)
+    check_adding_a_resource_that_the_owner_cannot_set_up(good, text)
 
     site.lab.kill("n2")
     site.until("n1 has taken over", lambda: good.owner("n3") == "n1", 60)

@@ -79,7 +79,7 @@ def site(tmp_path_factory):
         yield made
 
 
-def open_to_ann(site):
+def paths_open_to_ann(site):
     """Return the user's access to each path. Root lists the paths, so that a newly added file is tested too."""
     paths = site.sh("n1", f"find {FOLDERS} -print; find /tmp -mindepth 1").splitlines()
     assert "/var/sundog/ledger" in paths and f"{RUN}/deadline" in paths
@@ -97,13 +97,13 @@ def restart_coordinator(site):
     )
 
 
-def test_a_check_before_the_first_start_does_not_close_the_way_to_the_control_socket(site):
+def test_check_before_the_first_start_leaves_the_control_socket_reachable(site):
     assert site.first_mode == "755"
 
 
 def test_a_user_can_open_no_file_or_socket_but_the_public_ones(site):
     sockets = site.sh("n1", f"find {RUN} -type s -printf '%f\\n'").split()
-    assert open_to_ann(site) == PUBLIC
+    assert paths_open_to_ann(site) == PUBLIC
     assert sorted(sockets) == ["control", "coordinator", "failfast", "passwords"]
 
 
@@ -130,7 +130,7 @@ def test_the_modes_of_an_earlier_release_are_corrected_and_a_users_lock_stops_no
             restart_coordinator(site)
         finally:
             holder.kill()
-    assert open_to_ann(site) == PUBLIC and site.owner("n1") == "n1"
+    assert paths_open_to_ann(site) == PUBLIC and site.owner("n1") == "n1"
 
 
 def monitor_is_good(site):
@@ -143,7 +143,7 @@ def test_a_command_monitor_runs_as_its_user_and_in_that_users_project(site):
     assert "bob bob 345" in json.dumps(site.status("n1")["groups"]["tcp"]["monitors"]["who"])
 
 
-def test_a_user_with_many_connections_keeps_out_no_command_method_or_monitor(site):
+def test_user_with_many_connections_blocks_no_command_method_or_monitor(site):
     with site.lab.popen(
         "n1",
         [*AS_ANN, "/usr/bin/python3", "-c", MANY_CONNECTIONS, f"{RUN}/control"],

@@ -6,7 +6,7 @@ from typing import Iterator
 
 import pytest
 
-from lab.client import asking, missed
+from lab.client import start_polling, stop_polling
 from lab.site import RESTARTS_WITHIN_S, Site, layout
 from sundog.config.edit import without_node
 from sunlab.lab import Lab
@@ -33,7 +33,7 @@ def two(tmp_path: Path) -> Iterator[Site]:
         yield site
 
 
-def votes(site: Site, node: str) -> bool:
+def has_vote(site: Site, node: str) -> bool:
     return site.control("n1").quorum()["holders"].get(node, {}).get("votes") is True
 
 
@@ -47,13 +47,13 @@ def restart(site: Site, node: str) -> None:
     )
 
 
-def test_hosts_and_coordinators_come_and_go_while_a_client_asks_a_group(two: Site) -> None:
-    client = asking(two.lab, "n2", f"10.{NET}.0.100", PORT)
+def test_client_misses_no_response_while_nodes_change_and_coordinators_restart(two: Site) -> None:
+    client = start_polling(two.lab, "n2", f"10.{NET}.0.100", PORT)
     output = two.sh("n2", f"sundog node add n3 --address 10.{NET}.0.3 --address 192.168.{NET}.3")
     assert "nodes added: n3" in output and "next: copy" in output
     two.sh("n3", f"cat > /etc/sundog/cluster.yaml <<'END'\n{two.sh('n2', 'cat /etc/sundog/cluster.yaml')}END\n")
     two.start("n3")
-    two.until("n3 votes", lambda: votes(two, "n3"))
+    two.until("n3 votes", lambda: has_vote(two, "n3"))
     assert json.loads(two.sh("n1", "sundog quorum status --json"))["holders"]["n3"]["votes"] is True
     two.until("n3 is up", lambda: two.status("n1")["nodes"]["n3"]["state"] == "up")
     output = two.sh("n1", "sundog node remove n3")
@@ -68,7 +68,7 @@ def test_hosts_and_coordinators_come_and_go_while_a_client_asks_a_group(two: Sit
         restart(two, node)
     assert "upgrade" in two.sh("n2", "sundog status")
     two.sh("n2", "sundog resume")
-    assert missed(client) == "" and two.owner("n2") == "n1"
+    assert stop_polling(client) == "" and two.owner("n2") == "n1"
     assert "n1 is empty" in two.sh("n1", "sundog node drain n1 --reason patching")
     two.until_owner("n2", "n2")
     assert "nodes removed: n1" in two.sh("n2", "sundog node remove n1")

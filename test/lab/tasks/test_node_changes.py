@@ -41,7 +41,7 @@ def sundog(site: Site, node: str, words: str) -> dict[str, Any]:
     return dict(json.loads(done.stdout))
 
 
-def until_in_force(site: Site, version: int, *nodes: str) -> None:
+def wait_until_active(site: Site, version: int, *nodes: str) -> None:
     site.until(
         f"configuration {version} is active",
         lambda: all(site.control(node).ask(op="versions", here=True)["here"] == version for node in nodes),
@@ -56,12 +56,12 @@ def history(site: Site, node: str) -> list[dict[str, Any]]:
 def apply_padded(site: Site, size: int) -> None:
     text = site.sh("n1", f"cat {FILE}")
     site.lab.exec("n1", ["/bin/sh", "-c", "cat > /tmp/new.yaml"], input=text + "#" * (size - len(text) - 1) + "\n")
-    until_in_force(site, sundog(site, "n1", "apply /tmp/new.yaml --no-check")["version"], *NODES)
+    wait_until_active(site, sundog(site, "n1", "apply /tmp/new.yaml --no-check")["version"], *NODES)
 
 
 def test_every_node_boots_with_whatever_node_add_has_accepted(site: Site) -> None:
     apply_padded(site, EARLIER_FILE_BYTES - 10)
-    until_in_force(site, sundog(site, "n1", ADD)["version"], *NODES)
+    wait_until_active(site, sundog(site, "n1", ADD)["version"], *NODES)
     standby = "n2" if site.owner("n1") == "n3" else "n3"
     site.lab.kill(standby)
     site.lab.boot(standby)
@@ -84,7 +84,7 @@ def test_a_dead_node_is_removed_only_once_it_is_fenced_and_rollback_brings_it_ba
     )
     removed = sundog(site, "n1", "node remove n3 --comment burnt")
     assert removed["version"] == 2 and any("2 votes" in text for text in removed["warnings"])
-    until_in_force(site, 2, "n1", "n2")
+    wait_until_active(site, 2, "n1", "n2")
     assert "there is no node n3" in sundog(site, "n1", "node remove n3")["error"]
     site.until("both nodes list the same versions", lambda: history(site, "n1") == history(site, "n2"), WITHIN_S)
     listed = history(site, "n1")
@@ -94,15 +94,15 @@ def test_a_dead_node_is_removed_only_once_it_is_fenced_and_rollback_brings_it_ba
     ]
 
     assert sundog(site, "n2", "rollback")["restored"] == 1
-    until_in_force(site, 3, "n1", "n2")
+    wait_until_active(site, 3, "n1", "n2")
     assert site.sh("n1", f"cat {FILE}") == before
 
 
 def test_rollback_undoes_the_whole_removal_of_a_node_that_ran_a_group(site: Site) -> None:
     site.bring("n3", "n1", WITHIN_S)
     before = site.sh("n1", f"cat {FILE}")
-    until_in_force(site, sundog(site, "n1", "node remove n3")["version"], "n1", "n2")
-    until_in_force(site, sundog(site, "n1", "rollback")["version"], "n1", "n2")
+    wait_until_active(site, sundog(site, "n1", "node remove n3")["version"], "n1", "n2")
+    wait_until_active(site, sundog(site, "n1", "rollback")["version"], "n1", "n2")
     assert site.sh("n1", f"cat {FILE}") == before
     assert [one["version"] for one in history(site, "n1")] == [1, 2, 3]
     site.until("n3 votes again", lambda: site.control("n1").quorum()["holders"]["n3"]["votes"], WITHIN_S)

@@ -60,7 +60,7 @@ def pkg(site: Site, *words: str) -> "subprocess.CompletedProcess[str]":
     return site.lab.exec("n1", ["pkg", *words], check=False, timeout=120)
 
 
-def test_a_host_compiles_before_its_daemons_restart_and_nothing_is_left_after_an_uninstall(
+def test_upgrade_compiles_before_the_daemons_restart_and_uninstall_leaves_nothing(
     site: Site, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert site.sh("n1", COMPILED_ON_IMPORT) == ""

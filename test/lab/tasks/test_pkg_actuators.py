@@ -99,7 +99,7 @@ def app(image: Image) -> Image:
     return image
 
 
-def test_the_state_is_told_by_svcprop_alone(app: Image) -> None:
+def test_state_can_be_read_with_svcprop_alone(app: Image) -> None:
     assert app.state(APP) == "enabled"
     assert app.state("svc:/site/ghost:default") == "unknown"
     app.call("/usr/sbin/svcadm", "disable", "-s", "-t", APP)
@@ -136,7 +136,7 @@ def test_a_suspended_service_is_down_when_the_command_returns_and_comes_back_as_
     assert app.state(APP) == "enabled"
 
 
-def test_a_failed_installation_marks_what_was_suspended(app: Image) -> None:
+def test_failed_installation_marks_a_suspended_service_as_maintenance(app: Image) -> None:
     assert app.call("/usr/sbin/svcadm", "disable", "-s", "-t", APP).returncode == 0
     assert app.call("/usr/sbin/svcadm", "mark", "maintenance", APP).returncode == 0
     app.until_state("maintenance")
@@ -144,7 +144,7 @@ def test_a_failed_installation_marks_what_was_suspended(app: Image) -> None:
     assert app.call("/usr/sbin/svcadm", "clear", APP).returncode == 0
 
 
-def test_a_synchronous_enable_says_that_a_service_does_not_come_up(app: Image) -> None:
+def test_synchronous_enable_reports_a_service_in_maintenance(app: Image) -> None:
     app.call("/usr/sbin/svcadm", "mark", "maintenance", APP)
     app.until_state("maintenance")
     done = app.call("/usr/sbin/svcadm", "enable", "-s", APP)
@@ -153,7 +153,7 @@ def test_a_synchronous_enable_says_that_a_service_does_not_come_up(app: Image) -
     app.call("/usr/sbin/svcadm", "clear", APP)
 
 
-def test_several_services_are_one_command(app: Image) -> None:
+def test_one_command_acts_on_several_services(app: Image) -> None:
     starts = app.lines("/var/tmp/starts")
     assert app.call("/usr/sbin/svcadm", "restart", APP, TWO).returncode == 0
     app.until(f"[ $(cat /var/tmp/starts | wc -l) -gt {starts + 1} ]")
@@ -162,18 +162,18 @@ def test_several_services_are_one_command(app: Image) -> None:
     assert app.call("/usr/sbin/svcadm", "enable", APP, TWO).returncode == 0
 
 
-def test_what_was_temporarily_enabled_comes_back_so(app: Image) -> None:
+def test_temporarily_enabled_service_is_restored_as_temporarily_enabled(app: Image) -> None:
     for argv in (["disable", "-s"], ["enable", "-t"], ["disable", "-s", "-t"], ["enable", "-t"]):
         assert app.call("/usr/sbin/svcadm", *argv, APP).returncode == 0
     app.until_state("online")
     assert app.state(APP) == "temporarily enabled"
 
 
-def test_a_value_is_told_in_one_line_quoted_for_the_shell(app: Image) -> None:
+def test_property_value_is_printed_on_one_line_quoted_for_the_shell(app: Image) -> None:
     assert app.call("/usr/bin/svcprop", "-c", "-p", "application/words", APP).stdout == "a\\ b\n"
 
 
-def test_synchronous_actuators_have_done_it_when_they_return(app: Image) -> None:
+def test_synchronous_actuators_are_complete_when_they_return(app: Image) -> None:
     """pkg passes -T and its number as one argument. illumos has neither -s nor -T for refresh and restart."""
     if app.platform == "illumos":
         assert [app.call("/usr/sbin/svcadm", verb, "-s", APP).returncode for verb in ("refresh", "restart")] == [2, 2]
@@ -193,7 +193,7 @@ def test_synchronous_actuators_have_done_it_when_they_return(app: Image) -> None
     assert app.lines("/var/tmp/starts") == starts + 2
 
 
-def test_a_synchronous_actuator_that_times_out_is_5(app: Image) -> None:
+def test_synchronous_actuator_that_times_out_exits_with_5(app: Image) -> None:
     if app.platform == "illumos":
         assert app.call("/usr/sbin/svcadm", "enable", "-s", "-T 1", SLOW).returncode == 2
         return

@@ -129,7 +129,7 @@ def all_have_joined(site: Site) -> bool:
     return all(site.status(host).get("lease_s") for host in HOSTS)
 
 
-def serves(site: Site, host: str) -> None:
+def assert_serves(site: Site, host: str) -> None:
     site.until(f"the group is online on {host}", lambda: site.owner(host) == host, WITHIN_S)
     assert ":web1:running:" in run(site, host, "zoneadm list -p")
     site.lab.exec("client", ["ping", "-c", "1", "-w", "60", "10.0.0.100"], timeout=WITHIN_S)
@@ -167,12 +167,12 @@ def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Sit
     write(site, "n1", "/root/web1.cfg", zone)
     for host, line in commands(preparation):
         run(site, host, line)
-    serves(site, "n1")
+    assert_serves(site, "n1")
     run(site, "n1", "echo kept > /shopweb/order && sync /shopweb/order && zfs snapshot shopweb@written")
     site.until_fit("n2", "n1", WITHIN_S)
 
     site.lab.kill("n1")
-    serves(site, "n2")
+    assert_serves(site, "n2")
     assert run(site, "n2", "cat /shopweb/order") == "kept\n"
     site.lab.boot("n1")
     site.lab.wait_booted("n1", 60)

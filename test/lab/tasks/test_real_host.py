@@ -73,7 +73,7 @@ def test_every_stage_runs_and_a_failed_case_is_in_the_report_and_the_status(lab)
     assert not sh(lab, "ls -d /var/tmp/sundog-real-host.*").stdout
 
 
-def test_bad_use_is_refused_before_anything_is_done_and_a_failed_stage_spares_the_rest(lab):
+def test_bad_usage_is_refused_before_any_change_and_a_failed_stage_skips_the_rest(lab):
     for line, reason in (
         (SCRIPT, "use --yes"),
         (f"{SCRIPT} --yes --report", "--report needs a value"),

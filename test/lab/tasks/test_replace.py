@@ -63,7 +63,7 @@ def reinstall(site: Site, hostid: int = 0) -> None:
     site.lab.wait_booted("n2", WITHIN_S)
 
 
-def voting_life(site: Site) -> str:
+def voting_store_id(site: Site) -> str:
     quorum = site.control("n1").quorum()
     voter = quorum["holders"]["n2"]
     return voter["life"] if voter["votes"] and not quorum["changing"] else ""
@@ -75,10 +75,10 @@ def refusal(site: Site, node: str) -> str:
     return f"{answer['error']}; {answer['remedy']}"
 
 
-def test_a_reinstalled_host_takes_the_place_of_its_node(site: Site) -> None:
+def test_reinstalled_host_replaces_its_node(site: Site) -> None:
     confirm, replace, join, enable, show_quorum = commands("A reinstalled node", PAGE)
     site.bring("n2", "n1", WITHIN_S)
-    store_ids = [site.until("n2 votes", lambda: voting_life(site), WITHIN_S)]
+    store_ids = [site.until("n2 votes", lambda: voting_store_id(site), WITHIN_S)]
     files = "cd /etc/sundog && cat key cluster.yaml zones/spare.cfg"
     before = site.sh("n2", files)
     assert "n2 is up" in refusal(site, "n2") and "there is no node n9" in refusal(site, "n9")
@@ -98,9 +98,9 @@ def test_a_reinstalled_host_takes_the_place_of_its_node(site: Site) -> None:
     joining = Terminal(site.lab, Step("n2", join, answers), CODE.findall(inviting.text.replace("\r", ""))[0]).run()
     assert joining.process.returncode == 0 and enable in joining.text, joining.text
     assert "n2 is replaced" in inviting.run().text and inviting.process.returncode == 0
-    site.until("the old vote is revoked", lambda: not voting_life(site), WITHIN_S)
+    site.until("the old vote is revoked", lambda: not voting_store_id(site), WITHIN_S)
     site.sh("n2", enable)
-    store_ids.append(site.until("n2 votes again", lambda: voting_life(site), WITHIN_S))
+    store_ids.append(site.until("n2 votes again", lambda: voting_store_id(site), WITHIN_S))
     site.until("n2 has joined", lambda: site.status("n2").get("lease_s"), WITHIN_S)
     assert store_ids[1] in site.sh("n1", show_quorum) and site.status("n1")["nodes"]["n2"]["hostid"] == "0badcafe"
     assert site.sh("n2", files) == site.sh("n1", files) == before
@@ -118,7 +118,7 @@ def test_a_reinstalled_host_takes_the_place_of_its_node(site: Site) -> None:
             input=site.sh("n1", f"cat /etc/sundog/{name}"),
         )
     site.sh("n2", enable)
-    site.until("n2 has a third store ID", lambda: voting_life(site) not in ("", *store_ids), WITHIN_S)
+    site.until("n2 has a third store ID", lambda: voting_store_id(site) not in ("", *store_ids), WITHIN_S)
     site.until_fit("n2", "n1", WITHIN_S)
     assert store_ids[0] != store_ids[1] and "VOTE-DISTRUSTED" not in site.sh("n1", "cat /var/sundog/journal")
     versions = json.loads(site.sh("n2", "sundog rollback --list --json"))["versions"]

@@ -37,7 +37,7 @@ for _ in range(800):
 """
 
 
-def typed(site, node, heading):
+def run_documented_commands(site, node, heading):
     """Run the commands under a heading of docs/tasks.md, and return their output."""
     commands = re.search(rf"## {heading}\n.*?```\w*\n(.*?)```", TASKS, re.DOTALL)[1]
     return site.lab.exec(node, ["sh", "-ec", commands], timeout=PATIENCE_S).stdout
@@ -69,7 +69,7 @@ def site(tmp_path_factory):
             made.sh(node, "svcadm enable -r sundog")
         made.until("web is online", lambda: all(map(made.owner, NODES)), PATIENCE_S)
         assert "ann may not ask for 'status'" in as_ann(made, "n3", "sundog status").stderr
-        assert typed(made, "n1", "Let a user operate one group") == 2 * "".join(
+        assert run_documented_commands(made, "n1", "Let a user operate one group") == 2 * "".join(
             f"{node}: ann may manage web\n" for node in NODES
         )
         yield made
@@ -120,7 +120,7 @@ def test_a_user_who_floods_the_journal_is_refused_and_wipes_nothing(site):
 
 
 def test_without_settings_the_console_listens_on_localhost_and_not_as_root(site):
-    typed(site, "n3", "Open the web console")
+    run_documented_commands(site, "n3", "Open the web console")
     console.wait_online(site.lab, "n3")
     listening = [row.split()[1] for row in site.sh("n3", "cat /proc/net/tcp").splitlines() if ":0C33 " in row]
     assert listening == ["0100007F:0C33"]
@@ -138,7 +138,7 @@ def test_without_settings_the_console_listens_on_localhost_and_not_as_root(site)
 
 
 @pytest.mark.spoils_lab
-def test_a_console_outside_takes_passwords_by_pam_and_follows_a_power_cut(site):
+def test_console_outside_the_cluster_authenticates_by_pam_and_shows_a_failover(site):
     def scrape():
         found = text_string_to_metric_families(bob.get("/metrics").text)
         return {

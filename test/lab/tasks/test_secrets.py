@@ -18,7 +18,7 @@ SECOND = "Zweites-Paßwort"
 MONITOR = "monitors: {mail: {type: pop3, host: 127.0.0.1, user: m, password_file: /etc/sundog/mail}}"
 
 
-def value(site, node, name):
+def read_secret(site, node, name):
     file = site.inside(node, f"/etc/sundog/{name}")
     if not file.exists():
         return None
@@ -53,14 +53,16 @@ def test_secrets_reach_nodes_that_were_down_or_join_later(tmp_path):
         assert "n2: pending" in site.sh("n1", "sundog secret set mail", input=f"{FIRST}\r\n")
         assert "password file" not in site.run("n1", check).stdout
         site.start("n1", "n2")
-        site.until("n2 has the secret that was set before the start", lambda: value(site, "n2", "mail") == f"{FIRST}\n")
+        site.until(
+            "n2 has the secret that was set before the start", lambda: read_secret(site, "n2", "mail") == f"{FIRST}\n"
+        )
         site.until("the group is online", lambda: site.owner("n1") and site.owner("n2"))
 
         site.sh("n2", "sundog secret set old", input="to be removed")
-        assert value(site, "n1", "old") == "to be removed\n"
+        assert read_secret(site, "n1", "old") == "to be removed\n"
         join(site, "n3")
-        assert value(site, "n3", "mail") == f"{FIRST}\n"
-        assert value(site, "n3", "old") == "to be removed\n"
+        assert read_secret(site, "n3", "mail") == f"{FIRST}\n"
+        assert read_secret(site, "n3", "old") == "to be removed\n"
 
         # n3's coordinator is down for a change and a removal.
         answer = json.loads(
@@ -69,7 +71,8 @@ def test_secrets_reach_nodes_that_were_down_or_join_later(tmp_path):
         assert answer["changed"] and [node for node, one in answer["hosts"].items() if one["error"]] == ["n3"]
         site.start("n3")
         site.until(
-            "n3 has caught up", lambda: (value(site, "n3", "mail"), value(site, "n3", "old")) == (f"{SECOND}\n", None)
+            "n3 has caught up",
+            lambda: (read_secret(site, "n3", "mail"), read_secret(site, "n3", "old")) == (f"{SECOND}\n", None),
         )
         (listed,) = json.loads(site.sh("n3", "sundog secret list --json"))["secrets"]
         assert (listed["name"], listed["hosts"]) == ("mail", dict.fromkeys(site.nodes, "ok"))

@@ -7,7 +7,7 @@ from typing import Iterator
 import pytest
 
 from lab.site import COORDINATOR, FAILFAST, RESTARTS_WITHIN_S, Site, layout
-from lab.tasks.served import NET, Served, up
+from lab.tasks.served import NET, NoResetSite, boot_site
 from unit.daemon.test_upkeep import task
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("stopping")]
@@ -17,22 +17,24 @@ SERVER = "sundog/resource/exec:tcp,server"
 
 
 @pytest.fixture(scope="module")
-def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
-    yield from up(layout(tmp_path_factory.mktemp("three"), "end3", NET, NODES, timeout_s=RESTARTS_WITHIN_S), NODES)
+def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NoResetSite]:
+    yield from boot_site(
+        layout(tmp_path_factory.mktemp("three"), "end3", NET, NODES, timeout_s=RESTARTS_WITHIN_S), NODES
+    )
 
 
 @pytest.fixture
-def three(built: Served) -> Served:
+def three(built: NoResetSite) -> NoResetSite:
     built.begin()
     return built
 
 
-def test_three_hosts_are_disabled_one_after_the_other_and_come_back(three: Served) -> None:
+def test_three_hosts_are_disabled_one_after_the_other_and_come_back(three: NoResetSite) -> None:
     three.one_after_the_other()
     three.begin()
 
 
-def test_all_are_disabled_at_once_and_any_two_can_begin(three: Served) -> None:
+def test_all_coordinators_are_disabled_at_once_and_any_two_can_restart_the_cluster(three: NoResetSite) -> None:
     three.disabled(*three.nodes)
     assert three.lab.init_pids() == three.inits and three.running() == []
     three.start("n2", "n3")
@@ -40,7 +42,7 @@ def test_all_are_disabled_at_once_and_any_two_can_begin(three: Served) -> None:
     three.begin()
 
 
-def test_a_cluster_is_stopped_and_started_from_any_host_and_stays_stopped_while_hosts_boot(three: Served) -> None:
+def test_a_cluster_is_stopped_and_started_from_any_host_and_stays_stopped_while_hosts_boot(three: NoResetSite) -> None:
     result = json.loads(three.sh("n3", "sundog cluster stop --yes --json"))
     assert result["ok"] and result["elapsed_s"] < 15 and three.running() == []
     three.lab.kill("n1")
@@ -57,7 +59,7 @@ def test_a_cluster_is_stopped_and_started_from_any_host_and_stays_stopped_while_
     three.until_owner("n3", running)
 
 
-def test_a_renamed_host_whose_key_file_is_spoilt_gets_its_coordinator_back_and_complains(three: Served) -> None:
+def test_coordinator_restarts_with_warnings_after_a_host_rename_and_a_bad_key_file_mode(three: NoResetSite) -> None:
     owner = three.owner("n1") or ""
     three.sh(owner, f"hostname web7 && chmod 644 /etc/sundog/key && svcadm restart {COORDINATOR}")
     three.until(
@@ -71,41 +73,41 @@ def test_a_renamed_host_whose_key_file_is_spoilt_gets_its_coordinator_back_and_c
     assert three.lab.init_pids() == three.inits
 
 
-def lines(heading: str) -> list[str]:
+def documented_commands(heading: str) -> list[str]:
     return [shlex.join(words) for words in task(heading)]
 
 
-def limits(site: Site) -> list[int]:
+def method_timeouts(site: Site) -> list[int]:
     """Return SMF's timeouts for the start and stop methods of the server."""
     output = site.sh("n1", f"for m in start stop; do svcprop -p $m/timeout_seconds {SERVER}; done")
     return [int(word) for word in output.split()]
 
 
-def server(site: Site) -> str:
+def server_pid(site: Site) -> str:
     return site.sh("n1", f"svcs -Hp {SERVER}").split("\n")[1].split()[1]
 
 
-def test_a_group_runs_on_through_a_stretch_another_timeout_and_the_end_of_all_coordinators(three: Served) -> None:
+def test_group_keeps_running_through_timeout_changes_and_a_stop_of_all_coordinators(three: NoResetSite) -> None:
     """The commands are those of docs/tasks.md."""
-    stretch, show, reset = lines("Lengthen timeouts temporarily")
-    suspend, disable, enable, resume = lines("Stop Sundog and leave the groups running")
+    stretch, show, reset = documented_commands("Lengthen timeouts temporarily")
+    suspend, disable, enable, resume = documented_commands("Stop Sundog and leave the groups running")
     three.until(
         "the version of every node is known",
         lambda: all(one["version"] for one in three.status("n2")["nodes"].values()),
         60,
     )
     three.bring("n1", "n2", 60)
-    pid = server(three)
-    plain = limits(three)
+    pid = server_pid(three)
+    plain = method_timeouts(three)
 
     assert f"after {3 * RESTARTS_WITHIN_S} s" in three.sh("n2", stretch) and "storage firmware" in three.sh("n2", show)
-    three.until("SMF has the longer timeouts", lambda: limits(three) == [3 * limit_s for limit_s in plain])
+    three.until("SMF has the longer timeouts", lambda: method_timeouts(three) == [3 * limit_s for limit_s in plain])
     longer_s = RESTARTS_WITHIN_S + 1
     three.sh(
         "n2",
         f"sed 's/timeout: {RESTARTS_WITHIN_S}s/timeout: {longer_s}s/' /etc/sundog/cluster.yaml > /tmp/cluster.yaml",
     )
-    for line in lines("Change the heartbeat timeout or links"):
+    for line in documented_commands("Change the heartbeat timeout or links"):
         three.sh("n2", f"cd /tmp && {line}")
 
     three.sh("n2", suspend)
@@ -122,6 +124,6 @@ def test_a_group_runs_on_through_a_stretch_another_timeout_and_the_end_of_all_co
         60,
     )
     three.sh("n1", f"{resume} && {reset}")
-    three.until("SMF has the original timeouts", lambda: limits(three) == plain)
+    three.until("SMF has the original timeouts", lambda: method_timeouts(three) == plain)
     three.until("the new timeout is active", lambda: three.status("n1")["timeouts"]["timeout_s"] == longer_s, 90)
-    assert (three.owner("n1"), server(three)) == ("n1", pid)
+    assert (three.owner("n1"), server_pid(three)) == ("n1", pid)

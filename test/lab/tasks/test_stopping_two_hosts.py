@@ -7,7 +7,7 @@ from typing import Iterator
 import pytest
 
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S
-from lab.tasks.served import NET, Served, up
+from lab.tasks.served import NET, NoResetSite, boot_site
 from lab.witness_site import WitnessProcess, third_site
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("stopping-two")]
@@ -21,7 +21,7 @@ QUORUM = {
 
 
 @pytest.fixture(scope="module")
-def two(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
+def two(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NoResetSite]:
     folder = tmp_path_factory.mktemp("two")
     file = third_site(folder, "end2", NET, "")
     plan = json.loads(file.read_text())
@@ -30,7 +30,7 @@ def two(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
     config = folder / "cluster.yaml"
     text = config.read_text().replace("exec, start: /usr/bin/sleep 100000 &", "zpool, pool: tank")
     config.write_text(text.replace("timeout: 3s", f"timeout: {RESTARTS_WITHIN_S}s"))
-    for site in up(file, ("n1", "n2")):
+    for site in boot_site(file, ("n1", "n2")):
         site.sh("n1", "zpool create tank c0t1d0s0 && zpool export tank")
         witness = WitnessProcess(site.lab, folder, f"10.{NET}.9.9")
         try:
@@ -41,7 +41,7 @@ def two(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
 
 
 @pytest.mark.parametrize("third", list(QUORUM))
-def test_two_hosts_and_the_third_vote(two: Served, third: str) -> None:
+def test_two_coordinators_are_disabled_in_turn_with_each_tie_breaker(two: NoResetSite, third: str) -> None:
     """Without a tie-breaker, the last node continues alone."""
     for node in two.nodes:
         two.sh(node, "rm -rf /var/sundog /var/run/sundog/incarnation")
@@ -54,7 +54,7 @@ def test_two_hosts_and_the_third_vote(two: Served, third: str) -> None:
 
 
 @pytest.mark.spoils_lab
-def test_a_coordinator_waits_for_a_group_that_somebody_uses_unless_it_is_enabled_again(two: Served) -> None:
+def test_coordinator_shutdown_waits_for_a_blocking_process_unless_it_is_enabled_again(two: NoResetSite) -> None:
     two.begin()
     owner = two.owner("n1") or ""
     user = two.lab.popen(owner, ["/bin/sh", "-c", "cd /tank && echo inside && exec sleep 1000"], stdout=subprocess.PIPE)

@@ -72,7 +72,7 @@ def traces(lab: Lab, node: str) -> list[str]:
     return lab.exec(node, ["/bin/sh", "-c", TRACES], check=False).stdout.splitlines()
 
 
-def trial(lab: Lab, node: str, *words: str) -> "subprocess.Popen[bytes]":
+def start_trial(lab: Lab, node: str, *words: str) -> "subprocess.Popen[bytes]":
     return lab.popen(
         node, ["sundog", "trial", "--report", "/tmp/report", *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE
     )
@@ -83,10 +83,10 @@ def read_until(output: "IO[bytes] | None", words: str) -> None:
     assert any(words in line.decode() for line in output), f"the command ended before it printed: {words}"
 
 
-def test_a_trial_passes_on_both_platforms_tells_no_names_and_takes_all_away(lab: Lab) -> None:
+def test_self_test_passes_on_both_platforms_anonymises_its_report_and_cleans_up(lab: Lab) -> None:
     before = {node: traces(lab, node) for node in lab.spec.nodes}
     words = {"n1": (), "n2": ("--with", "10.89.0.3", "--ssh", "/opt/reach", "--address", "10.89.0.99/24")}
-    running = {node: trial(lab, node, "--json", *more) for node, more in words.items()}
+    running = {node: start_trial(lab, node, "--json", *more) for node, more in words.items()}
     for node, process in running.items():
         out, err = process.communicate(timeout=240)
         result = json.loads(out)
@@ -100,14 +100,14 @@ def test_a_trial_passes_on_both_platforms_tells_no_names_and_takes_all_away(lab:
         assert after == before[node], (node, set(after) ^ set(before[node]))
 
 
-def test_a_trial_that_is_interrupted_takes_all_away_and_one_that_is_killed_is_cleaned_up(lab: Lab) -> None:
+def test_interrupted_self_test_cleans_up_and_a_killed_one_can_be_cleaned_up(lab: Lab) -> None:
     before = traces(lab, "n1")
-    with trial(lab, "n1") as process:
+    with start_trial(lab, "n1") as process:
         read_until(process.stdout, "create a pool")  # the zone is now being installed
         lab.exec("n1", ["/bin/sh", "-c", "kill -INT `cat /var/sundog/trial/lock`"])
         assert process.wait(60) == 1
     assert traces(lab, "n1") == before
-    with trial(lab, "n1") as process:
+    with start_trial(lab, "n1") as process:
         read_until(process.stdout, "see its SMF instances come online")
         lab.exec("n1", ["/bin/sh", "-c", "kill -KILL `cat /var/sundog/trial/lock`"])
         assert process.wait(60) in (-signal.SIGKILL, 128 + signal.SIGKILL)

@@ -100,7 +100,7 @@ def ann(site):
     operator.sees_the_group_as_before()
 
 
-def test_an_address_that_nothing_needs_changes_and_goes_while_the_server_runs_on(ann):
+def test_address_without_dependents_is_changed_and_removed_while_the_server_keeps_running(ann):
     server = ann.server()
     epoch = ann.group()["epoch"]
     ann.edits((".0.100/", ".0.101/"))
@@ -133,7 +133,7 @@ def test_an_address_of_another_machine_is_refused_and_without_the_check_rolled_b
     [("", "is empty"), ("create\nset zonepath=/tank/z\nset autoboot=true\n", "autoboot=true")],
     ids=["empty", "boots"],
 )
-def test_a_zone_file_that_no_start_would_take_is_refused(ann, text, said):
+def test_zone_file_that_could_never_start_is_refused(ann, text, said):
     version = ann.version()
     ann.writes("/var/tmp/z.cfg", text)
     ann.edits((IP, IP + "      zone: {type: zone, zone: z, config: z.cfg}\n"))
@@ -141,7 +141,7 @@ def test_a_zone_file_that_no_start_would_take_is_refused(ann, text, said):
     assert said in ann.types(f"sundog apply {FILE} --yes", 2) and ann.version() == version
 
 
-def test_a_group_that_does_not_start_is_rolled_back_on_its_node_though_the_terminal_is_lost(ann):
+def test_group_that_fails_to_start_is_rolled_back_on_its_node_after_the_client_disconnects(ann):
     version = ann.version()
     source = ann.edits((SERVER, BROKEN), (".0.100/", ".0.102/"))
     request = json.dumps({"op": "apply", "source": source, "stop": True, "rollback": True})

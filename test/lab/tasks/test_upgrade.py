@@ -7,7 +7,7 @@ from typing import Iterator
 
 import pytest
 
-from lab.client import asking, missed
+from lab.client import start_polling, stop_polling
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
 from sundog.resource.parts.instances import method_line
 from sundog.solaris.smf import unquote_value
@@ -29,7 +29,7 @@ RESTARTED_FIRST = {"n1": "sundog/coordinator", "n2": "sundog/failfast"}
 SECOND_GROUP = "  other: {nodes: [n2], resources: {server: {type: exec, start: /usr/bin/sleep 100000 &}}}"
 
 
-def released(folder: Path, commit: str) -> Path:
+def extract_release(folder: Path, commit: str) -> Path:
     """Extract the tree of a release from git into `folder`."""
 
     def git(*words: str) -> "subprocess.CompletedProcess[bytes]":
@@ -51,7 +51,7 @@ def released(folder: Path, commit: str) -> Path:
 @pytest.fixture
 def old(commit: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
     """Yield three hosts with the package of that release, and a group on n1. Its SMF instance names contain dots."""
-    tree = released(tmp_path / "released", commit)
+    tree = extract_release(tmp_path / "released", commit)
     install = image.install_product
 
     def install_old(target: Path) -> None:
@@ -115,7 +115,7 @@ def await_mixed_releases(site: Site, node: str) -> None:
     site.until("the deadline moves", lambda: seen.add(deadline()) or len(seen) > 2, 60)
 
 
-def is_new(site: Site, node: str, pid: str) -> bool:
+def has_new_coordinator(site: Site, node: str, pid: str) -> bool:
     """Return whether a coordinator other than `pid` has a lease on the node."""
     return site.pid(node) not in ("", pid) and bool(site.status(node).get("lease_s"))
 
@@ -135,17 +135,17 @@ def missing_reports(site: Site) -> set:
 
 
 @pytest.mark.parametrize("commit", [FIRST, SECOND], ids=["first", "second"])
-def test_hosts_are_upgraded_one_by_one_and_no_answer_is_missed(old: Site, commit: str, tmp_path: Path) -> None:
+def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_path: Path) -> None:
     package = tmp_path / "package"
     image.install_product(package)
     server = old.sh("n1", "svcs -Hp sundog/resource/exec:tcp.server").split("\n")[1].split()[1]
     booted = old.lab.init_pids()
-    client = asking(old.lab, "n2", f"10.{NET}.0.100", 8000)
+    client = start_polling(old.lab, "n2", f"10.{NET}.0.100", 8000)
     assert ("monitor" in old.sh("n1", "svcs -a")) == (commit != FIRST), "the first release has none"
     for node in ("n3", "n1", "n2"):
         pid = old.pid(node)
         upgrade(old, node, package)
-        old.until(f"{node} is back", partial(is_new, old, node, pid))
+        old.until(f"{node} is back", partial(has_new_coordinator, old, node, pid))
         assert old.owner(node) == "n1"
         if node == "n3":
             old.until(
@@ -163,14 +163,14 @@ def test_hosts_are_upgraded_one_by_one_and_no_answer_is_missed(old: Site, commit
     for node in NODES:  # the first release's exec had no stop_timeout, and svccfg ignores its new manifest
         old.until(f"{node} has the new methods", partial(has_new_methods, old, node))
     assert old.lab.init_pids() == booted
-    assert missed(client) == ""
+    assert stop_polling(client) == ""
     assert old.sh("n1", "svcs -Hp sundog/resource/exec:tcp.server").split("\n")[1].split()[1] == server
     old.sh("n1", "sundog group move tcp --node n3")
     old.until("the group is online on n3", lambda: old.owner("n1") == "n3")
-    added_groups_are_named_as_each_host_names_its_instances(old)
+    check_instance_names_of_an_added_group(old)
 
 
-def added_groups_are_named_as_each_host_names_its_instances(site: Site) -> None:
+def check_instance_names_of_an_added_group(site: Site) -> None:
     """Check that each host names the instances of a new group in its own form.
 
     n1 loses its instances and the record of their form, like a reinstalled host. The other hosts keep the dots.

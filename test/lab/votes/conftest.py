@@ -5,10 +5,10 @@ from typing import Iterator
 
 import pytest
 
-from lab.kept import Keeper
+from lab.kept import LabCache
 
 
 @pytest.fixture(scope="module")
-def keeper(request: pytest.FixtureRequest) -> Iterator[Keeper]:
-    with closing(Keeper(request)) as keeper:
+def keeper(request: pytest.FixtureRequest) -> Iterator[LabCache]:
+    with closing(LabCache(request)) as keeper:
         yield keeper

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.kept import Keeper, Kept
+from lab.kept import LabCache, ReusableSite
 from lab.site import layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(360)]
@@ -16,11 +16,11 @@ QUORUM = f"quorum: {{arbiter: ping, targets: [{GATEWAY}]}}"
 
 
 @pytest.fixture
-def site(keeper: Keeper) -> Kept:
-    return keeper.site(laid_out, Kept)
+def site(keeper: LabCache) -> ReusableSite:
+    return keeper.site(write_lab_files, ReusableSite)
 
 
-def laid_out(folder: Path) -> Path:
+def write_lab_files(folder: Path) -> Path:
     place = layout(folder, "arb", 93, NODES, quorum=QUORUM)
     lab_file = json.loads(place.read_text())
     lab_file["clients"] = {"gateway": {"addresses": {"public": f"{GATEWAY}/24"}}}
@@ -30,7 +30,7 @@ def laid_out(folder: Path) -> Path:
 
 def with_one_link(folder: Path) -> Path:
     """Write the files of a lab whose public network carries no heartbeat."""
-    place = laid_out(folder)
+    place = write_lab_files(folder)
     cluster = folder / "cluster.yaml"
     public = "  public:  {type: lan, network: 10.93.0.0/24}\n"
     text = cluster.read_text()
@@ -39,25 +39,25 @@ def with_one_link(folder: Path) -> Path:
     return place
 
 
-def arbiter(site: Kept, node: str) -> str:
+def tie_breaker_state(site: ReusableSite, node: str) -> str:
     return str(site.holder(node, "arbiter").get("state", ""))
 
 
-def test_the_survivor_of_two_takes_over_by_its_target_and_takes_the_other_in_again(site: Kept) -> None:
-    site.until("the tie-breaker stands by", lambda: arbiter(site, "n2").startswith("stands by:"), 60)
+def test_survivor_continues_with_its_ping_target_and_the_other_node_rejoins(site: ReusableSite) -> None:
+    site.until("the tie-breaker stands by", lambda: tie_breaker_state(site, "n2").startswith("stands by:"), 60)
     holders = json.loads(site.sh("n2", "sundog quorum status --json"))["holders"]
     assert set(holders) == {"arbiter", *NODES} and holders["arbiter"]["state"] == f"stands by: {GATEWAY} answers"
     assert f"ping tie-breaker: {GATEWAY} answers; 1 must answer" in site.sh("n2", "sundog status")
     site.lab.kill("n1")
     site.until("n2 has the group", lambda: site.owner("n2") == "n2", 60)
-    assert arbiter(site, "n2") == "votes in place of n1"
+    assert tie_breaker_state(site, "n2") == "votes in place of n1"
     site.lab.boot("n1")
     site.lab.wait_booted("n1", 60)
-    site.until("the tie-breaker stands by again", lambda: arbiter(site, "n2").startswith("stands by"), 60)
+    site.until("the tie-breaker stands by again", lambda: tie_breaker_state(site, "n2").startswith("stands by"), 60)
     site.until_owner("n1", "n2")
 
 
-def test_the_host_that_is_cut_off_resets_itself_and_the_other_takes_over(site: Kept) -> None:
+def test_isolated_host_resets_itself_and_its_group_fails_over(site: ReusableSite) -> None:
     boot = site.status("n1")["nodes"]["n1"]["boot_id"]
     survivor = site.pid("n2")
     site.lab.cut("n1")
@@ -73,11 +73,11 @@ def test_the_host_that_is_cut_off_resets_itself_and_the_other_takes_over(site: K
     assert site.pid("n2") == survivor, site.told("n2")
 
 
-def test_two_hosts_cut_from_each_other_alone_come_to_one_owner_after_healing(site: Kept) -> None:
+def test_split_brain_ends_with_one_owner_after_the_network_heals(site: ReusableSite) -> None:
     """Both nodes reach the gateway but not each other, so both continue. Afterwards one of them loses."""
     site.lab.cut("n1", None, "n2")
     site.until("n2 leads alone", lambda: site.status("n2").get("leader") == "n2", 60)
-    site.until("n1 leads alone", lambda: "votes in place of n2" in arbiter(site, "n1"), 60)
+    site.until("n1 leads alone", lambda: "votes in place of n2" in tie_breaker_state(site, "n1"), 60)
     site.until("n2 has decided about the group", lambda: site.said("NODE-DOWN", "n2"), 60)
     site.lab.heal()
     site.until("n2 loses the split brain", lambda: site.said("GAVE-WAY", "n2"), 60)
@@ -97,13 +97,13 @@ def test_two_hosts_cut_from_each_other_alone_come_to_one_owner_after_healing(sit
     assert site.sh("n2", "ls /var/sundog/ledger.forked").strip()
 
 
-def test_what_still_answers_is_not_taken_over(keeper: Keeper) -> None:
-    site = keeper.site(with_one_link, Kept)
+def test_group_does_not_fail_over_while_its_address_still_answers(keeper: LabCache) -> None:
+    site = keeper.site(with_one_link, ReusableSite)
     site.lab.cut("n1", "private")
     waits = "10.93.0.100 of tcp still answers on the LAN: n1 may be alive"
     site.until("n2 waits because the address answers", lambda: waits in site.explained("n2"), 60)
     assert waits in site.sh("n2", "sundog explain tcp", check=False)
-    site.until("n1 continues too", lambda: arbiter(site, "n1") == "votes in place of n2", 60)
+    site.until("n1 continues too", lambda: tie_breaker_state(site, "n1") == "votes in place of n2", 60)
     site.until("n2 has declared n1 down", lambda: site.said("NODE-DOWN", "n2"), 60)
     assert site.state("n1", "svc:/system/sundog/group:tcp") == "online"
     assert site.state("n2", "svc:/system/sundog/group:tcp") == "disabled"

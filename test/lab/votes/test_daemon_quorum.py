@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.kept import Keeper, Kept
+from lab.kept import LabCache, ReusableSite
 from lab.site import COORDINATOR, layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
@@ -20,16 +20,16 @@ QUORUM = """quorum:
 """
 
 
-def laid_out(folder: Path) -> Path:
+def write_lab_files(folder: Path) -> Path:
     return layout(folder, "pair", 82, NODES, quorum=QUORUM, disks={"c0t5d0s6": {"size": "8M"}})
 
 
 @pytest.fixture
-def site(keeper: Keeper) -> Kept:
-    return keeper.site(laid_out, Kept)
+def site(keeper: LabCache) -> ReusableSite:
+    return keeper.site(write_lab_files, ReusableSite)
 
 
-def test_a_paused_host_is_reset_when_it_wakes_up_after_its_lease(site: Kept) -> None:
+def test_paused_host_is_reset_when_it_resumes_after_its_lease(site: ReusableSite) -> None:
     site.lab.freeze("n1")
     site.until("the group is online on n2", lambda: site.owner("n2") == "n2")
     site.lab.thaw("n1")
@@ -40,30 +40,30 @@ def test_a_paused_host_is_reset_when_it_wakes_up_after_its_lease(site: Kept) -> 
 
 
 ANOTHER_KEY = "cp -p /etc/sundog/key /root/key; (umask 077; head -c 32 /dev/urandom | base64 > /etc/sundog/key)"
-AS_NEW = "rm -rf /var/sundog/* /var/run/sundog/incarnation"
+ERASE_STATE = "rm -rf /var/sundog/* /var/run/sundog/incarnation"
 
 
 @pytest.mark.timeout(360)
-@pytest.mark.parametrize("begun", ["true", AS_NEW], ids=["knows-the-ledger", "installed-anew"])
-def test_a_host_with_another_key_gets_no_vote_of_the_partition_and_the_other_goes_on(site: Kept, begun: str) -> None:
+@pytest.mark.parametrize("begun", ["true", ERASE_STATE], ids=["knows-the-ledger", "installed-anew"])
+def test_node_with_another_key_gets_no_vote_from_the_quorum_disk(site: ReusableSite, begun: str) -> None:
     """Otherwise the disk would give each node its second vote, and both would have quorum."""
     site.sh("n2", f"svcadm disable -s {COORDINATOR}; {ANOTHER_KEY}; {begun}; svcadm enable {COORDINATOR}")
     site.until("the quorum disk refuses n2", lambda: site.said("HOLDER-REFUSED", "n2"))
     entry = [line for line in site.sh("n2", "sundog log --local -n 50").splitlines() if "HOLDER-REFUSED" in line][-1]
     assert "another key" in entry and "same key_file" in entry and "sundog quorum init-disk" in entry
-    stays_out(site, "n2")
+    assert_stays_out(site, "n2")
     assert site.owner("n1") == "n1" and site.status("n1")["lease_s"]
     site.lab.kill("n1")
-    stays_out(site, "n2")
+    assert_stays_out(site, "n2")
     site.lab.boot("n1")
     site.lab.wait_booted("n1", 60)
     site.until("n1 has its group again by its own vote and the quorum disk's", lambda: site.owner("n1") == "n1")
-    stays_out(site, "n2")
+    assert_stays_out(site, "n2")
     site.sh("n2", f"svcadm disable -s {COORDINATOR}; cp -p /root/key /etc/sundog/key; svcadm enable {COORDINATOR}")
     site.until("n2 is in the cluster", lambda: site.owner("n2") == "n1" and site.status("n2").get("lease_s"))
 
 
-def test_the_key_is_changed_while_all_coordinators_are_disabled(site: Kept) -> None:
+def test_the_key_is_changed_while_all_coordinators_are_disabled(site: ReusableSite) -> None:
     for node in NODES:
         site.sh(node, f"svcadm disable -s {COORDINATOR}; yes new | head -c 32 | base64 > /etc/sundog/key")
     # Votes under another key are first monitored for activity, and only then overwritten.
@@ -74,7 +74,7 @@ def test_the_key_is_changed_while_all_coordinators_are_disabled(site: Kept) -> N
     assert "disk1 disk answers" in site.sh("n1", "sundog quorum status | awk '{print $1, $2, $NF}'")
 
 
-def stays_out(site: Kept, node: str) -> None:
+def assert_stays_out(site: ReusableSite, node: str) -> None:
     """Check for three timeouts that the node has no leader, no lease and not the group's address."""
     until = time.monotonic() + 9
     answers = 0

@@ -11,7 +11,7 @@ from typing import Callable, Optional
 import pytest
 import yaml
 
-from lab.kept import Keeper, Kept
+from lab.kept import LabCache, ReusableSite
 from lab.site import layout
 from sunlab.lab import Lab
 
@@ -24,37 +24,37 @@ TIMEOUT_S = 3.0
 QUORUM = f"quorum:\n  holders: {{disk1: {{type: disk, device: /dev/rdsk/{DISK}}}}}\n"
 
 
-def plain(folder: Path) -> Path:
+def basic_lab(folder: Path) -> Path:
     return layout(folder, "mx", 86, NODES, quorum=QUORUM, disks={DISK: {"size": "8M", "faults": True}})
 
 
 @pytest.fixture
-def site(keeper: Keeper) -> Kept:
-    return keeper.site(plain, Kept)
+def site(keeper: LabCache) -> ReusableSite:
+    return keeper.site(basic_lab, ReusableSite)
 
 
-def disk_of_both(lab: Lab, fault: str = "fail") -> None:
+def set_disk_fault_on_both(lab: Lab, fault: str = "fail") -> None:
     for node in NODES:
         lab.disk(node, DISK, fault)
 
 
 #: Faults, by name, that must not disturb the group on its owner n1.
-HARMLESS: dict[str, Callable[[Lab], None]] = {
+HARMLESS_FAULTS: dict[str, Callable[[Lab], None]] = {
     "other node": lambda lab: lab.kill("n2"),
     "private LAN": lambda lab: lab.cut("n1", "private"),
     "public LAN": lambda lab: lab.cut("n1", "public"),
     "disk of the owner": lambda lab: lab.disk("n1", DISK, "fail"),
     "hanging disk of the owner": lambda lab: lab.disk("n1", DISK, "hang"),
-    "disk of both": disk_of_both,
+    "disk of both": set_disk_fault_on_both,
 }
 
 
-def holders(site: Kept) -> list[str]:
+def nodes_with_address(site: ReusableSite) -> list[str]:
     """Return the nodes whose kernel has the group's address."""
     return [node for node in NODES if site.has_address(node)]
 
 
-def carrier(site: Kept) -> Optional[str]:
+def leased_owner(site: ReusableSite) -> Optional[str]:
     """Return the node that has a lease and, by its own ledger, runs the group."""
     return next(
         (
@@ -66,45 +66,45 @@ def carrier(site: Kept) -> Optional[str]:
     )
 
 
-def carried(site: Kept) -> str:
+def wait_for_single_owner(site: ReusableSite) -> str:
     return str(
         site.until(
             "exactly one host has the group, and a lease",
-            lambda: carrier(site) if holders(site) == [carrier(site)] else None,
+            lambda: leased_owner(site) if nodes_with_address(site) == [leased_owner(site)] else None,
             60.0,
         )
     )
 
 
-def epoch(site: Kept, ask: str = "n1") -> int:
+def epoch(site: ReusableSite, ask: str = "n1") -> int:
     return int(site.status(ask)["groups"]["tcp"]["epoch"])
 
 
-def stays_online(site: Kept, ask: str, before: int) -> None:
+def assert_stays_online(site: ReusableSite, ask: str, before: int) -> None:
     time.sleep(2 * TIMEOUT_S)  # no event is expected, so there is none to wait for
-    assert (carried(site), epoch(site, ask)) == ("n1", before)
+    assert (wait_for_single_owner(site), epoch(site, ask)) == ("n1", before)
 
 
-def felt(site: Kept) -> None:
+def wait_for_lost_lease(site: ReusableSite) -> None:
     """Wait until the isolated or dead node has no lease. The other node may already be the owner."""
     site.until("only one node has a lease", lambda: sum(bool(site.status(node).get("lease_s")) for node in NODES) == 1)
 
 
-@pytest.mark.parametrize("fault", HARMLESS)
-def test_a_single_fault_leaves_the_group_online_on_exactly_one_host(site: Kept, fault: str) -> None:
+@pytest.mark.parametrize("fault", HARMLESS_FAULTS)
+def test_a_single_fault_leaves_the_group_online_on_exactly_one_host(site: ReusableSite, fault: str) -> None:
     before = epoch(site)
     try:
-        HARMLESS[fault](site.lab)
-        stays_online(site, "n1", before)
+        HARMLESS_FAULTS[fault](site.lab)
+        assert_stays_online(site, "n1", before)
     finally:
-        disk_of_both(site.lab, "ok")
+        set_disk_fault_on_both(site.lab, "ok")
 
 
-def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_shared_partition(site: Kept) -> None:
+def test_either_host_survives_the_other_with_the_quorum_disk(site: ReusableSite) -> None:
     for dead, alive in (NODES, NODES[::-1]):
         site.lab.kill(dead)
-        felt(site)
-        assert carried(site) == alive
+        wait_for_lost_lease(site)
+        assert wait_for_single_owner(site) == alive
         site.lab.boot(dead)
         site.until(
             "the failed node has rejoined",
@@ -115,13 +115,13 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_shared_partitio
             ),
             90,
         )
-        assert holders(site) == [alive]
+        assert nodes_with_address(site) == [alive]
 
 
-def test_a_host_cut_off_from_its_peer_and_without_the_majority_stops_before_the_other_starts(site: Kept) -> None:
+def test_isolated_host_without_quorum_stops_before_the_other_starts(site: ReusableSite) -> None:
     site.lab.cut("n1")
-    felt(site)
-    owner = carried(site)
+    wait_for_lost_lease(site)
+    owner = wait_for_single_owner(site)
     site.lab.heal()
     other = next(node for node in NODES if node != owner)
     site.until("the other node has rejoined without the group", lambda: site.owner(other) == owner, 60)
@@ -139,7 +139,7 @@ LINKS = (
 )
 
 
-def equipped(folder: Path) -> Path:
+def redundant_lab(folder: Path) -> Path:
     """Write the files of a lab with all heartbeat links, and with BMCs on a separate network."""
     file = layout(
         folder,
@@ -178,41 +178,45 @@ def equipped(folder: Path) -> Path:
 
 
 @pytest.fixture
-def whole(keeper: Keeper) -> Kept:
-    site = keeper.site(equipped, Kept)
+def whole(keeper: LabCache) -> ReusableSite:
+    site = keeper.site(redundant_lab, ReusableSite)
     site.until("every link is up", lambda: set(site.links("n2").values()) == {"up"}, 60.0)
     return site
 
 
 #: For each fault by name, the functions that inject it and undo it.
-EQUIPPED: dict[str, tuple[Callable[[Lab], None], Callable[[Lab], None]]] = {
+REDUNDANT_FAULTS: dict[str, tuple[Callable[[Lab], None], Callable[[Lab], None]]] = {
     "private LAN": (lambda lab: lab.cut("n1", "private"), Lab.heal),
     "public LAN": (lambda lab: lab.cut("n1", "public"), Lab.heal),
     "all networks": (lambda lab: lab.cut("n1"), Lab.heal),
     "serial line": (lambda lab: lab.unplug("n1", f"term/{SERIAL}"), lambda lab: lab.plug("n1", f"term/{SERIAL}")),
-    "disk of both": (disk_of_both, lambda lab: disk_of_both(lab, "ok")),
+    "disk of both": (set_disk_fault_on_both, lambda lab: set_disk_fault_on_both(lab, "ok")),
     "hanging disk of the owner": (lambda lab: lab.disk("n1", DISK, "hang"), lambda lab: lab.disk("n1", DISK, "ok")),
     "controller of the owner": (lambda lab: lab.unplug("n1", "bmc"), lambda lab: lab.plug("n1", "bmc")),
     "controller of the other": (lambda lab: lab.unplug("n2", "bmc"), lambda lab: lab.plug("n2", "bmc")),
 }
 
 
-@pytest.mark.parametrize("fault", EQUIPPED)
-def test_with_every_path_no_single_one_of_them_is_missed(whole: Kept, fault: str) -> None:
-    inject, undo = EQUIPPED[fault]
+@pytest.mark.parametrize("fault", REDUNDANT_FAULTS)
+def test_redundant_cluster_tolerates_the_loss_of_any_single_path(whole: ReusableSite, fault: str) -> None:
+    inject, undo = REDUNDANT_FAULTS[fault]
     before = epoch(whole)
     inject(whole.lab)
     try:
-        stays_online(whole, "n1", before)
+        assert_stays_online(whole, "n1", before)
         assert whole.lab.init_pids() == whole.inits
     finally:
         undo(whole.lab)
 
 
 @pytest.mark.parametrize("dead, alive", [("n2", "n1"), ("n1", "n2")])
-def test_with_every_path_the_power_of_either_is_cut(whole: Kept, dead: str, alive: str) -> None:
+def test_redundant_cluster_survives_a_power_cut_of_either_host(whole: ReusableSite, dead: str, alive: str) -> None:
     before = epoch(whole)
     whole.lab.kill(dead)
-    whole.until(f"{alive} alone has the group", lambda: whole.owner(alive) == alive and holders(whole) == [alive], 60.0)
+    whole.until(
+        f"{alive} alone has the group",
+        lambda: whole.owner(alive) == alive and nodes_with_address(whole) == [alive],
+        60.0,
+    )
     whole.until(f"{alive} has declared {dead} down", lambda: whole.said("NODE-DOWN", alive), 60.0)
     assert epoch(whole, alive) == before + (dead == "n1")

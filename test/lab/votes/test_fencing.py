@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
-from lab.kept import PATIENCE_S, Keeper, Kept
+from lab.kept import PATIENCE_S, LabCache, ReusableSite
 from lab.manual import commands
 from lab.site import COORDINATOR, FAILFAST, layout
 from sundog.fence.parts.device import Device
@@ -58,12 +58,12 @@ def manual(_: str) -> dict[str, Any]:
     return {"type": "manual"}
 
 
-def each(*levels: Any) -> dict[str, list[dict[str, Any]]]:
+def fence_section(*levels: Any) -> dict[str, list[dict[str, Any]]]:
     """Return the section `fence`, with these levels for every node."""
     return {node: [level(node) for level in levels] for node in NODES}
 
 
-def fenced(folder: Path) -> Path:
+def write_lab_files(folder: Path) -> Path:
     """Write the files of a lab of three nodes with BMCs on a separate network, and a second group."""
     file = layout(folder, "fen", NET, NODES)
     lab = json.loads(file.read_text())
@@ -79,7 +79,7 @@ def fenced(folder: Path) -> Path:
             lab["files"][f"/usr/share/fence/{path.relative_to(DEBIAN_LIBRARIES)}"] = str(path)
     file.write_text(json.dumps(lab))
     cluster = yaml.safe_load((folder / "cluster.yaml").read_text())
-    cluster["fence"] = each(ipmi, manual)
+    cluster["fence"] = fence_section(ipmi, manual)
     cluster["groups"]["other"] = {
         "nodes": ["n2", "n3"],
         "resources": {"server": {"type": "exec", "start": "/usr/bin/sleep 100000 &"}},
@@ -90,107 +90,111 @@ def fenced(folder: Path) -> Path:
 
 
 @pytest.fixture
-def site(keeper: Keeper) -> Kept:
-    return keeper.site(fenced, Kept)
+def site(keeper: LabCache) -> ReusableSite:
+    return keeper.site(write_lab_files, ReusableSite)
 
 
-def group(site: Kept, name: str) -> dict[str, Any]:
+def group_status(site: ReusableSite, name: str) -> dict[str, Any]:
     """Return the group's status according to n2, or {} if n2 does not answer."""
     return dict(site.status("n2").get("groups", {}).get(name, {}))
 
 
-def goes_elsewhere(site: Kept) -> None:
+def wait_for_failover(site: ReusableSite) -> None:
     site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"), PATIENCE_S)
 
 
-def is_switched_off_and_on(site: Kept, proofs: tuple[str, ...] = (Device.done,)) -> None:
-    goes_elsewhere(site)
+def assert_power_cycled(site: ReusableSite, proofs: tuple[str, ...] = (Device.done,)) -> None:
+    wait_for_failover(site)
     assert site.lab.init_pids().get("n1") != site.inits["n1"]
     assert [text.endswith(proofs) for text in site.said("FENCED", "n2", "n3")] == [True], site.said("FENCED")
     site.until("n1 is on again", lambda: site.was_reset("n1"), PATIENCE_S)
 
 
-def states(site: Kept) -> list[str]:
+def fence_device_states(site: ReusableSite) -> list[str]:
     return [one["state"] for one in json.loads(site.sh("n2", "sundog fence test n1 --json"))["n1"]]
 
 
-def test_a_password_file_that_others_can_read_is_not_used_and_syslog_says_so(site: Kept) -> None:
-    site.configure(fence=each(ipmi, manual))
+def test_password_file_that_others_can_read_is_refused_with_a_syslog_warning(site: ReusableSite) -> None:
+    site.configure(fence=fence_section(ipmi, manual))
     site.sh("n2", f"chmod 644 {PASSWORD}")
     assert f"chmod 600 {PASSWORD}" in site.sh("n2", "sundog fence test n1; true")
     find_warning = r"grep 'sundog: \[ID 702911 daemon\.warning\] FENCE-UNREACHABLE .*chmod 600' /var/adm/messages"
     site.until("syslog has the warning", lambda: site.sh("n2", find_warning, check=False))
     assert f"chmod 600 {PASSWORD}" in site.sh("n2", "sundog check /etc/sundog/cluster.yaml --here; true")
     site.sh("n2", f"chmod 600 {PASSWORD}")
-    assert states(site) == ["on", "operator"]
+    assert fence_device_states(site) == ["on", "operator"]
 
 
 @pytest.mark.parametrize("level", [redfish, agent], ids=["redfish", "agent"])
-def test_a_node_that_hangs_is_switched_off_by_its_peer_and_its_groups_come_up(site: Kept, level: Any) -> None:
-    site.configure(fence=each(level, manual))
-    assert states(site) == ["on", "operator"]
+def test_hanging_node_is_fenced_by_its_peer_and_its_groups_fail_over(site: ReusableSite, level: Any) -> None:
+    site.configure(fence=fence_section(level, manual))
+    assert fence_device_states(site) == ["on", "operator"]
     # A frozen host cannot reset itself, so only its BMC can stop it.
     site.lab.freeze("n1")
-    is_switched_off_and_on(site)
+    assert_power_cycled(site)
 
 
-def test_a_controller_that_hangs_delays_nobody_else_and_then_ipmi_switches_off_the_node_that_hangs(site: Kept) -> None:
+def test_hanging_bmc_delays_no_other_group_and_the_next_level_fences_the_node(site: ReusableSite) -> None:
     """n1's BMC accepts connections and never responds.
 
     The group of the frozen n1 waits, while other groups can move.
     """
     hangs = {**redfish("n1"), "address": f"172.31.{NET}.103", "port": 8443, "timeout": "5m"}
-    site.configure(fence={**each(ipmi), "n1": [hangs, ipmi("n1")]})
+    site.configure(fence={**fence_section(ipmi), "n1": [hangs, ipmi("n1")]})
     with site.lab.popen("n3", ["/usr/bin/python3", "-IS", "-c", MUTE], stdin=PIPE, stdout=PIPE) as mute:
         assert mute.stdout is not None and mute.stdout.readline()
-        site.until("the other group is online", lambda: group(site, "other").get("state") == "online", PATIENCE_S)
+        site.until(
+            "the other group is online", lambda: group_status(site, "other").get("state") == "online", PATIENCE_S
+        )
         site.lab.freeze("n1")
         site.until("the fencing of n1 has begun", lambda: site.said("FENCING", "n2", "n3"), PATIENCE_S)
-        before = group(site, "other")["owner"]
+        before = group_status(site, "other")["owner"]
         for _ in range(3):
             site.sh("n3", "sundog group move other")
-        assert group(site, "other")["owner"] != before
+        assert group_status(site, "other")["owner"] != before
         assert site.status("n2")["lease_s"] and site.status("n3")["lease_s"]
-        assert group(site, "tcp")["owner"] == "n1" and not site.said("FENCED")
-    is_switched_off_and_on(site)
+        assert group_status(site, "tcp")["owner"] == "n1" and not site.said("FENCED")
+    assert_power_cycled(site)
 
 
-def test_a_node_without_networks_is_off_before_its_groups_start(site: Kept) -> None:
-    site.configure(fence=each(ipmi))
+def test_a_node_without_networks_is_off_before_its_groups_start(site: ReusableSite) -> None:
+    site.configure(fence=fence_section(ipmi))
     for interface in INTERFACES:
         site.lab.unplug("n1", interface)
     # The node also resets itself. If the BMC is queried during the reset, it reports that the power is off.
-    is_switched_off_and_on(site, (Device.done, Device.found))
+    assert_power_cycled(site, (Device.done, Device.found))
     for interface in INTERFACES:
         site.lab.plug("n1", interface)
 
 
-def test_an_operator_switches_a_node_off(site: Kept) -> None:
-    site.configure(fence=each(lambda node: {**ipmi(node), "after": "stay-off"}))
+def test_operator_fences_a_node(site: ReusableSite) -> None:
+    site.configure(fence=fence_section(lambda node: {**ipmi(node), "after": "stay-off"}))
     site.led_by_others()
     assert "is being fenced" in site.sh("n3", "sundog fence n1 --yes")
-    goes_elsewhere(site)
+    wait_for_failover(site)
     assert "n1" not in site.lab.init_pids()
     assert site.state("n2", COORDINATOR) == site.state("n2", FAILFAST) == "online"
 
 
-def test_without_its_plug_a_node_holds_its_groups_until_an_operator_confirms(site: Kept) -> None:
+def test_groups_of_an_unplugged_node_wait_until_an_operator_confirms_the_fencing(site: ReusableSite) -> None:
     site.spent = True
-    site.configure(fence=each(ipmi, manual))
+    site.configure(fence=fence_section(ipmi, manual))
     confirm, remove = (line.replace("n2", "n1") for line in commands("Replace a failed node"))
     assert "still sending heartbeats" in site.sh("n2", f"{confirm} --yes 2>&1; true")
     site.lab.kill("n1", plug=True)
     waits = "waits for fencing of n1: ipmi"
     site.until(
-        "the status gives the reason for the wait", lambda: waits in group(site, "tcp").get("why", ""), PATIENCE_S
+        "the status gives the reason for the wait",
+        lambda: waits in group_status(site, "tcp").get("why", ""),
+        PATIENCE_S,
     )
     assert confirm in site.sh("n2", "sundog explain tcp")
-    assert group(site, "tcp")["owner"] == "n1"
+    assert group_status(site, "tcp")["owner"] == "n1"
     # Other groups can still move meanwhile.
     site.sh("n3", "sundog group move other")
     site.sh("n2", f"{confirm} --yes")
-    goes_elsewhere(site)
-    assert "an operator confirmed it" in group(site, "tcp")["why"]
+    wait_for_failover(site)
+    assert "an operator confirmed it" in group_status(site, "tcp")["why"]
     site.sh("n2", "sundog fence test n1; test $? = 1")
     assert " not answer " in site.status("n2")["fence"]["n1"][0]["error"]
     assert "nodes removed: n1" in site.lab.exec("n2", remove.split(), timeout=PATIENCE_S).stdout

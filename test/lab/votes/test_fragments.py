@@ -7,7 +7,7 @@ from typing import Iterator
 
 import pytest
 
-from lab.kept import Asked
+from lab.kept import QueriedSite
 from lab.site import Site, layout
 from sunlab import network
 from sunlab.lab import Lab
@@ -48,10 +48,10 @@ def site(tmp_path: Path) -> Iterator[Site]:
         )
         for node in NODES:
             lab.wait_booted(node, 60)
-        yield Asked(lab)
+        yield QueriedSite(lab)
 
 
-def test_a_large_ledger_is_chosen_and_changed_where_fragments_are_dropped(site: Site) -> None:
+def test_large_ledger_is_replicated_although_fragments_are_dropped(site: Site) -> None:
     site.start()
     site.until("the group is online on n1", lambda: site.owner("n2") == "n1")
     site.take_over("n1", by="n2")

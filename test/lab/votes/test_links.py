@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.kept import Keeper, Kept
+from lab.kept import LabCache, ReusableSite
 from lab.site import layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
@@ -30,7 +30,7 @@ for burst in sys.argv[1:]:
 """
 
 
-def laid_out(folder: Path) -> Path:
+def write_lab_files(folder: Path) -> Path:
     return layout(
         folder,
         "lk",
@@ -45,20 +45,20 @@ def laid_out(folder: Path) -> Path:
 
 
 @pytest.fixture
-def whole(keeper: Keeper) -> Kept:
-    site = keeper.site(laid_out, Kept)
+def whole(keeper: LabCache) -> ReusableSite:
+    site = keeper.site(write_lab_files, ReusableSite)
     site.until("every link is up", lambda: all(list(site.links(ask).values()) == ["up"] * 10 for ask in NODES), 60)
     site.remember()
     return site
 
 
-def listed(site: Kept, ask: str) -> dict[str, str]:
+def listed_links(site: ReusableSite, ask: str) -> dict[str, str]:
     """Return the states that `sundog link list` prints on `ask`, under the key "TO FROM LINK"."""
     rows: list[list[str]] = [line.split() for line in site.sh(ask, "sundog link list").splitlines()[1:]]
     return {" ".join(row[:3]): row[3] for row in rows if len(row) > 3 and row[0] in NODES}
 
 
-def test_a_serial_line_alone_keeps_both_hosts_in_the_cluster(whole: Kept) -> None:
+def test_a_serial_line_alone_keeps_both_hosts_in_the_cluster(whole: ReusableSite) -> None:
     whole.lab.cut("n1")
     whole.until(
         "both nodes show the LANs as lost",
@@ -78,11 +78,11 @@ def test_a_serial_line_alone_keeps_both_hosts_in_the_cluster(whole: Kept) -> Non
         assert status["lease_s"] and status["nodes"]["n1"]["state"] == status["nodes"]["n2"]["state"] == "up"
     assert whole.owner("n2") == "n1"
     assert whole.lab.init_pids() == whole.inits
-    ways = listed(whole, "n2")
+    ways = listed_links(whole, "n2")
     assert len(ways) == 10 and (ways["n1 n2 com1"], ways["n1 n2 private"]) == ("up", "lost")
 
 
-def test_noise_on_the_line_does_no_harm(whole: Kept) -> None:
+def test_noise_on_the_serial_line_does_no_harm(whole: ReusableSite) -> None:
     before = whole.status("n1")["counters"]["damaged"]
     bursts = [os.urandom(300).hex() + "7e7d7e" for _ in range(20)]
     whole.lab.exec("n2", ["/usr/bin/python3", "-IS", "-c", NOISE, *bursts])
@@ -91,7 +91,7 @@ def test_noise_on_the_line_does_no_harm(whole: Kept) -> None:
     assert whole.owner("n2") == "n1"
 
 
-def test_a_pulled_cable_is_told_on_both_sides_and_told_again_when_it_is_back(whole: Kept) -> None:
+def test_pulled_serial_cable_and_its_return_are_logged_on_both_nodes(whole: ReusableSite) -> None:
     whole.lab.unplug("n1", "term/a")
     whole.until("the loss is reported", lambda: all(whole.said("LINK-LOST", node) for node in NODES))
     whole.until(
@@ -105,9 +105,7 @@ def test_a_pulled_cable_is_told_on_both_sides_and_told_again_when_it_is_back(who
 
 
 @pytest.mark.parametrize("disk", DISKS)
-def test_a_host_that_loses_a_disk_is_told_of_by_the_other_once_and_told_of_again_when_it_is_back(
-    whole: Kept, disk: str
-) -> None:
+def test_peer_logs_the_loss_of_a_disk_heartbeat_once_and_then_its_return(whole: ReusableSite, disk: str) -> None:
     whole.lab.disk("n1", DISKS[disk], "fail")
     whole.until("n2 logs the loss", lambda: whole.said("LINK-LOST", "n2"))
     whole.until(
@@ -125,7 +123,7 @@ def test_a_host_that_loses_a_disk_is_told_of_by_the_other_once_and_told_of_again
     assert whole.owner("n2") == "n1"
 
 
-def test_an_address_that_goes_and_comes_back_is_used_again(whole: Kept) -> None:
+def test_link_recovers_when_its_deleted_address_is_recreated(whole: ReusableSite) -> None:
     address = whole.sh("n2", "ipadm show-addr -p -o addrobj,addr | grep fd00").split(":")[0]
     whole.sh("n2", f"ipadm delete-addr {address}")
     whole.until("the loss is reported", lambda: whole.links("n1").get("n1 n2 private") == "lost")
@@ -134,7 +132,7 @@ def test_an_address_that_goes_and_comes_back_is_used_again(whole: Kept) -> None:
     whole.until("the link works again", lambda: whole.links("n1").get("n1 n2 private") == "up")
 
 
-def test_a_configuration_travels_over_the_network_of_ipv6(whole: Kept) -> None:
+def test_configuration_is_distributed_over_ipv6(whole: ReusableSite) -> None:
     whole.lab.cut("n1", "public")
     whole.sh(
         "n1",

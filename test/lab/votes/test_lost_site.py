@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.kept import PATIENCE_S, Keeper, Kept
+from lab.kept import PATIENCE_S, LabCache, ReusableSite
 from lab.site import COORDINATOR, layout
 from lab.terminal import Step, Terminal
 
@@ -17,7 +17,7 @@ OLD_DISK = "c0t5d0s6"
 NEW_DISK = "c0t6d0s6"
 
 
-def two_and_a_disk(folder: Path) -> Path:
+def write_lab_files(folder: Path) -> Path:
     return layout(
         folder,
         "lost",
@@ -35,25 +35,25 @@ def steps(heading: str) -> list[Step]:
     return [Step(*found) for found in re.findall(r"^(n\d)# ([^\n]*)\n(.*?)(?=^n\d# |\Z)", block, re.M | re.S)]
 
 
-def words(text: str) -> str:
+def normalise(text: str) -> str:
     """Return the text without colours, progress lines, line breaks and the ledger's version."""
     text = re.sub(r"[^\n]*\r\x1b\[K|\x1b\[\d*m", "", text)
     return " ".join(re.sub(r"(version|ledger) \d+", r"\1 N", text).split())
 
 
-def type_section(site: Kept, heading: str) -> None:
+def type_section(site: ReusableSite, heading: str) -> None:
     assert steps(heading)
     for step in steps(heading):
         terminal = Terminal(site.lab, step, "").run(PATIENCE_S)
-        assert terminal.process.returncode == 0 and words(step.shown) in words(terminal.text), terminal.text
+        assert terminal.process.returncode == 0 and normalise(step.shown) in normalise(terminal.text), terminal.text
 
 
-def server_pid(site: Kept) -> str:
+def server_pid(site: ReusableSite) -> str:
     return site.sh("n2", "svcs -Hp svc:/system/sundog/resource/exec:tcp,server").split("\n")[1].split()[1]
 
 
-def test_a_vote_disk_is_replaced_and_then_one_node_outlives_the_other_and_the_disk(keeper: Keeper) -> None:
-    site = keeper.site(two_and_a_disk, Kept)
+def test_quorum_disk_is_replaced_and_quorum_is_forced_after_a_site_loss(keeper: LabCache) -> None:
+    site = keeper.site(write_lab_files, ReusableSite)
     site.spent = True
     for node in site.nodes:
         site.lab.disk(node, OLD_DISK, "fail")

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from lab.exhaustion import command_line, processes
-from lab.kept import Keeper, Kept
+from lab.kept import LabCache, ReusableSite
 from lab.site import RESTARTS_WITHIN_S, layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300), pytest.mark.xdist_group("paused-disk")]
@@ -26,7 +26,7 @@ MORE = f"""monitors:
 protection: {{root_disk: {{action: reset, within: 30s}}}}"""
 
 
-def two_hosts(folder: Path) -> Path:
+def write_lab_files(folder: Path) -> Path:
     disks = {name: {"size": "8M", "faults": True} for name in (VOTE_DISK, DATA_DISK)}
     disks[VAR_DISK] = {"size": "64M", "faults": True}
     return layout(
@@ -43,7 +43,7 @@ def two_hosts(folder: Path) -> Path:
     )
 
 
-class Pausing(Kept):
+class PausingSite(ReusableSite):
     """A site where /var/sundog of n1 is on a disk that can hang."""
 
     def prepare(self) -> None:
@@ -62,11 +62,11 @@ class Pausing(Kept):
 
 
 @pytest.fixture
-def site(keeper: Keeper) -> Pausing:
-    return keeper.site(two_hosts, Pausing)
+def site(keeper: LabCache) -> PausingSite:
+    return keeper.site(write_lab_files, PausingSite)
 
 
-def test_no_host_is_reset_when_the_vote_disk_pauses_for_20_s(site: Pausing) -> None:
+def test_no_host_is_reset_when_the_quorum_disk_pauses_for_20_s(site: PausingSite) -> None:
     epoch = site.status("n1")["groups"]["tcp"]["epoch"]
     try:
         for node in NODES:
@@ -82,7 +82,7 @@ def test_no_host_is_reset_when_the_vote_disk_pauses_for_20_s(site: Pausing) -> N
     assert site.lab.init_pids() == site.inits
 
 
-def test_a_health_check_that_hangs_in_the_kernel_does_not_stop_the_others(site: Pausing) -> None:
+def test_a_health_check_that_hangs_in_the_kernel_does_not_stop_the_others(site: PausingSite) -> None:
     def checks() -> int:
         return len(site.sh("n1", f"cat {CHECKS}", check=False))
 
@@ -96,7 +96,7 @@ def test_a_health_check_that_hangs_in_the_kernel_does_not_stop_the_others(site: 
         site.lab.disk("n1", DATA_DISK, "ok")
 
 
-def test_a_root_disk_may_hang_for_longer_than_a_lease_within_its_own_limit(site: Pausing) -> None:
+def test_a_root_disk_may_hang_for_longer_than_a_lease_within_its_own_limit(site: PausingSite) -> None:
     site.lab.disk("n1", VAR_DISK, "hang")
     try:
         site.until("the probe hangs", lambda: site.waits_for_disk("n1", "sundog.daemon.start"))

@@ -14,8 +14,8 @@ from typing import Any
 
 import pytest
 
-from lab.exhaustion import Limited, child_of, command_line, processes
-from lab.kept import Keeper, Kept
+from lab.exhaustion import ResourceLimit, child_of, command_line, processes
+from lab.kept import LabCache, ReusableSite
 from lab.site import COORDINATOR, FAILFAST, RESTARTS_WITHIN_S, layout
 from sunlab.lab import LabError
 
@@ -38,7 +38,7 @@ NO_OVERWRITING = "mv /var/sundog/reserve.* /tmp; zfs snapshot vartank@s; mv /tmp
 FILL = "head -c 4194304 /dev/urandom >> /var/sundog/filler; echo x >> /var/sundog/filler.1 || echo full"
 
 
-class Sick(Kept):
+class ProtectedSite(ReusableSite):
     """A cluster whose group runs on n1, with helpers for the host faults of n1."""
 
     def sh(self, node: str, line: str, check: bool = True) -> str:
@@ -80,7 +80,7 @@ class Sick(Kept):
         return dict(self.status(node).get("host", {}))
 
 
-def probed(folder: Path) -> Path:
+def with_host_checks(folder: Path) -> Path:
     """Write the files of a lab whose host checks act after the shortest time, and where a failed stop
     fences no node.
     """
@@ -92,11 +92,11 @@ def probed(folder: Path) -> Path:
 
 
 @pytest.fixture
-def quick(keeper: Keeper) -> Sick:
-    return keeper.site(probed, Sick)
+def quick(keeper: LabCache) -> ProtectedSite:
+    return keeper.site(with_host_checks, ProtectedSite)
 
 
-def test_the_guards_of_a_host_do_not_wait_for_what_they_guard_and_failfast_not_for_the_coordinator(quick: Sick) -> None:
+def test_daemons_run_in_the_real_time_class_and_failfast_above_the_coordinator(quick: ProtectedSite) -> None:
     coordinator, failfast = (quick.pids("n1", words)[0] for words in ("sundog.daemon.start", "sundog.failfast.main"))
     server = quick.pids("n1", "sleep 100000")[-1]
     assert [os.sched_getscheduler(pid) for pid in (coordinator, failfast, server)] == [
@@ -107,8 +107,8 @@ def test_the_guards_of_a_host_do_not_wait_for_what_they_guard_and_failfast_not_f
     assert os.sched_getparam(failfast).sched_priority > os.sched_getparam(coordinator).sched_priority
 
 
-def test_an_owner_whose_process_table_is_full_resets_itself_without_a_new_process(quick: Sick) -> None:
-    with Limited(quick.lab, "n1", "pids") as limit:
+def test_an_owner_whose_process_table_is_full_resets_itself_without_a_new_process(quick: ProtectedSite) -> None:
+    with ResourceLimit(quick.lab, "n1", "pids") as limit:
         limit.set("pids.max", "1")
         quick.reset("n1")
         quick.back()
@@ -117,8 +117,8 @@ def test_an_owner_whose_process_table_is_full_resets_itself_without_a_new_proces
     quick.until("n3 answers", lambda: "reported by n3" in quick.sh("n2", "sundog status --from n3", check=False))
 
 
-def test_a_standby_whose_process_table_is_full_is_unfit_and_stays_up(quick: Sick) -> None:
-    with Limited(quick.lab, "n2", "pids") as limit:
+def test_standby_with_a_full_process_table_is_not_ready_and_stays_up(quick: ProtectedSite) -> None:
+    with ResourceLimit(quick.lab, "n2", "pids") as limit:
         limit.set("pids.max", "1")
         quick.until("n2 reports its full process table", lambda: "no process" in quick.host("n2").get("processes", ""))
         quick.until(
@@ -136,7 +136,7 @@ def test_a_standby_whose_process_table_is_full_is_unfit_and_stays_up(quick: Sick
     assert quick.lab.init_pids() == quick.inits
 
 
-def test_memory_that_cannot_be_had_is_reported(quick: Sick) -> None:
+def test_failed_memory_allocation_is_reported(quick: ProtectedSite) -> None:
     pid = quick.pids("n1", "sundog.daemon.start")[0]
     status = Path(f"/proc/{pid}/status").read_text()
     size = next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmSize")) << 10
@@ -150,7 +150,7 @@ def test_memory_that_cannot_be_had_is_reported(quick: Sick) -> None:
     assert quick.lab.init_pids() == quick.inits
 
 
-def test_a_host_without_memory_is_reset_by_failfast(quick: Sick) -> None:
+def test_a_host_without_memory_is_reset_by_failfast(quick: ProtectedSite) -> None:
     """Every request for a page blocks forever.
 
     The lab's uadmin(2) is a process, exempt from the limit like a kernel.
@@ -158,15 +158,15 @@ def test_a_host_without_memory_is_reset_by_failfast(quick: Sick) -> None:
     failfast = quick.pids("n1", "sundog.failfast.main")
     kernel = [pid for pid in processes(quick.lab, "n1") if "zfs-fuse" in command_line(pid)]
     ready = child_of(failfast[0], processes(quick.lab, "n1"))
-    with Limited(quick.lab, "n1", "memory", free=[*kernel, ready or 0]) as limit:
+    with ResourceLimit(quick.lab, "n1", "memory", free=[*kernel, ready or 0]) as limit:
         limit.set("memory.oom_control", "1")
         limit.set("memory.limit_in_bytes", str(1 << 20))
         quick.reset("n1")
         limit.set("memory.limit_in_bytes", str(1 << 40))
 
 
-def test_a_failfast_that_is_restarted_holds_on_and_one_that_is_disabled_waits_until_nothing_is_active(
-    quick: Sick,
+def test_failfast_survives_a_restart_and_exits_on_disable_only_when_no_group_is_active(
+    quick: ProtectedSite,
 ) -> None:
     first = quick.host("n1")["failfast"]["pid"]
     quick.sh("n1", f"svcadm restart {FAILFAST}")
@@ -181,7 +181,7 @@ def test_a_failfast_that_is_restarted_holds_on_and_one_that_is_disabled_waits_un
     assert quick.lab.init_pids() == quick.inits
 
 
-def test_a_second_failfast_is_refused_and_the_group_and_its_host_live_on(quick: Sick) -> None:
+def test_second_failfast_is_refused_without_harm_to_the_group_or_host(quick: ProtectedSite) -> None:
     first = quick.host("n1")["failfast"]["pid"]
     for arguments, status, expected in (
         ("--help", 0, "usage: sundog-failfast"),
@@ -201,14 +201,14 @@ def test_a_second_failfast_is_refused_and_the_group_and_its_host_live_on(quick: 
 
 
 @pytest.mark.parametrize("command", [f"svcadm disable {COORDINATOR}", "init 5"])
-def test_a_host_that_hangs_while_it_stops_is_reset_and_its_group_starts_elsewhere(quick: Sick, command: str) -> None:
+def test_host_that_hangs_during_shutdown_is_reset_and_its_group_fails_over(quick: ProtectedSite, command: str) -> None:
     quick.sh("n1", f"touch {ENDLESS}")
     quick.sh("n1", command, check=False)
     quick.reset("n1")
     quick.back()
 
 
-def with_controllers(folder: Path) -> Path:
+def with_watchdogs(folder: Path) -> Path:
     """Write the files of a lab of two hosts with watchdogs, a quorum disk, and a disk that can hang."""
     addresses = {node: f"192.168.87.10{number}" for number, node in enumerate(NODES[:2], 1)}
     # ipmi_sim extends a countdown only in its interrupt. Without one, it resets a host despite its keepalives.
@@ -242,7 +242,7 @@ def with_controllers(folder: Path) -> Path:
     return file
 
 
-class Watched(Sick):
+class WatchdogSite(ProtectedSite):
     """A site where /var/sundog of n1 is on the disk that can hang. With ext4, a hang would block the lab machine."""
 
     def prepare(self) -> None:
@@ -262,16 +262,16 @@ class Watched(Sick):
 
 
 @pytest.fixture
-def watched(keeper: Keeper) -> Watched:
-    return keeper.site(with_controllers, Watched)
+def watched(keeper: LabCache) -> WatchdogSite:
+    return keeper.site(with_watchdogs, WatchdogSite)
 
 
-def stop(pids: list[int]) -> None:
+def pause_processes(pids: list[int]) -> None:
     for pid in pids:
         os.kill(pid, signal.SIGSTOP)
 
 
-def test_a_daemon_that_is_restarted_keeps_the_watchdog_and_a_host_that_runs_nothing_stops_it(watched: Watched) -> None:
+def test_watchdog_survives_a_coordinator_restart_and_stops_when_no_group_runs(watched: WatchdogSite) -> None:
     watched.counts()
     watched.sh("n1", f"svcadm restart {COORDINATOR}")
     watched.counts()
@@ -281,7 +281,7 @@ def test_a_daemon_that_is_restarted_keeps_the_watchdog_and_a_host_that_runs_noth
     assert watched.lab.init_pids() == watched.inits, [watched.told(node) for node in watched.nodes]
 
 
-def test_a_full_var_sundog_stops_no_coordinator_and_its_restart_resets_no_host(watched: Watched) -> None:
+def test_a_full_var_sundog_stops_no_coordinator_and_its_restart_resets_no_host(watched: WatchdogSite) -> None:
     watched.until(
         "space is reserved", lambda: int(watched.sh("n1", "cat /var/sundog/reserve.* | wc -c")) == 4 << 20, 120
     )
@@ -308,16 +308,16 @@ def test_a_full_var_sundog_stops_no_coordinator_and_its_restart_resets_no_host(w
         watched.sh("n1", "zfs set quota=none vartank; zfs destroy vartank@s; rm -f /var/sundog/filler*", check=False)
 
 
-def test_the_controller_resets_a_host_whose_user_space_stands_still(watched: Watched) -> None:
+def test_watchdog_resets_a_host_whose_user_space_is_frozen(watched: WatchdogSite) -> None:
     watched.counts()
     before = watched.bites()
-    stop(watched.pids("n1", "sundog.daemon.start") + watched.pids("n1", "sundog.failfast.main"))
+    pause_processes(watched.pids("n1", "sundog.daemon.start") + watched.pids("n1", "sundog.failfast.main"))
     watched.reset("n1")
     watched.until("the BMC has logged the watchdog reset", lambda: watched.bites() > before)
     watched.back()
 
 
-def test_an_owner_whose_root_disk_hangs_resets_itself(watched: Watched) -> None:
+def test_an_owner_whose_root_disk_hangs_resets_itself(watched: WatchdogSite) -> None:
     watched.spent = True
     assert watched.host("n1")["failfast"]["expiry"] == "panic"
     before = watched.bites()

@@ -17,7 +17,7 @@ DISKS = {
     "c0t6d0s0": {"size": "64M"},
     "c0t6d0s6": {"size": "8M"},
 }
-EACH = "--disk n1=/dev/rdsk/c0t5d0s6 --disk n2=/dev/rdsk/c3t5d0s6"
+PATH_OPTIONS = "--disk n1=/dev/rdsk/c0t5d0s6 --disk n2=/dev/rdsk/c3t5d0s6"
 
 
 @pytest.fixture(scope="module")
@@ -32,7 +32,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         yield Site(lab, NODES)
 
 
-def test_a_label_outlives_a_power_failure_of_the_disk(site: Site) -> None:
+def test_label_survives_a_power_failure_of_the_disk(site: Site) -> None:
     site.lab.disk("n1", "c0t4d0s6", "volatile")
     assert "is labelled for cluster site" in site.sh("n1", "sundog quorum init-disk /dev/rdsk/c0t4d0s6")
     site.lab.disk("n1", "c0t4d0s6", "lose")
@@ -40,7 +40,7 @@ def test_a_label_outlives_a_power_failure_of_the_disk(site: Site) -> None:
     assert "the votes of the Sundog cluster site" in output
 
 
-def test_a_disk_that_a_pool_has_whole_takes_no_votes(site: Site) -> None:
+def test_disk_that_belongs_wholly_to_a_pool_is_refused(site: Site) -> None:
     site.sh("n1", "zpool create -o cachefile=none whole c0t6d0")
     for node, device in (("n1", "/dev/rdsk/c0t6d0s6"), ("n2", "/dev/rdsk/c3t6d0s6")):
         output = site.sh(node, f"sundog quorum init-disk {device} 2>&1 || :")
@@ -48,11 +48,11 @@ def test_a_disk_that_a_pool_has_whole_takes_no_votes(site: Site) -> None:
 
 
 @pytest.mark.spoils_lab
-def test_a_partition_votes_whose_path_is_another_on_each_host(site: Site) -> None:
+def test_quorum_disk_may_have_a_different_path_on_each_host(site: Site) -> None:
     site.sh("n1", "sundog quorum init-disk /dev/rdsk/c0t5d0s6")
     site.start()
     site.until("the group is online", lambda: site.owner("n1") and site.owner("n2"), 90)
-    add = ["/bin/sh", "-c", f"sundog quorum add disk1 {EACH} 2>&1"]
+    add = ["/bin/sh", "-c", f"sundog quorum add disk1 {PATH_OPTIONS} 2>&1"]
     assert "the voters are disk1, n1, n2" in site.lab.exec("n1", add, check=False, timeout=90).stdout
     for node in NODES:
         assert "rdsk" not in site.sh(node, "sundog check --here 2>&1 || :").replace("cluster.yaml", "")

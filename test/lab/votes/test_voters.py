@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.kept import Keeper, Kept
+from lab.kept import LabCache, ReusableSite
 from lab.manual import commands
 from lab.site import COORDINATOR, layout
 
@@ -14,13 +14,13 @@ NODES = ("n1", "n2", "n3")
 DISKS = {"c0t5d0s6": {"size": "8M"}, "c0t6d0s6": {"size": "8M"}, "c0t7d0s6": {"size": "96M"}}
 
 
-def change(site: Kept, node: str, words: str) -> str:
+def change_voters(site: ReusableSite, node: str, words: str) -> str:
     """Run `sundog quorum add` or `remove`, and return all output. These commands need a longer timeout than others."""
     done = site.lab.exec(node, ["/bin/sh", "-c", f"sundog quorum {words} 2>&1"], check=False, timeout=90)
     return str(done.stdout)
 
 
-def pid_of_server(site: Kept, node: str) -> str:
+def pid_of_server(site: ReusableSite, node: str) -> str:
     return site.sh(node, "svcs -Hp svc:/system/sundog/resource/exec:tcp,server", check=False).split("\n")[1].split()[1]
 
 
@@ -28,21 +28,21 @@ def two_with_disks(folder: Path) -> Path:
     return layout(folder, "votes", 84, NODES[:2], disks=DISKS)
 
 
-def three_without(folder: Path) -> Path:
+def three_without_disks(folder: Path) -> Path:
     return layout(folder, "lives", 85, NODES)
 
 
 @pytest.fixture
-def pair(keeper: Keeper) -> Kept:
-    return keeper.site(two_with_disks, Kept)
+def pair(keeper: LabCache) -> ReusableSite:
+    return keeper.site(two_with_disks, ReusableSite)
 
 
 @pytest.fixture
-def three(keeper: Keeper) -> Kept:
-    return keeper.site(three_without, Kept)
+def three(keeper: LabCache) -> ReusableSite:
+    return keeper.site(three_without_disks, ReusableSite)
 
 
-def new_life(site: Kept, name: str, store_id: str) -> str:
+def wait_for_new_store_id(site: ReusableSite, name: str, store_id: str) -> str:
     """Wait until the voter answers with a store ID other than `store_id`, and return the new one."""
     return str(
         site.until(
@@ -59,51 +59,51 @@ def new_life(site: Kept, name: str, store_id: str) -> str:
     )
 
 
-def test_a_disk_is_added_replaced_and_removed_while_the_group_runs_and_breaks_the_tie_meanwhile(pair: Kept) -> None:
+def test_quorum_disk_is_added_replaced_and_removed_online_and_breaks_a_tie(pair: ReusableSite) -> None:
     server = pid_of_server(pair, "n1")
-    output = change(pair, "n2", "add disk1 --disk /dev/rdsk/c0t5d0s6")
+    output = change_voters(pair, "n2", "add disk1 --disk /dev/rdsk/c0t5d0s6")
     assert "the voters are disk1, n1, n2" in output
     pair.until("the disk answers", lambda: pair.holder("n1", "disk1").get("state") == "answers")
     assert "disk1" in pair.sh("n1", "cat /etc/sundog/cluster.yaml")
     add, remove = (line.removeprefix("sundog quorum ") for line in commands("Replace a quorum disk"))
-    assert "the voters are disk1, disk2, n1, n2" in change(pair, "n2", add)
-    assert "the voters are disk2, n1, n2" in change(pair, "n1", remove)
+    assert "the voters are disk1, disk2, n1, n2" in change_voters(pair, "n2", add)
+    assert "the voters are disk2, n1, n2" in change_voters(pair, "n1", remove)
     pair.until("the new disk answers", lambda: pair.holder("n1", "disk2").get("state") == "answers")
     assert pid_of_server(pair, "n1") == server
     pair.lab.kill("n1")
     pair.until("the group is online on n2", lambda: pair.owner("n2") == "n2")
-    assert "silent: n1" in change(pair, "n2", "remove disk2")
+    assert "silent: n1" in change_voters(pair, "n2", "remove disk2")
     pair.lab.boot("n1")
     pair.lab.wait_booted("n1", 60)
     pair.until("n1 answers", lambda: pair.holder("n2", "n1").get("state") == "answers")
     server = pid_of_server(pair, "n2")
-    assert "the voters are n1, n2" in change(pair, "n1", "remove disk2")
+    assert "the voters are n1, n2" in change_voters(pair, "n1", "remove disk2")
     pair.until("the disk votes no more", lambda: set(pair.quorum("n2").get("holders", ())) == {"n1", "n2"})
     assert pair.owner("n1") == "n2" and pid_of_server(pair, "n2") == server
 
 
-def test_a_partition_is_labelled_only_when_it_holds_nothing_or_what_it_holds_is_named(pair: Kept) -> None:
+def test_partition_is_labelled_only_if_it_is_empty_or_force_names_its_contents(pair: ReusableSite) -> None:
     pair.spent = True
     device = "/dev/rdsk/c0t7d0s6"
     pair.sh("n1", "zpool create -o cachefile=none scratch /dev/dsk/c0t7d0s6 && zpool export scratch")
     refused = pair.sh("n1", f"sundog quorum init-disk {device} 2>&1 || true")
     assert "the ZFS pool scratch" in refused and "--force zfs" in refused
     assert "labelled" in pair.sh("n1", f"sundog quorum init-disk {device} --force zfs")
-    assert "the voters are disk3, n1, n2" in change(pair, "n1", f"add disk3 --disk {device}")
+    assert "the voters are disk3, n1, n2" in change_voters(pair, "n1", f"add disk3 --disk {device}")
     store_id = pair.holder("n1", "disk3")["life"]
     pair.sh("n1", f"sundog quorum init-disk {device} --force sundog")
-    new_life(pair, "disk3", store_id)
+    wait_for_new_store_id(pair, "disk3", store_id)
 
 
-def test_a_node_that_lost_its_vote_file_votes_again_with_a_new_life(three: Kept) -> None:
+def test_node_that_lost_its_vote_file_votes_again_with_a_new_store_id(three: ReusableSite) -> None:
     server = pid_of_server(three, "n1")
     store_id = three.holder("n1", "n3")["life"]
     three.sh("n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
-    assert new_life(three, "n3", store_id).endswith("+")
+    assert wait_for_new_store_id(three, "n3", store_id).endswith("+")
     assert three.owner("n2") == "n1" and pid_of_server(three, "n1") == server
 
 
-def test_an_older_vote_file_never_votes_until_it_is_removed(three: Kept) -> None:
+def test_node_with_an_older_vote_file_does_not_vote_until_the_file_is_removed(three: ReusableSite) -> None:
     server = pid_of_server(three, "n1")
     store_id = three.holder("n1", "n3")["life"]
     three.sh(
@@ -119,5 +119,5 @@ def test_an_older_vote_file_never_votes_until_it_is_removed(three: Kept) -> None
     )
     assert three.quorum("n3")["this_node"]["votes"] is False
     three.sh("n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
-    assert new_life(three, "n3", store_id).endswith("+")
+    assert wait_for_new_store_id(three, "n3", store_id).endswith("+")
     assert three.owner("n2") == "n1" and pid_of_server(three, "n1") == server

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.kept import Keeper, Kept
+from lab.kept import LabCache, ReusableSite
 from lab.manual import commands
 from lab.witness_site import NODES, THIRD_SITE_TIMEOUT_S, WitnessProcess, third_site
 
@@ -18,11 +18,11 @@ QUORUM = f"""quorum:
 """
 
 
-def laid_out(folder: Path) -> Path:
+def write_lab_files(folder: Path) -> Path:
     return third_site(folder, "wit", NET, QUORUM, THIRD_SITE_TIMEOUT_S)
 
 
-class Witnessed(Kept):
+class WitnessSite(ReusableSite):
     def prepare(self) -> None:
         self.witness = WitnessProcess(self.lab, self.folder, f"10.{NET}.9.9")
         self.witness.start()
@@ -32,17 +32,17 @@ class Witnessed(Kept):
 
 
 @pytest.fixture
-def site(keeper: Keeper) -> Witnessed:
-    return keeper.site(laid_out, Witnessed)
+def site(keeper: LabCache) -> WitnessSite:
+    return keeper.site(write_lab_files, WitnessSite)
 
 
 @pytest.fixture
-def witness(site: Witnessed) -> WitnessProcess:
+def witness(site: WitnessSite) -> WitnessProcess:
     return site.witness
 
 
-def test_a_witness_that_restarts_goes_on_voting_and_one_that_lost_its_files_is_told_of(
-    site: Kept, witness: WitnessProcess
+def test_restarted_witness_keeps_voting_and_the_loss_of_its_files_is_logged(
+    site: ReusableSite, witness: WitnessProcess
 ) -> None:
     witness.stop()
     site.until("the witness is reported unreachable", lambda: site.said("HOLDER-FAILED"))
@@ -56,8 +56,8 @@ def test_a_witness_that_restarts_goes_on_voting_and_one_that_lost_its_files_is_t
     assert site.owner("n2") == "n1"
 
 
-def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_key_has_changed_meanwhile(
-    site: Kept, witness: WitnessProcess
+def test_either_host_survives_the_other_with_a_witness_after_a_key_change(
+    site: ReusableSite, witness: WitnessProcess
 ) -> None:
     voters = json.loads(site.sh("n1", "sundog quorum status --json"))["holders"]
     assert {name: one["kind"] for name, one in voters.items()} == {"n1": "node", "n2": "node", "w1": "witness"}
@@ -86,7 +86,7 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_k
     site.take_over("n2", by="n1")
 
 
-def test_a_host_without_its_peer_and_without_the_witness_stops(site: Kept, witness: WitnessProcess) -> None:
+def test_host_without_its_peer_and_the_witness_starts_nothing(site: ReusableSite, witness: WitnessProcess) -> None:
     assert witness.stop() == 0
     site.until("the loss is in the journal", lambda: site.said("HOLDER-FAILED"))
     assert site.owner("n2") == "n1", "the nodes continue without the witness"

@@ -50,9 +50,7 @@ def ensemble(lab: Lab, tmp_path: Path) -> Iterator[Servers]:
         servers.end()
 
 
-def test_the_owners_death_and_a_servers_death_cost_the_group_no_more_than_a_takeover(
-    lab: Lab, ensemble: Servers
-) -> None:
+def test_group_fails_over_after_the_loss_of_a_zookeeper_server_and_its_owner(lab: Lab, ensemble: Servers) -> None:
     site = Site(lab, NODES)
     site.start()
     site.until("the group is online on n1", lambda: site.owner("n2") == "n1", 60)

@@ -4,7 +4,7 @@ import base64
 
 import pytest
 
-from lab.console.stand_in import standing_in, status_of
+from lab.console.stand_in import fake_coordinator_at, healthy_status
 from sunlab.demo.shop import PARTS
 from unit.console.served import serve
 
@@ -15,7 +15,10 @@ SHOP = {name: (PARTS / name).read_text() for name in (MAIN, "zones/web1.cfg")}
 @pytest.fixture(scope="module")
 def console(tmp_path_factory):
     socket = tmp_path_factory.mktemp("console") / "control"
-    with standing_in(socket, status_of("shop", ["n1"], [])), serve({"shop": [socket]}, socket.parent) as served:
+    with (
+        fake_coordinator_at(socket, healthy_status("shop", ["n1"], [])),
+        serve({"shop": [socket]}, socket.parent) as served,
+    ):
         yield served
 
 
