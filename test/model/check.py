@@ -82,18 +82,18 @@ FOUND: list[str] = []
 
 
 @dataclass
-class Run:
+class Exploration:
     failed: bool
     states: int
     took_s: float
-    story: str = ""
+    trail: str = ""
 
 
 def model_of(defines: dict[str, int]) -> Path:
     return FORCED_MODEL if "FORCES" in defines else MODEL
 
 
-def words_of(defines: dict[str, int], without: Optional[str] = None) -> list[str]:
+def define_flags(defines: dict[str, int], without: Optional[str] = None) -> list[str]:
     flags = [f"-D{name}={value}" for name, value in defines.items()]
     if without == "GUARD":
         flags.append("-DGUARD=0")
@@ -104,11 +104,11 @@ def words_of(defines: dict[str, int], without: Optional[str] = None) -> list[str
 
 def digest(defines: dict[str, int], without: Optional[str] = None) -> str:
     """Return a digest of everything that the result of an exploration depends on."""
-    commands = [*SPIN, *words_of(defines, without), *COMPILE, *EXPLORE]
+    commands = [*SPIN, *define_flags(defines, without), *COMPILE, *EXPLORE]
     return hashlib.sha256(model_of(defines).read_bytes() + "\0".join(commands).encode()).hexdigest()[:16]
 
 
-def recorded(defines: dict[str, int], without: Optional[str] = None) -> Optional[bool]:
+def recorded_failure(defines: dict[str, int], without: Optional[str] = None) -> Optional[bool]:
     """Return whether an assertion failed in the recorded exploration, or None if this exact instance is not
     on record.
     """
@@ -116,13 +116,15 @@ def recorded(defines: dict[str, int], without: Optional[str] = None) -> Optional
     return next((row[1] == "fails" for row in rows if row[0] == digest(defines, without)), None)
 
 
-def explore(defines: dict[str, int], without: Optional[str] = None, within_s: float = 1800, brief: bool = False) -> Run:
+def explore(
+    defines: dict[str, int], without: Optional[str] = None, within_s: float = 1800, brief: bool = False
+) -> Exploration:
     """Explore one instance. Raises RuntimeError if the exploration is incomplete.
 
     `brief` is for an instance with so few states that optimising the verifier and allocating a large hash table would
     take longer than the exploration.
     """
-    flags = words_of(defines, without)
+    flags = define_flags(defines, without)
     model = model_of(defines)
     with tempfile.TemporaryDirectory() as directory:
         began = time.monotonic()
@@ -135,7 +137,7 @@ def explore(defines: dict[str, int], without: Optional[str] = None, within_s: fl
         if errors is None or states is None or "max search depth too small" in output or "out of memory" in output:
             raise RuntimeError(f"spin did not finish with {' '.join(flags)}:\n{output}")
         story = _run(directory, ["spin", "-t", "-g", "-p", *flags, model.name]) if errors[1] != "0" else ""
-        return Run(errors[1] != "0", int(float(states[1])), time.monotonic() - began, story)
+        return Exploration(errors[1] != "0", int(float(states[1])), time.monotonic() - began, story)
 
 
 def _run(directory: str, argv: list[str], within_s: float = 600) -> str:
@@ -147,17 +149,17 @@ def _run(directory: str, argv: list[str], within_s: float = 600) -> str:
     return result.stdout
 
 
-def whole(defines: dict[str, int]) -> tuple[bool, str]:
+def check_with_all_guards(defines: dict[str, int]) -> tuple[bool, str]:
     run = explore(defines)
     what = " ".join(f"{name}={value}" for name, value in defines.items())
     FOUND.append(f"{digest(defines)} {'fails' if run.failed else 'holds'} {run.states} {what}")
     verdict = "an assertion FAILS" if run.failed else "holds"
     return not run.failed, f"all guards, {what}: {verdict}; {run.states} states, {run.took_s:.0f} s" + (
-        f"\n{run.story}" if run.failed else ""
+        f"\n{run.trail}" if run.failed else ""
     )
 
 
-def missed(guard: str) -> tuple[bool, str]:
+def check_without_guard(guard: str) -> tuple[bool, str]:
     text, defines = GUARDS[guard]
     run = explore(defines, guard)
     FOUND.append(f"{digest(defines, guard)} {'fails' if run.failed else 'holds'} {run.states} without {guard}")
@@ -178,7 +180,10 @@ def main() -> int:
     right = True
     instances = [] if arguments.guards else WHOLE + (DEEP if arguments.deep else [])
     with ThreadPoolExecutor(arguments.jobs) as pool:
-        for answers in (pool.map(whole, instances), pool.map(missed, arguments.guards or GUARDS)):
+        for answers in (
+            pool.map(check_with_all_guards, instances),
+            pool.map(check_without_guard, arguments.guards or GUARDS),
+        ):
             for good, text in answers:
                 right = right and good
                 print(text, flush=True)  # noqa: T201
