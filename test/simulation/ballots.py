@@ -11,11 +11,11 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.vote import voters
 
 
-class Forked(Exception):
+class LedgerDiverged(Exception):
     """Two values exist for one version, or for one ballot and version."""
 
 
-class Ballots:
+class LedgerChain:
     """The chosen versions of one generation of the ledger.
 
     `holders` are the voters of the first configuration. `chosen` is called with the previous and the new ledger when a
@@ -34,10 +34,10 @@ class Ballots:
     ) -> None:
         self.holders = frozenset(holders)
         self.alive = alive
-        self._binds = binds
+        self._on_bound = binds
         self.latest = first or Ledger()  # `first` is given after a forced quorum
         self.by_version: dict[int, Ledger] = {self.latest.version: self.latest}
-        self._chosen = chosen
+        self._on_chosen = chosen
         self._ballots: set[Ballot] = set()  # accepted by a voter other than the writer
         self._accepted: dict[tuple[Ballot, int], set[tuple[str, str]]] = {}
         self._values: dict[tuple[Ballot, int], Ledger] = {}
@@ -45,20 +45,20 @@ class Ballots:
 
     def supersede(self) -> None:
         """Stop reporting chosen versions after a forced quorum. The chain is still checked for divergence."""
-        self._chosen = lambda before, after: None
-        self._binds = lambda writer: None
+        self._on_chosen = lambda before, after: None
+        self._on_bound = lambda writer: None
 
-    def holder_changed(self, holder: str, life: str, before: dict[str, Block], after: dict[str, Block]) -> None:
+    def record_node_vote(self, holder: str, life: str, before: dict[str, Block], after: dict[str, Block]) -> None:
         """Record the blocks that a node has just made durable as a voter."""
         for writer, block in after.items():
             old = before.get(writer)
             if old is not None and (block.mbal, block.bal, block.version) < (old.mbal, old.bal, old.version):
-                raise Forked(f"{holder} has lost version {old.version} of {writer} under {old.bal}")
+                raise LedgerDiverged(f"{holder} has lost version {old.version} of {writer} under {old.bal}")
             if block is not old:
                 highest = max((other.mbal for other in after.values()), default=block.mbal)
                 self.accept(holder, life, block, highest)
 
-    def read_back(self, holder: str, life: str, block: Block, blocks: tuple[Block, ...]) -> None:
+    def record_device_vote(self, holder: str, life: str, block: Block, blocks: tuple[Block, ...]) -> None:
         """Record the blocks that a writer read from a quorum device after it wrote `block`."""
         self.accept(holder, life, block, max((other.mbal for other in blocks), default=block.mbal))
 
@@ -67,21 +67,21 @@ class Ballots:
             return
         if block.bal not in self._ballots and holder != block.writer:
             self._ballots.add(block.bal)
-            self._binds(block.writer)
+            self._on_bound(block.writer)
         at = (block.bal, block.version)
         value = self._values.setdefault(at, block.ledger)
         if block.version > self.latest.version:
             self._undecided[at] = value
         if value is not block.ledger and value != block.ledger:
-            raise Forked(f"ballot {block.bal} carries two ledgers of version {block.version}")
+            raise LedgerDiverged(f"ballot {block.bal} carries two ledgers of version {block.version}")
         holders = self._accepted.setdefault(at, set())
         if (holder, life) in holders:
             return
         holders.add((holder, life))
-        if self._is_agreed(value, holders):
-            self._is_chosen(block.version, value, f"by {sorted(holders)} under {block.bal}")
+        if self._has_majority(value, holders):
+            self._record_chosen(block.version, value, f"by {sorted(holders)} under {block.bal}")
 
-    def _is_agreed(self, value: Ledger, by: set[tuple[str, str]]) -> bool:
+    def _has_majority(self, value: Ledger, by: set[tuple[str, str]]) -> bool:
         """Return whether a majority of each voter set that `value` names has accepted it.
 
         A voter with another store ID counts as another voter.
@@ -91,43 +91,43 @@ class Ballots:
         sets = [value.voters, value.next_voters] if value.next_voters else [value.voters]
         return all(2 * len(by & set(voters.items())) > len(voters) for voters in sets)
 
-    def spared(self, holder: str) -> bool:
+    def can_lose_voter(self, holder: str) -> bool:
         """Return whether every voter set that may be active keeps a majority if this voter loses its storage."""
         return all(
-            value.voters and 2 * len(self._intact(voters) - {holder}) > len(voters)
-            for value in self.open()
+            value.voters and 2 * len(self._intact_voters(voters) - {holder}) > len(voters)
+            for value in self.possible_ledgers()
             for voters in (value.voters, value.next_voters)
             if voters or voters is value.voters
         )
 
-    def open(self) -> list[Ledger]:
+    def possible_ledgers(self) -> list[Ledger]:
         """Return the newest ledger, and the accepted values that may still be chosen after it."""
         return [self.latest, *self._undecided.values()]
 
-    def _intact(self, voters: Mapping[str, str]) -> set[str]:
+    def _intact_voters(self, voters: Mapping[str, str]) -> set[str]:
         return {holder for holder, life in voters.items() if self.alive(holder, life)}
 
-    def _is_chosen(self, version: int, ledger: Ledger, how: str) -> None:
+    def _record_chosen(self, version: int, ledger: Ledger, how: str) -> None:
         existing = self.by_version.get(version)
         if existing is None:
             before = self.latest
             self.by_version[version] = ledger
             if version > before.version and voters.ARBITER not in ledger.voters:
-                self._now_latest(before, ledger)
+                self._set_latest(before, ledger)
         elif existing is not ledger and existing != ledger:
-            raise Forked(f"version {version} was chosen before with another value; now {how}")
+            raise LedgerDiverged(f"version {version} was chosen before with another value; now {how}")
 
     def follow(self, ledger: Ledger) -> None:
         """Take a leader's ledger as the newest. A ping tie-breaker stores nothing, so no voter can prove otherwise."""
         if self.latest is not ledger:
-            self._now_latest(self.latest, ledger)
+            self._set_latest(self.latest, ledger)
 
-    def _now_latest(self, before: Ledger, ledger: Ledger) -> None:
+    def _set_latest(self, before: Ledger, ledger: Ledger) -> None:
         self.latest = ledger
         self._undecided = {at: value for at, value in self._values.items() if at[1] > ledger.version}
-        self._chosen(before, ledger)
+        self._on_chosen(before, ledger)
 
-    def objection(self, ledger: Ledger) -> Optional[str]:
+    def why_not_chosen(self, ledger: Ledger) -> Optional[str]:
         """Return why `ledger`, which a node considers chosen, is not chosen; None if it is."""
         known = self.by_version.get(ledger.version)
         if known is None:

@@ -55,23 +55,23 @@ setup(name="sundog", packages=[], py_modules=[], script_args=["-q", "build_ext",
       ext_modules=mypycify(["--config-file", "mypy.ini", *{files!r}], opt_level="2", debug_level="0"))
 """
 _MYPY = "[mypy]\nexplicit_package_bases = True\nnamespace_packages = True\nignore_missing_imports = True\n"
-_TRAIN = "from simulation.trial import trial\nfor seed in range(100, 106): trial(seed, 600.0)"
+_TRAIN = "from simulation.trial import run_seed as trial\nfor seed in range(100, 106): trial(seed, 600.0)"
 
 
-def plain(text: str) -> str:
+def rewrite_for_mypyc(text: str) -> str:
     """Return the source with dataclasses and named tuples expanded to plain classes, which mypyc makes fast."""
     tree = ast.parse(text)
     body: list[ast.stmt] = []
-    for node in _Plain().visit(tree).body:
+    for node in _ExpressionRewriter().visit(tree).body:
         if isinstance(node, ast.ClassDef):
-            _write_out(node)
-        body += _constants(node) if isinstance(node, ast.Assign) else [node]
+            _expand_dataclass(node)
+        body += _mark_final(node) if isinstance(node, ast.Assign) else [node]
     tree.body = [body[0], *ast.parse(_HEAD).body, *body[1:]]
     # mypyc would unbox a ballot with known element types, and box it again for every comparison.
     return ast.unparse(tree).replace("Ballot = tuple[int, str]", "Ballot = tuple[Any, ...]")
 
 
-def _constants(node: ast.Assign) -> list[ast.stmt]:
+def _mark_final(node: ast.Assign) -> list[ast.stmt]:
     """Declare constants as Final. mypyc looks up all other names in the module's dictionary."""
     target = node.targets[0]
     value = node.value
@@ -79,16 +79,19 @@ def _constants(node: ast.Assign) -> list[ast.stmt]:
     pairs = list(zip(target.elts, value.elts)) if both else [(target, value)]
     if len(node.targets) > 1 or not all(ast.unparse(name).isupper() for name, _ in pairs):
         return [node]
-    return [ast.parse(f"{ast.unparse(name)}: Final{_made_by(one)} = {ast.unparse(one)}").body[0] for name, one in pairs]
+    return [
+        ast.parse(f"{ast.unparse(name)}: Final{_type_argument(one)} = {ast.unparse(one)}").body[0]
+        for name, one in pairs
+    ]
 
 
-def _made_by(value: ast.expr) -> str:
+def _type_argument(value: ast.expr) -> str:
     """Return the explicit type for Final. Modules that import each other may need it before mypy infers it."""
     is_constructor = isinstance(value, ast.Call) and isinstance(value.func, ast.Name) and value.func.id[0].isupper()
     return f"[{ast.unparse(value.func)}]" if is_constructor else ""
 
 
-class _Plain(ast.NodeTransformer):
+class _ExpressionRewriter(ast.NodeTransformer):
     def visit_Call(self, node: ast.Call) -> ast.AST:
         self.generic_visit(node)
         infinite = {"float('inf')": "_INF", "float('-inf')": "-_INF"}.get(ast.unparse(node))
@@ -106,7 +109,7 @@ class _Plain(ast.NodeTransformer):
         return node
 
 
-def _write_out(node: ast.ClassDef) -> None:
+def _expand_dataclass(node: ast.ClassDef) -> None:
     kinds = [ast.unparse(base) for base in (*node.decorator_list, *node.bases)]
     if any(kind.endswith(("Exception", "Error")) for kind in kinds):
         node.decorator_list = [ast.parse("mypyc_attr(native_class=False)", mode="eval").body]
@@ -123,9 +126,9 @@ def _write_out(node: ast.ClassDef) -> None:
     ]
     lines = [
         "__dataclass_fields__: ClassVar[Any] = "
-        f"make_dataclass('_', [{', '.join(map(_shown, fields))}]).__dataclass_fields__",
-        f"def __init__(self, {', '.join(map(_argument, fields))}) -> None:",
-        *(f"    {_kept(member)}" for member in fields),
+        f"make_dataclass('_', [{', '.join(map(_field_spec, fields))}]).__dataclass_fields__",
+        f"def __init__(self, {', '.join(map(_init_parameter, fields))}) -> None:",
+        *(f"    {_init_assignment(member)}" for member in fields),
         "    self._made: Dict[str, Any] = {}" if lazy else "    pass",
     ]
     for member in lazy:
@@ -137,7 +140,7 @@ def _write_out(node: ast.ClassDef) -> None:
         ]
         member.name = f"_make_{member.name}"
         member.decorator_list = []
-    names = [ast.unparse(member.target) for member in fields if _given(member).get("compare") != "False"]
+    names = [ast.unparse(member.target) for member in fields if _field_options(member).get("compare") != "False"]
     same = [f"(self.{name} is other.{name} or self.{name} == other.{name})" for name in names]
     lines += [
         "def __eq__(self, other: object) -> bool:",
@@ -150,43 +153,47 @@ def _write_out(node: ast.ClassDef) -> None:
     node.body = [member for member in node.body if member not in fields] + ast.parse("\n".join(lines)).body
 
 
-def _given(field: ast.AnnAssign) -> dict[str, str]:
+def _field_options(field: ast.AnnAssign) -> dict[str, str]:
     """Return the keyword arguments of `dataclasses.field`, if the field is defined with it."""
     uses_field = isinstance(field.value, ast.Call) and ast.unparse(field.value.func) == "field"
     return {str(keyword.arg): ast.unparse(keyword.value) for keyword in field.value.keywords} if uses_field else {}
 
 
-def _shown(field: ast.AnnAssign) -> str:
+def _field_spec(field: ast.AnnAssign) -> str:
     """Return the field's entry for `make_dataclass`, through which its metadata are looked up."""
     name = ast.unparse(field.target)
-    return f"({name!r}, Any, {ast.unparse(field).partition(' = ')[2]})" if "metadata" in _given(field) else repr(name)
+    return (
+        f"({name!r}, Any, {ast.unparse(field).partition(' = ')[2]})"
+        if "metadata" in _field_options(field)
+        else repr(name)
+    )
 
 
-def _argument(field: ast.AnnAssign) -> str:
-    if _given(field):
+def _init_parameter(field: ast.AnnAssign) -> str:
+    if _field_options(field):
         return f"{ast.unparse(field.target)}: Optional[{ast.unparse(field.annotation)}] = None"
     return ast.unparse(field)
 
 
-def _kept(field: ast.AnnAssign) -> str:
+def _init_assignment(field: ast.AnnAssign) -> str:
     name = ast.unparse(field.target)
-    given = _given(field)
+    given = _field_options(field)
     default = given["default"] if "default" in given else f"{given.get('default_factory')}()"
     value = f"{default} if {name} is None else {name}" if given else name
     return f"self.{name}: {ast.unparse(field.annotation)} = {value}"
 
 
-def written(folder: Path) -> list[str]:
+def copy_sources(folder: Path) -> list[str]:
     """Copy the sources to `folder` and rewrite the modules in `_HOT`. Return the paths of those modules."""
     for part in ("lib/sundog", "test/simulation"):
         shutil.copytree(TOP / part, folder / Path(part).name, ignore=shutil.ignore_patterns("__pycache__"))
     hot = sorted(path for name in _HOT for path in folder.glob(f"{name}.py"))
     for path in hot:
-        path.write_text(plain(path.read_text(encoding="utf-8")), encoding="utf-8")
+        path.write_text(rewrite_for_mypyc(path.read_text(encoding="utf-8")), encoding="utf-8")
     return [str(path.relative_to(folder)) for path in hot]
 
 
-def excuse(folder: Path, files: list[str]) -> None:
+def ignore_type_errors(folder: Path, files: list[str]) -> None:
     """Mark each line that mypy rejects as ignored. mypyc needs clean types, and the simulator has none."""
     output = subprocess.run(
         [sys.executable, "-m", "mypy", *files], cwd=folder, stdout=subprocess.PIPE, text=True
@@ -201,9 +208,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("folder", type=Path)
     folder = parser.parse_args().folder.resolve()
-    files = written(folder)
+    files = copy_sources(folder)
     (folder / "mypy.ini").write_text(_MYPY)
-    excuse(folder, files)
+    ignore_type_errors(folder, files)
     run = folder / "run"
     run.write_text(f'#!/bin/sh\nPYTHONPATH={folder} exec {sys.executable} -m simulation.run "$@"\n')
     run.chmod(0o755)

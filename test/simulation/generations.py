@@ -11,7 +11,7 @@ the simulated operator therefore powers such a host off before it acts, as docs/
 
 from typing import TYPE_CHECKING, Optional, Sequence
 
-from simulation.ballots import Ballots
+from simulation.ballots import LedgerChain
 from sundog.core.generation import generation_of
 from sundog.core.lead import forcing
 from sundog.core.ledger import generations
@@ -26,15 +26,15 @@ if TYPE_CHECKING:
 _EPOCH_S = 1_800_000_000  # the wall-clock time at which a simulation begins
 
 
-class Generations:
+class ForcedQuorums:
     def __init__(self, invariants: "Invariants") -> None:
         self.invariants = invariants
         self.world = invariants.world
-        self.chains: dict[int, Ballots] = {0: invariants.ballots}
-        self.told: dict[str, int] = {}  # machine -> the latest generation that it has seen in a frame
-        self.watched = False
+        self.chains: dict[int, LedgerChain] = {0: invariants.ballots}
+        self.seen_generation: dict[str, int] = {}  # machine -> the latest generation that it has seen in a frame
+        self.is_supervised = False
 
-    def of_ballot(self, ballot: Ballot) -> Ballots:
+    def chain_of_ballot(self, ballot: Ballot) -> LedgerChain:
         return self.chains[generations.ballot_generation(ballot)]
 
     def is_stale(self, machine: "Machine") -> bool:
@@ -42,7 +42,7 @@ class Generations:
 
     # ---- the command
 
-    def reachable(self, at: str) -> list["Machine"]:
+    def reachable_machines(self, at: str) -> list["Machine"]:
         """Return the hosts whose coordinators answer a request from host `at`."""
         wire = self.world.wire
         nodes = self.world.known_cluster(self.world.machines[at]).nodes
@@ -57,14 +57,14 @@ class Generations:
     def force(self, at: str) -> Optional[forcing.ForceRefusal]:
         """Run `sundog quorum force --yes` on host `at`. Return the reason for a refusal, or None."""
         machine = self.world.machines[at]
-        machines = self.reachable(at)
+        machines = self.reachable_machines(at)
         survivors = [survivor.node.build_survivor_report(survivor.clock.read()) for survivor in machines]
         objection = forcing.check_force(machine.node.cluster, survivors)
         if objection is None:
             now_us = int((_EPOCH_S + self.world.now) * 1_000_000)
             ledger = forcing.build_first_ledger(machine.node.cluster, survivors, now_us, "an operator")
             self._begin(ledger, machines)
-            machine.happen(QuorumForced(ledger))
+            machine.handle_event(QuorumForced(ledger))
         return objection
 
     def _begin(self, ledger: Ledger, survivors: Sequence["Machine"]) -> None:
@@ -72,19 +72,21 @@ class Generations:
             "operator", f"forces quorum on {', '.join(survivor.key for survivor in survivors)}: v{ledger.version}"
         )
         known = [machine.stored.ledger for machine in survivors]
-        self._keeps(ledger, max(known, key=lambda stored: (stored.generation, stored.version)))
+        self._check_first_ledger(ledger, max(known, key=lambda stored: (stored.generation, stored.version)))
         for name, device in self.world.devices.items():
             if name in ledger.written_off:
-                device.over = max(device.over, int(ledger.members[name].boot_id.rpartition(".")[2]))
+                device.last_ended_boot = max(
+                    device.last_ended_boot, int(ledger.members[name].boot_id.rpartition(".")[2])
+                )
         for machine in survivors:
-            machine.troubled_at = self.world.now
+            machine.disturbed_at = self.world.now
         self.chains[ledger.generation] = self.invariants.begin_generation(ledger)
         configured = {thing for group in self.world.cluster.groups.values() for thing in group.holds}
         for name, pool in self.world.pools.items():
             if f"pool {name}" not in configured:
                 pool.export()  # by the operator: no surviving group inherits the right to force the import
 
-    def _keeps(self, new: Ledger, known: Ledger) -> None:
+    def _check_first_ledger(self, new: Ledger, known: Ledger) -> None:
         """Check F2. A ledger that was accepted but not chosen may be one version ahead, and may differ for
         that reason.
         """
@@ -111,14 +113,14 @@ class Generations:
 
     # ---- F1
 
-    def heard(self, machine: "Machine", body: Body) -> None:
-        self.told[machine.key] = max(self.told.get(machine.key, 0), generation_of(body) or 0)
+    def record_frame(self, machine: "Machine", body: Body) -> None:
+        self.seen_generation[machine.key] = max(self.seen_generation.get(machine.key, 0), generation_of(body) or 0)
 
-    def may_act(self, machine: "Machine", action: str) -> bool:
+    def check_action(self, machine: "Machine", action: str) -> bool:
         """Check F1 before a host starts a group or fences a node. Return False if the operator powers the host off."""
         if not self.is_stale(machine):
             return True
-        if not self.watched or self.told.get(machine.key, 0) > machine.stored.ledger.generation:
+        if not self.is_supervised or self.seen_generation.get(machine.key, 0) > machine.stored.ledger.generation:
             self.invariants.fail("F1", f"{machine.key} {action} by a ledger from before quorum was forced")
             return True
         machine.power_off("switched off by an operator: it does not hear the survivors")

@@ -17,8 +17,8 @@ from typing import Any, Callable, Iterator, Optional, Sequence
 import pytest
 
 from simulation import scenarios
-from simulation.invariants import Broken
-from simulation.trial import trial
+from simulation.invariants import InvariantViolation
+from simulation.trial import run_seed
 
 _PROFILES = (
     "mixed",
@@ -61,17 +61,17 @@ _TESTS = (
     "repairs",
     "members",
 )
-_NOT = ("storms", "thirty_two")
+_EXCLUDED = ("storms", "thirty_two")
 
-Found = tuple[Optional[str], str]  # rule, where
+SearchResult = tuple[Optional[str], str]  # rule, where
 
 
 def rule_of(error: BaseException) -> str:
     """Return the name of the violated invariant, or "scenario" for a plain assertion."""
-    return error.rule if isinstance(error, Broken) else "scenario"
+    return error.rule if isinstance(error, InvariantViolation) else "scenario"
 
 
-def tried(name: str, attempt: Callable[[], object]) -> Found:
+def run_attempt(name: str, attempt: Callable[[], object]) -> SearchResult:
     try:
         attempt()
     except AssertionError as error:
@@ -79,32 +79,32 @@ def tried(name: str, attempt: Callable[[], object]) -> Found:
     return None, ""
 
 
-def storm(number: int) -> Found:
+def run_storm(number: int) -> SearchResult:
     seed = number // len(_PROFILES)
     profile = _PROFILES[number % len(_PROFILES)]
     every_s = None if profile == "calm" else 2.0
-    return tried(f"{profile} seed {seed}", lambda: trial(seed, _STORM_S, every_s, profile=profile))
+    return run_attempt(f"{profile} seed {seed}", lambda: run_seed(seed, _STORM_S, every_s, profile=profile))
 
 
-def directed(only: str = "") -> Iterator[Found]:
+def run_scenarios(only: str = "") -> Iterator[SearchResult]:
     for scenario in scenarios.ALL:
         if only in ("", scenario.__name__):
-            yield tried(scenario.__name__, scenario)
+            yield run_attempt(scenario.__name__, scenario)
 
 
-class Watch:
+class FirstFailurePlugin:
     """A pytest plugin that keeps the first failure, and stops at the CPU limit. `only` selects one test by name."""
 
     def __init__(self, cpu_s: float, only: str = "") -> None:
         self.cpu_s = cpu_s
         self.only = only
-        self.found: Found = (None, "")
+        self.found: SearchResult = (None, "")
 
     def pytest_collection_modifyitems(self, items: list[Any]) -> None:
         items[:] = [
             item
             for item in items
-            if (not self.only or item.name == self.only) and not any(part in item.name for part in _NOT)
+            if (not self.only or item.name == self.only) and not any(part in item.name for part in _EXCLUDED)
         ]
 
     def pytest_runtest_logfinish(self) -> None:
@@ -116,10 +116,10 @@ class Watch:
             self.found = rule_of(call.excinfo.value), node.name
 
 
-def tests(cpu_s: float, only: str = "", of: Sequence[str] = _TESTS) -> Found:
+def run_tests(cpu_s: float, only: str = "", of: Sequence[str] = _TESTS) -> SearchResult:
     """Run the tests through pytest, which supplies fixtures and parameters, without changing `sys.path`."""
     here = Path(__file__).parent
-    plugin = Watch(cpu_s, only)
+    plugin = FirstFailurePlugin(cpu_s, only)
     quiet = ["-p", "no:cacheprovider", "-p", "no:terminal"]
     pytest.main(
         [
@@ -136,31 +136,31 @@ def tests(cpu_s: float, only: str = "", of: Sequence[str] = _TESTS) -> Found:
     return plugin.found
 
 
-def tries(cpu_s: float, first: str) -> Iterator[Found]:
+def attempts(cpu_s: float, first: str) -> Iterator[SearchResult]:
     """Yield the result of each attempt: `first`, a few storms, the scenarios, the tests, and then storms
     indefinitely.
     """
     profile, _, seed = first.partition(" seed ")
     if seed:
-        yield storm(int(seed) * len(_PROFILES) + _PROFILES.index(profile))
+        yield run_storm(int(seed) * len(_PROFILES) + _PROFILES.index(profile))
     elif first.startswith("test_"):
-        yield tests(cpu_s, first)
+        yield run_tests(cpu_s, first)
     elif first in _TESTS:
-        yield tests(cpu_s, of=[first])
+        yield run_tests(cpu_s, of=[first])
     elif first:
-        yield from directed(first)
-    yield from map(storm, range(_STORMS_FIRST))
-    yield from directed()
-    yield tests(cpu_s)
-    yield from map(storm, count(_STORMS_FIRST))
+        yield from run_scenarios(first)
+    yield from map(run_storm, range(_STORMS_FIRST))
+    yield from run_scenarios()
+    yield run_tests(cpu_s)
+    yield from map(run_storm, count(_STORMS_FIRST))
 
 
-def hunt(cpu_s: float, first: str = "") -> dict[str, object]:
-    for rule, where in tries(cpu_s, first):
+def search(cpu_s: float, first: str = "") -> dict[str, object]:
+    for rule, where in attempts(cpu_s, first):
         if rule is not None or time.process_time() > cpu_s:
             return {"rule": rule, "where": where, "cpu_s": time.process_time()}
     raise AssertionError("unreachable: the storms never run out")
 
 
 if __name__ == "__main__":
-    print(json.dumps(hunt(float(sys.argv[1]), *sys.argv[2:])))  # noqa: T201
+    print(json.dumps(search(float(sys.argv[1]), *sys.argv[2:])))  # noqa: T201

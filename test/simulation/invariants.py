@@ -26,11 +26,11 @@ H1, about the reported health, is in truthful.py. F1 and F2, about forced quorum
 
 from typing import TYPE_CHECKING, Iterable, Optional, Sequence
 
-from simulation.ballots import Ballots, Forked
+from simulation.ballots import LedgerChain, LedgerDiverged
 from simulation.drawn import rules
-from simulation.generations import Generations
-from simulation.hardware.lanes import Line
-from simulation.hardware.storage import Partition, Pool
+from simulation.generations import ForcedQuorums
+from simulation.hardware.lanes import TraceLine
+from simulation.hardware.storage import Pool, SimulatedQuorumDevice
 from simulation.script import Script
 from sundog.config.model import Timing
 from sundog.core.cause import codes
@@ -57,10 +57,10 @@ if TYPE_CHECKING:
 NEVER = float("-inf")
 _AGE_DRIFT = 0.11  # two clocks, each wrong by 5 %
 #: Invariants that two nodes with ping targets give up. Their ledger may diverge, so only its consequences are checked.
-WEAK = frozenset({"I3", "I4", "I5 permit", "I6", "I7", "I8", "I10", "I11", "M1", "S1"})
+WAIVED_WITH_PING_TARGETS = frozenset({"I3", "I4", "I5 permit", "I6", "I7", "I8", "I10", "I11", "M1", "S1"})
 
 
-class Broken(AssertionError):
+class InvariantViolation(AssertionError):
     """An invariant does not hold. The message names it, and gives the time and the preceding events.
 
     `script`, `at` (virtual seconds) and `lanes` are set if the violation happened in a random run.
@@ -68,7 +68,7 @@ class Broken(AssertionError):
 
     script: Optional[Script] = None
     at = 0.0
-    lanes: Sequence[Line] = ()
+    lanes: Sequence[TraceLine] = ()
 
     @property
     def rule(self) -> str:
@@ -79,56 +79,56 @@ class Broken(AssertionError):
 class Invariants:
     def __init__(self, world: "World", holders: Iterable[str]) -> None:
         self.world = world
-        self.ballots = Ballots(holders, self._chosen, self._remembers, self._binds)
-        self.generations = Generations(self)
+        self.ballots = LedgerChain(holders, self._check_chosen, self._has_store, self._on_bound)
+        self.generations = ForcedQuorums(self)
         self.epochs: dict[str, tuple[int, str]] = {}  # group -> highest activated epoch, and the boot that activated it
-        self._past: set[str] = set()  # boots that a later boot has replaced in the ledger
-        self._shown: dict[str, Ledger] = {}  # machine -> its ledger after the last step
+        self._replaced_boots: set[str] = set()  # boots that a later boot has replaced in the ledger
+        self._last_ledger: dict[str, Ledger] = {}  # machine -> its ledger after the last step
         self._led_until: dict[str, float] = {}  # machine -> end of its leadership, by its own clock
         self._lease_bound: dict[str, float] = {}  # machine -> latest lease end that its grants allow, by its own clock
         self._acknowledged_at: dict[str, float] = {}  # node -> its newest probe that a majority acknowledged
         self._led_stale: set[str] = set()  # nodes that last led a superseded generation
         self.waived: frozenset[str] = frozenset()
         if world.pings is not None:
-            self.waived = WEAK if world.pings.honest else WEAK | {"I1", "I5"}
+            self.waived = WAIVED_WITH_PING_TARGETS if world.pings.honest else WAIVED_WITH_PING_TARGETS | {"I1", "I5"}
 
     def fail(self, rule: str, text: str) -> None:
         if rule in self.waived:
             return
-        raise Broken(f"{rule}: {text}\n{self.world.story()}")
+        raise InvariantViolation(f"{rule}: {text}\n{self.world.format_trace()}")
 
     @property
     def latest(self) -> Ledger:
         return self.ballots.latest
 
-    def begin_generation(self, first: Ledger) -> Ballots:
+    def begin_generation(self, first: Ledger) -> LedgerChain:
         """Switch to the chain that begins with `first`, after a forced quorum."""
         before = self.latest
         self.ballots.supersede()
-        self.ballots = Ballots((), self._chosen, self._remembers, self._binds, first)
+        self.ballots = LedgerChain((), self._check_chosen, self._has_store, self._on_bound, first)
         self.epochs = {name: (entry.epoch, entry.boot_id) for name, entry in first.groups.items()}
-        self._past.clear()
+        self._replaced_boots.clear()
         self.world.mirrors.forced(before, first)
-        self.world.chosen(before, first)
+        self.world.on_ledger_chosen(before, first)
         return self.ballots
 
     # ---- I1, I2, I5: a resource gets its permit
 
-    def resource_started(self, machine: "Machine", group: str, permit: Permit) -> None:
+    def check_resource_start(self, machine: "Machine", group: str, permit: Permit) -> None:
         self.world.note(machine.key, f"starts {group}.{permit.epoch}" + (" by force" if permit.force else ""))
-        if machine.misled:
+        if machine.is_expiry_undetected:
             return  # The host cannot detect its pause, which docs/safety.md excludes. The others are still checked.
         for other in self.world.active_on(group):
             if other is not machine and other.can_write:
                 self.fail("I1", f"{group} starts on {machine.key} while it is active on {other.key}")
-        self._is_nobody_elses(machine)
-        if machine.estranged and not machine.covered:
+        self._check_exclusive_resources(machine)
+        if machine.is_paused_past_lease and not machine.is_pause_within_guard:
             self.fail("I9", f"{group} starts on {machine.key}, which was paused past its lease")
-        self._permit_is_right(machine, group, permit)
+        self._check_permit(machine, group, permit)
         if machine.deadline is None:
             self.fail("I2", f"{group} starts on {machine.key} without a deadline in failfast")
 
-    def _is_nobody_elses(self, machine: "Machine") -> None:
+    def _check_exclusive_resources(self, machine: "Machine") -> None:
         """Check I1 across groups: the same pool or address in two groups is as dangerous as one group on two hosts."""
         assert machine.smf is not None
         held = machine.smf.holds
@@ -142,7 +142,7 @@ class Invariants:
                             f"{other.key} with {group}",
                         )
 
-    def _permit_is_right(self, machine: "Machine", group: str, permit: Permit) -> None:
+    def _check_permit(self, machine: "Machine", group: str, permit: Permit) -> None:
         entry = self.latest.groups.get(group, GroupEntry())
         is_valid = (
             permit.group == group
@@ -154,19 +154,24 @@ class Invariants:
         if not is_valid:
             self.fail("I5 permit", f"{machine.key} has {permit}, but the ledger says {entry}")
 
-    def went_on(self, machine: "Machine", woke_at: float) -> None:
+    def check_after_pause(self, machine: "Machine", woke_at: float) -> None:
         """Check I9, one timeout after a host resumed from a pause past its lease. A later pause has its own check."""
-        if machine.woke_at == woke_at and machine.estranged and machine.smf is not None and machine.smf.active:
+        if (
+            machine.woke_at == woke_at
+            and machine.is_paused_past_lease
+            and machine.smf is not None
+            and machine.smf.active
+        ):
             self.fail("I9", f"{machine.smf.active} is active on {machine.key} L after its pause, without a new lease")
 
-    def pool_imported(self, machine: "Machine", pool: Pool, permit: Permit) -> None:
+    def check_pool_import(self, machine: "Machine", pool: Pool, permit: Permit) -> None:
         other = pool.open_elsewhere(machine)
-        if other is not None and not machine.estranged:
+        if other is not None and not machine.is_paused_past_lease:
             self.fail("I5", f"{machine.key} imports {pool.name} (force {permit.force}) while {other.key} has it open")
 
     # ---- I2: deadlines and leases
 
-    def deadline_set(self, machine: "Machine") -> None:
+    def check_deadline(self, machine: "Machine") -> None:
         active = machine.smf.active if machine.smf else []
         if machine.deadline is None:
             if active and not self._is_detached(machine):
@@ -176,7 +181,7 @@ class Invariants:
         if machine.deadline > bound + 1e-6:
             self.fail("I2", f"{machine.key} sets its deadline {machine.deadline - bound:.3f} s beyond its lease")
 
-    def granted(self, machine: "Machine", leader: str, grant: frames.Grant) -> None:
+    def check_grant(self, machine: "Machine", leader: str, grant: frames.Grant) -> None:
         """Check a grant that has reached a machine.
 
         A lease lasts at most L - guard from the heartbeat's send time (rule 3).
@@ -205,13 +210,13 @@ class Invariants:
         if (
             is_comparable
             and machine.clock.read() < until
-            and machine.clock.true(until) > acknowledged_at + timing.timeout_s
+            and machine.clock.true_time(until) > acknowledged_at + timing.timeout_s
         ):
             self.fail("I2", f"{leader} grants {machine.key} a lease beyond what its own last acknowledged probe allows")
         if is_reply:
-            self._leased(machine, until)
+            self._extend_lease_bound(machine, until)
 
-    def _leased(self, machine: "Machine", until: float) -> None:
+    def _extend_lease_bound(self, machine: "Machine", until: float) -> None:
         self._lease_bound[machine.key] = max(self._lease_bound.get(machine.key, until), until)
 
     def _is_detached(self, machine: "Machine") -> bool:
@@ -223,7 +228,7 @@ class Invariants:
 
     # ---- I3, I6: the ledger
 
-    def stored(self, machine: "Machine", before: VoteState) -> None:
+    def check_store(self, machine: "Machine", before: VoteState) -> None:
         if machine.stored.blocks is before.blocks:
             return
         if machine.stored.ledger.generation > before.ledger.generation:
@@ -233,59 +238,63 @@ class Invariants:
         if machine.distrusted:
             self.fail("I3", f"{machine.key} votes with a vote file that is older than what it acknowledged")
         chain = self.generations.chains[machine.stored.ledger.generation]
-        self._guard(
-            lambda: chain.holder_changed(
+        self._check_no_divergence(
+            lambda: chain.record_node_vote(
                 machine.name, machine.stored.store_id, dict(before.blocks), dict(machine.stored.blocks)
             )
         )
 
-    def disk_read(self, disk: Partition, block: Block, blocks: tuple[Block, ...]) -> None:
-        self._guard(lambda: self.generations.of_ballot(block.bal).read_back(disk.name, disk.life, block, blocks))
+    def check_device_read(self, disk: SimulatedQuorumDevice, block: Block, blocks: tuple[Block, ...]) -> None:
+        self._check_no_divergence(
+            lambda: self.generations.chain_of_ballot(block.bal).record_device_vote(
+                disk.name, disk.store_id, block, blocks
+            )
+        )
 
-    def forgot(self, machine: "Machine") -> None:
+    def forget_machine(self, machine: "Machine") -> None:
         """Forget which ledger and generation the machine had seen, because its vote file is gone."""
-        self._shown.pop(machine.key, None)
-        self.generations.told.pop(machine.key, None)
+        self._last_ledger.pop(machine.key, None)
+        self.generations.seen_generation.pop(machine.key, None)
 
-    def gives_up(self, machine: "Machine") -> None:
+    def check_ledger_discard(self, machine: "Machine") -> None:
         """Check I12 when a coordinator is about to discard its vote file."""
         if machine.smf is not None and machine.smf.active:
             self.fail("I12", f"{machine.key} discards its ledger while {machine.smf.active} is active there")
 
-    def _remembers(self, holder: str, life: str) -> bool:
+    def _has_store(self, holder: str, life: str) -> bool:
         if holder in self.world.partitions:
-            return self.world.partitions[holder].life == life
+            return self.world.partitions[holder].store_id == life
         machine = self.world.machines.get(holder)
         return machine is not None and machine.stored.store_id == life and not machine.distrusted
 
-    def _binds(self, writer: str) -> None:
-        if self.world.health is not None:
-            self.world.health.sound(writer)
+    def _on_bound(self, writer: str) -> None:
+        if self.world.liveness is not None:
+            self.world.liveness.stable_hosts(writer)
 
-    def _guard(self, check) -> None:  # type: ignore[no-untyped-def]
+    def _check_no_divergence(self, check) -> None:  # type: ignore[no-untyped-def]
         try:
             check()
-        except Forked as error:
+        except LedgerDiverged as error:
             self.fail("I3", str(error))
 
     def daemon_started(self, machine: "Machine") -> None:
         self._lease_bound.pop(machine.key, None)
         self._led_until.pop(machine.key, None)
 
-    def stepped(self, machine: "Machine", now: float) -> None:
+    def check_step(self, machine: "Machine", now: float) -> None:
         """Check after each step that the node's ledger is a chosen one, and that a new leader is entitled to lead."""
         node = machine.node
         assert node is not None
         ledger = node.ledger
-        previous = self._shown.get(machine.key)
+        previous = self._last_ledger.get(machine.key)
         if ledger is not previous:
-            self._shown[machine.key] = ledger
+            self._last_ledger[machine.key] = ledger
             chain = self.generations.chains[ledger.generation]
             if self.world.pings is not None and node.leader == machine.name:
                 chain.follow(ledger)
             if previous is not None and (ledger.generation, ledger.version) < (previous.generation, previous.version):
                 self.fail("I3", f"{machine.key} goes back from version {previous.version} to {ledger.version}")
-            reason = chain.objection(ledger)
+            reason = chain.why_not_chosen(ledger)
             if reason:
                 self.fail("I3", f"{machine.key} wrongly considers its ledger chosen: {reason}")
         until = node.leads_until
@@ -294,10 +303,10 @@ class Invariants:
             if until > now:
                 self._led_until[machine.key] = until
             if led_until <= now < until and not self.generations.is_stale(machine):
-                self._one_leader(machine)
-                self._waits_for_others(machine, node)
+                self._check_single_leader(machine)
+                self._check_waits_for_leases(machine, node)
 
-    def probed(self, machine: "Machine", now: float, until: float) -> None:
+    def check_leadership(self, machine: "Machine", now: float, until: float) -> None:
         """Record a leader's newest acknowledgement before the step's effects run, because they may grant leases based
         on it.
         """
@@ -309,25 +318,25 @@ class Invariants:
         # A leader's own lease counts from its last probe that a majority acknowledged, and outlasts its leadership.
         probed_at = node.voting.acknowledged_at
         timing = Timing(node.ledger.lease_s(node.cluster.timing))
-        self._leased(machine, probed_at + timing.timeout_s - timing.guard_s)
+        self._extend_lease_bound(machine, probed_at + timing.timeout_s - timing.guard_s)
         (self._led_stale.add if self.generations.is_stale(machine) else self._led_stale.discard)(machine.name)
         if probed_at > machine.woke_at:
             self._acknowledged_at[machine.name] = max(
-                machine.clock.true(probed_at), self._acknowledged_at.get(machine.name, NEVER)
+                machine.clock.true_time(probed_at), self._acknowledged_at.get(machine.name, NEVER)
             )
 
-    def _one_leader(self, machine: "Machine") -> None:
+    def _check_single_leader(self, machine: "Machine") -> None:
         """Check I7 when a node begins to lead. The guard covers a pause of the clock that is shorter than the guard.
 
         A node that cannot detect a longer pause yet may lead on the basis of old replies, but no majority accepts its
         writes.
         """
-        if machine.unaware:
+        if machine.is_pause_undetected:
             return
         for other in self.world.machines.values():
             paused = other.clock.read() < other.woke_at + other.pace.timeout_s
             slack = machine.pace.guard_s if paused else 0.0
-            if other.unaware:
+            if other.is_pause_undetected:
                 slack = float("inf")
             if (
                 other is not machine
@@ -339,11 +348,11 @@ class Invariants:
             ):
                 self.fail("I7", f"{machine.key} begins to lead while {other.key} leads")
 
-    def _waits_for_others(self, machine: "Machine", node: Node) -> None:
+    def _check_waits_for_leases(self, machine: "Machine", node: Node) -> None:
         """Check I11: a new leader counts other leaders' leases from no earlier than their last acknowledged probe."""
         if node.voting.led_at <= machine.woke_at:
             return
-        counts_from = machine.clock.true(node.voting.led_at)
+        counts_from = machine.clock.true_time(node.voting.led_at)
         for name, probed_at in self._acknowledged_at.items():
             # A voter measures the age with its own clock. The wait that follows has the opposite error.
             slack = max(machine.pace.guard_s, _AGE_DRIFT * (self.world.now - probed_at))
@@ -354,7 +363,7 @@ class Invariants:
                     f"majority has acknowledged {name} at {probed_at:.3f} s",
                 )
 
-    def _chosen(self, before: Ledger, after: Ledger) -> None:
+    def _check_chosen(self, before: Ledger, after: Ledger) -> None:
         if after.version != before.version + 1:
             self.fail("I6", f"version {after.version} follows {before.version}")
         for name, entry in after.groups.items():
@@ -366,23 +375,23 @@ class Invariants:
                     f"v{after.version} {name}: {old.state} {old.owner}.{old.epoch} -> "
                     f"{entry.state} {entry.owner}.{entry.epoch}{force} ({entry.reason})",
                 )
-                self._legal(name, old, entry)
-                self._freed(name, old, entry)
-                self._confirmed(name, old, entry, after)
-                self.world.cures.chosen(name, old, entry)
-        self._maintained(before, after)
-        self.world.strays.judge(before, after)
-        for violation in rules.wrong_starts(self.world.cluster, before, after):
+                self._check_transition(name, old, entry)
+                self._check_released(name, old, entry)
+                self._check_fenced(name, old, entry, after)
+                self.world.recovery_checker.check_entry_change(name, old, entry)
+        self._check_maintenance(before, after)
+        self.world.strays.check_starts(before, after)
+        for violation in rules.placement_violations(self.world.cluster, before, after):
             self.fail("P1", violation)
         for node, member in before.members.items():
             later = after.members.get(node, member)
             if later.boot_id != member.boot_id:
-                self._past.add(member.boot_id)
-                if later.boot_id in self._past:
+                self._replaced_boots.add(member.boot_id)
+                if later.boot_id in self._replaced_boots:
                     self.fail("I6", f"{node} goes back from {member.boot_id} to {later.boot_id}, an earlier boot")
-        self.world.chosen(before, after)
+        self.world.on_ledger_chosen(before, after)
 
-    def _rejoins(self, name: str, entry: GroupEntry, ledger: Ledger) -> bool:
+    def _is_rejoining_partner(self, name: str, entry: GroupEntry, ledger: Ledger) -> bool:
         group = self.world.cluster.groups.get(name)
         return (
             group is not None
@@ -393,7 +402,7 @@ class Invariants:
             )
         )
 
-    def _maintained(self, before: Ledger, after: Ledger) -> None:
+    def _check_maintenance(self, before: Ledger, after: Ledger) -> None:
         """Check M1."""
         for name, entry in after.groups.items() if before.maintenance else ():
             old = before.groups.get(name, GroupEntry())
@@ -401,7 +410,7 @@ class Invariants:
             if (
                 starts
                 and after.maintenance.get(f"node {entry.owner}") == before.maintenance.get(f"node {entry.owner}", 0)
-                and not self._rejoins(name, entry, after)
+                and not self._is_rejoining_partner(name, entry, after)
             ):
                 self.fail("M1", f"{name} starts on {entry.owner}, which is drained")
             suspension = find_failover_block(before.maintenance, name)
@@ -412,28 +421,28 @@ class Invariants:
                     "M1", f"{name} goes to {entry.target or entry.owner} ({entry.reason}), though it is suspended"
                 )
 
-    def _legal(self, name: str, old: GroupEntry, new: GroupEntry) -> None:
+    def _check_transition(self, name: str, old: GroupEntry, new: GroupEntry) -> None:
         violation: Optional[str] = None
         if new.epoch == old.epoch:
-            if not _reaches(old.state, new.state, starting=False):
+            if not _can_reach(old.state, new.state, starting=False):
                 violation = f"{old.state} -> {new.state} in one epoch"
             elif old.owner != new.owner and old.state != OFFLINE:
                 violation = f"owner {old.owner} -> {new.owner} in one epoch"
         elif new.epoch != old.epoch + 1:
             violation = f"epoch {old.epoch} -> {new.epoch}"
-        elif not (_reaches(old.state, OFFLINE, starting=False) and _reaches(STARTING, new.state, starting=False)):
+        elif not (_can_reach(old.state, OFFLINE, starting=False) and _can_reach(STARTING, new.state, starting=False)):
             violation = f"{old.state} -> {new.state} with a new epoch"
         if violation:
             self.fail("I6", f"group {name}: {violation}")
 
-    def _freed(self, name: str, old: GroupEntry, new: GroupEntry) -> None:
+    def _check_released(self, name: str, old: GroupEntry, new: GroupEntry) -> None:
         if old.state == OFFLINE or (new.epoch == old.epoch and new.state != OFFLINE):
             return
         for machine in self.world.active_on(name):
             if machine.name == old.owner and machine.can_write:
                 self.fail("I6", f"the ledger takes {name} from {machine.key} ({new.reason}), where it is still active")
 
-    def _confirmed(self, name: str, old: GroupEntry, new: GroupEntry, after: Ledger) -> None:
+    def _check_fenced(self, name: str, old: GroupEntry, new: GroupEntry, after: Ledger) -> None:
         """Check I10 for a group that is taken by force. An orderly stop is confirmed by the owner itself."""
         cluster = self.world.cluster
         owner = old.owner
@@ -448,14 +457,14 @@ class Invariants:
         followed = (member.boot_id != old.boot_id and member.hostid == device.machine.hostid) or int(
             old.boot_id.rpartition(".")[2]
         ) < device.machine.ran_in
-        if not followed and not device.confirmed(old.boot_id):
+        if not followed and not device.is_confirmed_off(old.boot_id):
             self.fail(
                 "I10", f"the ledger takes {name} from {old.boot_id} ({new.reason}) before that is known to be off"
             )
 
     # ---- I4
 
-    def activated(self, machine: "Machine", effect: effects.Activate) -> None:
+    def check_epoch(self, machine: "Machine", effect: effects.Activate) -> None:
         epoch = effect.permit.epoch
         boot = machine.boot_id
         highest, activated_by = self.epochs.get(effect.group, (0, ""))
@@ -466,7 +475,7 @@ class Invariants:
 
     # ---- after all faults have ended
 
-    def online_once(self) -> list[str]:
+    def unmet_expectations(self) -> list[str]:
         """Describe each group that is not in its wanted state. The list is empty if all is well."""
         problems = []
         for name in self.world.cluster.groups:
@@ -475,7 +484,7 @@ class Invariants:
             failed = {failure.node for failure in entry.failures}
             healthy = [
                 node
-                for node in rules.open_nodes(self.world.cluster, self.latest, name)
+                for node in rules.allowed_nodes(self.world.cluster, self.latest, name)
                 if node not in failed and self.world.is_up(node)
             ]
             blocked = entry.state == STOP_FAILED and self.world.cluster.recovery.on_stop_failed == "block"
@@ -487,11 +496,11 @@ class Invariants:
                 )
             if entry.wanted == OFFLINE and online and not blocked:
                 problems.append(f"{name} should be offline, it is active on {online}")
-            problems += self.world.cures.wanting(name) if wanted and online else []
+            problems += self.world.recovery_checker.unserved_resources(name) if wanted and online else []
         return problems
 
 
-def _reaches(state: str, end: str, *, starting: bool) -> bool:
+def _can_reach(state: str, end: str, *, starting: bool) -> bool:
     """Return whether legal transitions lead from `state` to `end`. A new start is allowed only if `starting`."""
     seen = {state}
     todo = [state]

@@ -5,11 +5,11 @@ from random import Random
 from typing import Optional, TypeVar
 from zlib import crc32
 
-from simulation.hardware.devices import Device, Disks
+from simulation.hardware.devices import DiskReservations, PowerSwitch
 from simulation.hardware.machine import Machine
-from simulation.hardware.pings import Pings
-from simulation.hardware.storage import Partition, Pools
-from simulation.hardware.wire import Wire
+from simulation.hardware.pings import PingTargets
+from simulation.hardware.storage import Pools, SimulatedQuorumDevice
+from simulation.hardware.wire import Network
 from simulation.invariants import Invariants
 from simulation.timeline import Clock, Timeline
 from sundog.config.fields import Cidr, PoolName
@@ -30,10 +30,10 @@ from sundog.config.model import (
 )
 from sundog.core.vote import voters
 
-Made = TypeVar("Made", bound="Layout")
+Builder = TypeVar("Builder", bound="WorldBuilder")
 
 _STEPS = Steps(restarts=2, restart_window_s=30.0, moves=1)
-_OVER_THE_NETWORK_S = 0.04  # the longest one-way delay to a witness or a ZooKeeper ensemble
+_NETWORK_DELAY_S = 0.04  # the longest one-way delay to a witness or a ZooKeeper ensemble
 
 
 def with_group(
@@ -57,7 +57,7 @@ def with_address(cluster: Cluster, name: str, address: Cidr) -> Cluster:
     return replace(cluster, groups={**cluster.groups, name: replace(group, resources=resources)})
 
 
-class Layout:
+class WorldBuilder:
     """The parts of a simulated cluster. All randomness comes from `seed`.
 
     `drift` is the largest error of a clock's rate (0.02 is 2 %), and must be within what the guard covers.
@@ -72,37 +72,37 @@ class Layout:
         self.cluster = Cluster(
             "sim", "key", {}, {name: LanLink(name, "10.0.0.0/24") for name in names}, {}, Timing(timeout_s)
         )
-        self.wire = Wire(self.timeline, self.random, names)
+        self.wire = Network(self.timeline, self.random, names)
         self.machines: dict[str, Machine] = {}
-        self.pings: Optional[Pings] = None  # set if ping targets are the tie-breaker
-        self.partitions: dict[str, Partition] = {}
+        self.pings: Optional[PingTargets] = None  # set if ping targets are the tie-breaker
+        self.partitions: dict[str, SimulatedQuorumDevice] = {}
         self.pools = Pools()
-        self.devices: dict[str, Device] = {}  # by node
+        self.devices: dict[str, PowerSwitch] = {}  # by node
         self.configurations: dict[str, Cluster] = {}
 
-    def nodes(self: Made, *names: str, votes: int = 1) -> Made:
+    def nodes(self: Builder, *names: str, votes: int = 1) -> Builder:
         more = {
             name: NodeSpec(name, (f"10.0.0.{len(self.cluster.nodes) + n + 1}",), votes) for n, name in enumerate(names)
         }
         self.cluster = replace(self.cluster, nodes={**self.cluster.nodes, **more})
         return self
 
-    def disk(self: Made, name: str = "disk1") -> Made:
+    def disk(self: Builder, name: str = "disk1") -> Builder:
         holder = DiskHolder(name, f"/dev/rdsk/{name}")
         self.cluster = replace(self.cluster, holders={**self.cluster.holders, name: holder})
         return self
 
-    def arbiter(self: Made, honest: bool = True, on_double_owner: str = "stop-both") -> Made:
+    def arbiter(self: Builder, honest: bool = True, on_double_owner: str = "stop-both") -> Builder:
         """Use ping targets as the tie-breaker of two nodes. Unless `honest`, both may reach them during a partition."""
         self.cluster = replace(self.cluster, arbiter=PingArbiter(("10.0.0.254",)), on_double_owner=on_double_owner)
-        self.pings = Pings(self, honest)
+        self.pings = PingTargets(self, honest)
         return self
 
-    def witness(self: Made, name: str = "w1") -> Made:
+    def witness(self: Builder, name: str = "w1") -> Builder:
         self.cluster = replace(self.cluster, holders={**self.cluster.holders, name: WitnessHolder(name, "10.9.0.9")})
         return self
 
-    def ensemble(self: Made) -> Made:
+    def ensemble(self: Builder) -> Builder:
         """Make a ZooKeeper ensemble the only voter."""
         nodes = {name: replace(node, votes=0) for name, node in self.cluster.nodes.items()}
         holder = ZooKeeperHolder("zookeeper", ("10.9.0.9:2181",))
@@ -110,14 +110,14 @@ class Layout:
         return self
 
     def group(
-        self: Made,
+        self: Builder,
         name: str,
         on: str = "",
         nodes: tuple[str, ...] = (),
         pool: bool = True,
         failback: str = "manual",
         steps: Steps = _STEPS,
-    ) -> Made:
+    ) -> Builder:
         """Add a group that prefers node `on`, and may run on `nodes` (default: all)."""
         order = nodes or tuple(self.cluster.nodes)
         if on:
@@ -126,12 +126,12 @@ class Layout:
         return self
 
     def recovery(
-        self: Made, window_s: float = 3600.0, on_stop_failed: str = "fence", fencing: str = "required"
-    ) -> Made:
+        self: Builder, window_s: float = 3600.0, on_stop_failed: str = "fence", fencing: str = "required"
+    ) -> Builder:
         self.cluster = replace(self.cluster, recovery=Recovery(window_s, on_stop_failed, fencing))
         return self
 
-    def fence(self: Made, *nodes: str, after: str = "start", by: str = "ipmi", delay_s: float = 0.0) -> Made:
+    def fence(self: Builder, *nodes: str, after: str = "start", by: str = "ipmi", delay_s: float = 0.0) -> Builder:
         """Add fence devices for these nodes (default: all).
 
         With `by="scsi"` they block disk access instead of power.
@@ -141,27 +141,29 @@ class Layout:
         self.cluster = replace(self.cluster, fence={**self.cluster.fence, **levels})
         return self
 
-    def build(self: Made) -> Made:
+    def build(self: Builder) -> Builder:
         """Create the machines, powered off."""
         self.cluster = replace(self.cluster, source=f"configuration of seed {self.seed}")
         self.first = self.configurations[self.cluster.digest] = self.cluster
         self.invariants = Invariants(self, voters.configured_names(self.cluster))
         self.devices = {
-            name: (Disks if levels[0].type == "scsi" else Device)(self, name)
+            name: (DiskReservations if levels[0].type == "scsi" else PowerSwitch)(self, name)
             for name, levels in self.cluster.fence.items()
         }
-        self._shelve(self.cluster)
+        self._add_quorum_devices(self.cluster)
         for name in self.cluster.nodes:
             self.add_machine(name, name, f"hostid-{name}")
         return self
 
-    def _shelve(self, cluster: Cluster) -> None:
+    def _add_quorum_devices(self, cluster: Cluster) -> None:
         for name, holder in cluster.holders.items():
-            self._shelve_one(name, 0.01 if isinstance(holder, DiskHolder) else _OVER_THE_NETWORK_S)
+            self._add_quorum_device(name, 0.01 if isinstance(holder, DiskHolder) else _NETWORK_DELAY_S)
 
-    def _shelve_one(self, name: str, usual_s: float = 0.01) -> None:
+    def _add_quorum_device(self, name: str, usual_s: float = 0.01) -> None:
         if name not in self.partitions:
-            self.partitions[name] = Partition(name, self.timeline, self.random, self.invariants.disk_read, usual_s)
+            self.partitions[name] = SimulatedQuorumDevice(
+                name, self.timeline, self.random, self.invariants.check_device_read, usual_s
+            )
 
     def add_machine(self, key: str, name: str, hostid: str) -> Machine:
         """Add a host, powered off. It may have the same name or hostid as another host."""

@@ -21,7 +21,7 @@ from pathlib import Path
 from simulation import verdicts
 from simulation.mutations import MUTATIONS
 from simulation.mutations.mutation import Mutation
-from simulation.verdicts import Verdict
+from simulation.verdicts import MutantResult
 
 TOP = Path(__file__).resolve().parents[2]
 #: Core module -> the test file that is most likely to kill its mutants.
@@ -47,7 +47,7 @@ _LIKELY = {
 _PR_SET_PDEATHSIG = 1  # prctl(2) of Linux
 
 
-def mutant_tree(mutation: Mutation, directory: Path) -> Path:
+def write_mutant(mutation: Mutation, directory: Path) -> Path:
     """Copy the library with the mutation applied. Return the directory to put on PYTHONPATH."""
     lib = directory / "sundog"
     shutil.copytree(TOP / "lib" / "sundog", lib)
@@ -56,33 +56,33 @@ def mutant_tree(mutation: Mutation, directory: Path) -> Path:
     return directory
 
 
-def tried(mutation: Mutation, cpu_s: float, first: str) -> Verdict:
+def run_mutant(mutation: Mutation, cpu_s: float, first: str) -> MutantResult:
     """Search for a failure with the mutated core, trying `first` before anything else."""
     with tempfile.TemporaryDirectory(prefix="mutant-") as directory:
-        lib = mutant_tree(mutation, Path(directory))
+        lib = write_mutant(mutation, Path(directory))
         process = subprocess.run(
             [sys.executable, "-m", "simulation.hunt", str(cpu_s), *([first] if first else [])],
             capture_output=True,
             text=True,
             cwd=directory,
             env={**os.environ, "PYTHONPATH": f"{lib}:{TOP / 'test'}", "PYTHONDONTWRITEBYTECODE": "1"},
-            preexec_fn=lambda: _bound(cpu_s),
+            preexec_fn=lambda: _limit_child(cpu_s),
         )
     if process.returncode > 0:
-        return Verdict("crash", (process.stderr.strip().splitlines() or [""])[-1], 0.0)
+        return MutantResult("crash", (process.stderr.strip().splitlines() or [""])[-1], 0.0)
     if process.returncode < 0:
-        return Verdict("loop", "a run did not terminate", 2 * cpu_s + 60)
+        return MutantResult("loop", "a run did not terminate", 2 * cpu_s + 60)
     result = json.loads(process.stdout.strip().splitlines()[-1])
-    return Verdict(result["rule"] or "", result["where"], result["cpu_s"])
+    return MutantResult(result["rule"] or "", result["where"], result["cpu_s"])
 
 
-def _bound(cpu_s: float) -> None:
+def _limit_child(cpu_s: float) -> None:
     seconds = int(2 * cpu_s + 60)
     resource.setrlimit(resource.RLIMIT_CPU, (seconds, seconds))
     ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)  # the child dies with this process
 
 
-def arguments_of() -> argparse.Namespace:
+def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="test/simulation/mutants",
         description=__doc__,
@@ -99,8 +99,8 @@ def arguments_of() -> argparse.Namespace:
 
 
 def main() -> int:
-    arguments = arguments_of()
-    known = verdicts.read(arguments.page)
+    arguments = parse_arguments()
+    known = verdicts.read_report(arguments.page)
     mutations = [
         mutation
         for mutation in MUTATIONS
@@ -111,30 +111,31 @@ def main() -> int:
     unexplained: list[str] = []
     with ThreadPoolExecutor(arguments.jobs) as pool:
         runs = {
-            pool.submit(tried, mutation, arguments.cpu, _found_by(known, mutation)): mutation for mutation in mutations
+            pool.submit(run_mutant, mutation, arguments.cpu, _first_attempt(known, mutation)): mutation
+            for mutation in mutations
         }
         for run in as_completed(runs):
             mutation = runs[run]
             verdict = run.result()
             if not verdict.rule and not mutation.survives:
                 unexplained.append(mutation.name)
-            say(verdicts.line(mutation, verdict))
+            print_line(verdicts.format_line(mutation, verdict))
             if arguments.write:
                 # Write after every mutant, so that an interrupted run keeps its results.
-                known = {**verdicts.read(arguments.page), mutation.name: verdict}
-                arguments.page.write_text(verdicts.page(known))
+                known = {**verdicts.read_report(arguments.page), mutation.name: verdict}
+                arguments.page.write_text(verdicts.format_report(known))
     if arguments.write:
-        arguments.page.write_text(verdicts.page(verdicts.read(arguments.page)))
-    say(f"{len(mutations)} mutants, {len(unexplained)} survive without an explanation")
+        arguments.page.write_text(verdicts.format_report(verdicts.read_report(arguments.page)))
+    print_line(f"{len(mutations)} mutants, {len(unexplained)} survive without an explanation")
     return 1 if unexplained else 0
 
 
-def _found_by(known: dict[str, Verdict], mutation: Mutation) -> str:
+def _first_attempt(known: dict[str, MutantResult], mutation: Mutation) -> str:
     killed_by = known[mutation.name].where if mutation.name in known else ""
     return killed_by or _LIKELY.get(mutation.module, "")
 
 
-def say(text: str) -> None:
+def print_line(text: str) -> None:
     print(text, flush=True)  # noqa: T201
 
 

@@ -13,45 +13,45 @@ from sundog.core.ledger.ledger import ONLINE, GroupEntry
 from sundog.kinds import MOVE
 
 if TYPE_CHECKING:
-    from simulation.hardware.ills import Illness
+    from simulation.hardware.ills import ResourceFault
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_LONG = 10  # in L
-_SLOWEST = 1.1  # factor on a wait
+_LIMIT_TIMEOUTS = 10  # in L
+_SLOWEST_CLOCK = 1.1  # factor on a wait
 #: How long a host must be healthy, by the number of its recent repairs (docs/reference/recovery.md).
 _WAITS_S = (0.0, 30.0, 120.0, 480.0, 1920.0)
 _MOST_MOVES = 8
 _WITHIN_S = 120.0
 
 
-class Repairs:
+class RepairChecker:
     def __init__(self, world: "World") -> None:
         self.world = world
         self._stranded: dict[tuple[str, str], tuple[int, float]] = {}  # group, repaired host -> epoch, and start time
-        self._left: dict[tuple[str, str], list[float]] = {}
+        self._departures: dict[tuple[str, str], list[float]] = {}
 
     # ---- R6
 
-    def look(self, stable: set[str]) -> None:
+    def check_stranded_groups(self, stable: set[str]) -> None:
         world = self.world
         before = self._stranded
         self._stranded = {}
-        if not world.ills.now or world.invariants.latest.maintenance:
+        if not world.resource_faults.active or world.invariants.latest.maintenance:
             return
         for name, group in world.cluster.groups.items():
             entry = world.entry(name)
-            for machine in self._ways_out(group, entry, stable):
+            for machine in self._repaired_hosts(group, entry, stable):
                 epoch, since = before.get((name, machine.key), (entry.epoch, world.now))
                 since = since if epoch == entry.epoch else world.now
                 self._stranded[name, machine.key] = entry.epoch, since
                 wait_s = _WAITS_S[entry.repairs.get(machine.name, 0)] if self._has_failed(entry, machine) else 0.0
-                if world.now > since + _SLOWEST * wait_s + _LONG * world.cluster.timing.timeout_s:
+                if world.now > since + _SLOWEST_CLOCK * wait_s + _LIMIT_TIMEOUTS * world.cluster.timing.timeout_s:
                     world.invariants.fail(
                         "R6", f"{name} stays on {entry.owner} ({entry.reason}), though {machine.key} is repaired"
                     )
 
-    def _ways_out(self, group: Group, entry: GroupEntry, stable: set[str]) -> list["Machine"]:
+    def _repaired_hosts(self, group: Group, entry: GroupEntry, stable: set[str]) -> list["Machine"]:
         """Return the repaired hosts that the group left for a host fault, if its only problem is its owner's link."""
         if (
             entry.state != ONLINE
@@ -65,8 +65,8 @@ class Repairs:
             for machine in map(self.world.machines.__getitem__, sorted(stable))
             if machine.name in group.nodes
             and group.name not in machine.unfit
-            and not machine.barred
-            and not self._ills(group, machine)
+            and not machine.is_disk_fenced
+            and not self._resource_faults(group, machine)
             and entry.repairs.get(machine.name, 0) < len(_WAITS_S)
         ]
         failures = {failure.node: failure.cause for failure in entry.failures}
@@ -81,21 +81,21 @@ class Repairs:
         ]
 
     def _has_lost_its_link(self, group: Group, owner: "Machine") -> bool:
-        faults = self._ills(group, owner)
-        running = owner.smf is not None and group.name in owner.smf.groups and owner.smf.groups[group.name].serves
+        faults = self._resource_faults(group, owner)
+        running = owner.smf is not None and group.name in owner.smf.groups and owner.smf.groups[group.name].is_serving
         return (
             running
             and not owner.monitor.slow_s
             and all(item.steps.moves for item in group.resources)
             and bool(faults)
-            and all(item.cure == MOVE and item.host and not item.lies for item in faults)
+            and all(item.cure == MOVE and item.host and not item.is_false_alarm for item in faults)
         )
 
-    def _ills(self, group: Group, machine: "Machine") -> list["Illness"]:
+    def _resource_faults(self, group: Group, machine: "Machine") -> list["ResourceFault"]:
         return [
             fault
-            for fault in self.world.ills.now
-            if any(fault.strikes(machine.key, group.name, resource.name) for resource in group.resources)
+            for fault in self.world.resource_faults.active
+            if any(fault.affects(machine.key, group.name, resource.name) for resource in group.resources)
         ]
 
     @staticmethod
@@ -104,10 +104,12 @@ class Repairs:
 
     # ---- R7
 
-    def moved(self, name: str, node: str, cleared_at: float) -> None:
+    def check_failover_rate(self, name: str, node: str, cleared_at: float) -> None:
         """Check R7 when the group leaves `node` for a resource failure. Failovers before `cleared_at` do not count."""
         now = self.world.now
         since = max(cleared_at, now - min(_WITHIN_S, self.world.cluster.recovery.window_s))
-        left = self._left[name, node] = [at for at in self._left.get((name, node), ()) if at > since] + [now]
+        left = self._departures[name, node] = [at for at in self._departures.get((name, node), ()) if at > since] + [
+            now
+        ]
         if len(left) > _MOST_MOVES:
             self.world.invariants.fail("R7", f"{name} leaves {node} {len(left)} times in {now - left[0]:.0f} s")

@@ -20,16 +20,16 @@ from pathlib import Path
 from typing import Iterator, Optional, Sequence
 
 from simulation.drawn import profiles
-from simulation.hardware.lanes import drawn
-from simulation.invariants import Broken
+from simulation.hardware.lanes import format_lanes
+from simulation.invariants import InvariantViolation
 from simulation.script import Script
 from simulation.shrink import shortest
-from simulation.trial import Result, replay, trial
+from simulation.trial import Result, replay, run_seed
 
-_BEFORE_S = 2.0  # the trace begins this long before the first fault
-_MOST_LINES = 400
+_TRACE_LEAD_S = 2.0  # the trace begins this long before the first fault
+_MAX_TRACE_LINES = 400
 _INTERRUPTED = 130
-_TOLD_EVERY_S = 600.0  # interval between progress lines
+_PROGRESS_EVERY_S = 600.0  # interval between progress lines
 
 Attempt = tuple[int, Optional[Result], Optional[Script]]
 
@@ -90,21 +90,21 @@ class Summary:
             yield f"seconds beyond the timeout in {len(ordered)} failovers after a power cut: {quantiles}"
 
 
-def attempt(seed: int, storm_s: float, timeout_s: float, profile: str) -> Attempt:
+def try_seed(seed: int, storm_s: float, timeout_s: float, profile: str) -> Attempt:
     # A running world produces little garbage, so one collection for each seed is enough.
     if sys.implementation.name == "cpython":
         gc.disable()
         gc.collect()
         gc.freeze()  # in the compiled build, each world leaves some objects behind
     try:
-        return seed, trial(seed, storm_s, timeout_s=timeout_s, profile=profile), None
-    except Broken as broken:
+        return seed, run_seed(seed, storm_s, timeout_s=timeout_s, profile=profile), None
+    except InvariantViolation as broken:
         return seed, None, broken.script
     except Exception as error:
         raise RuntimeError(f"seed {seed}, profile {profile}: the simulation itself failed") from error
 
 
-def arguments_of(argv: Optional[Sequence[str]] = None) -> argparse.Namespace:
+def parse_arguments(argv: Optional[Sequence[str]] = None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="test/simulation/run",
         description=__doc__,
@@ -133,28 +133,28 @@ def arguments_of(argv: Optional[Sequence[str]] = None) -> argparse.Namespace:
 
 
 def main(argv: Optional[Sequence[str]] = None) -> int:
-    arguments = arguments_of(argv)
+    arguments = parse_arguments(argv)
     if arguments.replay is not None:
         return replay_file(arguments.replay)
     began = time.perf_counter()
     summary = Summary()
-    seeds = seeds_of(arguments)
-    is_complete = many(seeds, arguments, summary)
-    say("\n".join(summary.lines(time.perf_counter() - began)))
+    seeds = select_seeds(arguments)
+    is_complete = run_seeds(seeds, arguments, summary)
+    print_line("\n".join(summary.lines(time.perf_counter() - began)))
     if not is_complete:
         left = [seed for seed in seeds if seed not in summary.done]
-        say(
+        print_line(
             f"interrupted after {len(summary.done)} seeds"
             + (f"; to continue, use --seeds {left[0]}:{left[-1]}" if left else "")
         )
     for seed in sorted(summary.broken) if is_complete else ():
-        explain(summary.broken[seed], arguments)
+        report_failure(summary.broken[seed], arguments)
     if summary.broken:
         return 1
     return 0 if is_complete else _INTERRUPTED
 
 
-def say(text: str) -> None:
+def print_line(text: str) -> None:
     print(text, flush=True)  # noqa: T201
 
 
@@ -162,39 +162,41 @@ def replay_file(path: Path) -> int:
     script = Script.load(path)
     try:
         replay(script, lanes=True)
-    except Broken as broken:
-        tell(script, broken)
+    except InvariantViolation as broken:
+        print_trace(script, broken)
         return 1
-    say(f"seed {script.seed}: {len(script.faults)} faults, no invariant violated")
+    print_line(f"seed {script.seed}: {len(script.faults)} faults, no invariant violated")
     return 0
 
 
-def explain(script: Script, arguments: argparse.Namespace) -> None:
+def report_failure(script: Script, arguments: argparse.Namespace) -> None:
     """Shrink the script of a failed seed, print its trace, and save the script."""
     try:
         replay(script)
-    except Broken as broken:
-        short, again = shortest(broken, arguments.shrink, say)
-        tell(short, again)
+    except InvariantViolation as broken:
+        short, again = shortest(broken, arguments.shrink, print_line)
+        print_trace(short, again)
         path = arguments.out / f"seed-{script.profile}-{script.seed}.jsonl"
         short.save(path)
-        say(f"to replay: test/simulation/run --replay {path}")
+        print_line(f"to replay: test/simulation/run --replay {path}")
     else:
-        say(f"seed {script.seed}: its script does not reproduce the violation; run it with --seed {script.seed}")
+        print_line(f"seed {script.seed}: its script does not reproduce the violation; run it with --seed {script.seed}")
 
 
-def tell(script: Script, broken: Broken) -> None:
+def print_trace(script: Script, broken: InvariantViolation) -> None:
     """Print the trace from shortly before the first fault, then the faults and the violation."""
     first = script.faults[0].at if script.faults else 0.0
-    lines = list(drawn(list(broken.lanes), first - _BEFORE_S))
-    for line in lines[:1] + lines[1:][-_MOST_LINES:]:
-        say(line)
+    lines = list(format_lanes(list(broken.lanes), first - _TRACE_LEAD_S))
+    for line in lines[:1] + lines[1:][-_MAX_TRACE_LINES:]:
+        print_line(line)
     for fault in script.faults:
-        say(f"fault at {fault.at:.3f} s: {fault.kind} {' '.join(map(str, fault.drawn))}  ({fault.said})")
-    say(f"BROKEN at {broken.at:.3f} s, seed {script.seed}, profile {script.profile}: {str(broken).splitlines()[0]}")
+        print_line(f"fault at {fault.at:.3f} s: {fault.kind} {' '.join(map(str, fault.drawn))}  ({fault.said})")
+    print_line(
+        f"BROKEN at {broken.at:.3f} s, seed {script.seed}, profile {script.profile}: {str(broken).splitlines()[0]}"
+    )
 
 
-def seeds_of(arguments: argparse.Namespace) -> list[int]:
+def select_seeds(arguments: argparse.Namespace) -> list[int]:
     if arguments.seed is not None and arguments.hours is None:
         return [arguments.seed]
     if arguments.seeds:
@@ -205,18 +207,18 @@ def seeds_of(arguments: argparse.Namespace) -> list[int]:
     return list(range(first, first + count))
 
 
-def many(seeds: list[int], arguments: argparse.Namespace, summary: Summary) -> bool:
+def run_seeds(seeds: list[int], arguments: argparse.Namespace, summary: Summary) -> bool:
     """Run the seeds and add their results to `summary`. Return False if the run was interrupted."""
-    with ProcessPoolExecutor(arguments.jobs, initializer=_leave_signals_to_main) as pool:
+    with ProcessPoolExecutor(arguments.jobs, initializer=_ignore_signals) as pool:
         try:
-            _many(pool, seeds, arguments, summary)
+            _run_in_pool(pool, seeds, arguments, summary)
         except KeyboardInterrupt:
             pool.shutdown(cancel_futures=True)
             return False
     return True
 
 
-def _leave_signals_to_main() -> None:
+def _ignore_signals() -> None:
     """Ignore signals in a worker. timeout(1) sends them to the whole process group, and the main process
     handles them.
     """
@@ -224,13 +226,13 @@ def _leave_signals_to_main() -> None:
         signal.signal(number, signal.SIG_IGN)
 
 
-def _many(pool: ProcessPoolExecutor, seeds: list[int], arguments: argparse.Namespace, summary: Summary) -> None:
+def _run_in_pool(pool: ProcessPoolExecutor, seeds: list[int], arguments: argparse.Namespace, summary: Summary) -> None:
     running: "set[Future[Attempt]]" = set()
     todo = iter(seeds)
-    progress_at = time.perf_counter() + _TOLD_EVERY_S
+    progress_at = time.perf_counter() + _PROGRESS_EVERY_S
     while True:
         for seed in todo:
-            running.add(pool.submit(attempt, seed, arguments.storm, arguments.timeout, arguments.profile))
+            running.add(pool.submit(try_seed, seed, arguments.storm, arguments.timeout, arguments.profile))
             if len(running) > 2 * arguments.jobs:
                 break
         if not running:
@@ -243,10 +245,10 @@ def _many(pool: ProcessPoolExecutor, seeds: list[int], arguments: argparse.Names
                 summary.add(result)
             elif script is not None:
                 summary.broken[seed] = script
-                say(f"seed {seed} violates an invariant; continuing with the others")
+                print_line(f"seed {seed} violates an invariant; continuing with the others")
         if time.perf_counter() > progress_at:
-            progress_at += _TOLD_EVERY_S
-            say(f"so far {len(summary.done)} seeds, {summary.virtual_s / 3600:.0f} simulated hours")
+            progress_at += _PROGRESS_EVERY_S
+            print_line(f"so far {len(summary.done)} seeds, {summary.virtual_s / 3600:.0f} simulated hours")
 
 
 if __name__ == "__main__":

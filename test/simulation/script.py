@@ -14,7 +14,7 @@ from typing import Any, Callable, Optional, Sequence, TypeVar
 T = TypeVar("T")
 
 
-class Void(Exception):
+class FaultNotApplicable(Exception):
     """A value that the script recorded for a fault does not exist in this run, so the fault is skipped."""
 
 
@@ -64,18 +64,18 @@ class Script:
         return replace(head, faults=tuple(faults))
 
 
-class Draws:
+class RecordingRandom:
     """A random generator that records each value with the current fault, or replays the values from a script.
 
     A machine or disk is recorded by name. When the script has no more values for a fault, new ones are drawn.
     """
 
     def __init__(self, random: Random) -> None:
-        self.free = random
+        self.unrecorded = random
         self._fault: Optional[Fault] = None
         self._script: Optional[deque[Any]] = None
 
-    def within(self, fault: Optional[Fault], script: Optional[deque[Any]], call: Callable[[], T]) -> T:
+    def call_for_fault(self, fault: Optional[Fault], script: Optional[deque[Any]], call: Callable[[], T]) -> T:
         """Call `call`, and attribute the values that it draws to `fault`."""
         outer = self._fault, self._script
         self._fault = fault
@@ -85,57 +85,61 @@ class Draws:
         finally:
             self._fault, self._script = outer
 
-    def bound(self, call: Callable[..., T]) -> Callable[..., T]:
+    def bind_to_fault(self, call: Callable[..., T]) -> Callable[..., T]:
         """Wrap `call`, so that the values that it draws later are attributed to the current fault."""
         fault = self._fault
         script = self._script
-        return lambda *args: self.within(fault, script, lambda: call(*args))
+        return lambda *args: self.call_for_fault(fault, script, lambda: call(*args))
 
     def pick(self, draw: Callable[[], T], known: Callable[[Any], T]) -> T:
-        """Draw a value, or look up the script's next value with `known`, which raises `Void` if it does not exist."""
+        """Draw a value, or look up the script's next value with `known`, which raises `FaultNotApplicable` if it does
+        not exist.
+        """
         try:
             value = known(self._script.popleft()) if self._script else draw()
         except (TypeError, ValueError):
-            raise Void("the fault draws another type of value in this run") from None
+            raise FaultNotApplicable("the fault draws another type of value in this run") from None
         if self._fault is not None:
-            self._fault.drawn.append(plain(value))
+            self._fault.drawn.append(to_json_value(value))
         return value
 
     def choice(self, among: Sequence[T]) -> T:
-        return self.pick(lambda: self.free.choice(among), lambda name: _find(name, among))
+        return self.pick(lambda: self.unrecorded.choice(among), lambda name: _find(name, among))
 
     def choices(self, among: Sequence[T], weights: Sequence[float]) -> list[T]:
-        return [self.pick(lambda: self.free.choices(among, weights)[0], lambda name: _find(name, among))]
+        return [self.pick(lambda: self.unrecorded.choices(among, weights)[0], lambda name: _find(name, among))]
 
     def sample(self, among: Sequence[T], count: int) -> list[T]:
-        return self.pick(lambda: self.free.sample(among, count), lambda names: [_find(name, among) for name in names])
+        return self.pick(
+            lambda: self.unrecorded.sample(among, count), lambda names: [_find(name, among) for name in names]
+        )
 
     def random(self) -> float:
-        return self.pick(lambda: round(self.free.random(), 4), float)
+        return self.pick(lambda: round(self.unrecorded.random(), 4), float)
 
     def uniform(self, low: float, high: float) -> float:
-        return self.pick(lambda: round(self.free.uniform(low, high), 4), float)
+        return self.pick(lambda: round(self.unrecorded.uniform(low, high), 4), float)
 
     def randint(self, low: int, high: int) -> int:
-        return self.pick(lambda: self.free.randint(low, high), int)
+        return self.pick(lambda: self.unrecorded.randint(low, high), int)
 
 
-def plain(value: Any) -> Any:
+def to_json_value(value: Any) -> Any:
     """Return the value as JSON can store it: a machine as its key, a disk as its name."""
     if isinstance(value, str):
         return str(value)  # a member of an enum has a `name` too
     if isinstance(value, (list, tuple)):
-        return [plain(item) for item in value]
+        return [to_json_value(item) for item in value]
     return getattr(value, "key", getattr(value, "name", value))
 
 
 def _find(name: Any, among: Sequence[T]) -> T:
     for candidate in among:
-        if plain(candidate) == name:
+        if to_json_value(candidate) == name:
             return candidate
-    raise Void(name)
+    raise FaultNotApplicable(name)
 
 
-def replayed(fault: Fault) -> tuple[Fault, deque[Any]]:
+def prepare_replay(fault: Fault) -> tuple[Fault, deque[Any]]:
     """Return a fresh record for a fault of a script, and the values that it is to draw."""
     return Fault(fault.at, fault.kind, [], fault.said), deque(fault.drawn)

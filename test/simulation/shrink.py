@@ -8,7 +8,7 @@ import time
 from dataclasses import replace
 from typing import Callable, Optional
 
-from simulation.invariants import Broken
+from simulation.invariants import InvariantViolation
 from simulation.script import Fault, Script
 from simulation.trial import replay
 
@@ -23,27 +23,27 @@ class Shrinker:
         self.rule = rule
         self.tries = 0
         self._end = time.process_time() + within_s
-        self.broken: Optional[Broken] = None
+        self.broken: Optional[InvariantViolation] = None
 
     def shortest(self) -> Script:
-        if not self._breaks(self.best):
+        if not self._reproduces(self.best):
             return self.best
         assert self.broken is not None
         self._cut_at(self.broken.at)
-        self._fewer_faults()
+        self._remove_faults()
         if self.best.faults:
             self._cut_at(self.best.faults[-1].at + _QUIET_S)
-        self._less_quiet()
+        self._shorten_gaps()
         return self.best
 
-    def _breaks(self, script: Script) -> bool:
+    def _reproduces(self, script: Script) -> bool:
         """Return whether the script violates the same invariant, and if so keep it as the best so far."""
         if self.tries and time.process_time() > self._end:
             return False
         self.tries += 1
         try:
             replay(script)
-        except Broken as broken:
+        except InvariantViolation as broken:
             if broken.rule == self.rule:
                 self.broken = broken
                 # The recorded script omits the faults that had no effect.
@@ -55,31 +55,31 @@ class Shrinker:
         """End the storm at time `at`. The storm's length excludes the time in which the cluster first settles."""
         faults = tuple(fault for fault in self.best.faults if fault.at <= at)
         for storm_s in (at, at - 30, at - 55):
-            if 0 < storm_s < self.best.storm_s and self._breaks(replace(self.best, faults=faults, storm_s=storm_s)):
+            if 0 < storm_s < self.best.storm_s and self._reproduces(replace(self.best, faults=faults, storm_s=storm_s)):
                 continue
 
-    def _fewer_faults(self) -> None:
+    def _remove_faults(self) -> None:
         """Remove ever smaller runs of faults while the violation remains (ddmin)."""
         parts = 2
         while len(self.best.faults) > 0 and parts <= 2 * len(self.best.faults):
             faults = self.best.faults
             size = max(1, len(faults) // parts)
             without = [faults[:at] + faults[at + size :] for at in range(0, len(faults), size)]
-            if any(self._breaks(replace(self.best, faults=left)) for left in without):
+            if any(self._reproduces(replace(self.best, faults=left)) for left in without):
                 parts = max(parts - 1, 2)
             elif size == 1:
                 return
             else:
                 parts *= 2
 
-    def _less_quiet(self) -> None:
+    def _shorten_gaps(self) -> None:
         for number in range(len(self.best.faults)):
             for part in (0.1, 0.5):
-                if number < len(self.best.faults) and self._breaks(_closer(self.best, number, part)):
+                if number < len(self.best.faults) and self._reproduces(_move_earlier(self.best, number, part)):
                     break
 
 
-def _closer(script: Script, number: int, part: float) -> Script:
+def _move_earlier(script: Script, number: int, part: float) -> Script:
     """Move fault `number` and all later ones earlier, leaving only `part` of the idle time before it."""
     before = script.faults[number - 1].at if number else min(script.faults[0].at, 5.0)
     earlier = (script.faults[number].at - before) * (1 - part)
@@ -88,8 +88,8 @@ def _closer(script: Script, number: int, part: float) -> Script:
 
 
 def shortest(
-    broken: Broken, within_s: float = 60.0, say: Callable[[str], None] = lambda text: None
-) -> tuple[Script, Broken]:
+    broken: InvariantViolation, within_s: float = 60.0, say: Callable[[str], None] = lambda text: None
+) -> tuple[Script, InvariantViolation]:
     """Shrink the script of a violation. Return the short script, and its violation with the full trace."""
     assert broken.script is not None
     shrinker = Shrinker(broken.script, broken.rule, within_s)
@@ -97,6 +97,6 @@ def shortest(
     say(f"{len(broken.script.faults)} faults shrunk to {len(script.faults)} in {shrinker.tries} runs")
     try:
         replay(script, lanes=True)
-    except Broken as again:
+    except InvariantViolation as again:
         return script, again
     return script, broken

@@ -14,10 +14,10 @@ from typing import NamedTuple, Optional, Sequence
 from simulation.world import World
 
 _USUAL_S = 0.01
-_DEAF = 0.45  # of the nodes; they have no groups, or they would be reset
+_CUT_OFF_SHARE = 0.45  # of the nodes; they have no groups, or they would be reset
 
 
-class Death(NamedTuple):
+class LeaderDeath(NamedTuple):
     """`after_s` is the time until the next leader.
 
     `reset` lists the reset owners that had been in contact with the old one.
@@ -28,27 +28,27 @@ class Death(NamedTuple):
     reset: Sequence[str]
 
 
-def _drawn(draw: Random, seed: int) -> tuple[World, list[str]]:
+def _random_world(draw: Random, seed: int) -> tuple[World, list[str]]:
     """Return a healthy cluster, and the nodes to cut off from its leader."""
     voting = [f"n{number}" for number in range(1, draw.choice((2, 2, 3, 3, 4, 5)) + 1)]
     others = [f"m{number}" for number in range(draw.choice((0, 1, 1, 2)))]
     world = World(seed).nodes(*voting).nodes(*others, votes=0)
     for number in range(draw.choice((1, 1, 1, 3) if len(voting) in (2, 4) else (0, 0, 2))):
         draw.choice((world.disk, world.disk, world.witness))(f"holder{number}")
-    cut_off = [node for node in voting + others if draw.random() < _DEAF]
+    cut_off = [node for node in voting + others if draw.random() < _CUT_OFF_SHARE]
     for node in voting + others:
         if node not in cut_off:
             world.group(f"of-{node}", on=node, nodes=(node,))
     return world.settle().run(5), cut_off
 
 
-def succession(seed: int, slowest_s: float = _USUAL_S) -> Optional[Death]:
+def kill_leader(seed: int, slowest_s: float = _USUAL_S) -> Optional[LeaderDeath]:
     """Simulate one leader's death.
 
     Return None if the leader was to be cut off, or lost the leadership before it died.
     """
     draw = Random(seed)
-    world, cut_off = _drawn(draw, seed)
+    world, cut_off = _random_world(draw, seed)
     leader = world.leader()
     if leader is None or leader in cut_off:
         return None
@@ -66,7 +66,7 @@ def succession(seed: int, slowest_s: float = _USUAL_S) -> Optional[Death]:
     world.run(until=lambda: world.leader() not in (None, leader))
     after_s = world.now - died_at
     world.run(3)
-    return Death(
+    return LeaderDeath(
         seed,
         after_s,
         [key for key, boot in boots.items() if world.machines[key].boot_id != boot or not world.is_up(key)],
@@ -74,10 +74,10 @@ def succession(seed: int, slowest_s: float = _USUAL_S) -> Optional[Death]:
 
 
 def main(deaths: int, slowest_s: float = _USUAL_S) -> None:
-    results: list[Death] = []
+    results: list[LeaderDeath] = []
     seed = 0
     while len(results) < deaths:
-        death = succession(seed, slowest_s)
+        death = kill_leader(seed, slowest_s)
         results += [] if death is None else [death]
         seed += 1
     cost = [death for death in results if death.reset]

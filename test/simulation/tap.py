@@ -8,11 +8,11 @@ from simulation.hardware.wire import Frame
 from simulation.world import World
 from sundog.core.ledger.frames import Body
 
-Wanted = Callable[[Machine, str, Body], bool]  # arguments: sender, name of the receiver, body
+FrameFilter = Callable[[Machine, str, Body], bool]  # arguments: sender, name of the receiver, body
 
 
 @contextmanager
-def tapped(world: World, wanted: Wanted, lost: bool = False) -> Iterator[list[Frame]]:
+def capture_frames(world: World, wanted: FrameFilter, lost: bool = False) -> Iterator[list[Frame]]:
     """Collect the frames that `wanted` accepts in the yielded list. If `lost` is set, they are not delivered."""
     captured: list[Frame] = []
     send = world.wire.send
@@ -31,7 +31,7 @@ def tapped(world: World, wanted: Wanted, lost: bool = False) -> Iterator[list[Fr
         world.wire.send = send  # type: ignore[method-assign]
 
 
-def arrives(world: World, frame: Frame, at: str) -> None:
+def deliver_frame(world: World, frame: Frame, at: str) -> None:
     """Deliver a frame to machine `at` now."""
     machine = world.machines[at]
     machine.receive(machine.run, next(iter(world.wire.qualities)), frame)

@@ -47,14 +47,14 @@ class Clock:
         return self.offset + self.rate * (now if now < self._stopped_at else self._stopped_at)
 
     @property
-    def stands(self) -> bool:
+    def is_stopped(self) -> bool:
         return self._stopped_at < self.timeline.now
 
     def stop(self) -> None:
         """Stop the clock, as happens in a suspended virtual machine."""
         self._stopped_at = self.timeline.now
 
-    def go_on(self) -> float:
+    def restart(self) -> float:
         """Restart the clock just after the time at which it stopped, so that earlier and later readings differ.
 
         Return for how many true seconds it was stopped.
@@ -65,6 +65,6 @@ class Clock:
         self._stopped_at = float("inf")
         return stood_s
 
-    def true(self, local: float) -> float:
+    def true_time(self, local: float) -> float:
         """Return the true time at which this clock shows `local`."""
         return (local - self.offset) / self.rate

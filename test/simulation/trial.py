@@ -7,18 +7,18 @@ from typing import Optional, Sequence
 
 from simulation.drawn import profiles
 from simulation.drawn.faults import Storm
-from simulation.drawn.profiles import world_of
-from simulation.hardware.health import Health
-from simulation.invariants import Broken
+from simulation.drawn.profiles import random_world
+from simulation.hardware.health import LivenessChecker
+from simulation.invariants import InvariantViolation
 from simulation.script import Fault, Script
-from simulation.truthful import Truthful
+from simulation.truthful import HealthChecker
 from simulation.world import World
 from sundog.config.model import DiskHolder
 from sundog.core.ledger.requests import EndMaintenance, ResetTimeouts
 
 #: Time to recover after the last fault: reboots (23 s), an election, placement, and slow methods (20 x 0.3 s each).
 CALM_S = 120.0
-_CALMS = 5
+_CALM_ATTEMPTS = 5
 
 
 @dataclass
@@ -40,10 +40,11 @@ class Result:
     verdicts: dict[str, int] = field(default_factory=dict, repr=False)  # checked by H1; not in the fingerprint
 
 
-def trial(
+def run_seed(
     seed: int, storm_s: float = 120.0, every_s: Optional[float] = None, timeout_s: float = 2.0, profile: str = "mixed"
 ) -> Result:
-    """Run one seed. Raise `Broken` if an invariant is violated, or if the cluster does not recover after the storm.
+    """Run one seed. Raise `InvariantViolation` if an invariant is violated, or if the cluster does not recover after
+    the storm.
 
     The exception has the script of the faults so far, with which `replay` reproduces the violation.
     """
@@ -56,25 +57,25 @@ def replay(script: Script, lanes: bool = False) -> Result:
 
 
 def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fault]], lanes: bool) -> Result:
-    world = world_of(script.seed, script.timeout_s, script.profile)
+    world = random_world(script.seed, script.timeout_s, script.profile)
     if lanes:
         world.lanes = []
     storm: Optional[Storm] = None
     try:
         world.settle()
         if world.pings is None:
-            Health(world)
-        health_checker = Truthful(world)
-        profile = profiles.chosen(script.profile, script.seed)
+            LivenessChecker(world)
+        health_checker = HealthChecker(world)
+        profile = profiles.profile_for_seed(script.profile, script.seed)
         storm = Storm(
             world,
-            every_s or profiles.chance(script.seed + 1).choice(profile.every_s),
+            every_s or profiles.random_for_seed(script.seed + 1).choice(profile.every_s),
             profile.factors,
             faults,
             profile.weights,
         )
-        weather(world, storm, script.storm_s)
-    except Broken as broken:
+        run_storm_and_recover(world, storm, script.storm_s)
+    except InvariantViolation as broken:
         injected = storm.faults if storm is not None else []
         broken.script = replace(script, faults=tuple(injected))
         broken.at = world.now
@@ -94,26 +95,26 @@ def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fau
     )
 
 
-def weather(world: World, storm: Storm, storm_s: float) -> None:
+def run_storm_and_recover(world: World, storm: Storm, storm_s: float) -> None:
     """Run the storm, end it, and check that the cluster recovers fully."""
     world.run(storm_s)
     storm.end()
     resume_all(world)
-    calm(world)
-    unstretch(world)
-    all_vote(world)
+    await_recovery(world)
+    reset_timeouts(world)
+    restore_voters(world)
     clear_all(world)
-    calm(world)
+    await_recovery(world)
     if world.pings is None or world.pings.honest:
-        one_clean_takeover(world)
+        check_clean_failover(world)
     else:
         # A split brain may lose the record of a pool's last importer, and zpool(8) then needs an operator.
-        world.forget_takeovers()
+        world.forget_failovers()
 
 
 def resume_all(world: World) -> None:
     """End every suspension and drain of the storm, as soon as there is a leader."""
-    for _ in range(_CALMS):
+    for _ in range(_CALM_ATTEMPTS):
         for name in world.invariants.latest.maintenance:
             kind, _, which = name.partition(" ")
             world.submit(EndMaintenance(which if kind == "group" else "", which if kind == "node" else ""))
@@ -126,26 +127,26 @@ def resume_all(world: World) -> None:
         world.run(5 * world.cluster.timing.timeout_s)
 
 
-def unstretch(world: World) -> None:
+def reset_timeouts(world: World) -> None:
     """Reset the timeout multiplier, and wait until the configured timeout applies."""
     if world.invariants.latest.stretches:
-        world.answered(world.submit(ResetTimeouts()))
+        world.await_reply(world.submit(ResetTimeouts()))
     timing = world.cluster.timing
     world.run(until=lambda: world.invariants.latest.wait_s(timing) == timing.timeout_s, within_s=CALM_S)
 
 
-def calm(world: World) -> None:
+def await_recovery(world: World) -> None:
     """Wait until every host is up and every wanted group is online, and check that this lasts."""
 
     def is_healthy() -> bool:
-        return all(map(world.is_up, world.members)) and not world.invariants.online_once()
+        return all(map(world.is_up, world.members)) and not world.invariants.unmet_expectations()
 
     def is_any_fenced() -> bool:
-        return any(machine.barred for machine in world.machines.values())
+        return any(machine.is_disk_fenced for machine in world.machines.values())
 
-    for _ in range(_CALMS):
+    for _ in range(_CALM_ATTEMPTS):
         # An action that was ordered during the storm may take effect only now.
-        world.boot_barred()
+        world.reboot_fenced_hosts()
         world.run(
             until=lambda: is_healthy() or is_any_fenced() or bool(world.invariants.latest.maintenance), within_s=CALM_S
         )
@@ -154,10 +155,10 @@ def calm(world: World) -> None:
         world.run(5 * world.cluster.timing.timeout_s)
         if is_healthy() and not is_any_fenced():
             return
-    world.fail(f"not healthy for {5 * world.cluster.timing.timeout_s:g} s", *world.invariants.online_once())
+    world.fail(f"not healthy for {5 * world.cluster.timing.timeout_s:g} s", *world.invariants.unmet_expectations())
 
 
-def all_vote(world: World) -> None:
+def restore_voters(world: World) -> None:
     """Configure the original voters again, and wait until the ledger names each with its current store ID."""
     first = world.first
     holders = world.first.holders
@@ -168,7 +169,7 @@ def all_vote(world: World) -> None:
     if nodes.keys() != first.nodes.keys() and sum(node.votes for node in nodes.values()) + len(holders) in (2, 4):
         holders = {**holders, "disk9": DiskHolder("disk9", "/dev/rdsk/disk9")}
     world.apply(replace(world.cluster, nodes=nodes, holders=holders), next(iter(world.members)))
-    world.run(until=world.voters_are_whole, within_s=CALM_S)
+    world.run(until=world.has_all_voters, within_s=CALM_S)
 
 
 def clear_all(world: World) -> None:
@@ -176,14 +177,14 @@ def clear_all(world: World) -> None:
     for group in world.cluster.groups:
         for op in ("clear", "online"):
             ask = world.ask(op, group)
-            world.answered(ask)
+            world.await_reply(ask)
     world.run(
-        until=lambda: not world.invariants.online_once() and all(map(world.online, world.cluster.groups)),
+        until=lambda: not world.invariants.unmet_expectations() and all(map(world.online, world.cluster.groups)),
         within_s=CALM_S,
     )
 
 
-def one_clean_takeover(world: World) -> None:
+def check_clean_failover(world: World) -> None:
     """Cut the power of an owner in a healthy cluster, and wait for the failover."""
     group = world.random.choice(sorted(world.cluster.groups))
     owner = world.online(group)
@@ -191,7 +192,7 @@ def one_clean_takeover(world: World) -> None:
         return
     if world.pings is not None:
         # A split brain may have lost the record of the pool's last importer, which would block the import.
-        world.answered(world.ask("clear", group))
-    world.forget_takeovers()
+        world.await_reply(world.ask("clear", group))
+    world.forget_failovers()
     world.power_off(owner)
     world.run(until=lambda: world.online(group) not in (None, owner), within_s=20)

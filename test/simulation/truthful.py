@@ -15,7 +15,7 @@ current.
 from dataclasses import replace
 from typing import TYPE_CHECKING, Iterator, NamedTuple, Optional
 
-from simulation.hardware.ills import LOOK_S
+from simulation.hardware.ills import CHECK_INTERVAL_S
 from sundog.core.ledger.devices import PoolDevices
 from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.ledger.upkeep import find_drain
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_LOOKS = 2
+_POLLS_PER_TIMEOUT = 2
 _SLOWEST_CLOCK = 0.95
 
 
@@ -45,7 +45,7 @@ class Hardware(NamedTuple):
     not_ready: frozenset[tuple[str, str]] = frozenset()  # group, host
 
 
-class Truthful:
+class HealthChecker:
     """Checks H1 in each settled state. `verdicts` counts the checks by reported health."""
 
     def __init__(self, world: "World") -> None:
@@ -53,10 +53,10 @@ class Truthful:
         self.verdicts: dict[str, int] = {}
         self._state: object = None
         self._changed_at: Optional[float] = None  # None if this state has been checked
-        self._every_s = world.cluster.timing.timeout_s / _LOOKS
-        world.timeline.at(world.now, self._look)
+        self._every_s = world.cluster.timing.timeout_s / _POLLS_PER_TIMEOUT
+        world.timeline.at(world.now, self._poll)
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         world = self.world
         state = self._present_state()
         if state != self._state:
@@ -66,8 +66,8 @@ class Truthful:
             due_at = self._changed_at + self._settling_s()
             if due_at < world.now + self._every_s:
                 self._changed_at = None
-                world.timeline.at(max(due_at, world.now), self._judge, state)
-        world.timeline.at(world.now + self._every_s, self._look)
+                world.timeline.at(max(due_at, world.now), self._check, state)
+        world.timeline.at(world.now + self._every_s, self._poll)
 
     def _present_state(self) -> object:
         """Return a value that changes with the world.
@@ -76,25 +76,28 @@ class Truthful:
         """
         world = self.world
         return (
-            world.said,
+            world.note_count,
             frozenset(world.wire.cuts),
             world.pings and frozenset(world.pings.unreached),
             [(disk.hung, disk.failing, frozenset(disk.unreachable)) for disk in world.partitions.values()],
-            [(machine.troubled_at, machine.unfit_at, machine.stalled) for machine in world.machines.values()],
+            [
+                (machine.disturbed_at, machine.preflight_changed_at, machine.stalled)
+                for machine in world.machines.values()
+            ],
         )
 
     def _settling_s(self) -> float:
         nodes = [machine.node for machine in self.world.machines.values() if machine.node is not None]
         return max(
             (
-                max(node.links.patience_s, 1.5 * node.cluster.timing.timeout_s, LOOK_S) / _SLOWEST_CLOCK
+                max(node.links.patience_s, 1.5 * node.cluster.timing.timeout_s, CHECK_INTERVAL_S) / _SLOWEST_CLOCK
                 + 2 * node.cluster.timing.beat_s
                 for node in nodes
             ),
             default=0.0,
         )
 
-    def _judge(self, state: object) -> None:
+    def _check(self, state: object) -> None:
         world = self.world
         if self._present_state() != state:
             return
@@ -148,7 +151,9 @@ def _report(world: "World", machine: "Machine") -> NodeReport:
     name = machine.name
     assert node is not None and machine.smf is not None
     report = observe.core_report(node, machine.clock.read())
-    problems = [Problem("host-unhealthy", name, name, "its key is not on its disks", "")] if machine.barred else []
+    problems = (
+        [Problem("host-unhealthy", name, name, "its key is not on its disks", "")] if machine.is_disk_fenced else []
+    )
     held = node.ledger.groups_assigned_to(name, machine.boot_id)
     for group in held.keys() & node.cluster.groups.keys() & machine.smf.groups.keys():
         states = {
@@ -157,7 +162,7 @@ def _report(world: "World", machine: "Machine") -> NodeReport:
         }
         rows = {
             resource: {
-                "state": "bad" if machine.monitor.has_found_ill(group, resource) else "good",
+                "state": "bad" if machine.monitor.is_unhealthy(group, resource) else "good",
                 "said": "",
                 "for_s": 0.0,
             }
@@ -186,29 +191,31 @@ def weaknesses(world: "World") -> Iterator[str]:
     """Yield each reason why the cluster is not ok."""
     wanted = [group for group in world.cluster.groups if world.entry(group).wanted == ONLINE]
     for group in wanted:
-        if not _serves(world, group):
+        if not _is_serving(world, group):
             yield f"{group} does not serve"
         if world.mirrors.is_degraded(group):
             yield f"the pool of {group} has lost a half"
     real = _real_hardware(world)
-    intact = _whole_hardware(world)
+    intact = _intact_hardware(world)
     links = tuple(world.wire.qualities)
     # No cluster is meant to survive the loss of its only link, though the side with a quorum disk may.
     for failure in (*world.cluster.nodes, *(intact.electorate - intact.hosts), *(links if len(links) > 1 else ())):
-        lost = _survivors(world, intact, failure, wanted) - _survivors(world, real, failure, wanted)
+        lost = _surviving_groups(world, intact, failure, wanted) - _surviving_groups(world, real, failure, wanted)
         if lost:
             yield f"{', '.join(sorted(lost))} would not survive the failure of {failure}"
 
 
-def _serves(world: "World", group: str) -> bool:
+def _is_serving(world: "World", group: str) -> bool:
     owner = world.online(group)
     if owner is None or set(world.smf(owner).groups[group].states.values()) != {"on"}:
         return False
-    faults = (world.ills.of(owner, group, resource.name) for resource in world.cluster.groups[group].resources)
-    return all(fault is None or fault.lies for fault in faults)
+    faults = (
+        world.resource_faults.find(owner, group, resource.name) for resource in world.cluster.groups[group].resources
+    )
+    return all(fault is None or fault.is_false_alarm for fault in faults)
 
 
-def _whole_hardware(world: "World") -> Hardware:
+def _intact_hardware(world: "World") -> Hardware:
     electorate = frozenset(voters.configured_names(world.cluster))
     return Hardware(frozenset(world.cluster.nodes), electorate, electorate)
 
@@ -221,7 +228,7 @@ def _real_hardware(world: "World") -> Hardware:
     store_ids = {
         voters.ARBITER: voters.PING,
         **{machine.name: machine.stored.store_id for machine in machines if not machine.distrusted},
-        **{name: disk.life for name, disk in world.partitions.items() if not disk.hung and disk.failing < 1},
+        **{name: disk.store_id for name, disk in world.partitions.items() if not disk.hung and disk.failing < 1},
     }
     no_path = {(name, host) for name, disk in world.partitions.items() for host in disk.unreachable}
     no_path |= {(voters.ARBITER, host) for host in (world.pings.unreached if world.pings is not None else ())}
@@ -229,7 +236,7 @@ def _real_hardware(world: "World") -> Hardware:
         (group, machine.name)
         for group in world.cluster.groups
         for machine in machines
-        if group in machine.unfit or machine.barred or find_drain(latest.maintenance, machine.name) is not None
+        if group in machine.unfit or machine.is_disk_fenced or find_drain(latest.maintenance, machine.name) is not None
     }
     return Hardware(
         hosts,
@@ -247,7 +254,7 @@ def _real_hardware(world: "World") -> Hardware:
     )
 
 
-def _survivors(world: "World", hardware: Hardware, failure: str, groups: list[str]) -> set[str]:
+def _surviving_groups(world: "World", hardware: Hardware, failure: str, groups: list[str]) -> set[str]:
     """Return the groups that some host with a majority could keep serving after that host, device or link fails."""
     hosts = hardware.hosts - {failure}
     links = [link for link in world.wire.qualities if link != failure]

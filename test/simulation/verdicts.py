@@ -22,11 +22,11 @@ terminate). *After* is the CPU time until the failure or, for a surviving mutant
 | --- | --- | --- | --- | --- | --- |
 """
 _NOTHING = "–"
-_NO_VERDICT = "?"
+_NO_RESULT = "?"
 
 
 @dataclass(frozen=True)
-class Verdict:
+class MutantResult:
     """The result for one mutant.
 
     `rule` is the violated invariant, or empty if nothing failed in `cpu_s` seconds. `where` is the storm, scenario or
@@ -38,13 +38,13 @@ class Verdict:
     cpu_s: float
 
 
-def line(mutation: Mutation, verdict: Verdict) -> str:
+def format_line(mutation: Mutation, verdict: MutantResult) -> str:
     """Return one result as a line for the terminal."""
     head = verdict.rule or ("explained" if mutation.survives else "SURVIVES")
-    return f"{head:9} {mutation.name}  [{_how(mutation, verdict)}; {verdict.cpu_s:.0f} s]"
+    return f"{head:9} {mutation.name}  [{_explanation(mutation, verdict)}; {verdict.cpu_s:.0f} s]"
 
 
-def page(known: Mapping[str, Verdict]) -> str:
+def format_report(known: Mapping[str, MutantResult]) -> str:
     """Return the whole report as Markdown."""
     rows = [_row(mutation, known.get(mutation.name)) for mutation in MUTATIONS]
     killed = sum(bool(known[mutation.name].rule) for mutation in MUTATIONS if mutation.name in known)
@@ -59,28 +59,28 @@ def page(known: Mapping[str, Verdict]) -> str:
         f"without those guards in {min(explained, default=0):.0f} s of CPU or more each."
     )
     if left:
-        summary += f" {left} have no result (`{_NO_VERDICT}`)."
+        summary += f" {left} have no result (`{_NO_RESULT}`)."
     return _HEAD.format(summary=summary) + "".join(rows)
 
 
-def _row(mutation: Mutation, verdict: Optional[Verdict]) -> str:
+def _row(mutation: Mutation, verdict: Optional[MutantResult]) -> str:
     taken, becomes = (f"`{short(text)}`" if text.strip() else "nothing" for text in (mutation.old, mutation.new))
     if verdict is None:
-        rule = _NO_VERDICT
+        rule = _NO_RESULT
         after = ""
         how = "not run yet"
     else:
-        rule = verdict.rule or (_NOTHING if mutation.survives else _NO_VERDICT)
+        rule = verdict.rule or (_NOTHING if mutation.survives else _NO_RESULT)
         after = f"{verdict.cpu_s:.0f} s"
-        how = _how(mutation, verdict)
+        how = _explanation(mutation, verdict)
     return f"| {mutation.module} | {taken} | {becomes} | {rule} | {after} | {how} |\n"
 
 
-def _how(mutation: Mutation, verdict: Verdict) -> str:
+def _explanation(mutation: Mutation, verdict: MutantResult) -> str:
     return verdict.where if verdict.rule else mutation.survives or "not explained yet"
 
 
-def read(path: Path) -> dict[str, Verdict]:
+def read_report(path: Path) -> dict[str, MutantResult]:
     """Return the results in a report by mutant name, without those of mutants that no longer exist."""
     if not path.exists():
         return {}
@@ -91,6 +91,6 @@ def read(path: Path) -> dict[str, Verdict]:
         name = names.get("|" + " | ".join(cells[:3]))
         if name is None or len(cells) != 6 or not cells[4].strip():
             continue
-        rule = "" if cells[3] in (_NOTHING, _NO_VERDICT) else cells[3]
-        results[name] = Verdict(rule, cells[5].strip() if rule else "", float(cells[4].rstrip(" s")))
+        rule = "" if cells[3] in (_NOTHING, _NO_RESULT) else cells[3]
+        results[name] = MutantResult(rule, cells[5].strip() if rule else "", float(cells[4].rstrip(" s")))
     return results

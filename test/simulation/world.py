@@ -1,24 +1,24 @@
 """A simulated cluster that runs the real core in virtual time. The seed determines everything.
 
 A test builds a `World`, injects faults, runs it and inspects it. The invariants (invariants.py) are checked at every
-step, and a violation raises `Broken` with the seed and the recent trace.
+step, and a violation raises `InvariantViolation` with the seed and the recent trace.
 """
 
 from collections import deque
 from dataclasses import replace
 from typing import Callable, Optional
 
-from simulation.cures import Cures
-from simulation.hardware.health import Health
-from simulation.hardware.ills import Ills
-from simulation.hardware.lanes import Line, line_of
-from simulation.hardware.looking import Looking
+from simulation.cures import RecoveryChecker
+from simulation.hardware.health import LivenessChecker
+from simulation.hardware.ills import ActiveFaults
+from simulation.hardware.lanes import TraceLine, trace_line
+from simulation.hardware.looking import WorldView
 from simulation.hardware.machine import Machine
 from simulation.hardware.mirrors import Mirrors
 from simulation.hardware.strays import Strays
 from simulation.hardware.wire import Frame
-from simulation.invariants import Broken
-from simulation.repairs import Repairs
+from simulation.invariants import InvariantViolation
+from simulation.repairs import RepairChecker
 from sundog.config.diff import diff, resources_to_stop
 from sundog.config.model import Cluster
 from sundog.core.group import holdings
@@ -30,10 +30,10 @@ from sundog.core.ledger.requests import ApplyConfiguration, ClearFailures, Confi
 from sundog.core.node import Node
 from sundog.core.vote import voters
 
-_STORY = 120
+_TRACE_LINES = 120
 
 
-class World(Looking):
+class World(WorldView):
     """A simulated cluster. Describe it with `nodes`, `disk`, `witness`, `ensemble` and `group`, then call `settle()`.
 
     `drift` is the largest error of a clock's rate (0.02 is 2 %), and must be within what the guard covers.
@@ -42,24 +42,24 @@ class World(Looking):
     def __init__(self, seed: int = 0, timeout_s: float = 2.0, links: int = 2, drift: float = 0.02) -> None:
         super().__init__(seed, timeout_s, links, drift)
         self.answers: dict[str, effects.AnswerRequest] = {}
-        self.steps = self.runs = self.resets = self.forgotten = 0
+        self.steps = self.runs = self.resets = self.discarded_ledgers = 0
         self.failing: set[tuple[str, str, str]] = set()  # (machine key, group, "start" | "stop")
-        self.held: set[tuple[str, str]] = set()  # (machine key, group) with a blocking process
-        self.ills, self.cures = Ills(self), Cures(self)
-        self.repairs = Repairs(self)
+        self.blocked_stops: set[tuple[str, str]] = set()  # (machine key, group) with a blocking process
+        self.resource_faults, self.recovery_checker = ActiveFaults(self), RecoveryChecker(self)
+        self.repair_checker = RepairChecker(self)
         self.strays = Strays(self)
         self.mirrors = Mirrors(self)
         self.slowness = 1.0  # factor on the duration of methods
         self.takeovers: list[float] = []  # seconds from a power loss to online elsewhere
         self.store_s = 0.0  # how long a coordinator waits for a durable write
-        self.behind: set[str] = set()  # machines that cannot fetch a new configuration
+        self.lagging: set[str] = set()  # machines that cannot fetch a new configuration
         self.codes: dict[str, int] = {}  # journal entries by code
-        self._dark: dict[str, float] = {}  # group -> when its owner lost power
-        self.health: Optional[Health] = None  # set in random runs, to check liveness during faults
-        self.said = 0
-        self.last_said = ""
-        self.lanes: Optional[list[Line]] = None  # the full trace, if requested
-        self._story: deque[tuple[float, str, str]] = deque(maxlen=_STORY)
+        self._down_since: dict[str, float] = {}  # group -> when its owner lost power
+        self.liveness: Optional[LivenessChecker] = None  # set in random runs, to check liveness during faults
+        self.note_count = 0
+        self.last_note = ""
+        self.lanes: Optional[list[TraceLine]] = None  # the full trace, if requested
+        self._trace: deque[tuple[float, str, str]] = deque(maxlen=_TRACE_LINES)
 
     def settle(self, within_s: float = 60.0) -> "World":
         """Power on all hosts, and run until every group is online."""
@@ -73,13 +73,15 @@ class World(Looking):
     # ---- time
 
     def run(self, for_s: float = 0.0, until: Optional[Callable[[], bool]] = None, within_s: float = 60.0) -> "World":
-        """Run for `for_s` seconds, or until `until` is true. Raise `Broken` if that takes longer than `within_s`."""
+        """Run for `for_s` seconds, or until `until` is true. Raise `InvariantViolation` if that takes longer than
+        `within_s`.
+        """
         end = self.timeline.now + (within_s if until else for_s)
         advance = self.timeline.advance
         while until is None or not until():
             if not advance(end):
                 if until is not None:
-                    self.fail(f"condition not met within {within_s:g} s", *self.invariants.online_once())
+                    self.fail(f"condition not met within {within_s:g} s", *self.invariants.unmet_expectations())
                 break
         return self
 
@@ -88,7 +90,7 @@ class World(Looking):
         return self.timeline.now
 
     def fail(self, *text: str) -> None:
-        raise Broken("liveness: " + "; ".join(text) + f"\n{self.story()}")
+        raise InvariantViolation("liveness: " + "; ".join(text) + f"\n{self.format_trace()}")
 
     # ---- faults
 
@@ -143,7 +145,7 @@ class World(Looking):
 
     def disk_fails(self, name: str) -> "World":
         """Make all I/O to a quorum disk fail. The disk need not be configured yet."""
-        self._shelve_one(name)
+        self._add_quorum_device(name)
         self.partitions[name].failing = 1.0
         return self
 
@@ -159,15 +161,15 @@ class World(Looking):
             partition.unreachable.clear()
             partition.release()
         for device in self.devices.values():
-            device.mend()
+            device.repair()
         if self.pings is not None:
             self.pings.unreached.clear()
         self.mirrors.repair_all()
         self.failing.clear()
-        self.held.clear()
+        self.blocked_stops.clear()
         self.strays.stop_all()
-        self.ills.end(*(fault for fault in self.ills.now if not fault.until_restart))
-        self.behind.clear()
+        self.resource_faults.end(*(fault for fault in self.resource_faults.active if not fault.until_restart))
+        self.lagging.clear()
         self.slowness = 1.0
         for machine in self.machines.values():
             machine.fuse = None
@@ -175,14 +177,14 @@ class World(Looking):
                 machine.monitor.restart()
             machine.thaw()
             machine.resume()
-        self.boot_barred()
+        self.reboot_fenced_hosts()
         self.note("world", "healed")
         return self
 
-    def boot_barred(self) -> None:
+    def reboot_fenced_hosts(self) -> None:
         """Reboot the hosts that are fenced from their disks, as the operator is advised to do."""
         for machine in self.machines.values():
-            if machine.barred:
+            if machine.is_disk_fenced:
                 machine.power_off("switched off and on by an operator")
                 machine.power_on()
 
@@ -196,7 +198,7 @@ class World(Looking):
         node = "" if isinstance(request, ApplyConfiguration) else subject.get("node", "")
         self.note(at or "operator", f"asks: {request_codec.name_of(request)} {subject.get('group', '')} {node}")
         if isinstance(request, ClearFailures):
-            self.cures.cleared_at[request.group] = self.now
+            self.recovery_checker.cleared_at[request.group] = self.now
         machine = self.machines[at or next(key for key in self.members if self.is_up(key))]
         return machine.request(request)
 
@@ -209,8 +211,8 @@ class World(Looking):
             else replace(cluster, source=f"configuration {len(self.configurations)} of seed {self.seed}")
         )
         self.configurations[new.digest] = new
-        self.machines[at].shelf.add(new.digest)
-        self._shelve(new)
+        self.machines[at].stored_configs.add(new.digest)
+        self._add_quorum_devices(new)
         same = (voters.configured_names(new), [*new.nodes]) == (
             voters.configured_names(cluster_before),
             [*cluster_before.nodes],
@@ -233,7 +235,7 @@ class World(Looking):
         """Confirm as an operator that a host is off."""
         assert not self.machines[node].power
         device = self.devices[node]
-        device.over = max(device.over, device.machine.boot)
+        device.last_ended_boot = max(device.last_ended_boot, device.machine.boot)
         return self.ask_fence("fence-confirm", node, at)
 
     def ask_fence(self, op: str, node: str, at: str = "") -> str:
@@ -247,7 +249,7 @@ class World(Looking):
             return self.submit(ConfirmFence(node, boot_id), at)
         return self.submit(FenceNode(node, boot_id, force=op == "fence-forced"), at)
 
-    def answered(self, ask: str, within_s: float = 20.0) -> effects.AnswerRequest:
+    def await_reply(self, ask: str, within_s: float = 20.0) -> effects.AnswerRequest:
         """Run until the request has a reply, and return the reply."""
         self.run(until=lambda: ask in self.answers, within_s=within_s)
         return self.answers[ask]
@@ -263,20 +265,26 @@ class World(Looking):
     def method_fails(self, machine: Machine, group: str, method: str) -> bool:
         return (machine.key, group, method) in self.failing
 
-    def guarded(self, machine: Machine, node: Node, now: float, event: Event) -> list[Effect]:
+    def step_core(self, machine: Machine, node: Node, now: float, event: Event) -> list[Effect]:
         """Run one step of the core, and return its effects. Any exception violates the core's contract."""
-        if type(event) is FrameReceived and type(event.body) is frames.Grant and machine.counts(event.body.sent_at):
-            self.invariants.granted(machine, event.sender, event.body)
+        if (
+            type(event) is FrameReceived
+            and type(event.body) is frames.Grant
+            and machine.is_grant_valid(event.body.sent_at)
+        ):
+            self.invariants.check_grant(machine, event.sender, event.body)
         if type(event) is FrameReceived and event.body is not None and self.invariants.latest.forced is not None:
-            self.invariants.generations.heard(machine, event.body)
+            self.invariants.generations.record_frame(machine, event.body)
         try:
             wanted: list[Effect] = node.step(now, event)
         except Exception as error:  # noqa: BLE001
-            raise Broken(f"crash: {machine.key}: the core raised {error!r} on {event}\n{self.story()}") from error
-        self.invariants.probed(machine, now, node.leads_until)
+            raise InvariantViolation(
+                f"crash: {machine.key}: the core raised {error!r} on {event}\n{self.format_trace()}"
+            ) from error
+        self.invariants.check_leadership(machine, now, node.leads_until)
         return wanted
 
-    def replaced(self, machine: Machine, frame: Frame) -> bool:
+    def is_from_replaced_run(self, machine: Machine, frame: Frame) -> bool:
         """Return whether a later run of the sender's coordinator has started in the same boot."""
         for sender in self.wire.machines[frame.sender]:
             if sender.boot_id == frame.boot_id:
@@ -301,19 +309,19 @@ class World(Looking):
         if ledger.config_version > effect.version and ledger.config_digest == self.known_cluster(machine).digest:
             self.smf(machine.key).resume()  # the change was rolled back meanwhile
             return
-        if not self._takes(machine, self.configurations[effect.digest]) or not any(
-            effect.digest in other.shelf or effect.digest == self.known_cluster(other).digest
+        if not self._can_activate(machine, self.configurations[effect.digest]) or not any(
+            effect.digest in other.stored_configs or effect.digest == self.known_cluster(other).digest
             for other in self.machines.values()
             if self.is_up(other.key)
         ):
             machine.daemon_later(1.0, self._fetched, machine, effect)
             return
-        machine.shelf.add(effect.digest)
+        machine.stored_configs.add(effect.digest)
         new = self.configurations[effect.digest]
         old = self.known_cluster(machine)
         smf = self.smf(machine.key)
         change = diff(old, new)
-        running = self._held(machine).intersection(change.changed).difference(change.extended)
+        running = self._held_groups(machine).intersection(change.changed).difference(change.extended)
         stopped = [smf.pause(name, resources_to_stop(old, new, name)) for name in sorted(running)]
         if not all(stopped):
             machine.daemon_later(0.2, self._fetched, machine, effect)
@@ -321,16 +329,16 @@ class World(Looking):
         for name in (*change.extended, *sorted(running)):
             smf.extend(new.groups[name])
         smf.resume()
-        self.cures.reconfigured(machine, self.known_cluster(machine), new)
+        self.recovery_checker.forget_replaced_resources(machine, self.known_cluster(machine), new)
         machine.cluster = new
         for group in machine.cluster.groups.values():
-            if machine.smf is not None and not machine.smf.has(group):
+            if machine.smf is not None and not machine.smf.is_up_to_date(group):
                 machine.smf.add(group)
         machine.holders.update(machine.cluster.holders)
         machine.timing = machine.cluster.timing
-        machine.happen(Configured(machine.cluster, effect.version))
+        machine.handle_event(Configured(machine.cluster, effect.version))
 
-    def _takes(self, machine: Machine, new: Cluster) -> bool:
+    def _can_activate(self, machine: Machine, new: Cluster) -> bool:
         """Return whether the machine can activate `new` now.
 
         It cannot while it is unable to fetch it, has another timeout, or runs a resource that `new` replaces.
@@ -342,50 +350,50 @@ class World(Looking):
             name for name in live if holdings.holds_all(machine.node.ledger, new.groups[name])
         }
         return (
-            machine.key not in self.behind
+            machine.key not in self.lagging
             and machine.name in new.nodes
             and (spreads or machine.timing == new.timing)
             and machine.smf is not None
-            and not replaced.intersection(self._held(machine))
+            and not replaced.intersection(self._held_groups(machine))
         )
 
-    def _held(self, machine: Machine) -> set[str]:
+    def _held_groups(self, machine: Machine) -> set[str]:
         """Return the groups that are active on the machine, or that its core assumes to be."""
         assert machine.smf is not None and machine.node is not None
         return {report.group for report in machine.node._agent.reports if report.state != "stopped"} | {
             group for group in machine.smf.groups if machine.smf.is_active(group)
         }
 
-    def down(self, machine: Machine, groups: list[str]) -> None:
+    def record_power_loss(self, machine: Machine, groups: list[str]) -> None:
         for group in groups:
             self._times["stopped", machine.key, group] = self.now
-            self._dark.setdefault(group, self.now)
+            self._down_since.setdefault(group, self.now)
 
-    def stopped_at(self, machine: Machine, group: str) -> None:
+    def record_stopped(self, machine: Machine, group: str) -> None:
         self._times["stopped", machine.key, group] = self.now
 
-    def online_at(self, machine: Machine, group: str) -> None:
+    def record_online(self, machine: Machine, group: str) -> None:
         self._times["started", machine.key, group] = self.now
         self.note(machine.key, f"{group} is online")
-        dark_at = self._dark.pop(group, None)
+        dark_at = self._down_since.pop(group, None)
         if dark_at is not None:
             self.takeovers.append(self.now - dark_at)
 
-    def chosen(self, before: Ledger, after: Ledger) -> None:
+    def on_ledger_chosen(self, before: Ledger, after: Ledger) -> None:
         self.cluster = self.configurations.get(after.config_digest, self.cluster)
         self.mirrors.chosen(after)
         for name, entry in after.groups.items():
             if entry.wanted == OFFLINE:
-                self._dark.pop(name, None)
+                self._down_since.pop(name, None)
 
-    def forget_takeovers(self) -> None:
+    def forget_failovers(self) -> None:
         self.takeovers.clear()
-        self._dark.clear()
+        self._down_since.clear()
 
     def journal(self, machine: Machine, entry: effects.JournalMessage) -> None:
         self.codes[entry.code] = self.codes.get(entry.code, 0) + 1
-        if entry.code == "LEADER-ELECTED" and self.health is not None:
-            self.health.sound()  # also notices a brief leadership outside the stable partition
+        if entry.code == "LEADER-ELECTED" and self.liveness is not None:
+            self.liveness.stable_hosts()  # also notices a brief leadership outside the stable partition
         self.note(machine.key, f"{entry.code} {entry.text}")
 
     def note(self, key: str, text: str) -> None:
@@ -393,12 +401,12 @@ class World(Looking):
 
         The last line of each fault is stored in its script, so its wording affects the fingerprint.
         """
-        self.said += 1
-        self.last_said = f"{key}: {text}"
-        self._story.append((self.timeline.now, key, text))
+        self.note_count += 1
+        self.last_note = f"{key}: {text}"
+        self._trace.append((self.timeline.now, key, text))
         if self.lanes is not None:
-            self.lanes.append(line_of(self, key, text))
+            self.lanes.append(trace_line(self, key, text))
 
-    def story(self) -> str:
-        lines = [f"{at:10.4f} {key:7} {text}" for at, key, text in self._story]
+    def format_trace(self) -> str:
+        lines = [f"{at:10.4f} {key:7} {text}" for at, key, text in self._trace]
         return "\n".join([f"SEED {self.seed}, at {self.now:.4f} s", *lines])

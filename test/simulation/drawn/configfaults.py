@@ -3,35 +3,35 @@
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from simulation.hardware.part import Kind, Part
+from simulation.hardware.part import FaultKind, FaultMixin
 from simulation.layout import with_address, with_group
 from sundog.config.fields import Cidr
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
 
-_MOST_GROUPS = 4
+_MAX_GROUPS = 4
 
 
-class ConfigFaults(Part):
+class ConfigFaults(FaultMixin):
     """The configuration faults of `Storm`."""
 
-    def config_kinds(self) -> list[Kind]:
+    def config_kinds(self) -> list[FaultKind]:
         return [
             ("apply", 2, self.apply),
-            ("other contents", 2, self.other_contents),
-            ("not fetched", 2, self.not_fetched),
-            ("other timeout", 1, self.other_timeout),
-            ("address handed on", 2, self.address_handed_on),
+            ("other contents", 2, self.swap_resources),
+            ("not fetched", 2, self.block_fetch),
+            ("other timeout", 1, self.mismatch_timeout),
+            ("address handed on", 2, self.reassign_address),
         ]
 
     def apply(self) -> bool:
         """Add a group or, if there are enough, change the node list of one."""
-        machine = self.machine()
+        machine = self.pick_machine()
         if machine is None:
             return False
         cluster = self.world.cluster
-        name = f"g{len(cluster.groups)}" if len(cluster.groups) < _MOST_GROUPS else self._group()
+        name = f"g{len(cluster.groups)}" if len(cluster.groups) < _MAX_GROUPS else self._pick_group()
         order = tuple(self.random.sample(sorted(cluster.nodes), self.random.randint(2, len(cluster.nodes))))
         if name in cluster.groups:
             new = replace(cluster, groups={**cluster.groups, name: replace(cluster.groups[name], nodes=order)})
@@ -40,10 +40,10 @@ class ConfigFaults(Part):
         self.world.apply(new, machine.key)
         return True
 
-    def other_contents(self) -> bool:
+    def swap_resources(self) -> bool:
         """Take two groups offline, swap their resources or rename one of them, and bring them online again."""
         names = sorted(self.world.cluster.groups)
-        if len(names) < 2 or self.machine() is None:
+        if len(names) < 2 or self.pick_machine() is None:
             return False
         one, other = self.random.sample(names, 2)
         renamed = self.random.random() < 0.3
@@ -52,10 +52,10 @@ class ConfigFaults(Part):
         self.later(self.random.uniform(6.0, 12.0), lambda: self._ask("online", one, other))
         return True
 
-    def address_handed_on(self) -> bool:
+    def reassign_address(self) -> bool:
         """Give a running group a new address, and give its old address to another group shortly afterwards."""
         names = sorted(self.world.cluster.groups)
-        if len(names) < 2 or self.machine() is None:
+        if len(names) < 2 or self.pick_machine() is None:
             return False
         one, other = self.random.sample(names, 2)
         old = self.world.cluster.groups[one].resources[-1].params[0]
@@ -65,7 +65,7 @@ class ConfigFaults(Part):
 
     def _give_address(self, group: str, address: Cidr) -> None:
         cluster = self.world.cluster
-        machine = self.machine()
+        machine = self.pick_machine()
         taken = any(
             address in resource.param_values for other in cluster.groups.values() for resource in other.resources
         )
@@ -74,13 +74,13 @@ class ConfigFaults(Part):
 
     def _ask(self, op: str, *groups: str) -> None:
         for group in groups:
-            machine = self.machine()
+            machine = self.pick_machine()
             if machine is not None:
                 self.world.ask(op, group, at=machine.key)
 
     def _exchange(self, one: str, other: str) -> None:
         cluster = self.world.cluster
-        machine = self.machine()
+        machine = self.pick_machine()
         groups = cluster.groups
         if machine is not None and one in groups and other in groups:
             self.world.apply(
@@ -98,7 +98,7 @@ class ConfigFaults(Part):
     def _rename(self, group: str) -> None:
         """Rename a group. No name is used twice, because the epochs of a removed group are forgotten."""
         cluster = self.world.cluster
-        machine = self.machine()
+        machine = self.pick_machine()
         if machine is not None and group in cluster.groups:
             name = f"{group.partition('.')[0]}.{len(self.world.configurations)}"
             self.world.apply(
@@ -112,26 +112,26 @@ class ConfigFaults(Part):
                 machine.key,
             )
 
-    def not_fetched(self) -> bool:
+    def block_fetch(self) -> bool:
         """Keep a node from fetching the active configuration for a while."""
 
         def behind(machine: "Machine") -> None:
-            self.world.behind.add(machine.key)
-            self.later(self.a_while() * 4, lambda: self.world.behind.discard(machine.key))
+            self.world.lagging.add(machine.key)
+            self.later(self.random_duration() * 4, lambda: self.world.lagging.discard(machine.key))
 
         return self._on_a_machine(behind)
 
-    def other_timeout(self) -> bool:
+    def mismatch_timeout(self) -> bool:
         """Change `timing.timeout` on one node only and restart its coordinator, then undo that later."""
 
         def change(machine: "Machine") -> None:
             machine.timeout_s = self.world.cluster.timing.timeout_s * self.random.choice((0.5, 1.5, 3.0))
             self._restart(machine)
-            self.later(self.a_while() * 4, lambda: self.same_timeout(machine))
+            self.later(self.random_duration() * 4, lambda: self.restore_timeout(machine))
 
         return self._on_a_machine(change)
 
-    def same_timeout(self, machine: "Machine") -> None:
+    def restore_timeout(self, machine: "Machine") -> None:
         if machine.timeout_s is not None:
             machine.timeout_s = None
             self._restart(machine)

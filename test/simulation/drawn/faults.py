@@ -9,32 +9,32 @@ from typing import Callable, Mapping, Optional, Sequence
 
 from simulation.drawn.configfaults import ConfigFaults
 from simulation.drawn.devicefaults import DeviceFaults
-from simulation.drawn.forcefaults import ForceFaults
-from simulation.drawn.illfaults import IllFaults
-from simulation.drawn.leavingfaults import LeavingFaults
+from simulation.drawn.forcefaults import SiteFaults
+from simulation.drawn.illfaults import ResourceFaults
+from simulation.drawn.leavingfaults import ShutdownFaults
 from simulation.drawn.memberfaults import MemberFaults
 from simulation.drawn.mirrorfaults import MirrorFaults
 from simulation.drawn.strayfaults import StrayFaults
 from simulation.drawn.timingfaults import TimingFaults
-from simulation.drawn.wirefaults import WireFaults
+from simulation.drawn.wirefaults import LinkFaults
 from simulation.hardware.machine import Machine
-from simulation.hardware.memory import Memory
-from simulation.script import Draws, Fault, Void, replayed
+from simulation.hardware.memory import VoterFaults
+from simulation.script import Fault, FaultNotApplicable, RecordingRandom, prepare_replay
 from simulation.world import World
 from sundog.core.ledger.events import PreflightChecked
 
 
 class Storm(
     TimingFaults,
-    WireFaults,
+    LinkFaults,
     DeviceFaults,
     ConfigFaults,
-    IllFaults,
-    LeavingFaults,
+    ResourceFaults,
+    ShutdownFaults,
     MemberFaults,
     StrayFaults,
     MirrorFaults,
-    ForceFaults,
+    SiteFaults,
 ):
     """Injects faults until `end()`: those of a script, or random ones every `every_s` seconds on average.
 
@@ -53,10 +53,10 @@ class Storm(
     ) -> None:
         self.world = world
         self.every_s = every_s
-        self.random = Draws(Random(world.seed ^ 0x570))
+        self.random = RecordingRandom(Random(world.seed ^ 0x570))
         self.faults: list[Fault] = []
-        self.over = False
-        self.memory = Memory(self)
+        self.has_ended = False
+        self.voter_faults = VoterFaults(self)
         self.kinds: list[tuple[str, int, Callable[[], bool]]] = [
             ("power cut", 6, self.power_cut),
             ("power cut in a step", 3, self.power_cut_in_a_step),
@@ -74,7 +74,7 @@ class Storm(
             ("slow methods", 2, self.slow_methods),
             ("resource dies", 4, self.resource_dies),
             ("svcadm", 3, self.svcadm),
-            ("start astray", 6, self.start_astray),
+            ("start astray", 6, self.start_without_order),
             ("operator", 10, self.operator),
             ("unfit", 2, self.unfit),
             ("all power cut", 1, self.all_power_cut),
@@ -85,17 +85,17 @@ class Storm(
         ]
         self.kinds += [
             *self.config_kinds(),
-            *self.wire_kinds(),
+            *self.link_kinds(),
             *self.device_kinds(),
-            *self.memory.kinds(),
-            *self.ill_kinds(),
-            *self.leaving_kinds(),
+            *self.voter_faults.kinds(),
+            *self.resource_kinds(),
+            *self.shutdown_kinds(),
             *self.member_kinds(),
             *self.timing_kinds(),
         ]
         self.kinds += self.stray_kinds()
         self.kinds += self.mirror_kinds()
-        self.kinds += self.force_kinds()
+        self.kinds += self.site_kinds()
         factor = (factors or {}).get
         self._names = [name for name, _, _ in self.kinds]
         self._weights = [
@@ -103,10 +103,10 @@ class Storm(
         ]
         self._calls = {name: call for name, _, call in self.kinds}
         if script is None:
-            self._next()
+            self._schedule_next()
         else:
             for fault in script:
-                self.world.timeline.at(fault.at, self._unless_over, partial(self._strike, *replayed(fault)))
+                self.world.timeline.at(fault.at, self._unless_ended, partial(self._inject, *prepare_replay(fault)))
 
     @property
     def counts(self) -> dict[str, int]:
@@ -118,7 +118,7 @@ class Storm(
 
     def end(self) -> None:
         """Stop injecting faults, repair everything, and power all hosts on."""
-        self.over = True
+        self.has_ended = True
         world = self.world
         world.heal()
         for machine in world.machines.values():
@@ -126,62 +126,67 @@ class Storm(
             machine.left = "" if machine.name == machine.key else machine.left
             for group in world.cluster.groups:
                 if machine.smf is not None:
-                    machine.smf.mend(group)
+                    machine.smf.clean_up_by_hand(group)
             machine.power_on()
-            self.same_timeout(machine)
-            self.memory.mend(machine)
+            self.restore_timeout(machine)
+            self.voter_faults.repair(machine)
             machine.start_daemon()
-            machine.happen(_preflight())
+            machine.handle_event(_preflight())
 
-    def _next(self) -> None:
-        chance = self.random.free
-        self.world.timeline.at(self.world.now + chance.expovariate(1 / self.every_s), self._unless_over, self._any)
+    def _schedule_next(self) -> None:
+        chance = self.random.unrecorded
+        self.world.timeline.at(
+            self.world.now + chance.expovariate(1 / self.every_s), self._unless_ended, self._inject_random
+        )
 
-    def _any(self) -> None:
-        kind = self.random.free.choices(self._names, self._weights)[0]
-        self._strike(Fault(self.world.now, kind), None)
-        self._next()
+    def _inject_random(self) -> None:
+        kind = self.random.unrecorded.choices(self._names, self._weights)[0]
+        self._inject(Fault(self.world.now, kind), None)
+        self._schedule_next()
 
-    def _strike(self, fault: Fault, script: Optional[deque[object]]) -> None:
+    def _inject(self, fault: Fault, script: Optional[deque[object]]) -> None:
         """Inject a fault, and record it unless it found nothing to break."""
-        notes_before = self.world.said
+        notes_before = self.world.note_count
         try:
-            had_effect = self.random.within(fault, script, self._calls[fault.kind])
-        except Void:
+            had_effect = self.random.call_for_fault(fault, script, self._calls[fault.kind])
+        except FaultNotApplicable:
             return
-        if self.world.health is not None:
-            self.world.health.look_at_links()
+        if self.world.liveness is not None:
+            self.world.liveness.record_link_faults()
         if had_effect:
-            self.faults.append(replace(fault, said=self.world.last_said if self.world.said > notes_before else ""))
+            self.faults.append(
+                replace(fault, said=self.world.last_note if self.world.note_count > notes_before else "")
+            )
             self.world.note("fault", f"{fault.kind}: {' '.join(map(str, fault.drawn))}")
 
     def later(self, delay_s: float, call: Callable[[], object]) -> None:
-        self.world.timeline.at(self.world.now + delay_s, self._unless_over, self.random.bound(call))
+        self.world.timeline.at(self.world.now + delay_s, self._unless_ended, self.random.bind_to_fault(call))
 
-    def _unless_over(self, call: Callable[[], object]) -> None:
-        if not self.over:
-            if self.world.health is not None:
-                self.world.health.look_at_links()  # the links may be about to be repaired
-            with suppress(Void):  # an object that the script names may no longer exist
+    def _unless_ended(self, call: Callable[[], object]) -> None:
+        if not self.has_ended:
+            if self.world.liveness is not None:
+                self.world.liveness.record_link_faults()  # the links may be about to be repaired
+            with suppress(FaultNotApplicable):  # an object that the script names may no longer exist
                 call()
 
     # ---- random choices
 
-    def machine(self) -> Optional[Machine]:
+    def pick_machine(self) -> Optional[Machine]:
         up = [machine for machine in self.world.machines.values() if self.world.is_up(machine.key)]
         # Faults of the leader and of owners matter most, so half of the picks are among them.
         critical = [m for m in up if m.leads or (m.smf is not None and m.smf.active)]
-        chance = self.random.free
+        chance = self.random.unrecorded
         if not up:
             return None
         return self.random.pick(
-            lambda: chance.choice(critical if critical and chance.random() < 0.5 else up), lambda key: _among(key, up)
+            lambda: chance.choice(critical if critical and chance.random() < 0.5 else up),
+            lambda key: _find_machine(key, up),
         )
 
-    def _group(self) -> str:
+    def _pick_group(self) -> str:
         return self.random.choice(sorted(self.world.cluster.groups))
 
-    def a_while(self) -> float:
+    def random_duration(self) -> float:
         """Return a duration that is usually close to the timeout, and sometimes much shorter or longer."""
         return (
             self.world.cluster.timing.timeout_s
@@ -190,7 +195,7 @@ class Storm(
         )
 
     def _on_a_machine(self, do: Callable[[Machine], object]) -> bool:
-        machine = self.machine()
+        machine = self.pick_machine()
         if machine is None:
             return False
         do(machine)
@@ -203,7 +208,9 @@ class Storm(
 
     def _cut_power(self, machine: Machine) -> None:
         machine.power_off()
-        self.later(self.a_while() if self.random.random() < 0.3 else self.random.uniform(3.0, 23.0), machine.power_on)
+        self.later(
+            self.random_duration() if self.random.random() < 0.3 else self.random.uniform(3.0, 23.0), machine.power_on
+        )
 
     def all_power_cut(self) -> bool:
         for machine in self.world.machines.values():
@@ -211,21 +218,21 @@ class Storm(
                 self._cut_power(machine)
         return True
 
-    def _fuse(self, machine: Machine, fault: Callable[[Machine], None]) -> None:
-        machine.fuse = (self.random.randint(1, 12), self.random.bound(fault))
+    def _interrupt_step(self, machine: Machine, fault: Callable[[Machine], None]) -> None:
+        machine.fuse = (self.random.randint(1, 12), self.random.bind_to_fault(fault))
 
     def power_cut_in_a_step(self) -> bool:
-        return self._on_a_machine(lambda machine: self._fuse(machine, self._cut_power))
+        return self._on_a_machine(lambda machine: self._interrupt_step(machine, self._cut_power))
 
     def freeze(self) -> bool:
         return self._on_a_machine(self._freeze)
 
     def _freeze(self, machine: Machine) -> None:
         machine.freeze()
-        self.later(self.a_while(), machine.thaw)
+        self.later(self.random_duration(), machine.thaw)
 
     def freeze_in_a_step(self) -> bool:
-        return self._on_a_machine(lambda machine: self._fuse(machine, self._freeze))
+        return self._on_a_machine(lambda machine: self._interrupt_step(machine, self._freeze))
 
     # ---- coordinators
 
@@ -234,7 +241,7 @@ class Storm(
 
     def _stall(self, machine: Machine) -> None:
         machine.stall()
-        self.later(self.a_while(), machine.resume)
+        self.later(self.random_duration(), machine.resume)
 
     def daemon_crash(self) -> bool:
         return self._on_a_machine(self._crash)
@@ -244,12 +251,12 @@ class Storm(
         machine.later(self.random.uniform(0.2, 0.8), machine.start_daemon)
 
     def daemon_crash_in_a_step(self) -> bool:
-        return self._on_a_machine(lambda machine: self._fuse(machine, self._crash))
+        return self._on_a_machine(lambda machine: self._interrupt_step(machine, self._crash))
 
     def daemon_stays_down(self) -> bool:
         def down(machine: Machine) -> None:
             machine.kill_daemon()
-            self.later(self.a_while() * 2, machine.start_daemon)
+            self.later(self.random_duration() * 2, machine.start_daemon)
 
         return self._on_a_machine(down)
 
@@ -257,9 +264,9 @@ class Storm(
 
     def method_fails(self) -> bool:
         def fails(machine: Machine) -> None:
-            what = (machine.key, self._group(), self.random.choice(("start", "start", "stop")))
+            what = (machine.key, self._pick_group(), self.random.choice(("start", "start", "stop")))
             self.world.failing.add(what)
-            self.later(self.a_while() * 2, lambda: self.world.failing.discard(what))
+            self.later(self.random_duration() * 2, lambda: self.world.failing.discard(what))
 
         return self._on_a_machine(fails)
 
@@ -269,11 +276,11 @@ class Storm(
         def repair() -> None:
             self.world.slowness = 1.0
 
-        self.later(self.a_while() * 2, repair)
+        self.later(self.random_duration() * 2, repair)
         return True
 
     def resource_dies(self) -> bool:
-        group = self._group()
+        group = self._pick_group()
         for machine in self.world.active_on(group):
             if not machine.frozen and machine.smf is not None:
                 machine.smf.fail(group)
@@ -290,31 +297,31 @@ class Storm(
 
         return self._on_a_machine(run)
 
-    def start_astray(self) -> bool:
+    def start_without_order(self) -> bool:
         def run(machine: Machine) -> None:
             assert machine.smf is not None
-            machine.smf.start_astray(self.random.choice(sorted(machine.smf.groups)))
+            machine.smf.start_without_order(self.random.choice(sorted(machine.smf.groups)))
 
         return self._on_a_machine(run)
 
     def unfit(self) -> bool:
         def run(machine: Machine) -> None:
-            machine.unfit = {self._group(): "a device of the pool is not visible"}
-            machine.happen(_preflight(machine.unfit))
+            machine.unfit = {self._pick_group(): "a device of the pool is not visible"}
+            machine.handle_event(_preflight(machine.unfit))
 
             def repair() -> None:
                 machine.unfit = {}
-                machine.happen(_preflight())
+                machine.handle_event(_preflight())
 
-            self.later(self.a_while() * 4, repair)
+            self.later(self.random_duration() * 4, repair)
 
         return self._on_a_machine(run)
 
     def operator(self) -> bool:
-        machine = self.machine()
+        machine = self.pick_machine()
         if machine is None:
             return False
-        group = self._group()
+        group = self._pick_group()
         op = self.random.choice(("move", "move", "move", "offline", "online", "online", "online", "clear"))
         node = ""
         if op in ("move", "online") and self.random.random() < 0.6:
@@ -323,7 +330,7 @@ class Storm(
             # An operator who clears a failed stop has first stopped the remaining resources by hand.
             for host in self.world.machines.values():
                 if host.smf is not None and not host.frozen:
-                    host.smf.mend(group)
+                    host.smf.clean_up_by_hand(group)
         self.world.ask(op, group, node, at=machine.key)
         return True
 
@@ -340,7 +347,7 @@ class Storm(
             return False
         partition = self.random.choice(list(self.world.partitions.values()))
         setattr(partition, what, bad)
-        self.later(self.a_while(), lambda: setattr(partition, what, good))
+        self.later(self.random_duration(), lambda: setattr(partition, what, good))
         return True
 
     def hung_disk(self) -> bool:
@@ -348,7 +355,7 @@ class Storm(
             return False
         partition = self.random.choice(list(self.world.partitions.values()))
         partition.hung = True
-        self.later(self.a_while(), partition.release)
+        self.later(self.random_duration(), partition.release)
         return True
 
     def lost_path(self) -> bool:
@@ -357,7 +364,7 @@ class Storm(
         partition = self.random.choice(list(self.world.partitions.values()))
         key = self.random.choice(sorted(self.world.machines))
         partition.unreachable.add(key)
-        self.later(self.a_while() * 2, lambda: partition.unreachable.discard(key))
+        self.later(self.random_duration() * 2, lambda: partition.unreachable.discard(key))
         return True
 
 
@@ -365,8 +372,8 @@ def _preflight(unfit: Optional[dict[str, str]] = None) -> PreflightChecked:
     return PreflightChecked(dict(unfit or {}))
 
 
-def _among(key: str, up: list[Machine]) -> Machine:
+def _find_machine(key: str, up: list[Machine]) -> Machine:
     machine = next((machine for machine in up if machine.key == key), None)
     if machine is None:
-        raise Void(key)
+        raise FaultNotApplicable(key)
     return machine

@@ -3,18 +3,18 @@
 from typing import Sequence
 
 from simulation.hardware.machine import Machine
-from simulation.hardware.part import Kind, Part
+from simulation.hardware.part import FaultKind, FaultMixin
 
-_LOOK_S = 0.5
-_PATIENCE_S = 30.0
+_POLL_S = 0.5
+_TIMEOUT_S = 30.0
 
 
-class ForceFaults(Part):
+class SiteFaults(FaultMixin):
     """The site faults of `Storm`."""
 
     _forcing = False
 
-    def force_kinds(self) -> list[Kind]:
+    def site_kinds(self) -> list[FaultKind]:
         return [("site lost", 1, self.site_lost)]
 
     def site_lost(self) -> bool:
@@ -22,11 +22,11 @@ class ForceFaults(Part):
         members = sorted(self.world.members)
         if self._forcing or len(members) < 2:
             return False
-        self._forcing = self.world.invariants.generations.watched = True
+        self._forcing = self.world.invariants.generations.is_supervised = True
         survivors = self.random.sample(members, self.random.randint(1, (len(members) + 1) // 2))
         lost = [machine for key, machine in self.world.machines.items() if key not in survivors]
         devices = [name for name in sorted(self.world.partitions) if self.random.random() < 0.7]
-        cut_for_s = self.random.choice((0.0, 2 * self.a_while()))
+        cut_for_s = self.random.choice((0.0, 2 * self.random_duration()))
         ways = (
             {
                 (link, *pair)
@@ -43,7 +43,7 @@ class ForceFaults(Part):
 
         def lose() -> None:
             self.world.wire.cuts -= ways
-            self._force(survivors, lost, devices, self.world.now + _PATIENCE_S)
+            self._force(survivors, lost, devices, self.world.now + _TIMEOUT_S)
 
         self._cut_from(devices, survivors)
         self.later(cut_for_s, lose)
@@ -63,15 +63,17 @@ class ForceFaults(Part):
             machine.power_off("its site is lost")
         at = next((key for key in survivors if world.is_up(key) and world.machines[key].is_idle), None)
         powered = [machine for machine in world.machines.values() if machine.power]
-        done = at is not None and generations.reachable(at) == powered and generations.force(at) is None
+        done = at is not None and generations.reachable_machines(at) == powered and generations.force(at) is None
         if not done and world.now < until:
-            self.later(_LOOK_S, lambda: self._force(survivors, lost, devices, until))
+            self.later(_POLL_S, lambda: self._force(survivors, lost, devices, until))
             return
         self._forcing = False
-        together_s = self.random.choice((0.0, 3.0, 10.0, 30.0)) + self.a_while()
+        together_s = self.random.choice((0.0, 3.0, 10.0, 30.0)) + self.random_duration()
         for machine in lost:
-            self.later(together_s if self.random.random() < 0.7 else 3 * self.a_while(), machine.power_on)
-        self.later(self.random.choice((together_s, 3 * self.a_while())), lambda: self._reconnect(devices, survivors))
+            self.later(together_s if self.random.random() < 0.7 else 3 * self.random_duration(), machine.power_on)
+        self.later(
+            self.random.choice((together_s, 3 * self.random_duration())), lambda: self._reconnect(devices, survivors)
+        )
 
     def _reconnect(self, devices: Sequence[str], survivors: Sequence[str]) -> None:
         for name in devices:

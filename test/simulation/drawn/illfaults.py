@@ -2,36 +2,36 @@
 
 from typing import TYPE_CHECKING
 
-from simulation.hardware.ills import Illness
-from simulation.hardware.part import Kind, Part
+from simulation.hardware.ills import ResourceFault
+from simulation.hardware.part import FaultKind, FaultMixin
 from sundog.core.ledger.events import PreflightChecked
 from sundog.kinds import MOVE, RESET, RESTART
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
 
-_PARTS = ("data", "ip")  # of each group that `with_group` builds
+_RESOURCES = ("data", "ip")  # of each group that `with_group` builds
 _LATE_S = (1.0, 5.0, 30.0)
 
 
-class IllFaults(Part):
+class ResourceFaults(FaultMixin):
     """The resource faults of `Storm`."""
 
-    def ill_kinds(self) -> list[Kind]:
+    def resource_kinds(self) -> list[FaultKind]:
         return [
             ("cable pulled", 3, self.cable_pulled),
             ("disks lost", 3, self.disks_lost),
-            ("ill here", 3, self.ill_here),
-            ("ill everywhere", 3, self.ill_everywhere),
+            ("ill here", 3, self.unhealthy_on_one_host),
+            ("ill everywhere", 3, self.unhealthy_everywhere),
             ("outage", 1, self.outage),
-            ("lying check", 2, self.lying_check),
+            ("lying check", 2, self.false_alarm),
             ("late checks", 2, self.late_checks),
-            ("held up", 4, self.held_up),
+            ("held up", 4, self.blocked_stop),
         ]
 
-    def _for_a_while(self, fault: Illness) -> None:
-        self.world.ills.begin(fault)
-        self.later(self.a_while() * 4, lambda: self.world.ills.end(fault))
+    def _inject_temporarily(self, fault: ResourceFault) -> None:
+        self.world.resource_faults.begin(fault)
+        self.later(self.random_duration() * 4, lambda: self.world.resource_faults.end(fault))
 
     # ---- faults of one host
 
@@ -39,8 +39,8 @@ class IllFaults(Part):
         """Make every address on a host unreachable. Groups still start there."""
 
         def pull(machine: "Machine") -> None:
-            self._for_a_while(Illness(MOVE, resource="ip", host=machine.key))
-            self._seen_by_preflight(machine, tuple(self.world.cluster.groups), "the public link is down")
+            self._inject_temporarily(ResourceFault(MOVE, resource="ip", host=machine.key))
+            self._show_in_preflight(machine, tuple(self.world.cluster.groups), "the public link is down")
 
         return self._on_a_machine(pull)
 
@@ -54,40 +54,40 @@ class IllFaults(Part):
                 if configured.resources[0].type == "zpool"
             )
             blocked = {(machine.key, group, method) for group in groups for method in ("start", "stop")}
-            fault = Illness(RESET, resource="data", host=machine.key)
+            fault = ResourceFault(RESET, resource="data", host=machine.key)
             self.world.failing |= blocked
-            self.world.ills.begin(fault)
-            self._seen_by_preflight(machine, groups, "a device of the pool is not visible")
+            self.world.resource_faults.begin(fault)
+            self._show_in_preflight(machine, groups, "a device of the pool is not visible")
 
             def repair() -> None:
                 self.world.failing -= blocked
-                self.world.ills.end(fault)
+                self.world.resource_faults.end(fault)
 
-            self.later(self.a_while() * 4, repair)
+            self.later(self.random_duration() * 4, repair)
 
         return self._on_a_machine(lose)
 
-    def _seen_by_preflight(self, machine: "Machine", groups: tuple[str, ...], reason: str) -> None:
+    def _show_in_preflight(self, machine: "Machine", groups: tuple[str, ...], reason: str) -> None:
         """Usually let the host's preflight report the fault after a while. Sometimes the preflight misses it."""
         if self.random.random() < 0.3:
             return
 
         def show(unfit: tuple[str, ...]) -> None:
             machine.unfit = dict.fromkeys(unfit, reason)
-            machine.happen(PreflightChecked(dict(machine.unfit)))
+            machine.handle_event(PreflightChecked(dict(machine.unfit)))
 
-        self.later(self.a_while(), lambda: show(groups))
-        self.later(self.a_while() * 5, lambda: show(()))
+        self.later(self.random_duration(), lambda: show(groups))
+        self.later(self.random_duration() * 5, lambda: show(()))
 
-    def ill_here(self) -> bool:
+    def unhealthy_on_one_host(self) -> bool:
         """Make a resource unhealthy on one host, either until it is restarted or regardless of restarts."""
 
         def inject(machine: "Machine") -> None:
-            self._for_a_while(
-                Illness(
+            self._inject_temporarily(
+                ResourceFault(
                     RESTART,
-                    self._group(),
-                    self.random.choice(_PARTS),
+                    self._pick_group(),
+                    self.random.choice(_RESOURCES),
                     machine.key,
                     until_restart=self.random.random() < 0.5,
                 )
@@ -97,13 +97,13 @@ class IllFaults(Part):
 
     # ---- faults that follow the group
 
-    def ill_everywhere(self) -> bool:
+    def unhealthy_everywhere(self) -> bool:
         """Make a resource unhealthy on every host, like a corrupt database."""
-        self._for_a_while(
-            Illness(
+        self._inject_temporarily(
+            ResourceFault(
                 self.random.choice((RESTART, RESTART, MOVE)),
-                self._group(),
-                self.random.choice(_PARTS),
+                self._pick_group(),
+                self.random.choice(_RESOURCES),
                 until_restart=self.random.random() < 0.3,
             )
         )
@@ -111,23 +111,23 @@ class IllFaults(Part):
 
     def outage(self) -> bool:
         """Fail an external service that every group needs."""
-        self._for_a_while(Illness(self.random.choice((RESTART, MOVE)), resource="ip"))
+        self._inject_temporarily(ResourceFault(self.random.choice((RESTART, MOVE)), resource="ip"))
         return True
 
     # ---- health checks
 
-    def lying_check(self) -> bool:
+    def false_alarm(self) -> bool:
         """Make the health check of a healthy resource fail, on one host or on all."""
-        machine = self.machine()
+        machine = self.pick_machine()
         if machine is None:
             return False
-        self._for_a_while(
-            Illness(
+        self._inject_temporarily(
+            ResourceFault(
                 self.random.choice((RESTART, MOVE, RESET)),
-                self._group(),
-                self.random.choice(_PARTS),
+                self._pick_group(),
+                self.random.choice(_RESOURCES),
                 machine.key if self.random.random() < 0.6 else "",
-                lies=True,
+                is_false_alarm=True,
             )
         )
         return True
@@ -137,23 +137,23 @@ class IllFaults(Part):
 
         def slow(machine: "Machine") -> None:
             machine.monitor.slow_s = self.random.choice(_LATE_S)
-            self.later(self.a_while() * 4, lambda: machine.monitor.restart())
+            self.later(self.random_duration() * 4, lambda: machine.monitor.restart())
 
         return self._on_a_machine(slow)
 
     # ---- blocking processes
 
-    def held_up(self) -> bool:
+    def blocked_stop(self) -> bool:
         """Stop a group that has a blocking process. The owner's coordinator may die meanwhile."""
-        group = self._group()
+        group = self._pick_group()
         owner = self.world.online(group)
-        asked_at = self.machine()
+        asked_at = self.pick_machine()
         if owner is None or asked_at is None:
             return False
         machine = self.world.machines[owner]
-        self.world.held.add((owner, group))
+        self.world.blocked_stops.add((owner, group))
         self.world.note(owner, f"somebody sits in {group}")
-        self.later(self.a_while() * 2, lambda: self.world.held.discard((owner, group)))
+        self.later(self.random_duration() * 2, lambda: self.world.blocked_stops.discard((owner, group)))
         op = self.random.choice(("move", "move", "offline", "move-anyway", "offline-anyway"))
         self.world.ask(op, group, at=asked_at.key)
         if op.startswith("offline"):
@@ -163,7 +163,7 @@ class IllFaults(Part):
         return True
 
     def _online(self, group: str) -> None:
-        machine = self.machine()
+        machine = self.pick_machine()
         if machine is not None:
             self.world.ask("online", group, at=machine.key)
 

@@ -27,7 +27,7 @@ def with_rules(cluster: Cluster, groups: Mapping[str, Mapping[str, Any]], capaci
     )
 
 
-def drawn(cluster: Cluster, names: Sequence[str], draw: Random) -> Cluster:
+def with_random_rules(cluster: Cluster, names: Sequence[str], draw: Random) -> Cluster:
     """Return the cluster with groups that use every kind of rule.
 
     The groups fill all nodes but one, so a second fault leaves some of them without a node.

@@ -24,7 +24,7 @@ CLOCKS = ("suspend", "suspend in a step", "wall clock set", "all wall clocks set
 VOTES = ("other voters", "lost vote file", "older vote file", "new label")
 FENCES = ("sick device", "device out of reach", "operator fences", "operator confirms")
 #: Faults for two nodes with ping targets: there are no other voters, and no vote file is lost.
-TWO = {
+PING_TARGETS = {
     "power cut": 6,
     "power cut in a step": 3,
     "freeze": 4,
@@ -45,7 +45,7 @@ TWO = {
     "targets lost": 24,
 }
 #: Faults while coordinators are disabled and enabled again.
-UPKEEP = {
+MAINTENANCE = {
     "leave": 20,
     "maintenance": 12,
     "power cut": 4,
@@ -89,7 +89,7 @@ MEMBERS = {
     "all power cut": 1,
 }
 #: Unhealthy resources, wrong check results, and the faults that accompany them.
-ILL = {
+UNHEALTHY = {
     "cable pulled": 4,
     "disks lost": 4,
     "ill here": 6,
@@ -152,7 +152,7 @@ FORCED = {
     "bad link": 3,
     "operator": 8,
 }
-PEOPLE = (
+OPERATORS = (
     "svcadm",
     "start astray",
     "operator",
@@ -193,7 +193,7 @@ class Profile:
     mirrored: float = 0.0  # the share of worlds whose pools are mirrors
 
 
-def _more(*kinds: str, by: float = 6.0) -> dict[str, float]:
+def _boost(*kinds: str, by: float = 6.0) -> dict[str, float]:
     return dict.fromkeys(kinds, by)
 
 
@@ -214,33 +214,33 @@ PROFILES = {
             "network partitions: cuts, halves, rings and one-way links",
             (3, 4, 5, 5, 7),
             (3.0,),
-            _more(*LINKS),
+            _boost(*LINKS),
         ),
         Profile(
             "disks",
             "one to three quorum disks that fail",
             (2, 2, 3, 4),
             (4.0,),
-            _more(*DISKS, by=10.0),
+            _boost(*DISKS, by=10.0),
             (1, 2, 3),
         ),
-        Profile("hosts", "power cuts, frozen hosts and coordinator crashes", (2, 3, 3, 5), (3.0,), _more(*HOSTS)),
-        Profile("clocks", "clocks that stop with their hosts, or are set", (2, 3, 4), (4.0,), _more(*CLOCKS)),
-        Profile("votes", "voter changes, and voters that lose their storage", (2, 3, 4, 5), (3.0,), _more(*VOTES)),
-        Profile("fences", "fence devices that are slow, dead, or unreachable", (2, 3, 4), (4.0,), _more(*FENCES)),
+        Profile("hosts", "power cuts, frozen hosts and coordinator crashes", (2, 3, 3, 5), (3.0,), _boost(*HOSTS)),
+        Profile("clocks", "clocks that stop with their hosts, or are set", (2, 3, 4), (4.0,), _boost(*CLOCKS)),
+        Profile("votes", "voter changes, and voters that lose their storage", (2, 3, 4, 5), (3.0,), _boost(*VOTES)),
+        Profile("fences", "fence devices that are slow, dead, or unreachable", (2, 3, 4), (4.0,), _boost(*FENCES)),
         Profile(
             "operators",
             "operator commands, failing methods and configuration changes",
             (2, 3, 4),
             (3.0,),
-            _more(*PEOPLE),
+            _boost(*OPERATORS),
         ),
         Profile(
             "upkeep",
             "coordinator shutdowns, drained nodes and suspended groups",
             (2, 3, 3, 4, 5),
             (3.0,),
-            weights=UPKEEP,
+            weights=MAINTENANCE,
         ),
         Profile(
             "stretch",
@@ -263,15 +263,17 @@ PROFILES = {
             "unhealthy resources, wrong check results and blocked stops",
             (2, 2, 3, 3, 4),
             (3.0, 8.0),
-            weights=ILL,
+            weights=UNHEALTHY,
         ),
-        Profile("pings", "two nodes and ping targets as the tie-breaker", (2,), (3.0,), weights=TWO, honest=True),
+        Profile(
+            "pings", "two nodes and ping targets as the tie-breaker", (2,), (3.0,), weights=PING_TARGETS, honest=True
+        ),
         Profile(
             "forks",
             "the same, with split brains: both nodes may reach the targets",
             (2,),
             (3.0,),
-            weights=TWO,
+            weights=PING_TARGETS,
             honest=False,
         ),
         Profile(
@@ -306,7 +308,7 @@ PROFILES = {
             "mirrored pools that lose one half, and then their owner with the other half",
             (2, 3, 3, 4),
             (4.0, 8.0),
-            _more("half lost", "half lost, then the site"),
+            _boost("half lost", "half lost, then the site"),
             mirrored=1.0,
         ),
         Profile("large", "8 to 32 nodes, of which 5 or 7 vote", (8, 12, 16, 32), (2.0,), links=(1,)),
@@ -339,34 +341,34 @@ _NIGHTLY = (
 )
 
 
-def chosen(name: str, seed: int) -> Profile:
+def profile_for_seed(name: str, seed: int) -> Profile:
     """Return the profile for a seed; "nightly" cycles through the others. Raise KeyError for an unknown name."""
     return PROFILES[_NIGHTLY[seed % len(_NIGHTLY)] if name == "nightly" else name]
 
 
-def chance(seed: int) -> Random:
+def random_for_seed(seed: int) -> Random:
     return Random(seed ^ 0x5D0)
 
 
-def world_of(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> World:
+def random_world(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> World:
     """Generate the cluster for a seed: nodes, tie-breaker, links, groups, clocks and fence devices."""
-    kind = chosen(profile, seed)
-    draw = chance(seed)
+    kind = profile_for_seed(profile, seed)
+    draw = random_for_seed(seed)
     count = draw.choice(kind.nodes)
     world = World(seed, timeout_s, links=draw.choice(kind.links), drift=draw.choice(kind.drifts))
-    world.mirrors.are_used = chance(seed + 2).random() < kind.mirrored
+    world.mirrors.are_used = random_for_seed(seed + 2).random() < kind.mirrored
     names = [f"n{number}" for number in range(1, count + 1)]
     if kind.honest is None:
-        _voters(world, kind, names, draw)
+        _add_voters(world, kind, names, draw)
     else:
-        _targets(world.nodes(*names), kind.honest, draw)
+        _add_ping_targets(world.nodes(*names), kind.honest, draw)
     for number in range(draw.choice((1, 2, 2, 3)) if count < 8 else count // 2):
         nodes = tuple(draw.sample(names, draw.randint(2, min(count, 6))))
         world.group(
             f"g{number}", nodes=nodes, pool=draw.random() < 0.8, failback=draw.choice(("manual", "manual", "automatic"))
         )
     if kind.name == "placement":
-        world.cluster = placed.drawn(world.cluster, names, draw)
+        world.cluster = placed.with_random_rules(world.cluster, names, draw)
     world.recovery(
         window_s=60.0,
         on_stop_failed=draw.choice(("fence", "fence", "block")),
@@ -377,10 +379,10 @@ def world_of(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> World
     if not with_device:
         return world
     fenced = draw.sample(names, with_device)
-    return world.fence(*fenced, by=chance(seed + 1).choice(("ipmi", "ipmi", "scsi")))
+    return world.fence(*fenced, by=random_for_seed(seed + 1).choice(("ipmi", "ipmi", "scsi")))
 
 
-def _voters(world: World, kind: Profile, names: list[str], draw: Random) -> None:
+def _add_voters(world: World, kind: Profile, names: list[str], draw: Random) -> None:
     """Add the nodes, with and without votes, and the quorum devices."""
     count = len(names)
     if count > 7:
@@ -390,7 +392,7 @@ def _voters(world: World, kind: Profile, names: list[str], draw: Random) -> None
     else:
         voting = count
     world.nodes(*names[:voting]).nodes(*names[voting:], votes=0)
-    for number in range(_disks(kind, voting, draw.random, draw.choice)):
+    for number in range(_device_count(kind, voting, draw.random, draw.choice)):
         if draw.random() < 0.2:
             world.witness(f"w{number + 1}")
         else:
@@ -399,7 +401,7 @@ def _voters(world: World, kind: Profile, names: list[str], draw: Random) -> None
         world.ensemble()
 
 
-def _targets(world: World, honest: bool, draw: Random) -> None:
+def _add_ping_targets(world: World, honest: bool, draw: Random) -> None:
     """Add ping targets. If a split brain is possible, half of the worlds also hide each node's addresses from the
     other.
     """
@@ -408,7 +410,9 @@ def _targets(world: World, honest: bool, draw: Random) -> None:
     world.pings.hidden = not honest and draw.random() < 0.5
 
 
-def _disks(kind: Profile, voting: int, random: Callable[[], float], choice: Callable[[tuple[int, ...]], int]) -> int:
+def _device_count(
+    kind: Profile, voting: int, random: Callable[[], float], choice: Callable[[tuple[int, ...]], int]
+) -> int:
     if kind.disks:
         return choice(kind.disks)
     return 1 if voting in (2, 4) or random() < 0.2 else 0

@@ -7,7 +7,7 @@ from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
 
 
-def broken(cluster: Cluster, ledger: Ledger, name: str, node: str) -> str:
+def violated_rule(cluster: Cluster, ledger: Ledger, name: str, node: str) -> str:
     """Return the rule that the group would violate on this node, or ""."""
     rules = cluster.groups[name].rules
     if rules.is_independent:
@@ -23,11 +23,11 @@ def broken(cluster: Cluster, ledger: Ledger, name: str, node: str) -> str:
     return "together" if partners and node not in partners else ""
 
 
-def is_early(cluster: Cluster, ledger: Ledger, name: str) -> bool:
+def is_waiting_for_order(cluster: Cluster, ledger: Ledger, name: str) -> bool:
     return any(ledger.groups.get(other, GroupEntry()).state != ONLINE for other in cluster.groups[name].rules.after)
 
 
-def wrong_starts(cluster: Cluster, before: Ledger, after: Ledger) -> list[str]:
+def placement_violations(cluster: Cluster, before: Ledger, after: Ledger) -> list[str]:
     """Describe each start that violates P1. A group's predecessor may begin to stop in the same ledger change."""
     violations = []
     for name, entry in after.groups.items():
@@ -38,12 +38,12 @@ def wrong_starts(cluster: Cluster, before: Ledger, after: Ledger) -> list[str]:
             and entry.epoch != before.groups.get(name, GroupEntry()).epoch
         ):
             early = any(after.groups[other].state in (OFFLINE, STARTING) for other in cluster.groups[name].rules.after)
-            rule = "after" if early else broken(cluster, after, name, entry.owner)
+            rule = "after" if early else violated_rule(cluster, after, name, entry.owner)
             violations += [f"{name} starts on {entry.owner} against the rule: {rule}"] if rule else []
     return violations
 
 
-def open_nodes(cluster: Cluster, ledger: Ledger, name: str) -> list[str]:
+def allowed_nodes(cluster: Cluster, ledger: Ledger, name: str) -> list[str]:
     """Return the nodes on which the rules allow the group to run now."""
-    early = is_early(cluster, ledger, name)
-    return [node for node in cluster.groups[name].nodes if not early and not broken(cluster, ledger, name, node)]
+    early = is_waiting_for_order(cluster, ledger, name)
+    return [node for node in cluster.groups[name].nodes if not early and not violated_rule(cluster, ledger, name, node)]

@@ -1,10 +1,10 @@
 """Strays: an operator starts a group's resources by hand on a node that does not own the group."""
 
-from simulation.hardware.part import Kind, Part
+from simulation.hardware.part import FaultKind, FaultMixin
 
 
-class StrayFaults(Part):
-    def stray_kinds(self) -> list[Kind]:
+class StrayFaults(FaultMixin):
+    def stray_kinds(self) -> list[FaultKind]:
         return [("started by hand", 3, self.started_by_hand)]
 
     def started_by_hand(self) -> bool:
@@ -12,8 +12,8 @@ class StrayFaults(Part):
         placed again.
         """
         world = self.world
-        machine = self.machine()
-        group = self._group()
+        machine = self.pick_machine()
+        group = self._pick_group()
         if (
             machine is None
             or machine.smf is None
@@ -22,13 +22,14 @@ class StrayFaults(Part):
         ):
             return False
         world.strays.start(machine.key, group, self.random.random() < 0.5, self.random.uniform(0.0, 2.0))
-        self.later(self.a_while() * 6, lambda: world.strays.stop(machine.key, group))
+        self.later(self.random_duration() * 6, lambda: world.strays.stop(machine.key, group))
         if self.random.random() < 0.5:
-            self.later(self.a_while() * 2, lambda: self._take_offline_and_online(group))
+            self.later(self.random_duration() * 2, lambda: self._take_offline_and_online(group))
         return True
 
     def _take_offline_and_online(self, group: str) -> None:
         self._on_a_machine(lambda machine: self.world.ask("offline", group, at=machine.key))
         self.later(
-            self.a_while(), lambda: self._on_a_machine(lambda machine: self.world.ask("online", group, at=machine.key))
+            self.random_duration(),
+            lambda: self._on_a_machine(lambda machine: self.world.ask("online", group, at=machine.key)),
         )

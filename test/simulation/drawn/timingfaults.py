@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from simulation.hardware.part import Kind, Part
+from simulation.hardware.part import FaultKind, FaultMixin
 from sundog.config.model import Timing
 from sundog.core.ledger.requests import BeginMaintenance, DetachNode, EndMaintenance, ResetTimeouts, StretchTimeouts
 from sundog.core.ledger.timeouts import TimeoutMultiplier
@@ -29,8 +29,8 @@ def detach(machine: "Machine") -> str:
     return machine.request(DetachNode(machine.name, machine.boot_id, machine.incarnation))
 
 
-class TimingFaults(Part):
-    def timing_kinds(self) -> list[Kind]:
+class TimingFaults(FaultMixin):
+    def timing_kinds(self) -> list[FaultKind]:
         """Return the fault kinds, which occur only in profiles that give them a weight."""
         return [("stretch", 0, self.stretch), ("apply timeout", 0, self.apply_timeout), ("detach", 0, self.detach)]
 
@@ -51,8 +51,8 @@ class TimingFaults(Part):
         def begin(machine: "Machine") -> None:
             suspend(machine)
             detach(machine)
-            machine.daemon_later(self.random.uniform(0.0, 0.5), end, machine, self.a_while() * 3)
-            self.later(self.a_while(), lambda: self._on_a_machine(lambda host: host.request(EndMaintenance())))
+            machine.daemon_later(self.random.uniform(0.0, 0.5), end, machine, self.random_duration() * 3)
+            self.later(self.random_duration(), lambda: self._on_a_machine(lambda host: host.request(EndMaintenance())))
 
         def end(machine: "Machine", for_s: float) -> None:
             self.world.kill_daemon(machine.key, for_s)

@@ -2,30 +2,30 @@
 
 from typing import TYPE_CHECKING, Callable
 
-from simulation.hardware.part import Kind, Part
-from simulation.hardware.wire import Quality
+from simulation.hardware.part import FaultKind, FaultMixin
+from simulation.hardware.wire import LinkQuality
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
 
 
-class WireFaults(Part):
+class LinkFaults(FaultMixin):
     """The network faults of `Storm`."""
 
-    def wire_kinds(self) -> list[Kind]:
+    def link_kinds(self) -> list[FaultKind]:
         return [
             ("cut off", 5, self.cut_off),
             ("cut pair", 5, self.cut_pair),
             ("cut one link", 3, self.cut_one_link),
             ("bad link", 5, self.bad_link),
-            ("bad way", 3, self.bad_way),
+            ("bad way", 3, self.bad_direction),
             ("halves", 2, self.halves),
             ("ring", 1, self.ring),
             ("heard by some", 2, self.heard_by_some),
             ("targets lost", 0, self.targets_lost),
         ]
 
-    def _mend_cuts(self, before: set[tuple[str, str, str]]) -> Callable[[], None]:
+    def _undo_new_cuts(self, before: set[tuple[str, str, str]]) -> Callable[[], None]:
         new = self.world.wire.cuts - before
         return lambda: self.world.wire.cuts.difference_update(new)
 
@@ -33,7 +33,7 @@ class WireFaults(Part):
         def off(machine: "Machine") -> None:
             before = set(self.world.wire.cuts)
             self.world.cut(machine.key, one_way=self.random.random() < 0.3)
-            self.later(self.a_while(), self._mend_cuts(before))
+            self.later(self.random_duration(), self._undo_new_cuts(before))
 
         return self._on_a_machine(off)
 
@@ -43,7 +43,7 @@ class WireFaults(Part):
         one, other = self.random.sample(sorted(self.world.machines), 2)
         before = set(self.world.wire.cuts)
         self.world.cut(one, other, one_way=self.random.random() < 0.5)
-        self.later(self.a_while(), self._mend_cuts(before))
+        self.later(self.random_duration(), self._undo_new_cuts(before))
         return True
 
     def cut_one_link(self) -> bool:
@@ -51,24 +51,24 @@ class WireFaults(Part):
             before = set(self.world.wire.cuts)
             link = self.random.choice(sorted(self.world.wire.qualities))
             self.world.cut(machine.key, links=(link,), one_way=self.random.random() < 0.3)
-            self.later(self.a_while(), self._mend_cuts(before))
+            self.later(self.random_duration(), self._undo_new_cuts(before))
 
         return self._on_a_machine(off)
 
     def bad_link(self) -> bool:
         link = self.random.choice(sorted(self.world.wire.qualities))
-        bad = self._bad()
+        bad = self._bad_quality()
         self.world.wire.qualities[link] = bad
 
         def repair() -> None:
             if self.world.wire.qualities[link] is bad:
-                self.world.wire.qualities[link] = Quality()
+                self.world.wire.qualities[link] = LinkQuality()
 
-        self.later(self.a_while(), repair)
+        self.later(self.random_duration(), repair)
         return True
 
-    def _mend_after(self, before: set[tuple[str, str, str]]) -> bool:
-        self.later(self.a_while(), self._mend_cuts(before))
+    def _heal_later(self, before: set[tuple[str, str, str]]) -> bool:
+        self.later(self.random_duration(), self._undo_new_cuts(before))
         return True
 
     def halves(self) -> bool:
@@ -82,7 +82,7 @@ class WireFaults(Part):
         before = set(self.world.wire.cuts)
         for key in side:
             self.world.cut(key, *others, one_way=one_way)
-        return self._mend_after(before)
+        return self._heal_later(before)
 
     def ring(self) -> bool:
         """Let each node reach only its two neighbours."""
@@ -94,7 +94,7 @@ class WireFaults(Part):
         for at, key in enumerate(ring):
             near = (ring[at - 1], ring[(at + 1) % len(ring)], key)
             self.world.cut(key, *(other for other in keys if other not in near))
-        return self._mend_after(before)
+        return self._heal_later(before)
 
     def heard_by_some(self) -> bool:
         """Cut one node from some of the others, in one direction only."""
@@ -108,7 +108,7 @@ class WireFaults(Part):
             else:
                 for key in cut_off:
                     self.world.cut(key, machine.key, one_way=True)
-            self._mend_after(before)
+            self._heal_later(before)
 
         return len(self.world.machines) > 1 and self._on_a_machine(some)
 
@@ -120,17 +120,17 @@ class WireFaults(Part):
         key = self.random.choice(sorted(self.world.machines))
         pings.unreached.add(key)
         self.world.note(key, "does not reach the ping targets")
-        self.later(2 * self.a_while(), lambda: pings.unreached.discard(key))
+        self.later(2 * self.random_duration(), lambda: pings.unreached.discard(key))
         return True
 
-    def bad_way(self) -> bool:
+    def bad_direction(self) -> bool:
         """Degrade one link in one direction between two nodes."""
         if len(self.world.machines) < 2:
             return False
         one, other = self.random.sample(sorted(self.world.machines), 2)
         link = self.random.choice(sorted(self.world.wire.qualities))
-        bad = self._bad()
-        ways: dict[tuple[str, str, str], Quality] = self.world.wire.ways
+        bad = self._bad_quality()
+        ways: dict[tuple[str, str, str], LinkQuality] = self.world.wire.ways
         ways[link, one, other] = bad
         self.world.note(
             one,
@@ -141,11 +141,11 @@ class WireFaults(Part):
             if ways.get((link, one, other)) is bad:
                 del ways[link, one, other]
 
-        self.later(self.a_while(), repair)
+        self.later(self.random_duration(), repair)
         return True
 
-    def _bad(self) -> Quality:
-        return Quality(
+    def _bad_quality(self) -> LinkQuality:
+        return LinkQuality(
             0.0005,
             self.random.choice((0.002, 0.05, 0.3, 1.0)) * self.world.cluster.timing.timeout_s,
             self.random.choice((0.0, 0.05, 0.3)),

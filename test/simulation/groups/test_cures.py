@@ -4,8 +4,8 @@ import pytest
 
 from simulation.groups import test_ill as ills
 from simulation.groups import test_repairs as repaired
-from simulation.hardware.health import Health
-from simulation.invariants import Broken
+from simulation.hardware.health import LivenessChecker
+from simulation.invariants import InvariantViolation
 from simulation.world import World
 from sundog.core.group import agent, recovery
 from sundog.core.lead import relief, repairs
@@ -14,72 +14,72 @@ from sundog.core.ledger.events import PreflightChecked
 from sundog.kinds import MOVE, RESET
 
 
-def judged(seed: int = 1) -> World:
-    world = ills.three(seed)
-    Health(world)
+def checked_world(seed: int = 1) -> World:
+    world = ills.three_nodes(seed)
+    LivenessChecker(world)
     return world.run(25)
 
 
-def test_a_group_that_is_given_up_though_a_host_could_start_it_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_r1_detects_an_offline_group_that_a_host_could_start(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(recovery, "last_resort_nodes", lambda *_: [])
-    world = judged()
+    world = checked_world()
     world.failing |= {(host, "web", "start") for host in ("n2", "n3")}
-    ills.ill(world, MOVE, "n1")
-    with pytest.raises(Broken, match="^R1: web is offline"):
+    ills.make_unhealthy(world, MOVE, "n1")
+    with pytest.raises(InvariantViolation, match="^R1: web is offline"):
         world.run(5).failing.clear()
         world.run(30)
 
 
-def test_a_group_that_moves_on_and_on_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_r2_detects_endless_failovers(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         relief, "_choose_failover_target", lambda draft, group, entry, *_: ("n3" if entry.owner == "n2" else "n2", "")
     )
-    with pytest.raises(Broken, match="^R2: web fails over 2 times"):
-        ills.ill(judged()).run(60)
+    with pytest.raises(InvariantViolation, match="^R2: web fails over 2 times"):
+        ills.make_unhealthy(checked_world()).run(60)
 
 
-def test_a_group_that_stays_without_a_link_beside_a_whole_host_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_r6_detects_a_group_without_a_link_beside_a_repaired_host(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(repairs, "find_evidence", lambda *_: None)
-    with pytest.raises(Broken, match="^R6: web stays on n2"):
+    with pytest.raises(InvariantViolation, match="^R6: web stays on n2"):
         repaired.link_drops_on_one_node_and_later_on_the_other()
 
 
-def test_a_group_that_bounces_between_two_hosts_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_r7_detects_a_group_that_bounces_between_two_hosts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(repairs, "required_evidence_s", lambda _: 0.0)
-    with pytest.raises(Broken, match="^R7: web leaves n1 9 times"):
+    with pytest.raises(InvariantViolation, match="^R7: web leaves n1 9 times"):
         repaired.check_errs_on_every_node()
 
 
-def test_a_restart_beyond_the_budget_is_missed() -> None:
-    world = judged()
-    with pytest.raises(Broken, match="^R3: web.ip is restarted on n1 3 times"):
+def test_r3_detects_a_restart_beyond_the_limit() -> None:
+    world = checked_world()
+    with pytest.raises(InvariantViolation, match="^R3: web.ip is restarted on n1 3 times"):
         for _ in range(3):
             world.machines["n1"]._restart(Restart("web", 1, "ip", "it does not answer"))
             world.run(1)
 
 
-def test_a_group_that_is_not_online_again_when_its_stop_was_held_up_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
-    world = judged()
-    world.held.add(("n1", "web"))
+def test_r4_detects_a_group_that_is_not_online_after_an_aborted_stop(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = checked_world()
+    world.blocked_stops.add(("n1", "web"))
     monkeypatch.setattr(agent.GroupAgent, "handle_deactivated", lambda *_: [])
     world.ask("move", "web", "n2")
-    with pytest.raises(Broken, match="^R4: the stop of web on n1 was aborted"):
+    with pytest.raises(InvariantViolation, match="^R4: the stop of web on n1 was aborted"):
         world.run(30)
 
 
-def test_a_reset_that_helps_nobody_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_r5_detects_a_useless_reset(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(relief, "_choose_failover_target", lambda *_: ("n2", ""))
-    world = judged()
+    world = checked_world()
     for host in ("n2", "n3"):
         world.machines[host].unfit = {"web": "a device of the pool is not visible"}
-        world.machines[host].happen(PreflightChecked(dict(world.machines[host].unfit)))
-    with pytest.raises(Broken, match="^R5: n1 is reset for web, and no other host can take web"):
-        ills.ill(world.run(5), RESET, "n1", "data").run(10)
+        world.machines[host].handle_event(PreflightChecked(dict(world.machines[host].unfit)))
+    with pytest.raises(InvariantViolation, match="^R5: n1 is reset for web, and no other host can take web"):
+        ills.make_unhealthy(world.run(5), RESET, "n1", "data").run(10)
 
 
-def test_what_nobody_restarts_is_missed_when_the_faults_are_over(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_final_check_detects_resources_that_were_never_restarted(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(agent.GroupAgent, "recover", lambda *_: [])
-    world = ills.ill(ills.three(), until_restart=True).run(5)
+    world = ills.make_unhealthy(ills.three_nodes(), until_restart=True).run(5)
     world.smf("n2").fail("db")
-    wrong = world.run(5).invariants.online_once()
+    wrong = world.run(5).invariants.unmet_expectations()
     assert wrong[0] == "web.ip should run on n1, it is unhealthy" and wrong[1].endswith("should run on n2, it is dead")

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from simulation.groups.test_configurations import offline, with_pool
+from simulation.groups.test_configurations import take_offline, with_pool
 from simulation.world import World
 from sundog.config.fields import PoolName
 from sundog.config.model import Resource
@@ -22,7 +22,7 @@ def extended(cluster, name, pool="logs"):
 
 def test_the_pool_is_imported_without_a_stop_and_fails_over_with_its_group():
     world = site(1)
-    assert world.answered(world.apply(extended(world.cluster, "a"), "n2")).ok
+    assert world.await_reply(world.apply(extended(world.cluster, "a"), "n2")).ok
     world.run(10)
     assert (world.smf("n1").holds["pool logs"], world.entry("a").epoch) == ("a", 1)
     world.power_off("n1").run(until=lambda: world.online("a") == "n2", within_s=20)
@@ -31,15 +31,15 @@ def test_the_pool_is_imported_without_a_stop_and_fails_over_with_its_group():
 
 def test_a_pool_of_another_group_is_not_added_to_a_running_one():
     world = site(1)
-    offline(world, "b")
-    assert not world.answered(world.apply(extended(with_pool(world.cluster, "b"), "a", "b"), "n2")).ok
+    take_offline(world, "b")
+    assert not world.await_reply(world.apply(extended(with_pool(world.cluster, "b"), "a", "b"), "n2")).ok
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_the_group_ends_up_whole_whatever_fails_meanwhile(seed):
+def test_group_gets_the_new_pool_despite_a_fault_during_the_change(seed):
     world = site(seed)
-    world.behind = set(world.random.sample(["n1", "n2"], seed % 3))
-    assert world.answered(world.apply(extended(world.cluster, "a"), "n3")).ok
+    world.lagging = set(world.random.sample(["n1", "n2"], seed % 3))
+    assert world.await_reply(world.apply(extended(world.cluster, "a"), "n3")).ok
     world.run(world.random.uniform(0.001, 0.6))
     (
         lambda: world.power_off("n1"),
@@ -48,5 +48,5 @@ def test_the_group_ends_up_whole_whatever_fails_meanwhile(seed):
         lambda: world.cut("n1"),
     )[seed % 4]()
     world.run(8)
-    world.behind = set()
+    world.lagging = set()
     world.run(until=lambda: world.online("a") and "pool logs" in world.smf(world.online("a")).holds, within_s=40)

@@ -16,7 +16,7 @@ def settled(world: World) -> World:
     return world.settle().run(5).lead_elsewhere("n1")
 
 
-def test_a_dead_owner_is_fenced_and_taken_over_within_the_timeout_and_a_second(world: World) -> None:
+def test_dead_owner_is_fenced_and_fails_over_within_the_timeout_and_a_second(world: World) -> None:
     settled(world).power_off("n1")
     world.run(until=lambda: world.online("web") == "n2", within_s=2.0 + 1.0 + 0.4)
     assert world.devices["n1"].orders == 1
@@ -29,36 +29,36 @@ def test_a_frozen_owner_is_switched_off_before_its_group_starts_elsewhere(world:
     world.run(until=lambda: world.joined("n1"))
 
 
-def test_no_device_is_asked_before_the_lease_is_over(world: World) -> None:
+def test_no_fencing_begins_before_the_lease_expires(world: World) -> None:
     settled(world).freeze("n1").run(1.0)
     assert world.devices["n1"].orders == 0
     world.thaw("n1").run(10)
     assert world.devices["n1"].orders == 0 and world.online("web") == "n1"
 
 
-def test_groups_wait_for_a_device_that_does_not_answer_and_say_so(world: World) -> None:
+def test_groups_wait_for_a_failed_fence_device_and_report_why(world: World) -> None:
     settled(world).devices["n1"].failing = True
     world.power_off("n1").run(60)
     assert world.owner("web") == "n1" and world.online("db")
     assert world.entry("web").reason == "waits for fencing of n1: no answer"
     assert 3 < world.devices["n1"].orders < 10
-    world.devices["n1"].mend()
+    world.devices["n1"].repair()
     world.run(until=lambda: world.online("web") == "n2", within_s=40)
 
 
-def test_an_operators_word_frees_what_waits(world: World) -> None:
+def test_manual_confirmation_releases_the_waiting_groups(world: World) -> None:
     settled(world).devices["n1"].failing = True
     world.power_off("n1").run(10)
     assert world.owner("web") == "n1"
-    assert world.answered(world.confirm("n1")).text == "n1 is confirmed off; released groups: web"
+    assert world.await_reply(world.confirm("n1")).text == "n1 is confirmed off; released groups: web"
     world.run(until=lambda: world.online("web") == "n2", within_s=1)
 
 
-def test_nor_is_it_called_wrong_later(world: World) -> None:
+def test_manual_confirmation_is_not_refuted_later(world: World) -> None:
     leader = settled(world).leader()
     boot_id = world.machines["n1"].boot_id
     world.devices["n1"].failing = True
-    world.power_off("n1").run(10).answered(world.confirm("n1"))
+    world.power_off("n1").run(10).await_reply(world.confirm("n1"))
     world.run(5)
     assert leader is not None and world.leader() == leader and not world.codes.get("FENCE-WRONG")
     node = world.machines[leader].node
@@ -69,25 +69,25 @@ def test_nor_is_it_called_wrong_later(world: World) -> None:
     )
 
 
-def test_an_operators_word_is_not_taken_for_a_node_that_is_heard_or_that_nothing_waits_for(world: World) -> None:
+def test_manual_confirmation_is_refused_for_a_live_node_or_if_no_group_waits(world: World) -> None:
     settled(world)
-    answer = world.answered(world.ask_fence("fence-confirm", "n1"))
+    answer = world.await_reply(world.ask_fence("fence-confirm", "n1"))
     assert not answer.ok and "still sending heartbeats" in answer.text
     world.power_off("n1").run(until=lambda: world.online("web") == "n2")
-    answer = world.answered(world.confirm("n1", "n2"))
+    answer = world.await_reply(world.confirm("n1", "n2"))
     assert not answer.ok and answer.text == "no group is waiting for n1 to be fenced"
 
 
-def test_an_operators_word_does_not_count_for_a_later_boot(world: World) -> None:
+def test_manual_confirmation_does_not_apply_to_a_later_boot(world: World) -> None:
     settled(world).devices["n1"].failing = True
     boot = world.machines["n1"].boot_id
     world.power_off("n1").boot("n1").run(until=lambda: world.joined("n1"))
     world.freeze("n1").run(5)
-    answer = world.answered(world.submit(ConfirmFence("n1", boot), at="n2"))
+    answer = world.await_reply(world.submit(ConfirmFence("n1", boot), at="n2"))
     assert not answer.ok and "has rebooted since" in answer.text
 
 
-def test_a_node_that_boots_again_needs_no_fence(world: World) -> None:
+def test_rebooted_node_needs_no_fencing(world: World) -> None:
     settled(world).devices["n1"].failing = True
     world.power_off("n1").run(5)
     assert world.owner("web") == "n1"
@@ -97,7 +97,7 @@ def test_a_node_that_boots_again_needs_no_fence(world: World) -> None:
     assert world.devices["n1"].orders == orders
 
 
-def test_a_late_answer_does_not_speak_for_a_later_boot(world: World) -> None:
+def test_late_fence_result_does_not_apply_to_a_later_boot(world: World) -> None:
     settled(world).devices["n1"].reads_s = 6.0
     world.power_off("n1").run(until=lambda: world.devices["n1"].orders == 1)
     world.boot("n1").run(until=lambda: world.joined("n1"))
@@ -120,16 +120,16 @@ def test_a_node_that_was_cut_off_with_nothing_active_joins_again_in_the_same_boo
 
 
 @pytest.mark.parametrize("after_s", [0.05, 0.6, 1.2])
-def test_an_operators_word_that_was_taken_outlives_the_leader_that_took_it(world: World, after_s: float) -> None:
+def test_accepted_confirmation_survives_the_death_of_the_leader(world: World, after_s: float) -> None:
     """A confirmation that comes too soon after an election is refused, and is repeated."""
     world.nodes("n4", "n5")
     settled(world).devices["n1"].failing = True
     world.power_off("n1").run(8)
     before = world.leader() or ""
     world.power_off(before).run(until=lambda: world.leader() not in (None, before)).run(after_s)
-    if not world.answered(world.confirm("n1")).ok:
+    if not world.await_reply(world.confirm("n1")).ok:
         world.run(2)
-        assert world.answered(world.confirm("n1")).ok
+        assert world.await_reply(world.confirm("n1")).ok
     world.run(0.02).power_off(world.leader() or "").run(until=lambda: world.online("web") is not None)
 
 
@@ -144,58 +144,58 @@ def test_the_next_leader_fences_again(world: World) -> None:
     assert world.devices["n1"].orders == 2
 
 
-def test_tried_takes_over_at_the_end_of_the_lease_though_the_device_is_silent(world: World) -> None:
+def test_optional_fencing_fails_over_at_lease_expiry_despite_a_hung_device(world: World) -> None:
     settled(world.recovery(fencing="tried")).devices["n1"].hanging = True
     world.power_off("n1").run(until=lambda: world.online("web") == "n2", within_s=2.0 + 1.0)
     assert world.devices["n1"].orders == 1
 
 
-def test_a_group_that_does_not_stop_costs_its_node_by_the_device(world: World) -> None:
+def test_failed_stop_gets_the_node_fenced(world: World) -> None:
     settled(world).failing.add(("n1", "web", "stop"))
     world.ask("move-anyway", "web", "n2")
     world.run(until=lambda: world.online("web") == "n2")
     assert world.devices["n1"].orders == 1
 
 
-def test_an_operator_fences_a_node_and_its_groups_go_elsewhere(world: World) -> None:
+def test_manual_fencing_fails_the_groups_over(world: World) -> None:
     settled(world)
-    assert world.answered(world.ask_fence("fence", "n1")).ok
+    assert world.await_reply(world.ask_fence("fence", "n1")).ok
     world.run(until=lambda: world.online("web") == "n2", within_s=4)
 
 
-def test_a_device_of_another_host_is_found_out_and_frees_nothing(world: World) -> None:
-    settled(world).devices["n1"].astray = True
-    assert world.answered(world.ask_fence("fence", "n1")).ok
+def test_miswired_fence_device_is_detected_and_releases_nothing(world: World) -> None:
+    settled(world).devices["n1"].is_miswired = True
+    assert world.await_reply(world.ask_fence("fence", "n1")).ok
     world.run(until=lambda: "FENCE-WRONG" in world.codes).run(20)
     assert world.online("web") == "n1" and world.resets == 0
     # The false result for the running node does not count when the node falls silent later.
-    world.devices["n1"].astray = False
+    world.devices["n1"].is_miswired = False
     world.devices["n1"].failing = True
     world.freeze("n1").run(20)
     assert world.owner("web") == "n1"
 
 
-def test_an_operator_does_not_fence_away_the_majority_unless_forced(world: World) -> None:
+def test_manual_fencing_that_would_lose_quorum_needs_force(world: World) -> None:
     settled(world).power_off("n3").run(5)
     victim = "n1" if world.leader() == "n2" else "n2"
-    answer = world.answered(world.ask_fence("fence", victim))
+    answer = world.await_reply(world.ask_fence("fence", victim))
     assert not answer.ok and "no quorum" in answer.text
-    assert world.answered(world.ask_fence("fence-forced", victim)).ok
+    assert world.await_reply(world.ask_fence("fence-forced", victim)).ok
     world.run(until=lambda: world.devices[victim].orders == 1)
 
 
 def test_the_leader_does_not_fence_itself_nor_a_node_without_device(world: World) -> None:
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n1").fence("n1").settle().run(5)
-    assert "no fence device" in world.answered(world.ask_fence("fence", "n2")).text
+    assert "no fence device" in world.await_reply(world.ask_fence("fence", "n2")).text
     leader = world.leader()
     assert leader is not None
     if leader != "n1":
         world.power_off(leader).run(until=lambda: world.leader() not in (None, leader)).boot(leader).run(30)
     if world.leader() == "n1":
-        assert "is the leader" in world.answered(world.ask_fence("fence", "n1")).text
+        assert "is the leader" in world.await_reply(world.ask_fence("fence", "n1")).text
 
 
-def test_another_host_of_a_fenced_nodes_name_does_not_stand_for_it(world: World) -> None:
+def test_host_with_the_same_name_does_not_replace_a_node_awaiting_fencing(world: World) -> None:
     settled(world).devices["n1"].failing = True
     world.freeze("n1")
     world.add_machine("twin", "n1", "hostid-twin")
@@ -203,7 +203,7 @@ def test_another_host_of_a_fenced_nodes_name_does_not_stand_for_it(world: World)
     assert world.owner("web") == "n1" and not world.joined("twin")
 
 
-def test_a_device_switches_on_again_only_what_it_has_switched_off(world: World) -> None:
+def test_fence_device_powers_on_only_a_host_that_it_powered_off(world: World) -> None:
     settled(world).devices["n1"].reads_s = 10.0
     world.ask_fence("fence", "n1")
     world.run(until=lambda: not world.machines["n1"].power)

@@ -4,10 +4,10 @@ from typing import Callable
 
 import pytest
 
-from simulation.hardware.ills import Illness
-from simulation.invariants import Broken
-from simulation.trial import trial
-from simulation.truthful import Truthful, problems_of
+from simulation.hardware.ills import ResourceFault
+from simulation.invariants import InvariantViolation
+from simulation.trial import run_seed
+from simulation.truthful import HealthChecker, problems_of
 from simulation.world import World
 from sundog.config.model import Steps
 from sundog.core.ledger.events import PreflightChecked
@@ -70,7 +70,7 @@ def fence_device_fails(world: World) -> None:
 
 def standby_is_not_ready(world: World) -> None:
     world.machines["n1"].unfit = {"web": "no such pool"}
-    world.machines["n1"].happen(PreflightChecked({"web": "no such pool"}))
+    world.machines["n1"].handle_event(PreflightChecked({"web": "no such pool"}))
 
 
 def owner_dies_and_cannot_be_fenced(world: World) -> None:
@@ -79,7 +79,7 @@ def owner_dies_and_cannot_be_fenced(world: World) -> None:
 
 
 def group_fails_everywhere(world: World) -> None:
-    world.ills.begin(Illness(group="web", resource="ip"))
+    world.resource_faults.begin(ResourceFault(group="web", resource="ip"))
 
 
 @pytest.mark.parametrize(
@@ -98,7 +98,7 @@ def group_fails_everywhere(world: World) -> None:
         ),
     ],
 )
-def test_a_fault_gives_its_problems_and_no_others(
+def test_fault_causes_exactly_the_expected_problems(
     fault: Callable[[World], None], expected: str, problems: set[tuple[str, str, str]]
 ) -> None:
     world = pair()
@@ -106,7 +106,7 @@ def test_a_fault_gives_its_problems_and_no_others(
     assert health(world.run(SETTLES_S)) == (expected, problems)
     world.heal().settle()
     world.machines["n1"].unfit = {}
-    world.machines["n1"].happen(PreflightChecked({}))
+    world.machines["n1"].handle_event(PreflightChecked({}))
     world.run(until=lambda: world.leader() is not None and health(world) == ("ok", set()))
 
 
@@ -115,7 +115,7 @@ def test_a_link_that_one_of_three_nodes_has_lost_is_blamed_on_that_node() -> Non
     assert health(world.run(SETTLES_S)) == ("degraded", {("link-lost", "link1", "n3")})
 
 
-def test_followers_that_do_not_hear_each_other_are_a_problem() -> None:
+def test_cut_between_followers_is_a_problem() -> None:
     world = trio()
     followers_are_cut_apart(world)
     assert health(world.run(SETTLES_S)) == ("degraded", {("link-lost", "link0", ""), ("link-lost", "link1", "")})
@@ -134,7 +134,7 @@ def test_a_group_that_fails_on_every_node_is_critical() -> None:
     assert found == "critical" and ("group-unhealthy", "web", world.owner("web")) in problems
 
 
-def test_planned_work_is_never_critical_and_every_problem_of_it_is_planned() -> None:
+def test_planned_work_causes_only_planned_problems_and_is_never_critical() -> None:
     world = pair()
     seen: set[str] = set()
 
@@ -165,7 +165,7 @@ def test_planned_work_is_never_critical_and_every_problem_of_it_is_planned() -> 
     assert seen >= {"group-in-transition", "cluster-stopped", "maintenance", "no-standby", "node-down"}
 
 
-def test_a_group_that_its_final_action_has_stopped_is_critical() -> None:
+def test_group_stopped_by_its_final_action_is_critical() -> None:
     world = World(5).nodes("n1", "n2", "n3").group("web", steps=Steps(restarts=0, moves=0, final="stop-group")).settle()
     group_fails_everywhere(world)
     world.run(until=lambda: world.owner("web") is None).run(1)
@@ -188,9 +188,9 @@ def nothing(*_: object) -> tuple[()]:
     ],
 )
 def test_a_model_that_misses_a_fault_breaks_the_invariant(blinded, fault, monkeypatch: pytest.MonkeyPatch) -> None:
-    def play() -> Truthful:
+    def play() -> HealthChecker:
         world = trio() if fault is followers_are_cut_apart else pair()
-        truthful = Truthful(world)
+        truthful = HealthChecker(world)
         fault(world)
         world.run(40)
         return truthful
@@ -198,9 +198,9 @@ def test_a_model_that_misses_a_fault_breaks_the_invariant(blinded, fault, monkey
     assert "ok" not in play().verdicts
     for module, function in blinded:
         monkeypatch.setattr(module, function, nothing)
-    with pytest.raises(Broken, match=r"^H1"):
+    with pytest.raises(InvariantViolation, match=r"^H1"):
         play()
 
 
-def test_a_trial_puts_verdicts_of_ok_to_the_test() -> None:
-    assert trial(0, 60.0, profile="calm").verdicts["ok"] >= 2
+def test_random_run_checks_states_that_are_reported_as_ok() -> None:
+    assert run_seed(0, 60.0, profile="calm").verdicts["ok"] >= 2

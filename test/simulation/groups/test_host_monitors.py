@@ -27,7 +27,7 @@ def failing_host(steps: Steps = RESETS, nodes: tuple[str, ...] = ("n1",)) -> tup
 
 
 def suspend(world: World) -> None:
-    assert world.answered(world.submit(BeginMaintenance(MaintenanceRecord("upgrade", "ann", 0)))).ok
+    assert world.await_reply(world.submit(BeginMaintenance(MaintenanceRecord("upgrade", "ann", 0)))).ok
 
 
 def test_script_runs_up_to_the_limit_and_again_when_the_window_has_passed() -> None:

@@ -8,51 +8,53 @@ from sundog.core.ledger.events import PreflightChecked
 from sundog.core.ledger.requests import QueryShutdown
 
 
-def leave(world: World, key: str) -> None:
+def shut_down(world: World, key: str) -> None:
     """Shut down as the daemon does: accept no groups, release the running ones, and exit when the ledger
     has none here.
     """
     machine = world.machines[key]
-    machine.happen(PreflightChecked(dict.fromkeys((*world.cluster.groups, parting.MARK), parting.SHUTDOWN_REASON)))
+    machine.handle_event(
+        PreflightChecked(dict.fromkeys((*world.cluster.groups, parting.MARK), parting.SHUTDOWN_REASON))
+    )
     world.run(0.05)
     for group in world.smf(key).active:
-        assert world.answered(world.ask("leave", group, at=key)).ok
+        assert world.await_reply(world.ask("leave", group, at=key)).ok
     assert machine.node is not None
     node = machine.node
     boot_id = machine.boot_id
     world.run(until=lambda: not node.ledger.groups_assigned_to(key, boot_id), within_s=20)
     assert not world.smf(key).active
     end = world.now + 10
-    while world.answered(world.submit(QueryShutdown(key), at=key)).text:
+    while world.await_reply(world.submit(QueryShutdown(key), at=key)).text:
         assert world.now < end
         world.run(0.2)
     world.kill_daemon(key, back_in_s=None)
 
 
-def come_back(world: World, key: str) -> None:
+def start_again(world: World, key: str) -> None:
     world.machines[key].start_daemon()
-    world.machines[key].happen(PreflightChecked({}))
+    world.machines[key].handle_event(PreflightChecked({}))
 
 
 @pytest.mark.parametrize("by", ["ipmi", "scsi"])
-def test_a_node_whose_group_no_other_takes_is_not_fenced_and_gets_it_back(by: str) -> None:
+def test_node_whose_group_has_no_standby_is_not_fenced_and_gets_it_back(by: str) -> None:
     world = World(1).nodes("n1", "n2", "n3").fence(by=by).group("web", on="n1").group("db", nodes=("n3",)).settle()
-    leave(world.run(10).lead_elsewhere("n3"), "n3")
+    shut_down(world.run(10).lead_elsewhere("n3"), "n3")
     boot = world.machines["n3"].boot
     assert (world.run(20).entry("db").state, world.entry("db").wanted) == ("offline", "online")
-    come_back(world, "n3")
+    start_again(world, "n3")
     world.run(until=lambda: world.online("db") == "n3", within_s=10)
     assert world.machines["n3"].boot == boot
 
 
-def test_a_leader_that_lets_all_its_groups_go_is_not_fenced() -> None:
+def test_leader_that_releases_all_its_groups_is_not_fenced() -> None:
     for seed in range(4):
         world = World(seed).nodes("n1", "n2", "n3").fence()
         for number in range(4):
             world.group(f"g{number}", on="n1", pool=False)
         world.settle().run(5)
         world.store_s = 0.005
-        leave(world, "n1")
+        shut_down(world, "n1")
         boot = world.machines["n1"].boot
         world.run(6)
         assert world.machines["n1"].boot == boot and all(world.online(group) for group in world.cluster.groups)
@@ -67,7 +69,7 @@ def test_a_leader_that_lets_all_its_groups_go_is_not_fenced() -> None:
         (("n1", "n2"), ("disk1",), True),
     ],
 )
-def test_when_one_after_the_other_leaves_the_last_serves_on_and_ends_in_order(
+def test_last_node_keeps_serving_while_the_others_shut_down_one_by_one(
     nodes: tuple[str, ...], disks: tuple[str, ...], elsewhere: bool
 ) -> None:
     """This also holds if the quorum disk is dead. With `elsewhere`, the last node is not the leader at first."""
@@ -81,25 +83,27 @@ def test_when_one_after_the_other_leaves_the_last_serves_on_and_ends_in_order(
         world.disk_fails(disk)
     world.run(5)
     for key in nodes[1:]:
-        leave(world, key)
+        shut_down(world, key)
         assert world.run(5).online("web") == "n1"
     assert set(world.voters()) == {"n1"}
-    leave(world, "n1")
+    shut_down(world, "n1")
     assert not world.resets and world.codes["VOTES-PASSED-ON"]
     world.heal()
     for key in nodes:
-        come_back(world.run(5), key)
-    world.run(until=lambda: world.online("web") is not None and world.voters_are_whole(), within_s=20)
+        start_again(world.run(5), key)
+    world.run(until=lambda: world.online("web") is not None and world.has_all_voters(), within_s=20)
 
 
-def test_who_is_told_to_end_with_the_others_passes_no_vote_on() -> None:
+def test_nodes_that_shut_down_together_hand_over_no_votes() -> None:
     """Any majority can then start the cluster again."""
     world = World(5).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5)
     world.slowness = 15.0
     for key in ("n2", "n3", "n1"):
-        world.machines[key].happen(PreflightChecked(dict.fromkeys(("web", parting.MARK), parting.SHUTDOWN_REASON)))
+        world.machines[key].handle_event(
+            PreflightChecked(dict.fromkeys(("web", parting.MARK), parting.SHUTDOWN_REASON))
+        )
     world.run(0.5).ask("leave", "web", at="n1")
     asked = world.submit(QueryShutdown("n3"), at="n3")
-    assert "n1 would lose quorum" in world.answered(asked).text
+    assert "n1 would lose quorum" in world.await_reply(asked).text
     world.run(until=lambda: world.entry("web").state == "offline")
-    assert not world.answered(world.submit(QueryShutdown("n3"), at="n3")).text and world.voters_are_whole()
+    assert not world.await_reply(world.submit(QueryShutdown("n3"), at="n3")).text and world.has_all_voters()

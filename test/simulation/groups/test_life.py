@@ -3,18 +3,18 @@
 import pytest
 
 from simulation.hardware.machine import Machine
-from simulation.hardware.wire import Quality
+from simulation.hardware.wire import LinkQuality
 from simulation.layout import with_group
-from simulation.scenarios import backup, three
-from simulation.tap import tapped
+from simulation.scenarios import backup, three_nodes
+from simulation.tap import capture_frames
 from simulation.world import World
 from sundog.core.ledger import effects
 from sundog.core.ledger.frames import Body, Told
 
 
-def test_a_start_that_its_owner_never_heard_of_can_be_taken_back() -> None:
+def test_start_that_the_owner_never_received_can_be_cancelled() -> None:
     """n3 stops web. The group is assigned to n3 again at once, and taken offline before n3 learns of that."""
-    world = three().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    world = three_nodes().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     leader = world.leader() or ""
     world.slowness = 3.0
     world.ask("offline", "web", at=leader)
@@ -27,7 +27,7 @@ def test_a_start_that_its_owner_never_heard_of_can_be_taken_back() -> None:
 
 
 def test_a_group_adopted_without_a_vote_file_that_fails_at_once_can_be_taken_offline() -> None:
-    world = three().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    world = three_nodes().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     machine = world.machines["n3"]
     machine.kill_daemon()
     machine.lose_vote_file()
@@ -41,7 +41,7 @@ def test_a_group_adopted_without_a_vote_file_that_fails_at_once_can_be_taken_off
 
 @pytest.mark.parametrize("file", ["kept", "lost", "older"])
 @pytest.mark.parametrize("policy, cut", [("fence", False), ("fence", True), ("block", False)])
-def test_what_a_failed_start_has_left_is_swept_by_the_next_run_of_the_daemon(
+def test_leftovers_of_a_failed_start_are_swept_by_the_next_coordinator_run(
     policy: str, cut: bool, file: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The run that ordered the stop dies during the sweep. SMF shows everything as disabled, but the pool is imported.
@@ -49,7 +49,7 @@ def test_what_a_failed_start_has_left_is_swept_by_the_next_run_of_the_daemon(
     If the next run is `cut` off, it does not disarm failfast, and the previous run's deadline resets the host.
     """
     monkeypatch.setattr("simulation.hardware.smf._LEFT", 1.0)
-    world = three().group("web", on="n3").recovery(on_stop_failed=policy).settle().run(5).lead_elsewhere("n3")
+    world = three_nodes().group("web", on="n3").recovery(on_stop_failed=policy).settle().run(5).lead_elsewhere("n3")
     world.ask("move", "web", "n2")
     world.run(until=lambda: world.online("web") == "n2").run(2)
     older = world.machines["n3"].stored
@@ -62,7 +62,7 @@ def test_what_a_failed_start_has_left_is_swept_by_the_next_run_of_the_daemon(
     if file == "lost":
         world.machines["n3"].lose_vote_file()
     elif file == "older":
-        world.machines["n3"].put_back(older)
+        world.machines["n3"].restore_vote_file(older)
     if cut:
         world.cut("n3")
     world.run(until=lambda: world.online("web") not in (None, "n3"))
@@ -70,10 +70,10 @@ def test_what_a_failed_start_has_left_is_swept_by_the_next_run_of_the_daemon(
 
 
 @pytest.mark.parametrize("lost_once", [False, True])
-def test_a_host_that_has_stopped_all_by_order_is_not_reset_when_its_daemon_is_started_again_alone(
+def test_host_with_all_groups_stopped_is_not_reset_when_its_coordinator_restarts_isolated(
     lost_once: bool,
 ) -> None:
-    world = three().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    world = three_nodes().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     if lost_once:
         machine = world.machines["n3"]
         machine.kill_daemon()
@@ -95,11 +95,11 @@ def fails_on_n3(world: World) -> None:
 @pytest.mark.parametrize("cleared", [False, True])
 def test_a_second_failure_on_a_node_counts_from_when_it_happened(cleared: bool) -> None:
     """The first failure has expired or was cleared, and must not make the second one look older."""
-    world = three().recovery(window_s=30.0).group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    world = three_nodes().recovery(window_s=30.0).group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     fails_on_n3(world)
     world.run(24 if cleared else 40)
     if cleared:
-        world.answered(world.ask("clear", "web"))
+        world.await_reply(world.ask("clear", "web"))
     assert not world.entry("web").failures
     world.ask("move", "web", "n3")
     world.run(until=lambda: world.online("web") == "n3").run(2)
@@ -111,43 +111,43 @@ def test_a_second_failure_on_a_node_counts_from_when_it_happened(cleared: bool) 
 def test_a_new_group_does_not_wait_for_a_node_that_cannot_get_the_configuration(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    world = three().group("web", on="n1").settle().run(5).lead_elsewhere("n3")
+    world = three_nodes().group("web", on="n1").settle().run(5).lead_elsewhere("n3")
     fetched = world._fetched
     monkeypatch.setattr(world, "_fetched", lambda machine, order: machine.key == "n3" or fetched(machine, order))
-    world.answered(world.apply(with_group(world.cluster, "new", ("n3", "n1", "n2"), True, "manual"), "n1"))
+    world.await_reply(world.apply(with_group(world.cluster, "new", ("n3", "n1", "n2"), True, "manual"), "n1"))
     world.run(until=lambda: world.online("new") == "n1").run(5)
     assert world.online("new") == "n1" and not world.entry("new").failures
 
 
-def test_a_move_whose_answer_died_with_the_leader_is_not_carried_out_twice() -> None:
-    world = three().group("web", on="n2", nodes=("n2", "n3", "n1")).settle().run(5)
+def test_switchover_whose_reply_died_with_the_leader_is_not_repeated() -> None:
+    world = three_nodes().group("web", on="n2", nodes=("n2", "n3", "n1")).settle().run(5)
     assert world.leader() == "n1"
-    with tapped(world, lambda sender, to, body: type(body) is Told, lost=True):
+    with capture_frames(world, lambda sender, to, body: type(body) is Told, lost=True):
         asked = world.ask("move", "web", at="n3")
         world.run(until=lambda: world.online("web") == "n3")
     world.power_off("n1").run(until=lambda: asked in world.answers).run(6)
     assert world.answers[asked].ok and world.online("web") == "n3" and world.entry("web").epoch == 2
 
 
-def test_nor_does_it_undo_what_was_asked_after_it() -> None:
-    world = three().group("web", on="n2").settle().run(5)
+def test_request_whose_reply_was_lost_does_not_undo_a_later_request() -> None:
+    world = three_nodes().group("web", on="n2").settle().run(5)
     assert world.leader() == "n1"
-    with tapped(world, lambda sender, to, body: type(body) is Told and to == "n3", lost=True):
+    with capture_frames(world, lambda sender, to, body: type(body) is Told and to == "n3", lost=True):
         world.ask("offline", "web", at="n3")
         world.run(until=lambda: world.entry("web").state == "offline")
-        assert world.answered(world.ask("online", "web", at="n2")).ok
+        assert world.await_reply(world.ask("online", "web", at="n2")).ok
         world.run(until=lambda: world.online("web") is not None).run(1)
     world.power_off("n1").run(until=lambda: world.leader() is not None).run(5)
     assert world.entry("web").wanted == "online" and world.online("web")
 
 
 @pytest.mark.usefixtures("first_release")
-def test_a_daemon_started_again_gets_no_lease_by_a_ledger_that_is_about_to_take_its_group() -> None:
+def test_restarted_coordinator_gets_no_lease_while_its_group_is_being_reassigned() -> None:
     """The coordinator reported web as failed and stopped, and then died.
 
     Its next run does not know, and would start web.
     """
-    world = three().group("web", on="n3", nodes=("n3", "n2")).settle().run(5)
+    world = three_nodes().group("web", on="n3", nodes=("n3", "n2")).settle().run(5)
     assert world.leader() == "n1"
     one, two, three_ = (world.machines[node] for node in ("n1", "n2", "n3"))
 
@@ -168,8 +168,10 @@ def test_a_daemon_started_again_gets_no_lease_by_a_ledger_that_is_about_to_take_
     world.run(until=lambda: world.online("web") == "n2")
 
 
-def test_a_fence_that_was_held_up_by_a_hanging_root_disk_resets_no_later_boot(monkeypatch: pytest.MonkeyPatch) -> None:
-    world = three().group("web", on="n3", nodes=("n3", "n2")).recovery(fencing="required").fence("n3").settle().run(5)
+def test_fencing_delayed_by_a_hung_root_disk_does_not_hit_a_later_boot(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = (
+        three_nodes().group("web", on="n3", nodes=("n3", "n2")).recovery(fencing="required").fence("n3").settle().run(5)
+    )
     assert world.leader() == "n1"
     machine = world.machines["n1"]
     store = machine._carry[effects.Store]
@@ -223,32 +225,32 @@ def test_a_leader_whose_clock_is_slow_grants_nothing_once_another_can_lead() -> 
 
 
 @pytest.mark.usefixtures("first_release")
-def test_what_is_only_taken_to_be_here_shows_no_pulse_on_the_disks() -> None:
+def test_group_only_assumed_active_causes_no_disk_heartbeat() -> None:
     """web has failed and stopped on n3, which is cut off. The next run of its coordinator does not know of the stop."""
-    world = three().disk("d1").disk("d2").group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    world = three_nodes().disk("d1").disk("d2").group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     world.cut("n3").smf("n3").fail("web")
     node = world.machines["n3"].node
     world.run(until=lambda: node is not None and not node._agent.active)
     world.kill_daemon("n3", back_in_s=0.3).run(until=lambda: world.online("web") not in (None, "n3"))
 
 
-def test_a_request_of_a_host_put_back_is_not_taken_for_one_that_it_made_before() -> None:
+def test_request_of_a_restored_host_is_not_mistaken_for_an_earlier_one() -> None:
     """After the restore, the host's incarnations and request numbers repeat."""
-    world = three().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    world = three_nodes().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     put_back = backup(world, "n3")
     for _ in range(2):
         world.power_off("n3").boot("n3").run(until=lambda: world.joined("n3")).run(3)
         if world.online("web") != "n3":
-            assert world.answered(world.ask("online", "web", "n3", at="n1")).ok
+            assert world.await_reply(world.ask("online", "web", "n3", at="n1")).ok
         world.run(until=lambda: world.online("web") == "n3").run(2)
         world.smf("n3").operator_disables("web")
         world.run(until=lambda: world.entry("web").state == "offline").power_off("n3").run(1)
         put_back()
 
 
-def test_a_group_leaves_a_node_that_is_heard_and_does_not_hear() -> None:
+def test_group_leaves_a_node_that_sends_but_cannot_receive() -> None:
     """The node keeps sending heartbeats, but never learns that it should start the group."""
-    world = three().group("web", on="n2", nodes=("n2", "n3", "n1")).settle().run(5).lead_elsewhere("n3")
+    world = three_nodes().group("web", on="n2", nodes=("n2", "n3", "n1")).settle().run(5).lead_elsewhere("n3")
     leader = world.leader() or ""
     world.cut(leader, "n3", one_way=True).ask("move", "web", "n3", at=leader)
     world.run(until=lambda: world.entry("web").owner == "n3")
@@ -257,9 +259,9 @@ def test_a_group_leaves_a_node_that_is_heard_and_does_not_hear() -> None:
     world.heal().run(until=lambda: world.joined("n3"))
 
 
-def test_one_that_hears_again_in_the_last_moment_has_no_lease_while_it_is_being_deposed() -> None:
+def test_node_that_receives_again_at_the_last_moment_gets_no_lease_while_it_is_expelled() -> None:
     """The leader's frame arrives just before the leader reassigns web, and n3's reply is lost."""
-    world = three().group("web", on="n2", nodes=("n2", "n3", "n1")).settle().run(5).lead_elsewhere("n3")
+    world = three_nodes().group("web", on="n2", nodes=("n2", "n3", "n1")).settle().run(5).lead_elsewhere("n3")
     leader = world.leader() or ""
     world.cut(leader, "n3", one_way=True).ask("move", "web", "n3", at=leader)
     world.run(until=lambda: world.entry("web").owner == "n3")
@@ -274,21 +276,21 @@ def test_one_that_hears_again_in_the_last_moment_has_no_lease_while_it_is_being_
     def knows(sender: Machine, to: str, body: Body) -> bool:
         return sender.key == "n3" and sender.node is not None and sender.node.ledger.groups["web"].owner == "n3"
 
-    with tapped(world, knows, lost=True):
+    with capture_frames(world, knows, lost=True):
         world.run(until=lambda: world.online("web") not in (None, "n3"))
 
 
-def test_a_lease_for_a_heartbeat_that_was_not_taken_in_is_waited_for_too() -> None:
+def test_leader_also_waits_for_a_lease_granted_for_a_discarded_heartbeat() -> None:
     """After a restart, n3's first heartbeat acknowledges no leader. It gets a grant, but its contents are not used."""
-    world = three().group("web", on="n3", nodes=("n3", "n2")).settle().run(5)
+    world = three_nodes().group("web", on="n3", nodes=("n3", "n2")).settle().run(5)
     assert world.leader() == "n1"
-    world.answered(world.ask("offline", "web", at="n1"))
+    world.await_reply(world.ask("offline", "web", at="n1"))
     world.run(until=lambda: world.entry("web").state == "offline").run(2)
     machine = world.machines["n3"]
     machine.kill_daemon()
     for link in world.wire.qualities:
         for node in ("n1", "n2"):
-            world.wire.ways[link, node, "n3"] = Quality(1.0)
+            world.wire.ways[link, node, "n3"] = LinkQuality(1.0)
     world.run(1.7)
     machine.start_daemon()
     world.run(0.95)
@@ -301,7 +303,7 @@ def cut_off_one_way(world: World) -> str:
     """Assign web to n3 while n3 can send but not receive. Return the leader."""
     world.settle().run(5).lead_elsewhere("n3")
     leader = world.leader() or ""
-    world.answered(world.ask("offline", "web", at=leader))
+    world.await_reply(world.ask("offline", "web", at=leader))
     world.run(until=lambda: world.entry("web").state == "offline").run(2)
     world.ask("online", "web", at=leader)
     for node in world.machines:
@@ -311,15 +313,17 @@ def cut_off_one_way(world: World) -> str:
     return leader
 
 
-def test_nor_does_it_keep_the_group_when_another_leads() -> None:
+def test_node_that_cannot_receive_loses_its_group_under_a_new_leader_too() -> None:
     """n3 has never received a frame from the new leader."""
     world = World(seed=1, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n3", nodes=("n3", "n2", "n4"))
     world.power_off(cut_off_one_way(world)).run(until=lambda: world.online("web") not in (None, "n3"), within_s=40)
 
 
-def test_a_device_that_says_off_of_a_node_that_only_does_not_hear_is_not_believed() -> None:
-    world = three().group("web", on="n3", nodes=("n3", "n2", "n1")).recovery(fencing="required").fence("n3").build()
-    world.devices["n3"].astray = True  # the device controls another host
+def test_fence_result_is_not_trusted_for_a_node_that_still_sends() -> None:
+    world = (
+        three_nodes().group("web", on="n3", nodes=("n3", "n2", "n1")).recovery(fencing="required").fence("n3").build()
+    )
+    world.devices["n3"].is_miswired = True  # the device controls another host
     cut_off_one_way(world)
     world.run(20)
     assert world.entry("web").owner == "n3" and not world.joined("n3") and world.devices["n3"].orders

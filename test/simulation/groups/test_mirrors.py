@@ -1,6 +1,6 @@
 """A pool that is mirrored over two arrays is not served from a stale half without an operator's consent (D1)."""
 
-from simulation.trial import trial
+from simulation.trial import run_seed
 from simulation.world import World
 from sundog.core.ledger.events import PreflightChecked
 
@@ -47,10 +47,10 @@ def test_the_old_owner_is_refused_too_when_it_boots():
 
 def test_an_orderly_stop_records_a_half_that_failed_a_moment_before():
     world, mirror = degraded()
-    world.answered(world.ask("offline", "db"))
+    world.await_reply(world.ask("offline", "db"))
     world.run(until=lambda: world.owner("db") is None)
     swap(mirror)
-    world.answered(world.ask("online", "db"))
+    world.await_reply(world.ask("online", "db"))
     world.run(30)
     assert (world.online("db"), world.mirrors.losses) == (None, 0)
 
@@ -66,10 +66,10 @@ def test_a_half_counts_again_after_its_resilver_and_not_before():
         assert (world.online("db") is not None, world.mirrors.losses) == (is_served, 0)
 
 
-def test_a_consent_holds_for_one_start():
+def test_consent_is_valid_for_one_start():
     world, mirror = site_lost()
-    world.machines["n3"].happen(PreflightChecked({"db": "only stale devices"}))
-    assert world.run(2).answered(mirror.accept_loss("db", "n3")).ok
+    world.machines["n3"].handle_event(PreflightChecked({"db": "only stale devices"}))
+    assert world.run(2).await_reply(mirror.accept_loss("db", "n3")).ok
     world.run(until=lambda: world.online("db") == "n3").run(10).boot("n1").run(10).power_off("n3")
     swap(mirror)
     world.run(100)
@@ -79,13 +79,13 @@ def test_a_consent_holds_for_one_start():
 def test_a_consent_lapses_with_a_start_that_fails_for_another_reason():
     world, mirror = site_lost()
     world.failing.add(("n3", "db", "start"))
-    assert world.answered(mirror.accept_loss("db", "n3")).ok
+    assert world.await_reply(mirror.accept_loss("db", "n3")).ok
     world.run(10).failing.clear()
-    world.answered(world.ask("clear", "db"))
+    world.await_reply(world.ask("clear", "db"))
     world.run(100)
     assert (world.online("db"), world.mirrors.losses) == (None, 0)
 
 
 def test_storms_of_arrays_break_no_invariant():
-    struck = {kind for seed in range(4) for kind in trial(seed, storm_s=90.0, profile="mirrors").faults}
+    struck = {kind for seed in range(4) for kind in run_seed(seed, storm_s=90.0, profile="mirrors").faults}
     assert "half lost, then the site" in struck

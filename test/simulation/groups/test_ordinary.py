@@ -14,9 +14,7 @@ def three(failback: str = "manual") -> World:
 
 @pytest.mark.parametrize("who", ["leader", "follower"])
 @pytest.mark.parametrize("back_in_s", [0.7, 0.8, 0.9])
-def test_a_daemon_of_two_nodes_and_a_ping_arbiter_is_started_again_and_nobody_is_reset(
-    who: str, back_in_s: float
-) -> None:
+def test_coordinator_restart_with_ping_targets_resets_no_host(who: str, back_in_s: float) -> None:
     """An operator runs `svcadm restart coordinator` after an upgrade."""
     for seed in range(8):
         world = World(seed).nodes("n1", "n2").arbiter().group("web", on="n1").group("db", on="n2").settle().run(10)
@@ -27,7 +25,7 @@ def test_a_daemon_of_two_nodes_and_a_ping_arbiter_is_started_again_and_nobody_is
 
 
 @pytest.mark.parametrize("site", ["three", "disk"])
-def test_nor_are_they_when_all_daemons_are_started_again_at_once(site: str) -> None:
+def test_restart_of_all_coordinators_at_once_resets_no_host(site: str) -> None:
     for seed in range(5):
         world = World(seed).nodes("n1", "n2")
         world = (world.disk() if site == "disk" else world.nodes("n3")).group("web", on="n1").group("db", on="n2")
@@ -37,7 +35,7 @@ def test_nor_are_they_when_all_daemons_are_started_again_at_once(site: str) -> N
         assert not world.run(10).resets
 
 
-def test_nor_are_they_when_the_last_leader_needs_a_disk_to_lead_again() -> None:
+def test_restarted_leader_leads_again_promptly_when_it_needs_a_disk_vote() -> None:
     """The leader has the votes of two nodes at once, but has not read a disk yet."""
     for seed in range(8):
         world = World(seed).nodes("n1", "n2", "n3").disk("disk1").disk("disk2").group("web", on="n1").settle().run(10)
@@ -46,7 +44,7 @@ def test_nor_are_they_when_the_last_leader_needs_a_disk_to_lead_again() -> None:
         assert world.power_off(off).run(10).kill_daemon(leader, back_in_s=0.7).run(1.0).leader() == leader
 
 
-def test_nor_are_they_when_all_networks_are_gone_for_little_more_than_half_of_the_timeout() -> None:
+def test_network_outage_of_just_over_half_the_timeout_resets_no_host() -> None:
     """A switch reboots. Every node has become a candidate meanwhile, and one must win at once."""
     for seed in range(60, 100):
         world = World(seed).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n2").settle().run(5)
@@ -55,7 +53,7 @@ def test_nor_are_they_when_all_networks_are_gone_for_little_more_than_half_of_th
         assert not world.run(1.1).heal().run(4).resets
 
 
-def test_an_owner_outlives_the_leader_where_slow_disks_decide_and_anybody_may_stand() -> None:
+def test_owner_survives_the_leaders_death_with_slow_disks_and_many_candidates() -> None:
     for seed in range(8):
         world = World(seed).nodes("n1").nodes("n2", "n3", "n4", votes=0).disk("disk1").disk("disk2")
         world.group("web", on="n2").group("db", on="n3").settle().run(5)
@@ -66,7 +64,7 @@ def test_an_owner_outlives_the_leader_where_slow_disks_decide_and_anybody_may_st
             assert not world.run(0.013 * seed).power_off(leader).run(4).resets
 
 
-def test_an_owner_outlives_the_leader_when_two_stand_in_the_same_instant() -> None:
+def test_owner_survives_the_leaders_death_with_two_simultaneous_candidates() -> None:
     """One candidate has most votes. The other, with a higher ballot, takes two of them and then yields to the first."""
     for seed in range(14, 32):
         world = World(seed, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n4").settle().run(5)
@@ -79,7 +77,7 @@ def test_an_owner_outlives_the_leader_when_two_stand_in_the_same_instant() -> No
         assert not world.run(4).resets
 
 
-def test_a_leader_whose_daemon_starts_again_does_not_wait_for_one_before_it_that_disks_still_show() -> None:
+def test_restarted_leader_does_not_wait_for_a_predecessor_still_shown_on_the_disks() -> None:
     """One node is off, so the leader needs the vote of a disk."""
     for seed in range(8):
         world = World(seed).nodes("n1", "n2", "n3").disk("disk1").disk("disk2").group("web", on="n3").settle().run(5)
@@ -90,7 +88,7 @@ def test_a_leader_whose_daemon_starts_again_does_not_wait_for_one_before_it_that
 
 
 @pytest.mark.parametrize("nodes", [3, 5])
-def test_an_owner_outlives_the_leader_where_an_ensemble_votes_alone(nodes: int) -> None:
+def test_owner_survives_the_leaders_death_with_an_ensemble_as_the_only_voter(nodes: int) -> None:
     for seed in range(16):
         world = World(seed).nodes(*(f"n{number}" for number in range(1, nodes + 1))).ensemble()
         leader = world.group("web", on="n2").settle().run(5).run(0.013 * seed).leader()
@@ -98,27 +96,27 @@ def test_an_owner_outlives_the_leader_where_an_ensemble_votes_alone(nodes: int) 
             assert not world.power_off(leader).run(6).resets
 
 
-def test_a_group_that_was_taken_out_of_the_configuration_comes_online_when_it_is_added_again() -> None:
+def test_removed_group_comes_online_when_it_is_added_again() -> None:
     world = three().settle().run(5)
-    world.answered(world.ask("offline", "db"))
+    world.await_reply(world.ask("offline", "db"))
     world.run(5)
     groups = world.cluster.groups
-    world.answered(world.apply(replace(world.cluster, groups={"web": groups["web"]}), "n1"))
-    world.run(10).answered(world.apply(replace(world.cluster, groups=groups), "n1"))
+    world.await_reply(world.apply(replace(world.cluster, groups={"web": groups["web"]}), "n1"))
+    world.run(10).await_reply(world.apply(replace(world.cluster, groups=groups), "n1"))
     world.run(until=lambda: world.online("db") == "n2")
 
 
-def test_a_group_leaves_a_node_that_is_taken_out_only_when_asked() -> None:
+def test_group_leaves_a_node_removed_from_its_list_only_on_request() -> None:
     world = three().settle().run(5)
     groups = dict(world.cluster.groups)
     groups["web"] = replace(groups["web"], nodes=("n2", "n3"))
-    world.answered(world.apply(replace(world.cluster, groups=groups), "n1"))
+    world.await_reply(world.apply(replace(world.cluster, groups=groups), "n1"))
     assert world.run(10).online("web") == "n1"
     world.ask("vacate", node="n1")
     world.run(until=lambda: world.online("web") == "n2")
 
 
-def test_a_group_does_not_go_home_each_time_to_a_node_that_dies_again_and_again() -> None:
+def test_group_stops_failing_back_to_a_node_that_keeps_dying() -> None:
     world = three(failback="automatic").settle().run(10)
     home = 0
     for _ in range(8):

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from simulation.groups.test_configurations import offline
+from simulation.groups.test_configurations import take_offline
 from simulation.groups.test_extension import site
 from simulation.layout import with_address
 from sundog.config.fields import Cidr
@@ -19,18 +19,18 @@ def address(world, group):
     return world.cluster.groups[group].resources[-1].params[0]
 
 
-def handed_on(world):
+def reassign_address(world):
     """Group a gets a new address, and group b, which is offline for the change, gets the old one."""
-    offline(world, "b")
+    take_offline(world, "b")
     new = with_address(with_address(world.cluster, "b", address(world, "a")), "a", NEW)
-    assert world.answered(world.apply(new, "n3")).ok
+    assert world.await_reply(world.apply(new, "n3")).ok
     world.ask("online", "b", at="n3")
     return new
 
 
-def test_the_address_changes_under_the_same_epoch_and_the_ledger_lets_go_of_the_old_one():
+def test_address_changes_within_the_epoch_and_the_ledger_releases_the_old_one():
     world = site(1)
-    assert world.answered(world.apply(with_address(world.cluster, "a", NEW), "n2")).ok
+    assert world.await_reply(world.apply(with_address(world.cluster, "a", NEW), "n2")).ok
     wanted = {"pool a", "address fd00::9"}
 
     def changed():
@@ -43,11 +43,11 @@ def test_the_address_changes_under_the_same_epoch_and_the_ledger_lets_go_of_the_
 
 def test_another_group_gets_the_old_address_only_when_it_is_down():
     world = site(1)
-    world.behind = {"n1"}
-    handed_on(world)
+    world.lagging = {"n1"}
+    reassign_address(world)
     world.run(15)
     assert world.online("a") == "n1" and not world.online("b") and "is held by group a" in world.entry("b").reason
-    world.behind = set()
+    world.lagging = set()
     world.run(until=lambda: world.online("b"), within_s=20)
     assert world.entry("a").epoch == 1
 
@@ -55,15 +55,15 @@ def test_another_group_gets_the_old_address_only_when_it_is_down():
 def test_a_half_upgraded_cluster_takes_the_change_only_for_an_offline_group(monkeypatch):
     monkeypatch.setattr(formats, "agreed_format", lambda now, known: formats.SECOND)
     world = site(1)
-    answer = world.answered(world.apply(with_address(world.cluster, "a", NEW), "n2"))
+    answer = world.await_reply(world.apply(with_address(world.cluster, "a", NEW), "n2"))
     assert not answer.ok and "not offline" in answer.text
 
 
 @pytest.mark.parametrize("seed", range(24))
-def test_both_groups_end_up_whole_whatever_fails_meanwhile(seed):
+def test_both_groups_get_their_new_resources_despite_a_fault_during_the_change(seed):
     world = site(seed)
-    world.behind = set(world.random.sample(["n1", "n2"], seed % 3))
-    new = handed_on(world)
+    world.lagging = set(world.random.sample(["n1", "n2"], seed % 3))
+    new = reassign_address(world)
     world.run(world.random.uniform(0.001, 0.8))
     leader = world.machines["n3"].node.leader
     (
@@ -77,7 +77,7 @@ def test_both_groups_end_up_whole_whatever_fails_meanwhile(seed):
         lambda: None,
     )[seed % 8]()
     world.run(8)
-    world.behind = set()
+    world.lagging = set()
     world.failing.clear()
 
     def is_whole(name):
@@ -94,7 +94,7 @@ def test_both_groups_end_up_whole_whatever_fails_meanwhile(seed):
 def failed_on_probation():
     world = site(1)
     mark = probation.make_mark("n3", world.machines["n3"].node.ledger.config_version)
-    assert world.answered(world.submit(BeginProbation(("a",), mark), at="n3")).ok
+    assert world.await_reply(world.submit(BeginProbation(("a",), mark), at="n3")).ok
     world.failing.add(("n1", "a", "start"))
     world.ask("restart", "a", at="n3")
     world.run(15)
@@ -103,7 +103,7 @@ def failed_on_probation():
 
 
 @pytest.mark.parametrize("end", ["asked", "power", "daemon"])
-def test_a_group_on_probation_fails_over_only_when_nobody_verifies_it_any_more(end):
+def test_group_on_probation_fails_over_only_after_the_probation_ends(end):
     world, mark = failed_on_probation()
     {
         "asked": lambda: world.submit(EndProbation(("a",), mark), at="n3"),
@@ -117,6 +117,6 @@ def test_a_group_on_probation_fails_over_only_when_nobody_verifies_it_any_more(e
 def test_a_later_change_ends_a_probation():
     world, _ = failed_on_probation()
     for _ in range(2):
-        assert world.answered(world.apply(replace(world.cluster), "n2")).ok
+        assert world.await_reply(world.apply(replace(world.cluster), "n2")).ok
         world.run(3)
     world.run(until=lambda: world.online("a") in ("n2", "n3"), within_s=30)

@@ -2,13 +2,13 @@
 
 import pytest
 
-from simulation.hardware.health import leads
+from simulation.hardware.health import is_leading
 from simulation.world import World
 
 
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("paused_s", [0.9, 1.2, 1.9])
-def test_a_leader_that_cannot_see_its_pause_gives_no_lease_that_outlasts_it(paused_s: float, seed: int) -> None:
+def test_leader_with_an_undetected_pause_grants_no_lease_beyond_its_leadership(paused_s: float, seed: int) -> None:
     """n4 cannot reach n2, the next leader, and keeps sending heartbeats to n1, which owns nothing."""
     world = World(seed, drift=0.0).nodes("n1", "n2", "n3").nodes("n4", votes=0)
     world.group("web", on="n4", nodes=("n4", "n3")).settle().run(5)
@@ -19,7 +19,7 @@ def test_a_leader_that_cannot_see_its_pause_gives_no_lease_that_outlasts_it(paus
     world.run(until=lambda: world.online("web") and world.entry("web").state == "online", within_s=30).run(10)
 
 
-def test_a_host_that_has_a_new_lease_since_a_long_pause_may_be_paused_shortly() -> None:
+def test_short_pause_is_harmless_under_a_new_lease_after_a_long_pause() -> None:
     """The host owned nothing in between, so failfast never learned of the new lease."""
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n2", nodes=("n2", "n3")).settle().run(5)
     machine = world.lead_elsewhere("n2").machines["n2"]
@@ -28,18 +28,18 @@ def test_a_host_that_has_a_new_lease_since_a_long_pause_may_be_paused_shortly() 
     machine.thaw(unseen_s=0.4)
     assert world.run(5).online("web") == "n3" and machine.boot == boot
     world.suspend("n2").run(0.1).thaw("n2")
-    assert not machine.estranged
+    assert not machine.is_paused_past_lease
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_a_pause_as_long_as_the_guard_is_seen_or_not_and_both_is_right(seed: int) -> None:
+def test_pause_as_long_as_the_guard_is_safe_whether_detected_or_not(seed: int) -> None:
     world = World(seed, drift=0.05).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5).lead_elsewhere("n2")
     for longer in (1.0001, 1.001, 1.01):
         world.suspend("n2").run(world.cluster.timing.guard_s * longer).thaw("n2").run(5)
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_what_starts_while_only_the_guard_covers_a_short_pause_is_right(seed: int) -> None:
+def test_start_is_safe_while_only_the_guard_covers_a_short_pause(seed: int) -> None:
     """n2 dies. n3 learns of that with the next change, when its lease has nearly expired by its paused clock."""
     world = World(seed, drift=0.0).nodes("n1").nodes("n2", "n3", votes=0).group("web", on="n2", nodes=("n2", "n3"))
     machine = world.group("mail", on="n1").settle().run(5).power_off("n2").run(1.2).cut("n1", "n3").machines["n3"]
@@ -50,7 +50,7 @@ def test_what_starts_while_only_the_guard_covers_a_short_pause_is_right(seed: in
     until = node.lease_until
     world.run(until=lambda: machine.clock.read() > until - 0.17).heal().ask("offline", "mail")
     world.run(until=lambda: "web" in smf.active)
-    assert node.lease_until == until and machine.estranged
+    assert node.lease_until == until and machine.is_paused_past_lease
 
 
 def test_short_pauses_under_many_leases_do_not_add_up() -> None:
@@ -58,10 +58,10 @@ def test_short_pauses_under_many_leases_do_not_add_up() -> None:
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n2", nodes=("n2", "n3")).settle().run(5)
     for _ in range(5):
         world.suspend("n3").run(0.15).thaw("n3").run(5)
-    assert world.machines["n3"].covered
+    assert world.machines["n3"].is_pause_within_guard
 
 
-def test_a_lease_from_before_the_daemon_had_another_timeout_is_of_then() -> None:
+def test_lease_keeps_the_timeout_that_it_was_granted_with() -> None:
     """n2 is paused twice under one lease of 2 s, while its coordinator now uses a timeout of 1 s."""
     world = World(seed=1, drift=0.0).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5).lead_elsewhere("n2")
     machine = world.machines["n2"]
@@ -69,12 +69,12 @@ def test_a_lease_from_before_the_daemon_had_another_timeout_is_of_then() -> None
     machine.timeout_s = world.cluster.timing.timeout_s / 2
     machine.start_daemon()
     world.run(0.3).suspend("n2").run(0.8).thaw("n2").run(0.8)
-    assert machine.estranged and world.suspend("n2").machines["n2"].estranged
+    assert machine.is_paused_past_lease and world.suspend("n2").machines["n2"].is_paused_past_lease
     world.run(5)
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_a_host_whose_first_lease_came_in_during_a_pause_that_it_cannot_see_is_judged_as_one_with_a_lease(
+def test_first_lease_received_during_an_undetected_pause_is_checked_like_any_other(
     seed: int,
 ) -> None:
     """The host resumes with the queued frames: a lease for its last heartbeat, and a group that has moved on since."""
@@ -91,7 +91,7 @@ def test_a_host_whose_first_lease_came_in_during_a_pause_that_it_cannot_see_is_j
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_a_leader_that_finds_the_ledger_of_another_one_after_a_pause_waits_for_the_leases_of_that(seed: int) -> None:
+def test_leader_that_finds_another_leaders_ledger_after_a_pause_waits_for_its_leases(seed: int) -> None:
     """After disk1 is erased, n3 and disk2 are the majority. The other leader is powerless, but owners still have
     leases.
 
@@ -104,8 +104,8 @@ def test_a_leader_that_finds_the_ledger_of_another_one_after_a_pause_waits_for_t
     world.run(until=lambda: world.online("web") == "n3").kill_daemon("n3").run(5)
     world.run(until=lambda: any(key == "n3" for key, _ in world.partitions["disk2"]._busy)).suspend("n3")
     world.boot("n1").boot("n2").run(until=lambda: world.online("web") in ("n1", "n2")).run(5)
-    world.partitions["disk1"].label_anew()
+    world.partitions["disk1"].reinitialise()
     other = world.machines[world.leader() or ""]
-    world.run(until=lambda: not leads(other)).run(0.45).machines["n3"].thaw(unseen_s=0.9)
+    world.run(until=lambda: not is_leading(other)).run(0.45).machines["n3"].thaw(unseen_s=0.9)
     world.run(10)
     assert world.online("web") is not None

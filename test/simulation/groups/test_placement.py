@@ -3,8 +3,8 @@
 import pytest
 
 from simulation.drawn.placed import with_rules
-from simulation.invariants import Broken
-from simulation.trial import trial
+from simulation.invariants import InvariantViolation
+from simulation.trial import run_seed
 from simulation.world import World
 from sundog.core.cause import codes
 from sundog.core.group.load import LoadIndex
@@ -28,18 +28,18 @@ def hosts(world):
     return [world.online(name) for name in world.cluster.groups]
 
 
-def asked(world, *args):
-    return submitted(world, parse_command(*args))
+def run_command(world, *args):
+    return run_request(world, parse_command(*args))
 
 
-def submitted(world, request):
-    answer = world.answered(world.submit(request))
+def run_request(world, request):
+    answer = world.await_reply(world.submit(request))
     assert answer.ok, answer.text
     return world.run(5)
 
 
 def apply(world, cpus=9, **groups):
-    assert world.answered(world.apply(with_rules(world.cluster, groups, {"cpu": cpus}), "n2")).ok
+    assert world.await_reply(world.apply(with_rules(world.cluster, groups, {"cpu": cpus}), "n2")).ok
     return world.run(40)
 
 
@@ -52,26 +52,26 @@ def test_a_higher_priority_displaces_the_lowest_which_starts_again_when_there_is
 
 def test_a_move_to_a_full_node_is_refused():
     world = cluster(1, db={"uses": ONE, "priority": 9}, test={"uses": ONE})
-    assert "not enough cpu" in world.answered(world.ask("move", "db", "n2")).text
+    assert "not enough cpu" in world.await_reply(world.ask("move", "db", "n2")).text
 
 
-def test_two_moves_at_once_do_not_take_the_same_room():
+def test_two_simultaneous_switchovers_do_not_claim_the_same_capacity():
     world = cluster(1, a={"uses": ONE}, b={"uses": ONE})
     asks = [world.ask("move", name, "n3") for name in "ab"]
-    assert sorted(world.answered(ask).ok for ask in asks) == [False, True]
+    assert sorted(world.await_reply(ask).ok for ask in asks) == [False, True]
 
 
-def test_partners_move_together_and_follow_one_that_cannot_start():
+def test_affinity_partners_move_together_and_follow_one_that_cannot_start():
     world = cluster(db={}, web={"together": ["db"], "after": ["db"]})
-    assert hosts(asked(world, "move", "db", "n3")) == ["n3", "n3"]
+    assert hosts(run_command(world, "move", "db", "n3")) == ["n3", "n3"]
     world.failing.add(("n2", "web", "start"))
-    assert hosts(asked(world, "move", "web", "n2").run(10)) == ["n1", "n1"]
+    assert hosts(run_command(world, "move", "web", "n2").run(10)) == ["n1", "n1"]
 
 
 def test_partners_stay_together_when_one_is_in_use():
     world = cluster(db={}, web={"together": ["db"]})
-    world.held.add(("n1", "web"))
-    assert hosts(asked(world, "move", "db", "n2").run(20)) == ["n1", "n1"]
+    world.blocked_stops.add(("n1", "web"))
+    assert hosts(run_command(world, "move", "db", "n2").run(20)) == ["n1", "n1"]
 
 
 @pytest.mark.parametrize("words", [("stop-cluster",), ("offline", "db"), ("leave", "db")])
@@ -79,42 +79,42 @@ def test_groups_stop_in_the_reverse_order_of_their_start(words):
     world = cluster(web={"after": ["app"]}, app={"after": ["db"]}, db={})
     assert world.started("n1", "db") < world.started("n1", "app") < world.started("n1", "web")
     world.ask(*words)
-    world.run(until=lambda: not world.smf("n1").groups["db"].serves)
+    world.run(until=lambda: not world.smf("n1").groups["db"].is_serving)
     assert NEVER < world.stopped("n1", "web") < world.stopped("n1", "app")
-    assert all(hosts(asked(asked(world.run(5), "start-cluster"), "online", "db")))
+    assert all(hosts(run_command(run_command(world.run(5), "start-cluster"), "online", "db")))
 
 
-def test_a_group_keeps_running_when_the_one_after_it_is_in_use():
+def test_group_keeps_running_while_its_dependent_is_in_use():
     world = cluster(db={}, web={"after": ["db"]})
-    world.held.add(("n1", "web"))
-    assert hosts(asked(world, "offline", "db").run(20)) == ["n1", "n1"]
+    world.blocked_stops.add(("n1", "web"))
+    assert hosts(run_command(world, "offline", "db").run(20)) == ["n1", "n1"]
     assert world.stopped("n1", "db") == NEVER and "web has to stop first" in world.entry("db").reason
 
 
-def test_a_failover_does_not_restart_the_groups_after_it():
+def test_failover_does_not_restart_dependent_groups():
     world = cluster(db={}, web={"after": ["db"], "apart": ["db"]})
     assert hosts(world.power_off("n1").run(10)) == ["n3", "n2"] and world.entry("web").epoch == 1
 
 
 def test_a_drain_moves_the_largest_group_last():
     world = cluster(a={"uses": {"cpu": 4}}, b={"uses": ONE}, c={"uses": {"cpu": 2}})
-    submitted(world, BeginMaintenance(MaintenanceRecord("patching", "ann", 0), node="n1"))
+    run_request(world, BeginMaintenance(MaintenanceRecord("patching", "ann", 0), node="n1"))
     assert NEVER < world.started("n2", "b") < world.stopped("n1", "c") < world.stopped("n1", "a")
 
 
-def test_a_group_with_a_window_goes_home_only_when_that_is_open():
+def test_group_fails_back_only_within_its_window():
     world = cluster(web={"failback": "02:00-04:00"}).power_off("n1").run(10).boot("n1").run(60)
     assert hosts(world) == ["n2"]
-    assert hosts(asked(world, "failback-window", "web")) == ["n1"]
+    assert hosts(run_command(world, "failback-window", "web")) == ["n1"]
 
 
 def test_a_manual_group_fails_over_but_waits_for_an_operator_after_all_hosts_were_down():
     world = cluster(web={"start": "manual"}, db={})
     assert hosts(world) == [None, "n1"]
-    assert hosts(asked(world, "online", "web").power_off("n1").run(10)) == ["n2", "n2"]
+    assert hosts(run_command(world, "online", "web").power_off("n1").run(10)) == ["n2", "n2"]
     world.power_off("n2").power_off("n3").boot("n1").boot("n2").boot("n3").run(15)
     assert world.online("db") and world.entry("web").cause.code == codes.MANUAL_START
-    assert asked(world, "online", "web").online("web")
+    assert run_command(world, "online", "web").online("web")
 
 
 @pytest.mark.parametrize(
@@ -141,7 +141,7 @@ def test_no_change_of_the_configuration_moves_a_running_group(change):
 def test_a_new_group_displaces_another_when_an_operator_asks_for_it():
     world = apply(cluster(a={}), a={}, b={"nodes": ["n1"], "apart": ["a"], "priority": 1})
     assert hosts(world) == ["n1", None]
-    assert hosts(asked(world, "online", "b")) == ["n2", "n1"]
+    assert hosts(run_command(world, "online", "b")) == ["n2", "n1"]
 
 
 def test_a_failback_that_was_due_outlasts_a_change():
@@ -150,7 +150,7 @@ def test_a_failback_that_was_due_outlasts_a_change():
 
 
 @pytest.mark.parametrize("node", ["n1", "n2", "n3"])
-def test_a_forecast_comes_true(node):
+def test_forecast_matches_the_real_failover(node):
     world = cluster(
         2,
         db={"uses": ONE, "priority": 9},
@@ -164,12 +164,12 @@ def test_a_forecast_comes_true(node):
     assert forecast["homeless"] == ["g0", "g1"]
 
 
-def test_a_start_beyond_capacity_is_found_out(monkeypatch):
+def test_p1_detects_a_start_beyond_capacity(monkeypatch):
     monkeypatch.setattr(LoadIndex, "objection", lambda *_: None)
-    with pytest.raises(Broken, match="^P1"):
+    with pytest.raises(InvariantViolation, match="^P1"):
         cluster(1, a={"uses": ONE}, b={"uses": ONE})
 
 
 @pytest.mark.parametrize("seed", range(4))
 def test_the_rules_hold_in_a_storm(seed):
-    trial(seed, storm_s=60.0, profile="placement")
+    run_seed(seed, storm_s=60.0, profile="placement")

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from simulation.trial import trial
+from simulation.trial import run_seed
 
 #: Set SUNDOG_SIM_SEEDS to run more seeds. Each takes about three minutes of virtual time. test/run also simulates 30
 #: hours of the same profile.
@@ -13,6 +13,6 @@ _BATCH = 10
 
 
 @pytest.mark.parametrize("first", range(0, SEEDS, _BATCH))
-def test_no_seed_breaks_an_invariant_and_calm_brings_every_group_back(first: int) -> None:
+def test_no_seed_violates_an_invariant_and_every_group_recovers(first: int) -> None:
     for seed in range(first, min(first + _BATCH, SEEDS)):
-        trial(seed, storm_s=60.0)
+        run_seed(seed, storm_s=60.0)

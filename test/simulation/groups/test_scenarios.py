@@ -15,18 +15,18 @@ def world() -> World:
     return three()
 
 
-def test_a_new_cluster_starts_each_group_where_it_prefers_to_be(world: World) -> None:
+def test_new_cluster_starts_each_group_on_its_preferred_node(world: World) -> None:
     world.settle()
     assert (world.online("web"), world.online("db")) == ("n1", "n2")
 
 
-def test_a_dead_owner_is_taken_over_within_the_timeout_and_a_second(world: World) -> None:
+def test_group_of_a_dead_owner_fails_over_within_the_timeout_and_a_second(world: World) -> None:
     world.settle().run(5).power_off("n1")
     world.run(until=lambda: world.online("web") == "n2", within_s=2.0 + 1.0)
     assert world.online("db") == "n2"
 
 
-def test_a_dead_owner_is_not_taken_over_before_the_timeout(world: World) -> None:
+def test_group_of_a_dead_owner_does_not_fail_over_before_the_timeout(world: World) -> None:
     world.settle().run(5).power_off("n1")
     world.run(1.8)
     assert world.owner("web") == "n1"
@@ -59,7 +59,7 @@ def test_a_leader_cut_off_resets_no_other_owner(world: World) -> None:
     assert leader not in (world.online("web"), world.online("db"))
 
 
-def test_a_daemon_that_comes_back_at_once_moves_nothing(world: World) -> None:
+def test_quick_coordinator_restart_moves_nothing(world: World) -> None:
     world.settle().run(5)
     started = world.started("n1", "web")
     world.kill_daemon("n1", back_in_s=0.5).run(10)
@@ -67,7 +67,7 @@ def test_a_daemon_that_comes_back_at_once_moves_nothing(world: World) -> None:
     assert world.stopped("n1", "web") < started
 
 
-def test_a_daemon_that_stays_dead_takes_its_host_with_it(world: World) -> None:
+def test_host_is_reset_if_its_coordinator_stays_down(world: World) -> None:
     world.settle().run(5).kill_daemon("n1", back_in_s=None)
     world.run(until=lambda: world.online("web") == "n2")
     assert world.resets == 1
@@ -81,7 +81,7 @@ def test_a_frozen_owner_is_reset_when_it_thaws(world: World) -> None:
     assert world.resets == 1
 
 
-def test_an_owner_paused_with_its_clock_is_reset_as_soon_as_it_hears_that_it_was_replaced(world: World) -> None:
+def test_owner_paused_with_its_clock_is_reset_as_soon_as_it_learns_of_the_failover(world: World) -> None:
     world.settle().run(5).suspend("n1")
     world.run(until=lambda: world.online("web") == "n2", within_s=20)
     resets = world.resets
@@ -97,7 +97,7 @@ def test_a_pause_with_the_clock_that_ends_within_the_lease_moves_nothing(world: 
     assert world.codes["CLOCK-JUMPED"] == 1
 
 
-def test_nor_does_a_wall_clock_that_is_set_back_meanwhile_hide_it(world: World) -> None:
+def test_setting_the_wall_clock_back_does_not_hide_a_pause(world: World) -> None:
     world.settle().run(5).suspend("n1").run(1.0).set_wall_clocks(-3600.0, "n1").thaw("n1").run(10)
     assert world.codes["CLOCK-JUMPED"] == 1
 
@@ -130,7 +130,7 @@ def test_a_short_freeze_moves_nothing(world: World) -> None:
     assert world.online("web") == "n1" and world.resets == 0
 
 
-def test_a_move_starts_only_after_the_stop_was_confirmed(world: World) -> None:
+def test_switchover_starts_the_group_only_after_the_stop_is_confirmed(world: World) -> None:
     world.settle().run(5)
     world.slowness = 20.0
     world.ask("move", "web", "n3")
@@ -138,7 +138,7 @@ def test_a_move_starts_only_after_the_stop_was_confirmed(world: World) -> None:
     assert world.started("n1", "web") < world.stopped("n1", "web") < world.started("n3", "web")
 
 
-def test_a_move_takes_less_than_its_methods_and_a_few_milliseconds(world: World) -> None:
+def test_switchover_takes_little_longer_than_its_methods(world: World) -> None:
     world.settle().run(5)
     world.ask("move", "web", "n3")
     world.run(until=lambda: world.online("web") == "n3", within_s=1.0)
@@ -149,25 +149,25 @@ def test_one_link_of_two_carries_the_cluster(world: World) -> None:
     assert world.online("web") == "n1" and world.resets == 0
 
 
-def test_two_nodes_and_a_disk_survive_each_other() -> None:
+def test_two_nodes_with_a_quorum_disk_survive_the_loss_of_either() -> None:
     world = World(seed=2).nodes("n1", "n2").disk().group("web", on="n1").settle().run(5)
     world.power_off("n1").run(until=lambda: world.online("web") == "n2", within_s=2.0 + 1.0)
     world.boot("n1").run(20).power_off("n2")
     world.run(until=lambda: world.online("web") == "n1", within_s=2.0 + 1.0)
 
 
-def test_two_nodes_that_cannot_hear_each_other_leave_one_owner() -> None:
+def test_partition_of_two_nodes_leaves_one_owner() -> None:
     world = World(seed=3).nodes("n1", "n2").disk().group("web", on="n1").group("db", on="n2").settle().run(5)
     world.cut("n1", "n2").run(30)
-    assert not world.invariants.online_once() or world.resets
+    assert not world.invariants.unmet_expectations() or world.resets
 
 
-def test_a_node_without_a_majority_runs_nothing(world: World) -> None:
+def test_node_without_quorum_runs_nothing(world: World) -> None:
     world.settle().run(5).power_off("n1").power_off("n2").run(10)
     assert world.active_on("web") == [] and world.active_on("db") == []
 
 
-def test_a_voter_whose_daemon_restarts_lets_nobody_in_before_its_promise_is_over() -> None:
+def test_restarted_voter_accepts_no_challenger_before_its_promise_expires() -> None:
     world = World(seed=7).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5)
     challenger = world.leader()
     assert challenger is not None
@@ -189,7 +189,7 @@ def test_a_challenger_does_not_overtake_a_leader_whose_write_to_a_slow_disk_is_u
         assert world.codes["LEADER-ELECTED"] > 1, "nobody challenged the leader"
 
 
-def test_disks_hold_a_challenger_off_by_the_leader_of_today_not_by_one_that_is_dead() -> None:
+def test_disks_hold_off_a_challenger_for_the_current_leader_and_not_for_a_dead_one() -> None:
     world = World(seed=8).nodes("n1", "n2", "n3").disk("disk1").disk("disk2").disk("disk3").group("web").settle().run(5)
     first = world.leader()
     assert first is not None
@@ -230,7 +230,7 @@ def test_after_all_lose_power_the_groups_come_back(world: World) -> None:
     assert world.online("web") and world.online("db")
 
 
-def test_a_node_that_reboots_fast_is_known_to_run_nothing(world: World) -> None:
+def test_fast_reboot_releases_the_groups_before_the_timeout(world: World) -> None:
     world.settle().run(5).power_off("n1").run(0.3).boot("n1")
     world.run(until=lambda: world.online("web") is not None, within_s=1.5)
 
@@ -263,7 +263,7 @@ def test_a_stop_that_fails_blocks_until_the_owner_is_gone(world: World) -> None:
     assert world.resets == 1 and world.stopped("n1", "web") < world.started("n2", "web")
 
 
-def test_a_stop_that_fails_waits_for_a_human_where_so_configured() -> None:
+def test_failed_stop_waits_for_an_operator_if_so_configured() -> None:
     world = World(seed=4).nodes("n1", "n2", "n3").group("web", on="n1").recovery(on_stop_failed="block").settle().run(5)
     world.failing.add(("n1", "web", "stop"))
     world.ask("move-anyway", "web", "n2")
@@ -273,7 +273,7 @@ def test_a_stop_that_fails_waits_for_a_human_where_so_configured() -> None:
 
 def test_a_start_method_run_by_hand_on_another_node_is_refused(world: World) -> None:
     world.settle().run(5)
-    world.smf("n3").start_astray("web")
+    world.smf("n3").start_without_order("web")
     world.run(5)
     assert [machine.key for machine in world.active_on("web")] == ["n1"]
 
@@ -301,13 +301,13 @@ def test_a_host_that_brought_a_group_up_by_itself_stops_it_before_it_joins(world
 
 def test_a_group_added_to_the_configuration_is_known_everywhere_and_comes_online(world: World) -> None:
     world.settle().run(5)
-    reply = world.answered(world.apply(with_group(world.cluster, "mail", ("n3", "n1"), True, "manual"), at="n2"))
+    reply = world.await_reply(world.apply(with_group(world.cluster, "mail", ("n3", "n1"), True, "manual"), at="n2"))
     assert reply.ok
     world.run(until=lambda: world.online("mail") == "n3").power_off("n3")
     world.run(until=lambda: world.online("mail") == "n1")
 
 
-def test_thirty_two_nodes_take_over_from_a_dead_one() -> None:
+def test_failover_works_with_thirty_two_nodes() -> None:
     names = [f"n{number:02}" for number in range(1, 33)]
     world = World(seed=6, links=1).nodes(*names[:5]).nodes(*names[5:], votes=0)
     for number in range(8):

@@ -1,13 +1,13 @@
 """Rule 14: resources that an operator has started by hand block a start elsewhere, or are adopted."""
 
-from simulation.hardware.health import Health
+from simulation.hardware.health import LivenessChecker
 from simulation.world import World
 
 
 def site(*nodes: str) -> World:
     """Return a world in which web runs on n1 and all nodes are stable, so that S1 is checked."""
     world = World(3).nodes("n1", "n2", "n3", *nodes).group("web", on="n1").settle()
-    Health(world)
+    LivenessChecker(world)
     return world.run(25)
 
 
@@ -18,7 +18,7 @@ def blocked(adoptable: bool = False) -> World:
     return world.run(5).power_off("n1").run(15)
 
 
-def test_a_copy_blocks_the_failover_until_it_is_stopped() -> None:
+def test_stray_blocks_the_failover_until_it_is_stopped() -> None:
     world = blocked()
     assert world.entry("web").state == "offline" and [stray.node for stray in world.entry("web").strays] == ["n3"]
     assert "n3: it runs; stop it" in world.entry("web").reason
@@ -27,12 +27,12 @@ def test_a_copy_blocks_the_failover_until_it_is_stopped() -> None:
     assert world.entry("web").strays == ()
 
 
-def test_a_copy_that_can_be_adopted_draws_the_group_to_its_node() -> None:
+def test_adoptable_stray_draws_the_group_to_its_node() -> None:
     world = blocked(adoptable=True)
     assert world.online("web") == "n3" and world.entry("web").strays == ()
 
 
-def test_copies_on_two_nodes_are_adopted_on_neither() -> None:
+def test_strays_on_two_nodes_are_adopted_on_neither() -> None:
     world = site("n4", "n5")
     for node in ("n2", "n3", "n4"):
         world.strays.start(node, "web", True)
@@ -48,7 +48,7 @@ def test_a_running_group_stays_and_is_not_moved() -> None:
     world = site()
     world.strays.start("n3", "web", True)
     world.run(1)
-    assert not any(world.answered(world.ask("move", "web", node)).ok for node in ("", "n2", "n3"))
+    assert not any(world.await_reply(world.ask("move", "web", node)).ok for node in ("", "n2", "n3"))
     assert world.run(5).online("web") == "n1"
 
 
@@ -69,7 +69,7 @@ def test_a_report_outlasts_its_coordinator_and_the_leader() -> None:
     assert world.run(20).entry("web").state == "offline"
 
 
-def test_a_group_does_not_go_back_to_its_last_resort_beside_a_copy() -> None:
+def test_stray_also_blocks_a_start_on_the_node_of_last_resort() -> None:
     world = World(3).nodes("n1", "n2", "n3").group("web", nodes=("n1", "n2")).settle()
     world.failing.add(("n2", "web", "start"))
     world.slowness = 10.0

@@ -11,10 +11,10 @@ if TYPE_CHECKING:
     from simulation.world import World
 
 #: The daemon's total timeout for one fencing attempt (`FenceLevel.timeout_s`).
-PATIENCE_S = 20.0
+FENCE_TIMEOUT_S = 20.0
 
 
-class Device:
+class PowerSwitch:
     """A fence device that powers one host off and on, together with the daemon's code that drives it.
 
     `acts_s` is the time until the power is off, and `reads_s` the further time until the device reports that.
@@ -24,16 +24,16 @@ class Device:
         self.world = world
         self.node = node
         self.orders = 0
-        self.over = -1  # the last boot of the host that is known to have ended
+        self.last_ended_boot = -1  # the last boot of the host that is known to have ended
         self.unreachable: set[str] = set()  # machines that cannot reach the device
-        self.mend()
+        self.repair()
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         self.acts_s = 0.3
         self.reads_s = 0.05
         self.failing = False
         self.hanging = False
-        self.astray = False  # connected to a host outside the cluster, which is off
+        self.is_miswired = False  # connected to a host outside the cluster, which is off
         self.unreachable.clear()
 
     @property
@@ -46,10 +46,10 @@ class Device:
         world = self.world
         return world.cluster.fence.get(self.node, world.first.fence[self.node])[0]
 
-    def confirmed(self, boot_id: str) -> bool:
+    def is_confirmed_off(self, boot_id: str) -> bool:
         """Return whether this boot is confirmed to have ended. That is never so for another host with the same name."""
         key, _, number = boot_id.rpartition(".")
-        return key == self.node and int(number) <= self.over
+        return key == self.node and int(number) <= self.last_ended_boot
 
     def order(self, requester: "Machine", order: effects.Fence) -> None:
         """Power the host off, verify that, and report.
@@ -72,18 +72,20 @@ class Device:
         self.orders += 1
         if self.failing or requester.key in self.unreachable:
             requester.daemon_later(0.2, self._answer, requester, order, False, "no answer")
-        elif self.astray:
+        elif self.is_miswired:
             requester.daemon_later(0.1, self._answer, requester, order, True, "it reads off")
         elif self.hanging:
-            requester.daemon_later(PATIENCE_S, self._answer, requester, order, False, "no answer in time")
+            requester.daemon_later(FENCE_TIMEOUT_S, self._answer, requester, order, False, "no answer in time")
         else:
             # The device continues even if the requester dies.
             self.world.timeline.at(self.world.now + self.acts_s, self._off, order.boot_id)
             took_s = self.acts_s + self.reads_s
-            if took_s < PATIENCE_S:
+            if took_s < FENCE_TIMEOUT_S:
                 requester.daemon_later(took_s, self._read, requester, order)
             else:
-                requester.daemon_later(PATIENCE_S, self._answer, requester, order, False, "it does not go off in time")
+                requester.daemon_later(
+                    FENCE_TIMEOUT_S, self._answer, requester, order, False, "it does not go off in time"
+                )
 
     def _off(self, boot_id: str) -> None:
         machine = self.machine
@@ -99,29 +101,29 @@ class Device:
     def _read(self, requester: "Machine", order: effects.Fence) -> None:
         off = not self.machine.power
         if off:
-            self.over = max(self.over, self.machine.boot)
+            self.last_ended_boot = max(self.last_ended_boot, self.machine.boot)
         self._answer(requester, order, off, "it reads off" if off else "it reads on")
 
     def _answer(self, requester: "Machine", order: effects.Fence, ok: bool, text: str) -> None:
-        requester.happen(FenceDone(order.node, order.boot_id, ok, text))
+        requester.handle_event(FenceDone(order.node, order.boot_id, ok, text))
 
 
-class Disks(Device):
+class DiskReservations(PowerSwitch):
     """Fencing by SCSI reservations: the host keeps running, but its pools cannot write until it reboots."""
 
     def _off(self, boot_id: str) -> None:
         machine = self.machine
         if machine.power and machine.boot_id == boot_id:
-            machine.bar()
+            machine.fence_from_disks()
         elif machine.smf is not None and machine.smf.active:
             # The host's next boot has registered its key by now, and notices that the key is gone.
             machine.reset("its key was taken away")
 
     def _read(self, requester: "Machine", order: effects.Fence) -> None:
-        barred = not self.machine.power or self.machine.barred
+        barred = not self.machine.power or self.machine.is_disk_fenced
         if barred:
-            self.over = max(self.over, self.machine.boot)
+            self.last_ended_boot = max(self.last_ended_boot, self.machine.boot)
         self._answer(requester, order, barred, "it has no key" if barred else "it has a key")
 
     def _answer(self, requester: "Machine", order: effects.Fence, ok: bool, text: str) -> None:
-        requester.happen(FenceDone(order.node, order.boot_id, ok, text, ok))
+        requester.handle_event(FenceDone(order.node, order.boot_id, ok, text, ok))

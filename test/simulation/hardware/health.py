@@ -22,7 +22,7 @@ from collections import Counter
 from itertools import combinations
 from typing import TYPE_CHECKING, Sequence
 
-from simulation.drawn.rules import open_nodes
+from simulation.drawn.rules import allowed_nodes
 from sundog.config.sections.holders import ENSEMBLE
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import ONLINE, STOP_FAILED
@@ -33,12 +33,12 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_LONG = 10  # in L
-_LATEST = 0.05  # in L: a link with longer delays is not good
+_LIMIT_TIMEOUTS = 10  # in L
+_MAX_DELAY = 0.05  # in L: a link with longer delays is not good
 NEVER = float("-inf")
 
 
-class Health:
+class LivenessChecker:
     """Checks L1, L2 and R1, polling four times in each L.
 
     Hosts and disks record the exact time of their faults. A storm reports its link faults, which may end before the
@@ -48,24 +48,26 @@ class Health:
     def __init__(self, world: "World") -> None:
         self.world = world
         timeout_s = world.cluster.timing.timeout_s
-        self.long_s = _LONG * timeout_s
+        self.long_s = _LIMIT_TIMEOUTS * timeout_s
         self._every_s = timeout_s / 4
-        self._latest_s = _LATEST * timeout_s
-        self._apart: dict[frozenset[str], float] = {}  # two hosts -> when a frame between them was last lost or late
+        self._max_delay_s = _MAX_DELAY * timeout_s
+        self._disconnected_at: dict[
+            frozenset[str], float
+        ] = {}  # two hosts -> when a frame between them was last lost or late
         self._no_path: dict[tuple[str, str], float] = {}  # disk, host -> when the host last failed to reach the disk
         self._outsider_at = NEVER  # when a host outside the stable partition last led
         self._elected: dict[str, float] = {}  # node -> when a voter last accepted its ballot
         self._lagged: dict[str, float] = {}  # host -> when it last lacked the active configuration
         self._labels: dict[str, int] = {}  # disk -> its label count at the last poll
-        self._well: dict[str, float] = {}  # group -> when it was last online or excused
-        self._served: dict[str, float] = {}  # the same, but the only failures that excuse are failed starts
-        world.health = self
-        world.timeline.at(world.now, self._look)
+        self._online_at: dict[str, float] = {}  # group -> when it was last online or excused
+        self._served_at: dict[str, float] = {}  # the same, but the only failures that excuse are failed starts
+        world.liveness = self
+        world.timeline.at(world.now, self._poll)
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         world = self.world
-        self.look_at_links()
-        self._disks()
+        self.record_link_faults()
+        self._record_disk_faults()
         self._lagged.update(
             {
                 key: world.now
@@ -73,20 +75,25 @@ class Health:
                 if world.known_cluster(machine) is not world.cluster
             }
         )
-        stable = self.sound()
+        stable = self.stable_hosts()
         # A group that is removed and added again gets a new time limit.
-        for well in (self._well, self._served):
+        for well in (self._online_at, self._served_at):
             for group in well.keys() - world.cluster.groups.keys():
                 del well[group]
         for group in world.cluster.groups:
-            if not stable or world.online(group) or self._excused(group, stable) or world.strays.excuses(group, stable):
-                self._well[group] = self._served[group] = world.now
+            if (
+                not stable
+                or world.online(group)
+                or self._is_excused(group, stable)
+                or world.strays.may_block(group, stable)
+            ):
+                self._online_at[group] = self._served_at[group] = world.now
                 continue
-            if not self._able(group, stable):
-                self._well[group] = world.now
-            if not self._startable(group, stable):
-                self._served[group] = world.now
-            for rule, well in (("L1", self._well), ("R1", self._served)):
+            if not self._eligible_hosts(group, stable):
+                self._online_at[group] = world.now
+            if not self._startable_hosts(group, stable):
+                self._served_at[group] = world.now
+            for rule, well in (("L1", self._online_at), ("R1", self._served_at)):
                 if world.now > well.setdefault(group, world.now) + self.long_s:
                     entry = world.entry(group)
                     world.invariants.fail(
@@ -94,19 +101,21 @@ class Health:
                         f"{group} is {entry.state} at {entry.owner} ({entry.reason}), though "
                         f"{', '.join(sorted(stable))} are stable",
                     )
-        world.cures.look(stable)
-        world.repairs.look(stable)
-        world.timeline.at(world.now + self._every_s, self._look)
+        world.recovery_checker.check_aborted_stops(stable)
+        world.repair_checker.check_stranded_groups(stable)
+        world.timeline.at(world.now + self._every_s, self._poll)
 
     # ---- the stable partition
 
-    def look_at_links(self) -> None:
+    def record_link_faults(self) -> None:
         """Record the pairs of hosts without a good link.
 
         The fault lasts until delayed frames have arrived, because a leader's old frame still counts.
         """
         wire = self.world.wire
-        bad = {link for link, quality in wire.qualities.items() if quality.loss or quality.longest_s > self._latest_s}
+        bad = {
+            link for link, quality in wire.qualities.items() if quality.loss or quality.longest_s > self._max_delay_s
+        }
         machines = self.world.machines
         mistimed = {key for key, machine in machines.items() if machine.timing != self.world.cluster.timing}
         if not (wire.cuts or wire.ways or bad or mistimed):
@@ -114,26 +123,26 @@ class Health:
         good = [link for link in wire.qualities if link not in bad]
         last_s = max(quality.longest_s for quality in (*wire.qualities.values(), *wire.ways.values()))
         for one, other in combinations(machines, 2):
-            if one in mistimed or other in mistimed or not any(self._carries(link, one, other) for link in good):
+            if one in mistimed or other in mistimed or not any(self._is_link_good(link, one, other) for link in good):
                 pair = frozenset((one, other))
-                self._apart[pair] = max(self.world.now + last_s, self._apart.get(pair, NEVER))
+                self._disconnected_at[pair] = max(self.world.now + last_s, self._disconnected_at.get(pair, NEVER))
 
-    def _carries(self, link: str, one: str, other: str) -> bool:
+    def _is_link_good(self, link: str, one: str, other: str) -> bool:
         wire = self.world.wire
         return all(way not in wire.cuts and way not in wire.ways for way in ((link, one, other), (link, other, one)))
 
-    def _disks(self) -> None:
+    def _record_disk_faults(self) -> None:
         for name, disk in self.world.partitions.items():
             relabelled = self._labels.setdefault(name, disk.labels) != disk.labels
             self._labels[name] = disk.labels
-            disk.late_s = 2 * self._latest_s  # a write and a read
-            bad = relabelled or disk.hung or disk.failing or disk.slowest_s > self._latest_s
+            disk.late_s = 2 * self._max_delay_s  # a write and a read
+            bad = relabelled or disk.hung or disk.failing or disk.slowest_s > self._max_delay_s
             for key in self.world.machines if bad else disk.unreachable:
                 self._no_path[name, key] = self.world.now
-            for key, until in disk.troubled.items():
+            for key, until in disk.delayed_until.items():
                 self._no_path[name, key] = max(until, self._no_path.get((name, key), NEVER))
 
-    def sound(self, elected: str = "") -> set[str]:
+    def stable_hosts(self, elected: str = "") -> set[str]:
         """Return the hosts of the stable partition, if there is one.
 
         `elected` is a node whose ballot a voter has just accepted.
@@ -146,12 +155,12 @@ class Health:
             key
             for key, machine in world.machines.items()
             if world.is_up(key)
-            and machine.troubled_at < since
+            and machine.disturbed_at < since
             and machine.timing == world.cluster.timing
             and machine.name in world.cluster.nodes
             and not world.invariants.generations.is_stale(machine)
         }
-        apart = [pair for pair, at in self._apart.items() if at >= since and pair <= hosts]
+        apart = [pair for pair, at in self._disconnected_at.items() if at >= since and pair <= hosts]
         while apart:
             # Remove all the hosts with the most broken connections. Of two hosts that cannot reach each other, neither
             # is stable.
@@ -164,14 +173,16 @@ class Health:
             if not world.machines[key].distrusted
         }
         disks = {
-            name: disk.life
+            name: disk.store_id
             for name, disk in world.partitions.items()
             if all(self._no_path.get((name, key), NEVER) < since for key in hosts)
         }
         # A voter change that can no longer be undone needs both sets, whether it has been chosen or not.
         before = voters.configured_set(world.first)
         sets = [
-            voter_set for ledger in world.invariants.ballots.open() for voter_set in voters.active_sets(ledger, before)
+            voter_set
+            for ledger in world.invariants.ballots.possible_ledgers()
+            for voter_set in voters.active_sets(ledger, before)
         ]
         # Disks alone may be a majority, but a host has to lead.
         able = nodes and since >= 0 and voters.has_quorum(sets, {**nodes, **disks})
@@ -180,12 +191,12 @@ class Health:
             for key, one in world.machines.items()
             if (not able or key not in hosts) and not world.invariants.generations.is_stale(one)
         ]
-        if any(leads(host) or host.name == elected for host in outside):
+        if any(is_leading(host) or host.name == elected for host in outside):
             self._outsider_at = world.now
         ruled = world.now < self._outsider_at + world.cluster.timing.timeout_s
-        return hosts if able and not ruled and not self._rivalled(hosts, sets) else set()
+        return hosts if able and not ruled and not self._has_rival_partition(hosts, sets) else set()
 
-    def _rivalled(self, hosts: set[str], sets: Sequence[voters.VoterSet]) -> bool:
+    def _has_rival_partition(self, hosts: set[str], sets: Sequence[voters.VoterSet]) -> bool:
         """Return whether recently disturbed hosts that are cut off from `hosts` could elect a leader with the same
         disks.
         """
@@ -196,16 +207,16 @@ class Health:
             for key, machine in world.machines.items()
             if key not in hosts
             and world.is_up(key)
-            and all(self._apart.get(frozenset((key, host)), NEVER) > lately for host in hosts)
+            and all(self._disconnected_at.get(frozenset((key, host)), NEVER) > lately for host in hosts)
         ]
         store_ids = {host.name: host.stored.store_id for host in others if not host.distrusted}
         return bool(store_ids) and voters.has_quorum(
-            sets, {**store_ids, **{name: disk.life for name, disk in world.partitions.items()}}
+            sets, {**store_ids, **{name: disk.store_id for name, disk in world.partitions.items()}}
         )
 
     # ---- requirements on the stable partition
 
-    def _excused(self, group: str, stable: set[str]) -> bool:
+    def _is_excused(self, group: str, stable: set[str]) -> bool:
         world = self.world
         entry = self.world.entry(group)
         if find_failover_block(world.invariants.latest.maintenance, group) is not None:
@@ -219,21 +230,21 @@ class Health:
             return True
         if entry.cause.code == codes.WAITS_FOR_FENCE or world.mirrors.is_degraded(group):
             return True
-        return self._lags(stable)
+        return self._is_any_lagging(stable)
 
-    def _lags(self, stable: set[str]) -> bool:
+    def _is_any_lagging(self, stable: set[str]) -> bool:
         """Return whether a stable host lacked the active configuration within the last L."""
         return any(
             self._lagged.get(key, NEVER) > self.world.now - self.world.cluster.timing.timeout_s for key in stable
         )
 
-    def _able(self, group: str, stable: set[str]) -> list[str]:
+    def _eligible_hosts(self, group: str, stable: set[str]) -> list[str]:
         """Return the stable hosts that could run the group.
 
         A host that is fenced from its disks cannot until it reboots.
         """
         failed = {failure.node for failure in self.world.entry(group).failures}
-        nodes = open_nodes(self.world.cluster, self.world.invariants.latest, group)
+        nodes = allowed_nodes(self.world.cluster, self.world.invariants.latest, group)
         machines = [self.world.machines[key] for key in stable]
         return [
             machine.key
@@ -241,23 +252,23 @@ class Health:
             if machine.name in nodes
             and machine.name not in failed
             and group not in machine.unfit
-            and not machine.barred
+            and not machine.is_disk_fenced
             and find_drain(self.world.invariants.latest.maintenance, machine.name) is None
         ]
 
-    def _startable(self, group: str, stable: set[str]) -> list[str]:
+    def _startable_hosts(self, group: str, stable: set[str]) -> list[str]:
         """Return the stable hosts without a failed start of the group on record.
 
         Being unhealthy there is no obstacle.
         """
         world = self.world
-        nodes = open_nodes(self.world.cluster, self.world.invariants.latest, group)
+        nodes = allowed_nodes(self.world.cluster, self.world.invariants.latest, group)
         failed = {failure.node for failure in world.entry(group).failures}
         return [
             machine.key
             for machine in map(world.machines.__getitem__, stable)
             if machine.name in nodes
-            and not machine.barred
+            and not machine.is_disk_fenced
             and group not in machine.unfit
             and find_drain(world.invariants.latest.maintenance, machine.name) is None
             and not (
@@ -265,7 +276,7 @@ class Health:
             )
         ]
 
-    def resets(self, machine: "Machine", reason: str) -> None:
+    def check_reset(self, machine: "Machine", reason: str) -> None:
         """Check L2 for a host that is about to be reset."""
         world = self.world
         stuck = any(
@@ -275,12 +286,12 @@ class Health:
         # If an ensemble is the only voter, its polling delay, the authority period A and two exchanges leave an owner
         # no time for a rival candidate.
         slow = world.invariants.latest.voters.keys() == {ENSEMBLE}
-        stable = self.sound()
+        stable = self.stable_hosts()
         if (
             machine.key in stable
             and not stuck
             and not slow
-            and not self._lags(stable)
+            and not self._is_any_lagging(stable)
             and not self._had_to_wait(machine.key)
         ):
             world.invariants.fail("L2", f"{machine.key} is reset ({reason}), though it is stable")
@@ -295,9 +306,9 @@ class Health:
         since = self.world.now - self.world.cluster.timing.timeout_s
         in_force = self.world.invariants.latest.voters
         return any(
-            other.troubled_at > since
+            other.disturbed_at > since
             and (
-                self._apart.get(frozenset((key, other.key)), NEVER) > since
+                self._disconnected_at.get(frozenset((key, other.key)), NEVER) > since
                 or other.stored.ledger.voters != in_force
                 or self._elected.get(other.name, NEVER) > since
                 or other.booted_at > since
@@ -306,5 +317,5 @@ class Health:
         )
 
 
-def leads(machine: "Machine") -> bool:
+def is_leading(machine: "Machine") -> bool:
     return machine.node is not None and machine.clock.read() < machine.node.leads_until

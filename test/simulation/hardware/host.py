@@ -2,8 +2,8 @@
 
 from typing import TYPE_CHECKING, Any, Callable, Optional
 
-from simulation.hardware.ills import Monitor
-from simulation.hardware.smf import Smf
+from simulation.hardware.ills import SimulatedMonitord
+from simulation.hardware.smf import SimulatedSmf
 from simulation.timeline import Clock
 from sundog.config.model import Cluster, DiskHolder
 from sundog.core.ledger.effects import VoteState
@@ -18,7 +18,7 @@ _DRIFT = 0.05
 _AFTER_S = 0.001  # delay after which the consequences of an instant are visible
 
 
-class Host:
+class SimulatedHost:
     """One host. `key` identifies it in the world, and `name` is its node name, which two hosts may share."""
 
     node: Optional[Node]  # the core, while the coordinator runs
@@ -30,7 +30,7 @@ class Host:
         self.hostid = hostid
         self.clock = clock
         self.power = self.frozen = False
-        self.barred = False  # its disks refuse its writes, but its addresses stay up
+        self.is_disk_fenced = False  # its disks refuse its writes, but its addresses stay up
         self.boot = 0  # grows at every power-on and power-off
         self.boot_id = f"{key}.0"
         self.booted_at = float("-inf")  # true time
@@ -44,27 +44,27 @@ class Host:
         self.timing = world.cluster.timing  # from its coordinator's configuration
         self.pace = self.timing  # the timing that its coordinator currently uses
         self.leased_by = self.timing  # the timing of its newest lease
-        self.shelf: set[str] = set()  # on disk: digests of the stored configurations
+        self.stored_configs: set[str] = set()  # on disk: digests of the stored configurations
         self.holders: dict[str, DiskHolder] = {}  # on disk: quorum devices of this and earlier configurations
         self.left = ""  # why the coordinator has exited permanently
         self.deadline: Optional[float] = None
         self.deadline_by = world.cluster.timing  # the timing of the lease behind the deadline
-        self.smf: Optional[Smf] = None
-        self.monitor: Monitor  # set at the first power-on
+        self.smf: Optional[SimulatedSmf] = None
+        self.monitor: SimulatedMonitord  # set at the first power-on
         self._unfit: dict[str, str] = {}
         self.bad_monitors: tuple[str, ...] = ()  # failed host monitors
-        self.unfit_at = float("-inf")  # when the preflight result last changed
+        self.preflight_changed_at = float("-inf")  # when the preflight result last changed
         self.start_failed_at: dict[str, float] = {}  # group -> when its start last failed here
-        self.troubled_at = float("-inf")  # time of the last power loss, freeze, stall or coordinator restart
+        self.disturbed_at = float("-inf")  # time of the last power loss, freeze, stall or coordinator restart
         self.wall_s = 0.0  # error of the wall clock
         self.lease_gone_at = float("inf")  # true time at which a pause outlasts the lease that it began under
         self.woke_at = float("-inf")  # by its own clock: grants for older heartbeats no longer count
-        self.unaware_until = float("-inf")  # true time until which the host cannot detect a pause
+        self.undetected_until = float("-inf")  # true time until which the host cannot detect a pause
         self._suspended = 0  # number of pauses
-        self._slept_s = 0.0  # length of the last pause
-        self._dozed_s = 0.0  # total length of the pauses since its last new lease
+        self._last_pause_s = 0.0  # length of the last pause
+        self._total_pause_s = 0.0  # total length of the pauses since its last new lease
         self._failfast_due = float("inf")
-        self._held: list[Call] = []
+        self._deferred: list[Call] = []
 
     def start_daemon(self) -> None:
         raise NotImplementedError
@@ -89,7 +89,7 @@ class Host:
 
     @unfit.setter
     def unfit(self, unfit: dict[str, str]) -> None:
-        self._unfit, self.unfit_at = unfit, self.world.now
+        self._unfit, self.preflight_changed_at = unfit, self.world.now
 
     @property
     def can_write(self) -> bool:
@@ -98,27 +98,31 @@ class Host:
         A host that was paused with its clock past its lease does write when it resumes, and no lease can prevent that.
         I9 limits what it starts afterwards, and how long it survives.
         """
-        return self.power and not self.estranged and (self.deadline is None or self.clock.read() < self.deadline)
+        return (
+            self.power
+            and not self.is_paused_past_lease
+            and (self.deadline is None or self.clock.read() < self.deadline)
+        )
 
     @property
-    def estranged(self) -> bool:
+    def is_paused_past_lease(self) -> bool:
         """Whether the lease has expired in true time during a pause of the host's clock."""
         return self.power and self.world.now >= self.lease_gone_at
 
     @property
-    def covered(self) -> bool:
+    def is_pause_within_guard(self) -> bool:
         """Whether the guard covers all pauses under the current lease, which is then valid by the host's clock."""
-        return self._dozed_s <= self._shortest_seen_s
+        return self._total_pause_s <= self._shortest_detected_pause_s
 
     @property
-    def unaware(self) -> bool:
+    def is_pause_undetected(self) -> bool:
         """Whether the host acts on state from before a pause that it cannot detect yet. That state expires after L."""
-        return self.world.now < self.unaware_until and self.clock.read() < self.woke_at + self.leased_by.timeout_s
+        return self.world.now < self.undetected_until and self.clock.read() < self.woke_at + self.leased_by.timeout_s
 
     @property
-    def misled(self) -> bool:
+    def is_expiry_undetected(self) -> bool:
         """Whether the host was paused past its lease, and cannot detect that yet."""
-        return self.estranged and self.unaware
+        return self.is_paused_past_lease and self.is_pause_undetected
 
     def power_on(self, active: tuple[str, ...] = ()) -> None:
         """Boot. The groups in `active` come up without a permit, before the coordinator starts."""
@@ -128,10 +132,10 @@ class Host:
         self.left = ""
         self._next_boot()
         self.clock.offset = self.world.random.uniform(0, 1e5)
-        self.smf, self.monitor = Smf(self), Monitor(self)
+        self.smf, self.monitor = SimulatedSmf(self), SimulatedMonitord(self)
         for group in active:
-            self.smf.start_outside(group)
-        self.troubled_at = self.booted_at = self.world.now
+            self.smf.start_without_permit(group)
+        self.disturbed_at = self.booted_at = self.world.now
         self.world.note(self.key, "power on")
         self.start_daemon()
 
@@ -141,27 +145,27 @@ class Host:
         self.world.note(self.key, why)
         self.kill_daemon()
         groups = self.smf.active if self.smf else []
-        self.power = self.frozen = self.barred = False
-        self.clock.go_on()
+        self.power = self.frozen = self.is_disk_fenced = False
+        self.clock.restart()
         self.lease_gone_at = float("inf")
         self.woke_at = float("-inf")
-        self._dozed_s = 0.0
+        self._total_pause_s = 0.0
         self._next_boot()
         self.deadline = None
         self.smf = None
-        self._held.clear()
-        self.world.down(self, groups)
+        self._deferred.clear()
+        self.world.record_power_loss(self, groups)
 
-    def bar(self) -> None:
+    def fence_from_disks(self) -> None:
         """Remove the host's keys from the shared disks."""
-        self.barred, self.troubled_at = True, self.world.now
+        self.is_disk_fenced, self.disturbed_at = True, self.world.now
         self.world.note(self.key, "its disks refuse what it writes")
 
     def reset(self, why: str) -> None:
         """Reset the host, which ends all its resources at once, and boot it again later."""
-        self.world.cures.resets(self)
-        if self.world.health is not None:
-            self.world.health.resets(self, why)
+        self.world.recovery_checker.check_reset(self)
+        if self.world.liveness is not None:
+            self.world.liveness.check_reset(self, why)
         self.power_off(why)
         self.world.resets += 1
         self.world.timeline.at(self.world.timeline.now + self.world.boot_s(), self._boots, self.boot)
@@ -179,14 +183,14 @@ class Host:
     def _due(self, boot: int, call: Callable[..., None], args: tuple[Any, ...]) -> None:
         if boot == self.boot and self.power:
             if self.frozen:
-                self._held.append((call, args))
+                self._deferred.append((call, args))
             else:
                 call(*args)
 
     def freeze(self) -> None:
         """Stop everything on this host except its clock (rule 12)."""
         if self.power and not self.frozen:
-            self.frozen, self.troubled_at = True, self.world.now
+            self.frozen, self.disturbed_at = True, self.world.now
             self.world.note(self.key, "frozen")
 
     def suspend(self) -> None:
@@ -197,25 +201,29 @@ class Host:
         self.clock.stop()
         lease_until = self.deadline or (self.node.lease_until if self.node is not None else None)
         if lease_until is not None:
-            if self.is_of_now(lease_until):  # failfast does not learn of a new lease while no group runs here
+            if self.is_lease_after_pause(
+                lease_until
+            ):  # failfast does not learn of a new lease while no group runs here
                 self.lease_gone_at = float("inf")
-                self._dozed_s = 0.0
-            self.lease_gone_at = min(self.lease_gone_at, self.clock.true(lease_until))
+                self._total_pause_s = 0.0
+            self.lease_gone_at = min(self.lease_gone_at, self.clock.true_time(lease_until))
         self.woke_at = self.clock.read()
         self._suspended += 1
         self.world.note(self.key, "its clock stands still")
 
-    def is_of_now(self, lease_until: float) -> bool:
+    def is_lease_after_pause(self, lease_until: float) -> bool:
         """Return whether a lease with this end was granted for a heartbeat sent after the last pause."""
         timing = self.leased_by if self.deadline is None else self.deadline_by
         return lease_until > self.woke_at + timing.timeout_s - timing.guard_s
 
-    def counts(self, sent_at: float) -> bool:
+    def is_grant_valid(self, sent_at: float) -> bool:
         """Return whether a grant for a heartbeat sent at `sent_at` is a lease. An undetected pause does not void it."""
-        return sent_at >= self.woke_at or self._slept_s <= self._shortest_seen_s or self.unaware
+        return (
+            sent_at >= self.woke_at or self._last_pause_s <= self._shortest_detected_pause_s or self.is_pause_undetected
+        )
 
     @property
-    def _shortest_seen_s(self) -> float:
+    def _shortest_detected_pause_s(self) -> float:
         """The shortest pause that is always detected.
 
         For one just above the guard, that depends on clock drift within L.
@@ -224,7 +232,7 @@ class Host:
 
     def set_wall_clock(self, by_s: float) -> None:
         self.wall_s += by_s
-        self.troubled_at = self.world.now
+        self.disturbed_at = self.world.now
         self.world.note(self.key, f"the wall clock is set {by_s:+.3f} s")
 
     def thaw(self, unseen_s: float = 0.0) -> None:
@@ -233,53 +241,53 @@ class Host:
         """
         if not self.frozen:
             return
-        self.frozen, self.troubled_at = False, self.world.now
-        self._slept_s = self.clock.go_on()
-        self._dozed_s += self._slept_s
+        self.frozen, self.disturbed_at = False, self.world.now
+        self._last_pause_s = self.clock.restart()
+        self._total_pause_s += self._last_pause_s
         self.world.note(self.key, "thawed")
-        if unseen_s and self._slept_s:
-            self.unaware_until = self.world.now + unseen_s
-            self.wall_s -= self._slept_s
+        if unseen_s and self._last_pause_s:
+            self.undetected_until = self.world.now + unseen_s
+            self.wall_s -= self._last_pause_s
             if unseen_s < float("inf"):
-                self.later(unseen_s, self.set_wall_clock, self._slept_s)
-        self._judge_later()
+                self.later(unseen_s, self.set_wall_clock, self._last_pause_s)
+        self._schedule_pause_check()
         if self.deadline is not None and self.clock.read() >= self.deadline:
             self.reset("failfast: the deadline passed while the host was frozen")
             return
         self._arm_failfast()
-        held = self._held
-        self._held = []
+        held = self._deferred
+        self._deferred = []
         for call, args in held:
             if self.power:
                 self._due(self.boot, call, args)
         self._resume()
 
-    def _judge_later(self) -> None:
+    def _schedule_pause_check(self) -> None:
         """Schedule the check of I9, if the host is running past its lease."""
-        if self.estranged:
+        if self.is_paused_past_lease:
             # The deadline may stem from a longer timeout, before the coordinator's last start, and the clock may be
             # slow.
-            left_s = 0.0 if self.deadline is None else self.clock.true(self.deadline) - self.world.now + _AFTER_S
-            self.later(max(self.timing.timeout_s, left_s), self.world.invariants.went_on, self, self.woke_at)
+            left_s = 0.0 if self.deadline is None else self.clock.true_time(self.deadline) - self.world.now + _AFTER_S
+            self.later(max(self.timing.timeout_s, left_s), self.world.invariants.check_after_pause, self, self.woke_at)
 
-    def leased(self, until: float) -> None:
+    def record_lease(self, until: float) -> None:
         """Record a lease until `until` by the host's clock.
 
         A lease from before a pause ends earlier by the pause's length.
         """
-        if self.is_of_now(until):
+        if self.is_lease_after_pause(until):
             self.lease_gone_at = float("inf")
-            self._dozed_s = 0.0
-        elif self.unaware and self.lease_gone_at == float("inf"):
-            self.lease_gone_at = self.clock.true(until) - self._slept_s
-            self._judge_later()
+            self._total_pause_s = 0.0
+        elif self.is_pause_undetected and self.lease_gone_at == float("inf"):
+            self.lease_gone_at = self.clock.true_time(until) - self._last_pause_s
+            self._schedule_pause_check()
 
     # ---- failfast
 
     def _arm_failfast(self) -> None:
         if self.deadline is None:
             return
-        due = max(self.clock.true(self.deadline), self.world.timeline.now)
+        due = max(self.clock.true_time(self.deadline), self.world.timeline.now)
         if due < self._failfast_due:
             self._failfast_due = due
             self.world.timeline.at(due, self._failfast, due)
@@ -290,7 +298,7 @@ class Host:
         self._failfast_due = float("inf")
         if self.deadline is None or self.frozen or not self.power:
             return
-        if self.clock.true(self.deadline) <= self.world.timeline.now + 1e-7:
+        if self.clock.true_time(self.deadline) <= self.world.timeline.now + 1e-7:
             self.reset("failfast: the deadline passed")
         else:
             self._arm_failfast()
@@ -304,12 +312,12 @@ class Host:
         self.stored = VoteState(store_id=f"{self.key}.{self.files}{AFTER_LOSS_SUFFIX}")
         self.distrusted = ""
         self.world.note(self.key, "the vote file is lost")
-        self.world.invariants.forgot(self)
+        self.world.invariants.forget_machine(self)
 
-    def put_back(self, older: VoteState) -> None:
+    def restore_vote_file(self, older: VoteState) -> None:
         """Restore an older copy of the vote file. The incarnation shows that it is outdated."""
         assert self.node is None
         self.stored = older
         self.distrusted = "it is older than the last run of the daemon"
         self.world.note(self.key, "an older vote file is put back")
-        self.world.invariants.forgot(self)
+        self.world.invariants.forget_machine(self)

@@ -72,7 +72,7 @@ class HostMonitors:
             self._carry_out(effect)
         wake_at = self.recovery.wake_at
         if wake_at is not None and wake_at != before:
-            machine.daemon_later(machine.clock.true(wake_at) - self._world.now + 0.001, self._submit, Tick())
+            machine.daemon_later(machine.clock.true_time(wake_at) - self._world.now + 0.001, self._submit, Tick())
 
     def _carry_out(self, effect: HostEffect) -> None:
         if isinstance(effect, JournalMessage):

@@ -1,7 +1,7 @@
 """Faults of running resources, and each host's health checks, which may be wrong, late or hung.
 
-To save time, checks run only after something may have changed, within `LOOK_S`. The checks in between would give the
-same result.
+To save time, checks run only after something may have changed, within `CHECK_INTERVAL_S`. The checks in between would
+give the same result.
 """
 
 from dataclasses import dataclass
@@ -15,13 +15,13 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-LOOK_S = 2.0
-_TAKES_S = 0.1  # including the second check that confirms a failure
-_NOT_SAID = "?"
+CHECK_INTERVAL_S = 2.0
+_CHECK_DURATION_S = 0.1  # including the second check that confirms a failure
+_NOT_REPORTED = "?"
 
 
 @dataclass(eq=False)
-class Illness:
+class ResourceFault:
     """A fault that makes resources unhealthy. An empty `group`, `resource` or `host` matches all."""
 
     cure: str = RESTART  # the recovery action that the health check asks for
@@ -29,66 +29,73 @@ class Illness:
     resource: str = ""
     host: str = ""  # the key of a machine
     until_restart: bool = False  # the next start of an affected resource ends the fault
-    lies: bool = False  # the resource is healthy, and only its check fails
+    is_false_alarm: bool = False  # the resource is healthy, and only its check fails
 
-    def strikes(self, host: str, group: str, resource: str) -> bool:
+    def affects(self, host: str, group: str, resource: str) -> bool:
         return self.host in ("", host) and self.group in ("", group) and self.resource in ("", resource)
 
     def __str__(self) -> str:
         what = ".".join(part for part in (self.group, self.resource) if part) or "everything"
-        return f"{what} {'is called ill' if self.lies else 'is ill'} on {self.host or 'all hosts'}; cure {self.cure}"
+        return (
+            f"{what} {'is called ill' if self.is_false_alarm else 'is ill'} on {self.host or 'all hosts'}; cure "
+            f"{self.cure}"
+        )
 
 
-class Ills:
+class ActiveFaults:
     """All resource faults that are active in a world."""
 
     def __init__(self, world: "World") -> None:
         self.world = world
-        self.now: list[Illness] = []
+        self.active: list[ResourceFault] = []
 
-    def of(self, host: str, group: str, resource: str) -> Optional[Illness]:
-        return next((fault for fault in self.now if fault.strikes(host, group, resource)), None)
+    def find(self, host: str, group: str, resource: str) -> Optional[ResourceFault]:
+        return next((fault for fault in self.active if fault.affects(host, group, resource)), None)
 
-    def begin(self, fault: Illness) -> None:
-        self.now.append(fault)
+    def begin(self, fault: ResourceFault) -> None:
+        self.active.append(fault)
         self.world.note(fault.host or "world", str(fault))
-        self._look()
+        self._check_all_hosts()
 
-    def end(self, *ills: Illness) -> None:
+    def end(self, *ills: ResourceFault) -> None:
         """End these faults, unless they have ended already."""
-        for fault in [active for active in self.now if active in ills]:
-            self.now.remove(fault)
+        for fault in [active for active in self.active if active in ills]:
+            self.active.remove(fault)
             self.world.note(fault.host or "world", f"no more: {fault}")
-            self._look()
+            self._check_all_hosts()
 
     def started(self, host: str, group: str, resource: str) -> None:
-        self.end(*(fault for fault in self.now if fault.until_restart and fault.strikes(host, group, resource)))
+        self.end(*(fault for fault in self.active if fault.until_restart and fault.affects(host, group, resource)))
 
-    def _look(self) -> None:
+    def _check_all_hosts(self) -> None:
         for machine in self.world.machines.values():
             if machine.power:
-                machine.monitor.look_at_all()
+                machine.monitor.schedule_all_checks()
 
 
-class Monitor:
+class SimulatedMonitord:
     """sundog-monitord of one boot of a host."""
 
     def __init__(self, machine: "Machine") -> None:
         self.machine = machine
         self.slow_s = 0.0  # delay before a check result is reported
-        self._said: dict[tuple[str, str], str] = {}  # group, resource -> the recovery action that it needs, or ""
+        self._reported: dict[tuple[str, str], str] = {}  # group, resource -> the recovery action that it needs, or ""
         self._free_at = 0.0  # keeps the results in order
         self._run = 0  # results of an earlier run are dropped
 
     def came_online(self, group: str) -> None:
         """Discard the group's earlier results, and check it again."""
-        known = [key for key in self._said if key[0] == group]
-        self._said.update(dict.fromkeys(known, _NOT_SAID))
-        if known or self.machine.world.ills.now or (self.machine.smf and not self.machine.smf.groups[group].serves):
-            self.look_at(group)
+        known = [key for key in self._reported if key[0] == group]
+        self._reported.update(dict.fromkeys(known, _NOT_REPORTED))
+        if (
+            known
+            or self.machine.world.resource_faults.active
+            or (self.machine.smf and not self.machine.smf.groups[group].is_serving)
+        ):
+            self.schedule_check(group)
 
-    def has_found_ill(self, group: str, resource: str) -> bool:
-        return self._said.get((group, resource), "") not in ("", _NOT_SAID)
+    def is_unhealthy(self, group: str, resource: str) -> bool:
+        return self._reported.get((group, resource), "") not in ("", _NOT_REPORTED)
 
     def restart(self) -> None:
         """Restart the daemon, which ends any hang."""
@@ -98,53 +105,53 @@ class Monitor:
 
     def connected(self) -> None:
         """Report all results again, because this daemon or the coordinator has just started."""
-        self._said = dict.fromkeys(self._said, _NOT_SAID)
-        self.look_at_all()
+        self._reported = dict.fromkeys(self._reported, _NOT_REPORTED)
+        self.schedule_all_checks()
 
-    def look_at_all(self) -> None:
-        if self.machine.smf is not None and (self._said or self.machine.world.ills.now):
+    def schedule_all_checks(self) -> None:
+        if self.machine.smf is not None and (self._reported or self.machine.world.resource_faults.active):
             for group in self.machine.smf.active:
-                self.look_at(group)
+                self.schedule_check(group)
 
-    def look_at(self, group: str) -> None:
-        self.machine.later(LOOK_S * self.machine.world.random.random(), self._look, group)
+    def schedule_check(self, group: str) -> None:
+        self.machine.later(CHECK_INTERVAL_S * self.machine.world.random.random(), self._check, group)
 
-    def _look(self, group: str) -> None:
+    def _check(self, group: str) -> None:
         machine = self.machine
         smf = self.machine.smf
         instance = None if smf is None else smf.groups.get(group)
-        if instance is None or not instance.rests:
+        if instance is None or not instance.is_settled:
             return  # the group is checked when it is online again
         for resource in instance.resources:
-            fault = machine.world.ills.of(machine.key, group, resource.name)
+            fault = machine.world.resource_faults.find(machine.key, group, resource.name)
             cure = "" if fault is None else fault.cure
             if instance.states[resource.name] != "on":
                 cure = RESTART
-            if self._said.get((group, resource.name), "") != cure:
-                self._said[group, resource.name] = cure
-                self._tell(
+            if self._reported.get((group, resource.name), "") != cure:
+                self._reported[group, resource.name] = cure
+                self._send_result(
                     instance.epoch,
                     ResourceUnhealthy(group, resource.name, failed_check("it does not answer", cure))
                     if cure
                     else ResourceHealthy(group, resource.name),
                 )
 
-    def _tell(self, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
+    def _send_result(self, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
         now = self.machine.world.now
-        self._free_at = max(self._free_at, now + _TAKES_S + self.slow_s)
-        self.machine.later(self._free_at - now, self._told, self._run, epoch, event)
+        self._free_at = max(self._free_at, now + _CHECK_DURATION_S + self.slow_s)
+        self.machine.later(self._free_at - now, self._deliver, self._run, epoch, event)
 
-    def _told(self, run: int, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
+    def _deliver(self, run: int, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
         if run == self._run:
-            self.machine.daemon_later(0.001, self._taken, epoch, event)
+            self.machine.daemon_later(0.001, self._receive, epoch, event)
 
-    def _taken(self, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
+    def _receive(self, epoch: int, event: Union[ResourceUnhealthy, ResourceHealthy]) -> None:
         """Pass a result to the core.
 
         The coordinator knows its epoch, but not whether the resource has restarted since.
         """
         instance = None if self.machine.smf is None else self.machine.smf.groups.get(event.group)
-        if instance is not None and instance.epoch == epoch and instance.rests:
+        if instance is not None and instance.epoch == epoch and instance.is_settled:
             if isinstance(event, ResourceUnhealthy) and event.result.action != RESTART:
-                self.machine.world.cures.excuse(event.group)
-            self.machine.happen(event)
+                self.machine.world.recovery_checker.allow_new_budget(event.group)
+            self.machine.handle_event(event)

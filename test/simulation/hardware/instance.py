@@ -18,7 +18,7 @@ DOWN = "down"
 
 
 @dataclass
-class Instance:
+class SmfGroup:
     """One group on one host.
 
     `order` is the last order to svcadm, and `reporting` the coordinator run that awaits its result.
@@ -33,41 +33,41 @@ class Instance:
     busy: bool = False  # a method is running
     enabled: bool = False  # the group's own instance
     active: set[str] = field(default_factory=set)
-    left: set[str] = field(default_factory=set)  # resources that a failed start has left partly active
+    leftovers: set[str] = field(default_factory=set)  # resources that a failed start has left partly active
     sweeping: str = ""
-    again: set[str] = field(default_factory=set)  # resources that are stopped in order to start again
+    restarting: set[str] = field(default_factory=set)  # resources that are stopped in order to start again
     paused: set[str] = field(default_factory=set)  # resources that are stopped until the configuration changes
     restarts: str = ""  # the resource that is being restarted
     revives: bool = False  # SMF is restarting a crashed resource by itself
-    gentle: bool = False  # if the stop fails, the whole group is started again
-    given_up: str = ""  # why the stop before this start was aborted
+    is_graceful: bool = False  # if the stop fails, the whole group is started again
+    abort_reason: str = ""  # why the stop before this start was aborted
     orders: int = 0  # number of orders so far
 
     @property
-    def serves(self) -> bool:
+    def is_serving(self) -> bool:
         """Whether all resources are online and no stop has been ordered."""
         return (
             self.order == UP and self.enabled and not self.busy and all(state == ON for state in self.states.values())
         )
 
     @property
-    def rests(self) -> bool:
+    def is_settled(self) -> bool:
         """Whether the coordinator sees the group as online. Resources may be in SMF's maintenance state."""
         return self.order == UP and self.enabled and self.reporting is None
 
-    def ordered(self, order: str, epoch: int, run: int) -> None:
+    def begin_order(self, order: str, epoch: int, run: int) -> None:
         """Begin a new order of the coordinator, which replaces the previous one."""
         self.order = order
         self.epoch = epoch
         self.reporting = run
         self.orders += 1
-        self.again.clear()
+        self.restarting.clear()
         self.paused.clear()
         self.revives = False
-        self.restarts = self.given_up = ""
+        self.restarts = self.abort_reason = ""
 
 
-def needing(resources: Iterable[Resource], name: str) -> set[str]:
+def with_dependents(resources: Iterable[Resource], name: str) -> set[str]:
     """Return `name` and all resources that depend on it, directly or not. `resources` must be in dependency order."""
     names = {name}
     for resource in resources:

@@ -12,16 +12,16 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_SAME = 6  # a line that repeats one of this many previous lines is omitted
+_REPEAT_WINDOW = 6  # a line that repeats one of this many previous lines is omitted
 
-Line = tuple[float, dict[str, str], str, str]  # time, lanes, source, text
-
-
-def line_of(world: "World", key: str, text: str) -> Line:
-    return world.now, {name: lane(machine) for name, machine in world.machines.items()}, key, text
+TraceLine = tuple[float, dict[str, str], str, str]  # time, lanes, source, text
 
 
-def lane(machine: "Machine") -> str:
+def trace_line(world: "World", key: str, text: str) -> TraceLine:
+    return world.now, {name: format_lane(machine) for name, machine in world.machines.items()}, key, text
+
+
+def format_lane(machine: "Machine") -> str:
     groups = machine.smf.active if machine.smf is not None else []
     mark = "*" if machine.can_write else "!"
     return _state(machine) + "".join(f" {group}{mark}" for group in groups)
@@ -39,7 +39,7 @@ def _state(machine: "Machine") -> str:
     return "L" if machine.leads else "."
 
 
-def drawn(lines: list[Line], from_s: float = 0.0, widest: int = 5) -> Iterator[str]:
+def format_lanes(lines: list[TraceLine], from_s: float = 0.0, widest: int = 5) -> Iterator[str]:
     """Yield the lines to print from `from_s` on.
 
     In a large world, hosts that only run and are never mentioned get no lane.
@@ -54,7 +54,7 @@ def drawn(lines: list[Line], from_s: float = 0.0, widest: int = 5) -> Iterator[s
     ]
     width = {key: max(len(key), *(len(line[1].get(key, "")) for line in lines)) for key in shown}
     yield f"{'seconds':>9}  " + "  ".join(key.ljust(width[key]) for key in shown) + "  event"
-    last: deque[tuple[str, str, str]] = deque(maxlen=_SAME)
+    last: deque[tuple[str, str, str]] = deque(maxlen=_REPEAT_WINDOW)
     left_out = 0
     for at, lanes, source, text in lines:
         cells = "  ".join(lanes.get(key, "").ljust(width[key]) for key in shown)

@@ -3,8 +3,8 @@
 from typing import TYPE_CHECKING, Mapping, Optional
 
 from simulation.hardware.machine import Machine
-from simulation.hardware.smf import Smf
-from simulation.layout import Layout
+from simulation.hardware.smf import SimulatedSmf
+from simulation.layout import WorldBuilder
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry
 from sundog.core.vote import voters
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from simulation.invariants import Invariants
 
 
-class Looking(Layout):
+class WorldView(WorldBuilder):
     """The queries of `World`. `invariants`, which knows the chosen ledger, exists once the machines are built."""
 
     invariants: "Invariants"
@@ -30,7 +30,7 @@ class Looking(Layout):
         machine = self.machines[key]
         return machine.power and machine.node is not None and not machine.frozen and not machine.stalled
 
-    def smf(self, key: str) -> Smf:
+    def smf(self, key: str) -> SimulatedSmf:
         smf = self.machines[key].smf
         assert smf is not None, f"{key} has no power"
         return smf
@@ -68,7 +68,7 @@ class Looking(Layout):
         """Return the active voters with their store IDs."""
         return self.invariants.latest.voters
 
-    def voters_are_whole(self) -> bool:
+    def has_all_voters(self) -> bool:
         """Return whether the ledger names every configured voter with its current store ID."""
         latest = self.invariants.latest
         return not latest.next_voters and latest.voters == {
@@ -77,7 +77,7 @@ class Looking(Layout):
 
     def _store_id(self, voter: str) -> str:
         if voter in self.partitions:
-            return self.partitions[voter].life
+            return self.partitions[voter].store_id
         return voters.PING if voter == voters.ARBITER else self.machines[voter].stored.store_id
 
     def leader(self) -> Optional[str]:

@@ -8,7 +8,7 @@ from collections import deque
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Callable, Optional
 
-from simulation.hardware.host import Call, Host
+from simulation.hardware.host import Call, SimulatedHost
 from simulation.hardware.rechecks import Rechecker
 from simulation.hardware.wire import Frame
 from simulation.timeline import Clock
@@ -30,7 +30,7 @@ _SOCKET_BUFFER = 500
 PermitAnswer = Callable[[Optional[effects.AnswerPermit]], None]
 
 
-class Machine(Host):
+class Machine(SimulatedHost):
     """A host and its coordinator. Pending effects are lost when the coordinator dies."""
 
     def __init__(self, world: "World", key: str, name: str, hostid: str, clock: Clock) -> None:
@@ -45,7 +45,7 @@ class Machine(Host):
         self._effects: deque[Effect] = deque()
         self._stores = 0  # number of pending `Store` effects
         self._carrying = self._taking = False
-        self._held_daemon: deque[Call] = deque()
+        self._deferred_calls: deque[Call] = deque()
         self._permits: dict[int, tuple[str, str, PermitAnswer]] = {}
         self._asks = self._armed_in = 0
         self._tick_due = self._wake = float("inf")
@@ -65,7 +65,7 @@ class Machine(Host):
             effects.FetchConfig: self._fetch_config,
             effects.JournalMessage: self._journal,
             effects.ExitMisconfigured: self._leave,
-            effects.DiscardVoteFile: self._forget,
+            effects.DiscardVoteFile: self._discard_ledger,
         }
 
     @property
@@ -77,7 +77,7 @@ class Machine(Host):
         """Whether all effects of the last step have been carried out."""
         return not self._effects
 
-    def understands(self, other: "Machine") -> bool:
+    def is_compatible_with(self, other: "Machine") -> bool:
         """Return whether the two hosts accept each other's frames, as link/cluster_ids.py decides."""
         return self.timing.timeout_s == other.timing.timeout_s or any(
             machine.node is not None and machine.node.ledger.timeouts is not None for machine in (self, other)
@@ -117,17 +117,17 @@ class Machine(Host):
             self.stored,
         )
         self._tick_due = self._wake = float("inf")
-        self.troubled_at = self.world.now
+        self.disturbed_at = self.world.now
         self.timing = self.leased_by = cluster.timing
         self.pace = self.node.cluster.timing
         self._clocks = ClockJumpDetector(self.pace.guard_s, self.pace.timeout_s)
         self.world.invariants.daemon_started(self)
         self.rechecker = Rechecker(self)
-        self.happen(events.Adopted(self.smf.adopted()))
+        self.handle_event(events.Adopted(self.smf.adopted()))
         if self.world.pings is not None:
             self.world.pings.start(self)
         if self.unfit:
-            self.happen(events.PreflightChecked(dict(self.unfit)))
+            self.handle_event(events.PreflightChecked(dict(self.unfit)))
         self.world.strays.report(self)
         self.monitor.connected()
         self.rechecker.follow()
@@ -136,9 +136,9 @@ class Machine(Host):
         if self.node is None:
             return
         self.world.note(self.key, "daemon ends")
-        self.node, self.stalled, self.troubled_at = None, False, self.world.now
+        self.node, self.stalled, self.disturbed_at = None, False, self.world.now
         self._effects.clear()
-        self._held_daemon.clear()
+        self._deferred_calls.clear()
         waiting = self._permits
         self._permits = {}
         for _, _, answer in waiting.values():
@@ -147,31 +147,35 @@ class Machine(Host):
     def stall(self) -> None:
         """Stall only the coordinator. Failfast and SMF keep running."""
         if self.node is not None and not self.stalled:
-            self.stalled, self.troubled_at = True, self.world.now
+            self.stalled, self.disturbed_at = True, self.world.now
             self.world.note(self.key, "daemon stalled")
 
     def resume(self) -> None:
         if self.stalled:
-            self.stalled, self.troubled_at = False, self.world.now
+            self.stalled, self.disturbed_at = False, self.world.now
             self.world.note(self.key, "daemon goes on")
             self._resume()
 
     def _resume(self) -> None:
         """Resume the coordinator: first the rest of its step, then the deferred calls."""
         self._carry_out()
-        self._take_held()
+        self._run_deferred()
         if self.node is not None:
-            self.happen(_TICK)
+            self.handle_event(_TICK)
 
-    def _take_held(self) -> None:
+    def _run_deferred(self) -> None:
         """Run the deferred calls in order. Calls that result from them join the end of the queue."""
-        if self._taking or not self._held_daemon:
+        if self._taking or not self._deferred_calls:
             return
         self._taking = True
         while (
-            self._held_daemon and not self._effects and not self.frozen and not self.stalled and self.node is not None
+            self._deferred_calls
+            and not self._effects
+            and not self.frozen
+            and not self.stalled
+            and self.node is not None
         ):
-            call, args = self._held_daemon.popleft()
+            call, args = self._deferred_calls.popleft()
             call(*args)
         self._taking = False
 
@@ -184,16 +188,16 @@ class Machine(Host):
     def _due_daemon(self, run: int, call: Callable[..., None], args: tuple[Any, ...]) -> None:
         if run == self.run and self.node is not None:
             if self.frozen or self.stalled:
-                self._held_daemon.append((call, args))
+                self._deferred_calls.append((call, args))
             else:
                 call(*args)
 
-    def happen(self, event: Event) -> None:
+    def handle_event(self, event: Event) -> None:
         """Pass one event to the core, and carry out the effects."""
         if self.node is None:
             return
         if self.frozen or self.stalled or self._effects:
-            self._held_daemon.append((self.happen, (event,)))
+            self._deferred_calls.append((self.handle_event, (event,)))
             return
         now = self.clock.read()
         if self.deadline is not None and now >= self.deadline:
@@ -201,11 +205,11 @@ class Machine(Host):
             return
         by_s = self._clocks.check_for_jump(now, self.world.now + self.wall_s)
         if by_s:
-            self._held_daemon.appendleft((self.happen, (event,)))
+            self._deferred_calls.appendleft((self.handle_event, (event,)))
             event = events.ClockJumped(by_s)
         self.world.steps += 1
         self._stores = 0
-        for effect in self.world.guarded(self, self.node, now, event):
+        for effect in self.world.step_core(self, self.node, now, event):
             self._effects.append(effect)
             if type(effect) is effects.Store:
                 self._stores += 1
@@ -234,9 +238,9 @@ class Machine(Host):
     def _end_step(self, now: float) -> None:
         if self.node is None:
             return  # an effect of this step has ended the coordinator
-        self.world.invariants.stepped(self, now)
+        self.world.invariants.check_step(self, now)
         if not self._effects:
-            self._take_held()
+            self._run_deferred()
             self._arm_tick()
 
     def _carry_out(self) -> None:
@@ -248,11 +252,11 @@ class Machine(Host):
             effect = self._effects.popleft()
             self._carry[type(effect)](effect)
             if self.fuse is not None and self.run == run:
-                self._burn()
+                self._count_down_fuse()
         self._carrying = False
         self._stale_step = self._stale_step and bool(self._effects)
 
-    def _burn(self) -> None:
+    def _count_down_fuse(self) -> None:
         left, fault = self.fuse or (0, Machine.freeze)
         self.fuse = (left - 1, fault)
         if left <= 1:
@@ -266,7 +270,7 @@ class Machine(Host):
         now = self.clock.read()
         wake_at = self.node.wake_at(now)
         soonest = now + _SHORTEST_TICK_S
-        self._wake = self.clock.true(wake_at if wake_at > soonest else soonest)
+        self._wake = self.clock.true_time(wake_at if wake_at > soonest else soonest)
         if self._wake < self._tick_due:
             self._tick_due = self._wake
             self.world.timeline.at(self._wake, self._tick, self.run, self._wake)
@@ -281,7 +285,7 @@ class Machine(Host):
             self._tick_due = self._wake
             self.world.timeline.at(self._wake, self._tick, run, self._wake)
         else:
-            self.happen(_TICK)
+            self.handle_event(_TICK)
             if self.node is not None:
                 self._attach(self.node)
 
@@ -290,15 +294,15 @@ class Machine(Host):
         if self.node is None or run != self.run:
             return
         if self.frozen or self.stalled:
-            if len(self._held_daemon) < _SOCKET_BUFFER:
-                self._held_daemon.append((self.receive, (run, link, frame)))
+            if len(self._deferred_calls) < _SOCKET_BUFFER:
+                self._deferred_calls.append((self.receive, (run, link, frame)))
             return
         over = frame.came_over.setdefault(run, [])
-        if link in over or self.world.replaced(self, frame):
+        if link in over or self.world.is_from_replaced_run(self, frame):
             return
         over.append(link)
         body = frame.body if len(over) == 1 else None
-        self.happen(events.FrameReceived(link, frame.sender, frame.boot_id, frame.incarnation, body))
+        self.handle_event(events.FrameReceived(link, frame.sender, frame.boot_id, frame.incarnation, body))
 
     # ---- requests to the coordinator
 
@@ -307,14 +311,14 @@ class Machine(Host):
             return False
         self._asks += 1
         self._permits[self._asks] = (group, resource, answer)
-        self.happen(events.PermitRequested(self._asks, group, resource))
+        self.handle_event(events.PermitRequested(self._asks, group, resource))
         return True
 
     def request(self, request: LeaderRequest) -> str:
         """Submit an operator's request on this host. Return the key under which `world.answers` will have the reply."""
         self._asks += 1
         ask = f"{self.name}:{self.incarnation}.{self.boot_id}.{self._asks}"
-        self.happen(events.Requested(ask, request))
+        self.handle_event(events.Requested(ask, request))
         return ask
 
     # ---- effects
@@ -323,8 +327,8 @@ class Machine(Host):
         self.deadline, self.deadline_by = effect.at, self.leased_by
         self._armed_in = 0 if effect.at is None else self.run
         if not self._stale_step and effect.at is not None:
-            self.leased(effect.at)
-        self.world.invariants.deadline_set(self)
+            self.record_lease(effect.at)
+        self.world.invariants.check_deadline(self)
         self._arm_failfast()
 
     def _send(self, effect: effects.Send) -> None:
@@ -339,7 +343,7 @@ class Machine(Host):
         before = self.stored
         self.stored = effect.stored
         self._stores -= 1
-        self.world.invariants.stored(self, before)
+        self.world.invariants.check_store(self, before)
         if self.world.store_s:
             self.stalled = True
             self.world.timeline.at(self.world.timeline.now + self.world.store_s, self._durable, self.run)
@@ -355,11 +359,11 @@ class Machine(Host):
     def _activate(self, effect: effects.Activate) -> None:
         if self.deadline is not None and self.clock.read() >= self.deadline:
             return  # like the daemon: failfast is about to reset this host
-        if not self.world.invariants.generations.may_act(self, f"starts {effect.group}"):
+        if not self.world.invariants.generations.check_action(self, f"starts {effect.group}"):
             return
         # An order from before a pause starts nothing, because its methods still have to ask for permits.
-        if not self._stale_step and not self.misled:
-            self.world.invariants.activated(self, effect)
+        if not self._stale_step and not self.is_expiry_undetected:
+            self.world.invariants.check_epoch(self, effect)
         assert self.smf is not None
         self.world.strays.stop(self.key, effect.group)
         self.smf.activate(effect)
@@ -367,14 +371,14 @@ class Machine(Host):
     def _restart(self, effect: effects.Restart) -> None:
         self.world.note(self.key, f"restarts {effect.group}.{effect.epoch} {effect.resource}: {effect.reason}")
         assert self.smf is not None
-        self.world.cures.restarted(self, effect)
+        self.world.recovery_checker.check_restart(self, effect)
         self.smf.restart(effect)
 
     def _answer_restart(self, effect: effects.AnswerRestart) -> None:
         self.world.note(self.key, f"SMF restarts {effect.group}.{effect.resource}: {effect.refusal or 'allowed'}")
         assert self.smf is not None
         if not effect.refusal:
-            self.world.cures.restarted(self, effect)
+            self.world.recovery_checker.check_restart(self, effect)
         self.smf.restart_answered(effect)
 
     def _deactivate(self, effect: effects.Deactivate) -> None:
@@ -384,9 +388,11 @@ class Machine(Host):
 
     def _fence(self, effect: effects.Fence) -> None:
         if self.clock.read() >= self.node.leads_until:
-            self.daemon_later(0.0, self.happen, events.FenceDone(effect.node, effect.boot_id, False, "leads no longer"))
+            self.daemon_later(
+                0.0, self.handle_event, events.FenceDone(effect.node, effect.boot_id, False, "leads no longer")
+            )
             return
-        if not self.world.invariants.generations.may_act(self, f"fences {effect.node}"):
+        if not self.world.invariants.generations.check_action(self, f"fences {effect.node}"):
             return
         self.world.note(self.key, f"fences {effect.node}: {effect.reason}")
         self.world.devices[effect.node].order(self, effect)
@@ -394,9 +400,9 @@ class Machine(Host):
     def _answer_permit(self, effect: effects.AnswerPermit) -> None:
         # If the rest of the step was decided before a pause, so was this reply.
         decided_in = self._suspended - self._stale_step
-        self.later(0.001, self._pass_on, *self._permits.pop(effect.request_id), effect, decided_in)
+        self.later(0.001, self._deliver_permit, *self._permits.pop(effect.request_id), effect, decided_in)
 
-    def _pass_on(
+    def _deliver_permit(
         self, group: str, resource: str, answer: PermitAnswer, effect: effects.AnswerPermit, suspended: int
     ) -> None:
         """Deliver a permit. Like the daemon, ask again if it was granted before a pause."""
@@ -418,11 +424,11 @@ class Machine(Host):
         self.left = effect.reason
         self.kill_daemon()
 
-    def _forget(self, effect: effects.DiscardVoteFile) -> None:
+    def _discard_ledger(self, effect: effects.DiscardVoteFile) -> None:
         """Discard the vote file and exit. SMF restarts the coordinator."""
         self.world.note(self.key, f"forgets: {effect.reason}")
-        self.world.forgotten += 1
-        self.world.invariants.gives_up(self)
+        self.world.discarded_ledgers += 1
+        self.world.invariants.check_ledger_discard(self)
         self.kill_daemon()
         self.lose_vote_file()
         self.later(0.3, self.start_daemon)

@@ -151,7 +151,7 @@ class Mirror:
         current = staleness.current_devices(previous, [DeviceState(self._label(half)) for half in self.serving])
         self._found = machine.run, current
         if current != previous or PoolDevices(current) != entry.devices.get(self.thing):
-            machine.happen(DevicesChecked(group, entry.epoch, self.thing, PoolDevices(current)))
+            machine.handle_event(DevicesChecked(group, entry.epoch, self.thing, PoolDevices(current)))
 
     def _tick(self, machine: "Machine", group: str, imports: int) -> None:
         if imports != self._imports or self.owner is not machine:
@@ -174,8 +174,8 @@ class Mirror:
             has_started
             and node is not None
             and world.is_up(machine.key)
-            and not machine.estranged
-            and machine.troubled_at < world.now - CHECK_S
+            and not machine.is_paused_past_lease
+            and machine.disturbed_at < world.now - CHECK_S
             and node.ledger.format >= formats.THIRD
             and (node.lease_until or 0.0) > machine.clock.read()
         )

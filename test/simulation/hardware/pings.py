@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 _GAP_BEATS = 1.6
 
 
-class Pings:
+class PingTargets:
     def __init__(self, world: "World", honest: bool = True) -> None:
         self.world = world
         self.honest = honest
@@ -35,7 +35,7 @@ class Pings:
 
     def _round(self, machine: "Machine") -> None:
         machine.daemon_later(machine.pace.beat_s, self._round, machine)
-        if self._reaches(machine):
+        if self._can_reach_targets(machine):
             self._reached[machine.key] = self.world.now
             if self._side is machine:
                 self._alone = machine.key, self.world.now
@@ -43,9 +43,9 @@ class Pings:
             machine.daemon_later(delay, self._answered, machine, machine.clock.read())
 
     def _answered(self, machine: "Machine", began_at: float) -> None:
-        machine.happen(PingTargetsReached(began_at, self._answering(machine)))
+        machine.handle_event(PingTargetsReached(began_at, self._answering_addresses(machine)))
 
-    def _answering(self, machine: "Machine") -> dict[str, str]:
+    def _answering_addresses(self, machine: "Machine") -> dict[str, str]:
         """Return the addresses of the groups that are active on another host on the LAN."""
         return (
             {}
@@ -61,15 +61,15 @@ class Pings:
             }
         )
 
-    def _reaches(self, machine: "Machine") -> bool:
+    def _can_reach_targets(self, machine: "Machine") -> bool:
         if machine.key in self.unreached:
             return False
         if not self.honest:
             return True
         side = self._side
-        if side is not None and (not side.power or side.key in self.unreached or not _deaf(side)):
+        if side is not None and (not side.power or side.key in self.unreached or not _has_lost_peer(side)):
             side = self._side = None
-        if side is None and _deaf(machine):
+        if side is None and _has_lost_peer(machine):
             side = self._side = machine
         return side in (None, machine) and not self._is_too_soon(machine)
 
@@ -80,6 +80,6 @@ class Pings:
         return key != machine.key and at > last and self.world.now < last + _GAP_BEATS * machine.pace.beat_s
 
 
-def _deaf(machine: "Machine") -> bool:
+def _has_lost_peer(machine: "Machine") -> bool:
     """Return whether the peer has been silent long enough for the targets to vote. Also true without a coordinator."""
     return machine.node is None or machine.clock.read() >= machine.node.voting.arbiter.silent_from()

@@ -37,7 +37,7 @@ class Rechecker:
 
     def _check(self, due: dict[str, Failure]) -> None:
         passed = {name: self._passes(name) for name in due}
-        self.machine.happen(
+        self.machine.handle_event(
             Rechecked(
                 {
                     name: Recheck(due[name].epoch, result, self.machine.bad_monitors)
@@ -55,9 +55,9 @@ class Rechecker:
     def _passes(self, group: str) -> Optional[bool]:
         faults = [
             fault
-            for fault in self.machine.world.ills.now
+            for fault in self.machine.world.resource_faults.active
             if fault.cure != RESTART
-            and not fault.lies
+            and not fault.is_false_alarm
             and fault.host in ("", self.machine.key)
             and fault.group in ("", group)
         ]

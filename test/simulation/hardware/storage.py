@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
 
 
-class Partition:
+class SimulatedQuorumDevice:
     """One quorum device, shared by all machines. Disks, witnesses and ensembles differ only in their timing."""
 
     def __init__(
@@ -25,7 +25,7 @@ class Partition:
         name: str,
         timeline: Timeline,
         random: Random,
-        read_back: Callable[["Partition", Block, tuple[Block, ...]], None],
+        read_back: Callable[["SimulatedQuorumDevice", Block, tuple[Block, ...]], None],
         usual_s: float = 0.01,
     ) -> None:
         self.name = name
@@ -39,17 +39,17 @@ class Partition:
         self.unreachable: set[str] = set()  # keys of machines that have lost their path
         self.hung = False  # accepts requests but does nothing until `release`
         self.late_s = float("inf")  # a longer exchange counts as a fault
-        self.troubled: dict[str, float] = {}  # machine -> end of its last slow or failed exchange
+        self.delayed_until: dict[str, float] = {}  # machine -> end of its last slow or failed exchange
         self._hanging: list[Callable[[], None]] = []
         self._count = 0
         self._landed: dict[str, int] = {}  # writer -> number of its newest stored write
         self._busy: dict[tuple[str, int], Optional[WriteDisk]] = {}  # (machine, run) -> the newest waiting request
 
     @property
-    def life(self) -> str:
+    def store_id(self) -> str:
         return f"{self.name}.{self.labels}"
 
-    def label_anew(self) -> None:
+    def reinitialise(self) -> None:
         """Erase the device, as `sundog quorum init-disk --force` does."""
         self.labels += 1
         self.slots = {}
@@ -61,11 +61,11 @@ class Partition:
             late = self._busy[at]
             self._busy[at] = order
             if late is not None:
-                machine.daemon_later(0.0, machine.happen, DiskReplied(self.name, late.request, None, "overtaken"))
+                machine.daemon_later(0.0, machine.handle_event, DiskReplied(self.name, late.request, None, "overtaken"))
             return
         self._busy[at] = None
         if self.hung:
-            self._trouble(machine, 0.0)
+            self._record_delay(machine, 0.0)
             self._hanging.append(lambda: self._begin(machine, machine.boot, at, order))
         else:
             self._begin(machine, machine.boot, at, order)
@@ -78,8 +78,8 @@ class Partition:
         for begin in hanging:
             begin()
 
-    def _trouble(self, machine: "Machine", for_s: float) -> None:
-        self.troubled[machine.key] = max(self.timeline.now + for_s, self.troubled.get(machine.key, 0.0))
+    def _record_delay(self, machine: "Machine", for_s: float) -> None:
+        self.delayed_until[machine.key] = max(self.timeline.now + for_s, self.delayed_until.get(machine.key, 0.0))
 
     def _begin(self, machine: "Machine", boot: int, at: tuple[str, int], order: WriteDisk) -> None:
         if machine.boot != boot or machine.run != at[1]:
@@ -96,7 +96,7 @@ class Partition:
         )
         read_in = written_in + 0.0005 + self.slowest_s * self.random.random()
         if fails or read_in > self.late_s:
-            self._trouble(machine, read_in)
+            self._record_delay(machine, read_in)
         machine.daemon_later(read_in, self._read, machine, at, order, fails)
 
     def _write(
@@ -116,12 +116,12 @@ class Partition:
         if waiting is not None:
             self.exchange(machine, waiting)
         if fails:
-            machine.happen(DiskReplied(self.name, order.request, None, "I/O error"))
+            machine.handle_event(DiskReplied(self.name, order.request, None, "I/O error"))
             return
         blocks = tuple(self.slots[name] for name in sorted(self.slots))
         if order.block is not None:
             self.read_back(self, order.block, blocks)
-        machine.happen(DiskReplied(self.name, order.request, blocks, store_id=self.life))
+        machine.handle_event(DiskReplied(self.name, order.request, blocks, store_id=self.store_id))
 
 
 class Pool:

@@ -23,7 +23,7 @@ _NOT_YET = float("inf")
 
 
 @dataclass
-class Copy:
+class SimulatedStray:
     boot: int
     adoptable: bool
     reported_at: float = _NOT_YET
@@ -32,14 +32,14 @@ class Copy:
 class Strays:
     def __init__(self, world: "World") -> None:
         self.world = world
-        self._copies: dict[tuple[str, str], Copy] = {}  # by machine and group
+        self._copies: dict[tuple[str, str], SimulatedStray] = {}  # by machine and group
         self._reporting: set[str] = set()  # machines that have ever had a stray
 
     def start(self, key: str, group: str, adoptable: bool, found_after_s: float = 0.0) -> None:
         """Start a stray of the group on a host, whose next check finds it."""
         machine = self.world.machines[key]
         self.world.note(key, f"{group} is started by hand")
-        self._copies[key, group] = Copy(machine.boot, adoptable)
+        self._copies[key, group] = SimulatedStray(machine.boot, adoptable)
         self._reporting.add(key)
         machine.later(found_after_s, self.report, machine)
 
@@ -52,7 +52,7 @@ class Strays:
         for key, group in list(self._copies):
             self.stop(key, group)
 
-    def of(self, group: str) -> list[tuple["Machine", Copy]]:
+    def of(self, group: str) -> list[tuple["Machine", SimulatedStray]]:
         machines = self.world.machines
         return [
             (machines[key], copy)
@@ -70,26 +70,26 @@ class Strays:
         }
         for copy in here.values():
             copy.reported_at = min(copy.reported_at, self.world.now)
-        machine.happen(
+        machine.handle_event(
             StraysFound(tuple(StrayReport(group, copy.adoptable, "it runs; stop it") for group, copy in here.items()))
         )
 
-    def excuses(self, group: str, stable: set[str]) -> bool:
+    def may_block(self, group: str, stable: set[str]) -> bool:
         """Return whether the group may be down because of a stray, or of a report that its node cannot withdraw."""
         return bool(self.of(group)) or any(stray.node not in stable for stray in self.world.entry(group).strays)
 
-    def judge(self, before: Ledger, after: Ledger) -> None:
+    def check_starts(self, before: Ledger, after: Ledger) -> None:
         """Check S1 for one ledger change."""
         for group in sorted({group for _, group in self._copies}):
             entry = after.groups.get(group, NEW_ENTRY)
             for machine, copy in self.of(group) if entry.epoch != before.groups.get(group, NEW_ENTRY).epoch else ():
                 is_adopted = copy.adoptable and machine.name == entry.owner
-                if not is_adopted and self._counts(machine, copy, group, after):
+                if not is_adopted and self._has_report(machine, copy, group, after):
                     self.world.invariants.fail(
                         "S1", f"{group} starts on {entry.owner}, though {machine.key} has reported it as active"
                     )
 
-    def _counts(self, machine: "Machine", copy: Copy, group: str, ledger: Ledger) -> bool:
+    def _has_report(self, machine: "Machine", copy: SimulatedStray, group: str, ledger: Ledger) -> bool:
         if any(
             (stray.node, stray.adoptable) == (machine.name, copy.adoptable) for stray in ledger.groups[group].strays
         ):
@@ -97,7 +97,7 @@ class Strays:
         world = self.world
         return (
             ledger.format >= formats.THIRD
-            and world.health is not None
-            and machine.key in world.health.sound()
+            and world.liveness is not None
+            and machine.key in world.liveness.stable_hosts()
             and world.now > copy.reported_at + 2 * world.cluster.timing.timeout_s
         )

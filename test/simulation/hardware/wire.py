@@ -25,7 +25,7 @@ class Frame:
 
 
 @dataclass
-class Quality:
+class LinkQuality:
     """The behaviour of a link. Delays are in seconds; `loss` and `duplicate` are probabilities for each frame."""
 
     shortest_s: float = 0.0002
@@ -38,13 +38,13 @@ class Quality:
         return self.shortest_s + self.spread_s
 
 
-class Wire:
+class Network:
     def __init__(self, timeline: Timeline, random: Random, links: tuple[str, ...]) -> None:
         self.timeline = timeline
         self._random = random.random
-        self.qualities = {link: Quality() for link in links}
+        self.qualities = {link: LinkQuality() for link in links}
         self.cuts: set[tuple[str, str, str]] = set()  # link, from, to: machine keys
-        self.ways: dict[tuple[str, str, str], Quality] = {}  # overrides for one direction between two machines
+        self.ways: dict[tuple[str, str, str], LinkQuality] = {}  # overrides for one direction between two machines
         self.machines: dict[str, list["Machine"]] = {}  # by node name
         self.frames = 0
 
@@ -52,7 +52,7 @@ class Wire:
         """Send one frame on every link that is not cut."""
         frame = Frame(sender.name, sender.boot_id, sender.incarnation, body)
         for receiver in self.machines[to]:
-            if receiver is sender or receiver.node is None or not receiver.understands(sender):
+            if receiver is sender or receiver.node is None or not receiver.is_compatible_with(sender):
                 continue  # a node with another timeout is treated like another cluster
             for link, quality in self.qualities.items():
                 if self.cuts and (link, sender.key, receiver.key) in self.cuts:
@@ -65,7 +65,7 @@ class Wire:
                 if quality.duplicate and self._random() < quality.duplicate:
                     self._carry(quality, link, receiver, frame)
 
-    def _carry(self, quality: Quality, link: str, receiver: "Machine", frame: Frame) -> None:
+    def _carry(self, quality: LinkQuality, link: str, receiver: "Machine", frame: Frame) -> None:
         self.frames += 1
         delay = quality.shortest_s + quality.spread_s * self._random()
         self.timeline.at(self.timeline.now + delay, receiver.receive, receiver.run, link, frame)
@@ -80,4 +80,4 @@ class Wire:
     def heal(self) -> None:
         self.cuts.clear()
         self.ways.clear()
-        self.qualities = {link: Quality() for link in self.qualities}
+        self.qualities = {link: LinkQuality() for link in self.qualities}

@@ -8,8 +8,8 @@ from pathlib import Path
 from simulation import compiled, run
 
 
-def test_written_out_every_step_is_the_same(tmp_path: Path) -> None:
-    assert len(compiled.written(tmp_path)) > 50
+def test_rewritten_source_has_the_same_fingerprint(tmp_path: Path) -> None:
+    assert len(compiled.copy_sources(tmp_path)) > 50
     output = subprocess.run(
         [sys.executable, "-m", "simulation.run", "--storm", "20", "--seeds", "0:1"],
         check=True,
@@ -18,5 +18,5 @@ def test_written_out_every_step_is_the_same(tmp_path: Path) -> None:
         text=True,
     ).stdout
     summary = run.Summary()
-    assert run.many([0, 1], run.arguments_of(["--storm", "20"]), summary)
+    assert run.run_seeds([0, 1], run.parse_arguments(["--storm", "20"]), summary)
     assert f"fingerprint {summary.fingerprint}\n" in output

@@ -19,38 +19,38 @@ from simulation.groups import test_partial_restart as partial_restart
 from simulation.groups import test_pauses as pauses
 from simulation.groups import test_repairs as repairs
 from simulation.groups import test_strays as strays
-from simulation.invariants import Broken
+from simulation.invariants import InvariantViolation
 from simulation.scenarios import (
     Scenario,
-    answers_still,
-    barred_and_alive,
-    comes_back_unclean,
-    daemon_restarts,
-    device_does_not_answer_and_the_operator_is_early,
+    coordinator_restarts,
     device_of_another_host,
     disk_leader_cut_off,
-    doubled,
     fenced_twice,
-    forgets_all,
-    forks,
-    group_fails_at_home,
-    in_peace,
+    fencing_is_confirmed_too_early,
+    frames_are_delayed,
+    group_fails_on_preferred_node,
+    host_boots_with_active_group,
+    host_is_restored_from_backup,
     leader_cut_one_way,
-    leader_dies_in_a_change,
-    one_forgets_what_two_did,
+    leader_dies_during_ledger_change,
+    lone_node_loses_ping_targets,
+    nodes_run_alone_in_turn,
     owner_cut_off,
     owner_freezes,
     owner_freezes_with_a_dead_device,
-    owner_is_late,
     owner_is_suspended,
     owner_stalls,
-    put_back_as_a_whole,
-    slow_move,
+    ping_targets_with_both_nodes_up,
+    running_owner_is_fenced_from_disks,
+    slow_switchover,
+    split_brain_heals,
+    split_brain_with_two_owners,
+    split_brain_with_visible_addresses,
     start_by_hand,
     stop_fails,
     storms,
-    storms_of_memory,
-    targets_lost_alone,
+    voter_loses_vote_file,
+    voter_storms,
 )
 from simulation.votes import test_forced as forced
 from simulation.votes import test_stretch as stretch
@@ -79,35 +79,38 @@ MUTANTS = [
         lambda ledger, before: (
             (before,) if ledger is None or not ledger.voters else (ledger.next_voters or ledger.voters,)
         ),
-        (storms_of_memory,),
+        (voter_storms,),
     ),
-    Mutant(1, "paxos.required_sets", lambda blocks, before: (before,), (storms_of_memory,)),
-    Mutant(1, "voters.is_valid_store", lambda named, life: True, (forgets_all, storms_of_memory)),
-    Mutant(1, "paxos.merge_blocks", lambda kept, block: block, (storms_of_memory,)),
-    Mutant(1, "join.is_restored", lambda *_: False, (put_back_as_a_whole,)),
-    Mutant(1, "paxos.newest_block", lambda blocks: None, (*storms(), leader_dies_in_a_change)),
+    Mutant(1, "paxos.required_sets", lambda blocks, before: (before,), (voter_storms,)),
+    Mutant(1, "voters.is_valid_store", lambda named, life: True, (voter_loses_vote_file, voter_storms)),
+    Mutant(1, "paxos.merge_blocks", lambda kept, block: block, (voter_storms,)),
+    Mutant(1, "join.is_restored", lambda *_: False, (host_is_restored_from_backup,)),
+    Mutant(1, "paxos.newest_block", lambda blocks: None, (*storms(), leader_dies_during_ledger_change)),
     Mutant(2, "authority.refusal_remaining_s", lambda *_: 0.0, (leader_cut_one_way, *storms())),
     Mutant(2, "authority.disk_free_at", lambda moved_at, _: moved_at, (disk_leader_cut_off, *storms())),
     Mutant(
         2,
         "authority.extra_lease_s",
         lambda *_: 0.0,
-        (lambda: timeouts.test_what_a_disk_keeps_tells_of_a_longer_timeout_that_a_node_has_missed(0),),
+        (lambda: timeouts.test_quorum_disk_reveals_a_longer_timeout_that_a_node_has_missed(0),),
     ),
     Mutant(
         3,
         "lease.expires_at",
         lambda sent_at, timeout_s, guard_s: sent_at + timeout_s + 1.0,
-        (owner_is_late, owner_cut_off),
+        (frames_are_delayed, owner_cut_off),
     ),
     Mutant(
-        3, "lease.expires_at", lambda sent_at, timeout_s, guard_s: sent_at + timeout_s, (owner_is_late, owner_cut_off)
+        3,
+        "lease.expires_at",
+        lambda sent_at, timeout_s, guard_s: sent_at + timeout_s,
+        (frames_are_delayed, owner_cut_off),
     ),
     Mutant(
         3,
         "lease.may_grant",
         lambda *_: True,
-        (lambda: pauses.test_a_leader_that_cannot_see_its_pause_gives_no_lease_that_outlasts_it(1.2, 0),),
+        (lambda: pauses.test_leader_with_an_undetected_pause_grants_no_lease_beyond_its_leadership(1.2, 0),),
     ),
     Mutant(4, "lease.failfast_deadline", lambda *_: None, (owner_stalls,)),
     Mutant(
@@ -116,30 +119,28 @@ MUTANTS = [
     Mutant(5, "takeover.check_leases_expired", lambda *_: None, (*storms(first=2), owner_cut_off, owner_freezes)),
     Mutant(5, "fencing.check_fenced", lambda *_: None, (owner_freezes_with_a_dead_device, *storms())),
     Mutant(5, "proofs.boot_key", lambda node, boot_id: (node, ""), (fenced_twice,)),
-    Mutant(5, "proofs.is_leasable", lambda course: True, (barred_and_alive,)),
+    Mutant(5, "proofs.is_leasable", lambda course: True, (running_owner_is_fenced_from_disks,)),
     Mutant(5, "fencing.refute_wrong_device", lambda *_: None, (device_of_another_host,)),
-    Mutant(
-        5, "fence_requests.check_confirmation", lambda *_: None, (device_does_not_answer_and_the_operator_is_early,)
-    ),
+    Mutant(5, "fence_requests.check_confirmation", lambda *_: None, (fencing_is_confirmed_too_early,)),
     Mutant(
         5,
         "retiming.next_timeouts",
         lambda old, timeout_s, times, age_s: next_timeouts(old, timeout_s, times, float("inf")),
-        (lambda: stretch.test_a_long_lease_is_waited_for_though_the_stretch_has_ended(False),),
+        (lambda: stretch.test_failover_waits_for_a_long_lease_after_the_multiplier_has_ended(False),),
     ),
     Mutant(5, "fencing.runs_detached", lambda *_: False, (lambda: stretch.detached(stretch.site(), "n1"),)),
     Mutant(
         9,
         "retiming.is_known_to_both",
         lambda *_: True,
-        (stretch.test_a_node_that_carries_on_alone_gives_itself_no_longer_lease,),
+        (stretch.test_node_running_alone_gives_itself_no_longer_lease,),
     ),
-    Mutant(6, "moves.is_stop_confirmed", confirmed_by_epoch, (slow_move,)),
+    Mutant(6, "moves.is_stop_confirmed", confirmed_by_epoch, (slow_switchover,)),
     Mutant(
         6,
         "moves.resource_conflict",
         lambda *_: None,
-        (configurations.test_a_pool_that_goes_to_another_group_by_hand_waits_for_the_host_that_may_have_it_still,),
+        (configurations.test_pool_moved_by_hand_waits_for_the_fencing_of_its_last_host,),
     ),
     Mutant(
         6,
@@ -148,25 +149,25 @@ MUTANTS = [
         (partial_restart.test_another_group_gets_the_old_address_only_when_it_is_down,),
     ),
     Mutant(7, "permits.permit_refusal", lambda *_: None, (start_by_hand,)),
-    Mutant(8, "agent.adopted_state", lambda found: "stop-failed", (daemon_restarts,)),
+    Mutant(8, "agent.adopted_state", lambda found: "stop-failed", (coordinator_restarts,)),
     Mutant(10, "moves.should_self_fence", lambda *_: False, (stop_fails,)),
-    Mutant(11, "join.unassigned_groups", lambda *_: None, (comes_back_unclean,)),
-    Mutant(9, "arbiter.is_entitled", lambda *_: True, (in_peace,)),
+    Mutant(11, "join.unassigned_groups", lambda *_: None, (host_boots_with_active_group,)),
+    Mutant(9, "arbiter.is_entitled", lambda *_: True, (ping_targets_with_both_nodes_up,)),
     Mutant(
         9,
         "arbiter.is_timeout_shared",
         lambda *_: True,
-        (lambda: timeouts.test_of_two_with_a_ping_arbiter_only_the_one_with_the_earlier_timeout_goes_on_alone(2),),
+        (lambda: timeouts.test_with_a_ping_arbiter_only_the_node_with_the_old_timeout_continues_alone(2),),
     ),
-    Mutant(9, "arbiter.acknowledgement_time", lambda now, reached_at: now, (targets_lost_alone,)),
-    Mutant(9, "arbiter.mark_alone", lambda ledger, me: ledger, (forks, one_forgets_what_two_did)),
-    Mutant(9, "fork.is_split_brain", lambda *_: False, (forks,)),
-    Mutant(9, "fork.must_yield", lambda *_: False, (forks,)),
-    Mutant(9, "fork.must_yield", lambda *_: True, (forks,)),
-    Mutant(9, "fork.held_groups", lambda *_: {}, (answers_still,)),
-    Mutant(9, "fork.doubly_owned_groups", lambda *_: frozenset(), (doubled,)),
+    Mutant(9, "arbiter.acknowledgement_time", lambda now, reached_at: now, (lone_node_loses_ping_targets,)),
+    Mutant(9, "arbiter.mark_alone", lambda ledger, me: ledger, (split_brain_heals, nodes_run_alone_in_turn)),
+    Mutant(9, "fork.is_split_brain", lambda *_: False, (split_brain_heals,)),
+    Mutant(9, "fork.must_yield", lambda *_: False, (split_brain_heals,)),
+    Mutant(9, "fork.must_yield", lambda *_: True, (split_brain_heals,)),
+    Mutant(9, "fork.held_groups", lambda *_: {}, (split_brain_with_visible_addresses,)),
+    Mutant(9, "fork.doubly_owned_groups", lambda *_: frozenset(), (split_brain_with_two_owners,)),
     Mutant(12, "clocks.measure_jump", lambda *_: 0.0, (owner_is_suspended, *storms())),
-    Mutant(13, "recovery.failure_objection", lambda *_: None, (group_fails_at_home,)),
+    Mutant(13, "recovery.failure_objection", lambda *_: None, (group_fails_on_preferred_node,)),
     Mutant(13, "repairs.find_evidence", lambda *_: None, (repairs.link_drops_on_one_node_and_later_on_the_other,)),
     Mutant(13, "repairs.required_evidence_s", lambda _: 0.0, (repairs.check_errs_on_every_node,)),
     Mutant(14, "objections.stray_objection", lambda *_: None, (strays.blocked,)),
@@ -180,7 +181,7 @@ MUTANTS = [
         lambda *_: False,
         (
             forced.test_a_majority_with_higher_ballots_and_versions_returns_and_joins,
-            forced.test_the_last_leader_returns_to_a_vote_disk_that_the_survivors_use,
+            forced.test_former_leader_rejoins_through_a_quorum_disk_that_the_survivors_use,
             forced.test_a_lost_side_that_still_runs_is_reset_when_the_two_sides_meet,
         ),
     ),
@@ -194,7 +195,7 @@ MUTANTS = [
         16,
         "forcing.newest_ledger",
         lambda survivors: min(((one.ledger, one.node) for one in survivors), key=lambda pair: pair[0].version),
-        (forced.test_the_newest_ledger_of_any_survivor_counts_with_what_operators_have_set,),
+        (forced.test_newest_ledger_of_any_survivor_is_used_with_its_operator_settings,),
     ),
     Mutant(
         16,
@@ -205,35 +206,39 @@ MUTANTS = [
 ]
 
 
-ROOM = {path.stem: path.parent.name for path in (Path(__file__).parents[3] / "lib/sundog/core").glob("*/*.py")}
+PACKAGE_OF_MODULE = {
+    path.stem: path.parent.name for path in (Path(__file__).parents[3] / "lib/sundog/core").glob("*/*.py")
+}
 
 
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("mutant", MUTANTS, ids=[f"rule {one.rule} {one.function}" for one in MUTANTS])
-def test_a_core_without_the_rule_is_found_out(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_core_without_the_rule_fails_a_scenario(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
     module, function = mutant.function.split(".")
     with monkeypatch.context() as patch:
-        patch.setattr(importlib.import_module(f"sundog.core.{ROOM[module]}.{module}"), function, mutant.broken)
-        found = next((scenario for scenario in mutant.scenarios if breaks(scenario)), None)
+        patch.setattr(
+            importlib.import_module(f"sundog.core.{PACKAGE_OF_MODULE[module]}.{module}"), function, mutant.broken
+        )
+        found = next((scenario for scenario in mutant.scenarios if fails(scenario)), None)
     assert found is not None, f"no scenario fails without {mutant.function}"
-    passes(found)
+    assert_passes(found)
 
 
-def test_the_page_names_what_is_taken_out() -> None:
+def test_safety_page_names_every_mutated_function() -> None:
     page = (Path(__file__).parents[3] / "docs/safety.md").read_text(encoding="utf-8")
     last = re.findall(r"^\| \d+ .*\| (.+) \|$", page, re.MULTILINE)
     assert {name for names in last for name in names.split(", ")} == {mutant.function for mutant in MUTANTS}
 
 
 @lru_cache(maxsize=None)
-def passes(scenario: Scenario) -> None:
+def assert_passes(scenario: Scenario) -> None:
     """Run the scenario with the unchanged core, only once even if it kills several mutants."""
     scenario()
 
 
-def breaks(scenario: Scenario) -> bool:
+def fails(scenario: Scenario) -> bool:
     try:
         scenario()
-    except (Broken, AssertionError):
+    except (InvariantViolation, AssertionError):
         return True
     return False

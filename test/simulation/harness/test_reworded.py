@@ -9,7 +9,7 @@ import sys
 from itertools import count
 from pathlib import Path
 
-from simulation.trial import trial
+from simulation.trial import run_seed
 
 TOP = Path(__file__).parents[3]
 TRIALS = [
@@ -70,7 +70,7 @@ def test_the_decisions_stay_the_same_when_every_sentence_is_nonsense(tmp_path):
     assert reword(tmp_path / "sundog/core") > 500
     program = (
         "import sundog; print(sundog.__file__)\n"
-        f"from {trial.__module__} import {trial.__name__} as run\n"
+        f"from {run_seed.__module__} import {run_seed.__name__} as run\n"
         f"for arguments in {TRIALS}: print(run(*arguments))"
     )
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(tmp_path), str(TOP / "test")])}
@@ -78,4 +78,4 @@ def test_the_decisions_stay_the_same_when_every_sentence_is_nonsense(tmp_path):
     assert process.returncode == 0, process.stderr[-3000:]
     library, *results = process.stdout.splitlines()
     assert Path(library).is_relative_to(tmp_path)
-    assert results == [str(trial(*arguments)) for arguments in TRIALS]
+    assert results == [str(run_seed(*arguments)) for arguments in TRIALS]

@@ -7,7 +7,7 @@ import pytest
 from simulation import run
 
 
-def test_an_interrupted_run_gives_the_summary_of_what_it_has_done(
+def test_interrupted_run_prints_the_summary_so_far(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     waits: list[Any] = []
@@ -38,14 +38,14 @@ def test_an_interrupted_run_gives_the_summary_of_what_it_has_done(
     ],
 )
 def test_which_seeds_are_run(given: str, seeds: list[int]) -> None:
-    assert run.seeds_of(run.arguments_of(given.split())) == seeds
+    assert run.select_seeds(run.parse_arguments(given.split())) == seeds
 
 
-def test_the_same_seeds_have_the_same_fingerprint_and_others_another() -> None:
-    arguments = run.arguments_of(["--storm", "5", "--jobs", "2"])
+def test_fingerprint_depends_on_the_seeds_but_not_on_their_order() -> None:
+    arguments = run.parse_arguments(["--storm", "5", "--jobs", "2"])
     fingerprints = []
     for seeds in ([0, 1], [1, 0], [0, 2]):
         summary = run.Summary()
-        assert run.many(seeds, arguments, summary)
+        assert run.run_seeds(seeds, arguments, summary)
         fingerprints.append(summary.fingerprint)
     assert fingerprints[0] == fingerprints[1] != fingerprints[2]

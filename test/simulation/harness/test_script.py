@@ -6,28 +6,28 @@ from random import Random
 
 import pytest
 
-from simulation.invariants import Broken
-from simulation.script import Draws, Script, Void
+from simulation.invariants import InvariantViolation
+from simulation.script import FaultNotApplicable, RecordingRandom, Script
 from simulation.shrink import shortest
-from simulation.trial import replay, trial
+from simulation.trial import replay, run_seed
 from sundog.core.member import takeover
 
 
 @pytest.mark.parametrize("profile", ["mixed", "partitions", "disks", "pings", "forks"])
-def test_a_run_from_its_script_is_the_same_run(profile: str, tmp_path: Path) -> None:
-    result = trial(3, storm_s=60.0, profile=profile)
+def test_replayed_script_gives_the_same_run(profile: str, tmp_path: Path) -> None:
+    result = run_seed(3, storm_s=60.0, profile=profile)
     Script(3, profile, 2.0, 60.0, result.script).save(tmp_path / "script")
     again = replay(Script.load(tmp_path / "script"))
     assert (again.steps, again.frames, again.virtual_s) == (result.steps, result.frames, result.virtual_s)
     assert again.faults == result.faults and result.faults
 
 
-def broken_after(faults: int) -> Broken:
+def first_violation_after(faults: int) -> InvariantViolation:
     """Return the violation of the first seed that fails after more than `faults` faults."""
     for seed in range(10, 100):
         try:
-            trial(seed, storm_s=120.0)
-        except Broken as broken:
+            run_seed(seed, storm_s=120.0)
+        except InvariantViolation as broken:
             if broken.script is not None and len(broken.script.faults) > faults:
                 return broken
     raise AssertionError("no seed fails after that many faults")
@@ -37,13 +37,13 @@ def test_a_failure_is_shrunk_to_the_few_faults_that_it_needs(monkeypatch: pytest
     monkeypatch.setattr(
         takeover, "check_leases_expired", lambda now, heard, led, timeout_s: "" if now < heard + 0.5 else None
     )
-    first = broken_after(10)
+    first = first_violation_after(10)
     script, again = shortest(first, within_s=30.0)
     assert again.rule == first.rule and len(script.faults) <= 3
     assert any("fault" in line[2] for line in again.lanes)
 
 
-def test_a_line_that_is_no_fault_is_named(tmp_path: Path) -> None:
+def test_invalid_script_line_is_reported_with_its_number(tmp_path: Path) -> None:
     path = tmp_path / "script"
     Script(1, "mixed", 2.0, 60.0).save(path)
     path.write_text(path.read_text() + '{"kind": "freeze"}\n')
@@ -51,8 +51,8 @@ def test_a_line_that_is_no_fault_is_named(tmp_path: Path) -> None:
         Script.load(path)
 
 
-def test_a_fault_that_draws_something_else_this_time_does_not_strike() -> None:
-    draws = Draws(Random(1))
+def test_fault_is_skipped_if_its_recorded_value_has_another_type() -> None:
+    draws = RecordingRandom(Random(1))
     for name in ("g2", ["n1"]):
-        with pytest.raises(Void):
-            draws.within(None, deque([name]), lambda: draws.randint(0, 3))
+        with pytest.raises(FaultNotApplicable):
+            draws.call_for_fault(None, deque([name]), lambda: draws.randint(0, 3))

@@ -20,7 +20,7 @@ def world() -> World:
 def told(monkeypatch: pytest.MonkeyPatch) -> list[Event]:
     """Collect the results of orders, and keep them from the core."""
     events: list[Event] = []
-    happen = Machine.happen
+    happen = Machine.handle_event
 
     def heard(machine: Machine, event: Event) -> None:
         if isinstance(event, (Activated, Restarted, Deactivated, GroupFailed)):
@@ -28,7 +28,7 @@ def told(monkeypatch: pytest.MonkeyPatch) -> list[Event]:
         else:
             happen(machine, event)
 
-    monkeypatch.setattr(Machine, "happen", heard)
+    monkeypatch.setattr(Machine, "handle_event", heard)
     return events
 
 
@@ -46,7 +46,7 @@ def states(world: World) -> dict[str, str]:
     return dict(world.smf("n1").groups["web"].states)
 
 
-def course(world: World, told: list[Event]) -> list[dict[str, str]]:
+def record_states(world: World, told: list[Event]) -> list[dict[str, str]]:
     """Return the successive states of the group's resources until a result arrives. The group must stay active."""
     seen = [states(world)]
 
@@ -60,10 +60,8 @@ def course(world: World, told: list[Event]) -> list[dict[str, str]]:
     return seen
 
 
-def test_a_restart_takes_down_what_needs_the_resource_and_the_group_is_active_all_the_time(
-    world: World, told: list[Event]
-) -> None:
-    assert course(restart(world, "data"), told) == [
+def test_restart_includes_dependents_and_the_group_stays_active(world: World, told: list[Event]) -> None:
+    assert record_states(restart(world, "data"), told) == [
         {"data": "on", "ip": "stopping"},
         {"data": "stopping", "ip": "off"},
         {"data": "starting", "ip": "off"},
@@ -73,11 +71,11 @@ def test_a_restart_takes_down_what_needs_the_resource_and_the_group_is_active_al
     assert told == [Restarted("web", 1, "data", True)]
 
 
-def test_what_the_restarted_resource_needs_is_left_alone(world: World, told: list[Event]) -> None:
-    assert {one["data"] for one in course(restart(world, "ip"), told)} == {"on"}
+def test_restart_leaves_the_dependencies_of_the_resource_running(world: World, told: list[Event]) -> None:
+    assert {one["data"] for one in record_states(restart(world, "ip"), told)} == {"on"}
 
 
-def test_a_restart_whose_start_fails_says_so_and_the_next_one_helps(world: World, told: list[Event]) -> None:
+def test_failed_restart_is_reported_and_the_next_one_succeeds(world: World, told: list[Event]) -> None:
     world.failing.add(("n1", "web", "start"))
     restart(world, "ip").run(until=lambda: bool(told))
     world.failing.clear()
@@ -85,15 +83,13 @@ def test_a_restart_whose_start_fails_says_so_and_the_next_one_helps(world: World
     assert [one.ok for one in told if isinstance(one, Restarted)] == [False, True] and states(world) == UP
 
 
-def test_what_does_not_stop_for_a_restart_stays_and_the_rest_comes_up_beside_it(
-    world: World, told: list[Event]
-) -> None:
-    world.held.add(("n1", "web"))
+def test_blocked_restart_leaves_the_whole_group_running(world: World, told: list[Event]) -> None:
+    world.blocked_stops.add(("n1", "web"))
     restart(world, "data").run(until=lambda: bool(told))
     assert [one.ok for one in told if isinstance(one, Restarted)] == [False] and states(world) == UP
 
 
-def test_a_restart_whose_daemon_dies_stops_no_further_until_another_says_more(world: World, told: list[Event]) -> None:
+def test_restart_halts_when_the_coordinator_dies_until_the_next_order(world: World, told: list[Event]) -> None:
     restart(world, "data").kill_daemon("n1", back_in_s=None)
     world.run(1)
     assert states(world) == {"data": "on", "ip": "off"}
@@ -104,27 +100,27 @@ def test_a_restart_whose_daemon_dies_stops_no_further_until_another_says_more(wo
 
 
 @pytest.mark.parametrize("seen", [0.0, 1.0], ids=["found when it stops", "found before"])
-def test_a_gentle_stop_that_is_held_up_leaves_all_of_it_running(
+def test_blocked_graceful_stop_leaves_the_whole_group_running(
     seen: float, world: World, told: list[Event], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(smf, "_SEEN", seen)
-    world.held.add(("n1", "web"))
-    passed = course(stop(world), told)
+    world.blocked_stops.add(("n1", "web"))
+    passed = record_states(stop(world), told)
     assert told == [Deactivated("web", 1, False, "process 312 (sh) of ann sits in it", aborted=True)]
     assert states(world) == UP and (len(passed) == 1) == bool(seen)
 
 
-def test_any_other_stop_that_is_held_up_fails(world: World, told: list[Event]) -> None:
-    world.held.add(("n1", "web"))
+def test_blocked_forced_stop_fails(world: World, told: list[Event]) -> None:
+    world.blocked_stops.add(("n1", "web"))
     stop(world, gentle=False).run(until=lambda: bool(told))
     assert told == [Deactivated("web", 1, False, "a resource does not stop")]
 
 
-def test_a_gentle_stop_whose_daemon_dies_leaves_the_lower_layers(
+def test_graceful_stop_leaves_the_lower_layers_running_if_the_coordinator_dies(
     world: World, told: list[Event], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(smf, "_SEEN", 0.0)
-    world.held.add(("n1", "web"))
+    world.blocked_stops.add(("n1", "web"))
     stop(world).kill_daemon("n1", back_in_s=None).run(1)
     assert states(world) == {"data": "on", "ip": "off"}
     assert world.smf("n1").adopted() == {"web": "partial"} and world.active_on("web")

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 import pytest
 
-from simulation.scenarios import two
+from simulation.scenarios import two_nodes_with_ping_targets
 from simulation.script import Fault, Script
-from simulation.trial import replay, trial
+from simulation.trial import replay, run_seed
 from simulation.world import World
 from sundog.config.model import DiskHolder
 from sundog.config.sections.fencing import HEAD_START_S
@@ -18,10 +18,10 @@ from sundog.core.vote.arbiter import LED_ALONE
 
 @pytest.fixture
 def world() -> World:
-    return two()
+    return two_nodes_with_ping_targets()
 
 
-def test_the_survivor_of_two_takes_over_by_its_targets(world: World) -> None:
+def test_survivor_takes_over_with_the_vote_of_its_ping_targets(world: World) -> None:
     world.settle().run(5).power_off("n1")
     world.run(until=lambda: world.online("web") == "n2", within_s=5)
     assert world.online("db") == "n2" and world.resets == 0
@@ -30,7 +30,7 @@ def test_the_survivor_of_two_takes_over_by_its_targets(world: World) -> None:
     assert world.resets == 0
 
 
-def test_the_node_that_does_not_reach_its_targets_resets_itself(world: World) -> None:
+def test_node_that_cannot_reach_its_ping_targets_resets_itself(world: World) -> None:
     for cut in ("n1", "n2"):
         other = "n2" if cut == "n1" else "n1"
         world.settle().run(5)
@@ -45,7 +45,7 @@ def test_the_node_that_does_not_reach_its_targets_resets_itself(world: World) ->
     assert world.resets == 2
 
 
-def test_a_host_that_booted_without_a_network_has_time_to_find_the_other(world: World) -> None:
+def test_host_booted_without_network_gets_time_to_find_its_peer(world: World) -> None:
     """Pings that waited for ARP are all answered at once, and the other node is found a second after the target."""
     world.settle().run(5)
     assert world.pings is not None
@@ -56,12 +56,12 @@ def test_a_host_that_booted_without_a_network_has_time_to_find_the_other(world: 
     world.pings.honest = False
     began_at = machine.clock.read() - 0.8
     for beats in range(5):
-        machine.happen(PingTargetsReached(began_at + beats * 0.2, {}))
+        machine.handle_event(PingTargetsReached(began_at + beats * 0.2, {}))
     world.run(1).heal().run(10)
-    assert world.online("web") == world.online("db") == "n2" and world.resets == 1 and not world.forgotten
+    assert world.online("web") == world.online("db") == "n2" and world.resets == 1 and not world.discarded_ledgers
 
 
-def test_who_was_frozen_gives_way_to_no_run_of_the_other_that_is_over() -> None:
+def test_frozen_node_does_not_yield_to_an_ended_run_of_its_peer() -> None:
     """A heartbeat from before n1's power cut is still queued at n2. n1 returns without having led, and learns that n2
     has.
     """
@@ -77,9 +77,7 @@ def test_who_was_frozen_gives_way_to_no_run_of_the_other_that_is_over() -> None:
 
 
 @pytest.mark.parametrize("booted", [True, False])
-def test_targets_that_change_sides_let_the_other_in_when_the_leases_by_them_are_over(
-    world: World, booted: bool
-) -> None:
+def test_ping_targets_that_change_sides_count_only_after_the_old_leases_expire(world: World, booted: bool) -> None:
     """n1, still cut off from n2, reaches the targets at the moment at which n2 loses them, with or without a reboot."""
     world.settle().run(5)
     assert world.pings is not None
@@ -94,20 +92,20 @@ def test_targets_that_change_sides_let_the_other_in_when_the_leases_by_them_are_
     assert world.stopped("n2", "web") < world.started("n1", "web") and world.resets == 1 + booted
 
 
-def test_what_the_survivor_did_alone_is_not_lost_when_its_daemon_dies_as_the_other_comes_back(world: World) -> None:
+def test_changes_made_alone_survive_a_coordinator_crash_as_the_peer_returns(world: World) -> None:
     """The ping targets store nothing. While the other node is heard, its own vote is needed, not theirs."""
     world.settle().run(5).power_off("n1").run(until=lambda: world.online("web") == "n2", within_s=5)
     world.ask("offline", "db", at="n2")
     world.run(5).boot("n1").run(until=lambda: world.is_up("n1"), within_s=40).kill_daemon("n2").run(30)
-    assert world.entry("db").wanted == "offline" and world.online("web") and world.forgotten == 0
+    assert world.entry("db").wanted == "offline" and world.online("web") and world.discarded_ledgers == 0
 
 
-def test_of_two_that_lost_their_power_the_one_that_comes_back_runs_what_it_can_alone(world: World) -> None:
+def test_first_node_to_boot_after_a_power_loss_runs_all_groups_alone(world: World) -> None:
     world.settle().run(5).power_off("n1").power_off("n2").run(5).boot("n1")
     world.run(until=lambda: world.online("web") == world.online("db") == "n1", within_s=10)
 
 
-def test_who_comes_back_with_a_ledger_made_alone_gives_way_to_the_one_that_runs_everything(world: World) -> None:
+def test_returning_node_with_a_diverged_ledger_yields_to_the_running_node(world: World) -> None:
     """n2 never learned of the changes that n1 made alone, and has made different ones since."""
     world.settle().run(5).power_off("n2").run(until=lambda: world.online("db") == "n1", within_s=5)
     world.run(3).power_off("n1").boot("n2")
@@ -118,7 +116,7 @@ def test_who_comes_back_with_a_ledger_made_alone_gives_way_to_the_one_that_runs_
     assert world.started("n2", "web") == began and world.online("web") == world.online("db") == "n2"
 
 
-def test_a_node_that_reaches_no_targets_does_not_go_on_alone(world: World) -> None:
+def test_node_without_ping_targets_does_not_continue_alone(world: World) -> None:
     world.settle().run(5)
     assert world.pings is not None
     world.pings.unreached.add("n2")
@@ -127,26 +125,30 @@ def test_a_node_that_reaches_no_targets_does_not_go_on_alone(world: World) -> No
 
 
 @pytest.mark.parametrize("seed", [1, 2])
-def test_two_that_reach_the_targets_but_not_each_other_leave_alone_what_answers(seed: int) -> None:
-    world = two(seed, honest=False)
+def test_split_brain_does_not_take_a_group_whose_address_still_answers(seed: int) -> None:
+    world = two_nodes_with_ping_targets(seed, honest=False)
     world.settle().run(5).cut("n1").run(15)
     assert [machine.key for machine in world.active_on("web")] == ["n1"]
     assert [machine.key for machine in world.active_on("db")] == ["n2"]
     world.heal().run(until=lambda: (world.online("web"), world.online("db")) == ("n1", "n2"), within_s=60)
-    assert world.forgotten == 1 and world.codes["FORK"] >= 1 and world.resets == 0
+    assert world.discarded_ledgers == 1 and world.codes["FORK"] >= 1 and world.resets == 0
 
 
 @pytest.mark.parametrize("seed", [1, 2, 3, 4])
-def test_two_that_would_shoot_each_other_do_not_both_go_dark(seed: int) -> None:
+def test_fence_race_leaves_one_node_running(seed: int) -> None:
     """The fence device of the first node by name acts later, as in the default configuration."""
-    world = two(seed, honest=False).fence("n1", delay_s=HEAD_START_S, after="stay-off").fence("n2", after="stay-off")
+    world = (
+        two_nodes_with_ping_targets(seed, honest=False)
+        .fence("n1", delay_s=HEAD_START_S, after="stay-off")
+        .fence("n2", after="stay-off")
+    )
     world.settle().run(5).cut("n1").run(until=lambda: not world.is_up("n2"), within_s=5)
     world.run(30)
     assert world.online("web") == world.online("db") == "n1"
 
 
 @pytest.mark.parametrize("policy", ["stop-both", "yield"])
-def test_two_owners_after_healing(policy: str) -> None:
+def test_doubly_owned_group_follows_the_policy_after_a_split_brain(policy: str) -> None:
     world = World(seed=3).nodes("n1", "n2").arbiter(False, policy).group("web", on="n2")
     world.settle().run(5)
     assert world.pings is not None
@@ -158,28 +160,28 @@ def test_two_owners_after_healing(policy: str) -> None:
         world.run(until=lambda: world.entry("web").wanted == "offline" and not world.active_on("web"), within_s=30)
         world.run(20)
         assert not world.active_on("web") and world.codes["DOUBLE-OWNER"] >= 1
-        world.answered(world.ask("online", "web"))
+        world.await_reply(world.ask("online", "web"))
     world.run(until=lambda: world.online("web") is not None, within_s=30)
     world.run(20)
-    assert world.voters_are_whole() and world.forgotten == 1
+    assert world.has_all_voters() and world.discarded_ledgers == 1
 
 
 SEEDS = int(os.environ.get("SUNDOG_SIM_SEEDS", "30"))
 
 
 @pytest.mark.parametrize("first", range(0, SEEDS, 10))
-def test_storms_double_nothing_while_the_assumption_holds(first: int) -> None:
+def test_storms_cause_no_second_owner_while_the_ping_assumption_holds(first: int) -> None:
     for seed in range(first, min(first + 10, SEEDS)):
-        trial(seed, storm_s=60.0, profile="pings")
+        run_seed(seed, storm_s=60.0, profile="pings")
 
 
 @pytest.mark.parametrize("first", range(0, SEEDS, 10))
-def test_storms_in_which_both_reach_the_targets_come_right_again(first: int) -> None:
+def test_storms_with_split_brains_recover(first: int) -> None:
     for seed in range(first, min(first + 10, SEEDS)):
-        trial(seed, storm_s=60.0, profile="forks")
+        run_seed(seed, storm_s=60.0, profile="forks")
 
 
-def test_both_owners_stop_also_where_the_one_that_gives_way_hears_the_other_first() -> None:
+def test_both_owners_stop_even_if_the_losing_node_hears_the_winner_first() -> None:
     world = World(seed=3).nodes("n1", "n2").arbiter(False, "stop-both").group("web", on="n2").settle().run(5)
     assert world.pings is not None
     world.pings.hidden = True
@@ -191,49 +193,49 @@ def test_both_owners_stop_also_where_the_one_that_gives_way_hears_the_other_firs
     world.run(until=lambda: world.joined("n2"))
 
 
-def unfit(world: World, **reasons: str) -> None:
+def report_preflight(world: World, **reasons: str) -> None:
     for machine in world.machines.values():
-        machine.happen(PreflightChecked(reasons))
+        machine.handle_event(PreflightChecked(reasons))
 
 
 @pytest.mark.parametrize("leaves", [False, True])
-def test_an_arbiter_that_is_to_be_replaced_is_as_safe_as_one_that_stays(leaves: bool) -> None:
+def test_arbiter_being_replaced_is_as_safe_as_one_that_stays(leaves: bool) -> None:
     """A quorum disk that does not respond yet is to replace the arbiter, whose vote counts until then."""
     world = World(seed=3).nodes("n1", "n2").arbiter(True, "stop-both").group("web", on="n1").settle().run(5)
     assert world.pings is not None
-    world.answered(world.ask("offline", "web"))
-    unfit(world, web="its storage is away")
-    world.answered(world.ask("online", "web"))
+    world.await_reply(world.ask("offline", "web"))
+    report_preflight(world, web="its storage is away")
+    world.await_reply(world.ask("online", "web"))
     world.run(3)
     if leaves:
         world.disk_fails("disk1")
         disk = {"disk1": DiskHolder("disk1", "/dev/rdsk/disk1")}
-        assert world.answered(world.apply(replace(world.cluster, arbiter=None, holders=disk), "n1")).ok
+        assert world.await_reply(world.apply(replace(world.cluster, arbiter=None, holders=disk), "n1")).ok
         world.run(10)
         assert world.codes["VOTERS-WAIT"] and "arbiter" in world.voters()
     world.pings.unreached = {"n2"}
     world.cut("n1").run(5)
-    unfit(world)
+    report_preflight(world)
     world.run(until=lambda: world.online("web") == "n1", within_s=10).run(3)
     world.pings.unreached = {"n1"}  # the targets change sides; both nodes never reach them at once
     world.run(until=lambda: [machine.key for machine in world.active_on("web")] == ["n2"])
 
 
-def test_what_the_dead_node_started_alone_is_taken_from_it_by_force() -> None:
+def test_group_started_alone_by_a_dead_node_is_imported_by_force() -> None:
     """The other node does not know of that start, but knows that the dead node's lease has expired."""
     world = World(seed=3).nodes("n1", "n2").arbiter(True, "stop-both").group("web", on="n1").settle().run(5)
-    world.answered(world.ask("offline", "web"))
+    world.await_reply(world.ask("offline", "web"))
     world.run(until=lambda: not world.active_on("web")).run(3).power_off("n2").run(5)
-    world.answered(world.ask("online", "web", at="n1"))
+    world.await_reply(world.ask("online", "web", at="n1"))
     world.run(until=lambda: world.online("web") == "n1").run(3)
     world.power_off("n1").boot("n2").run(until=lambda: world.joined("n2"))
-    world.answered(world.ask("online", "web", at="n2"))
+    world.await_reply(world.ask("online", "web", at="n2"))
     world.run(until=lambda: world.online("web") == "n2")
 
 
-def both_own(seed: int = 6) -> World:
+def split_brain_with_two_owners(seed: int = 6) -> World:
     """Return a cluster in which each node has continued alone and runs both groups. The links work again."""
-    world = two(seed, honest=False).settle().run(5)
+    world = two_nodes_with_ping_targets(seed, honest=False).settle().run(5)
     assert world.pings is not None
     world.pings.hidden = True
     world.cut("n1").run(15)
@@ -244,9 +246,9 @@ def both_own(seed: int = 6) -> World:
 
 
 @pytest.mark.parametrize(("gives", "stays"), [("n1", "n2"), ("n2", "n1")])
-def test_nobody_gives_way_to_one_that_gives_way(gives: str, stays: str) -> None:
+def test_node_does_not_yield_to_a_peer_that_is_yielding(gives: str, stays: str) -> None:
     """While the loser stops its groups, the winner's coordinator restarts, and so has not led in its new run."""
-    world = both_own()
+    world = split_brain_with_two_owners()
     world.slowness = 20.0
     one = world.machines[gives]
     if gives == "n1":
@@ -258,8 +260,8 @@ def test_nobody_gives_way_to_one_that_gives_way(gives: str, stays: str) -> None:
     assert (one.files, world.machines[stays].files) == (2, 1)
 
 
-def test_one_that_gives_way_comes_back_also_when_the_other_has_stopped_what_both_had() -> None:
-    world = both_own()
+def test_losing_node_rejoins_after_the_winner_has_stopped_the_doubly_owned_groups() -> None:
+    world = split_brain_with_two_owners()
     world.cut("n2", "n1", one_way=True).run(2)
     for group in ("web", "db"):
         world.ask("offline", group, at="n1")
@@ -267,7 +269,7 @@ def test_one_that_gives_way_comes_back_also_when_the_other_has_stopped_what_both
 
 
 @pytest.mark.parametrize("late_s", [0.05 * step for step in range(8)])
-def test_a_host_whose_network_comes_back_hears_the_other_before_it_goes_on_alone(late_s: float) -> None:
+def test_host_whose_network_returns_listens_for_its_peer_before_continuing_alone(late_s: float) -> None:
     """The host has booted while it was cut off, and the targets answer just before the other node is heard."""
     world = World(seed=1).nodes("n1", "n2").arbiter(honest=False).group("web", on="n1").group("db", on="n2").settle()
     assert world.pings is not None
@@ -279,7 +281,7 @@ def test_a_host_whose_network_comes_back_hears_the_other_before_it_goes_on_alone
     assert "FORK" not in world.codes and world.online("web") == world.online("db") == "n2"
 
 
-def test_two_that_have_both_given_way_do_not_both_forget() -> None:
+def test_only_one_ledger_is_discarded_when_both_nodes_have_yielded() -> None:
     """n1 learns that n2 has led, and has not led itself since its coordinator restarted. n2 gets an older heartbeat of
     n1.
     """
@@ -296,13 +298,13 @@ def test_two_that_have_both_given_way_do_not_both_forget() -> None:
     world.kill_daemon("n1", back_in_s=0.1)
     world.wire.heal()
     world.cut("n1", "n2", one_way=True).run(until=lambda: one.node is not None and one.node.voting.alone.has_yielded)
-    other.happen(late)
+    other.handle_event(late)
     assert other.node.voting.alone.has_yielded
     world.run(1).heal().run(until=lambda: world.online("web") is not None).run(20)
-    assert world.forgotten == 1 and world.voters_are_whole()
+    assert world.discarded_ledgers == 1 and world.has_all_voters()
 
 
-def test_what_was_assigned_alone_and_never_started_waits_for_the_leases_of_the_other() -> None:
+def test_group_assigned_alone_but_never_started_waits_for_the_peers_leases() -> None:
     """n2 takes g0 with the arbiter's vote and dies in that step. n1 does the same, and runs g0 when n2 leads again."""
     faults = (
         Fault(88.276, "cut pair", [["n2", "n1"], 0.971, 1.5, 1.1547]),

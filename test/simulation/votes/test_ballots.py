@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from simulation.ballots import Ballots, Forked
+from simulation.ballots import LedgerChain, LedgerDiverged
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
 
@@ -22,16 +22,16 @@ def chosen() -> list[tuple[Ledger, Ledger]]:
 
 
 @pytest.fixture
-def ballots(chosen: list[tuple[Ledger, Ledger]]) -> Ballots:
-    return Ballots(("a", "b", "c"), lambda before, after: chosen.append((before, after)))
+def ballots(chosen: list[tuple[Ledger, Ledger]]) -> LedgerChain:
+    return LedgerChain(("a", "b", "c"), lambda before, after: chosen.append((before, after)))
 
 
-def accept(ballots: Ballots, holder: str, one: Block, begun: tuple[int, str] = (0, "")) -> None:
+def accept(ballots: LedgerChain, holder: str, one: Block, begun: tuple[int, str] = (0, "")) -> None:
     ballots.accept(holder, f"{holder}.1", one, max(begun, one.mbal))
 
 
 def test_a_value_is_chosen_by_a_majority_under_one_ballot(
-    ballots: Ballots, chosen: list[tuple[Ledger, Ledger]]
+    ballots: LedgerChain, chosen: list[tuple[Ledger, Ledger]]
 ) -> None:
     accept(ballots, "a", block("n1", 1, ONE))
     assert chosen == []
@@ -40,56 +40,58 @@ def test_a_value_is_chosen_by_a_majority_under_one_ballot(
     assert ballots.latest is ONE
 
 
-def test_holders_of_two_ballots_do_not_add_up(ballots: Ballots, chosen: list[tuple[Ledger, Ledger]]) -> None:
+def test_votes_under_different_ballots_do_not_add_up(ballots: LedgerChain, chosen: list[tuple[Ledger, Ledger]]) -> None:
     accept(ballots, "a", block("n1", 1, ONE))
     accept(ballots, "b", block("n2", 2, OTHER))
     assert chosen == []
 
 
-def test_a_write_below_a_begun_ballot_is_not_accepted(ballots: Ballots, chosen: list[tuple[Ledger, Ledger]]) -> None:
+def test_a_write_below_a_begun_ballot_is_not_accepted(
+    ballots: LedgerChain, chosen: list[tuple[Ledger, Ledger]]
+) -> None:
     accept(ballots, "a", block("n1", 1, ONE))
     accept(ballots, "b", block("n1", 1, ONE), begun=(2, "n2"))
     assert chosen == []
 
 
-def test_a_second_value_for_a_chosen_version_is_a_fork(ballots: Ballots) -> None:
+def test_second_value_for_a_chosen_version_is_a_divergence(ballots: LedgerChain) -> None:
     for holder in ("a", "b"):
         accept(ballots, holder, block("n1", 1, ONE))
     accept(ballots, "b", block("n2", 2, OTHER))
-    with pytest.raises(Forked):
+    with pytest.raises(LedgerDiverged):
         accept(ballots, "c", block("n2", 2, OTHER))
 
 
-def test_the_same_value_under_a_higher_ballot_is_no_fork(ballots: Ballots) -> None:
+def test_same_value_under_a_higher_ballot_is_no_divergence(ballots: LedgerChain) -> None:
     for holder in ("a", "b"):
         accept(ballots, holder, block("n1", 1, ONE))
     for holder in ("b", "c"):
         accept(ballots, holder, block("n2", 2, replace(ONE)))
 
 
-def test_two_values_under_one_ballot_are_a_fork(ballots: Ballots) -> None:
+def test_two_values_under_one_ballot_are_a_divergence(ballots: LedgerChain) -> None:
     accept(ballots, "a", block("n1", 1, ONE))
-    with pytest.raises(Forked):
+    with pytest.raises(LedgerDiverged):
         accept(ballots, "b", block("n1", 1, OTHER))
 
 
-def test_what_no_majority_holds_must_not_be_shown(ballots: Ballots) -> None:
+def test_ledger_without_a_majority_does_not_count_as_chosen(ballots: LedgerChain) -> None:
     accept(ballots, "a", block("n1", 1, ONE))
-    assert ballots.objection(ONE)
+    assert ballots.why_not_chosen(ONE)
     accept(ballots, "b", block("n1", 1, ONE))
-    assert ballots.objection(ONE) is None and ballots.objection(OTHER)
+    assert ballots.why_not_chosen(ONE) is None and ballots.why_not_chosen(OTHER)
 
 
-def test_what_one_holder_has_accepted_may_yet_be_chosen_until_something_newer_is(ballots: Ballots) -> None:
+def test_ledger_accepted_by_one_voter_stays_open_until_it_is_chosen(ballots: LedgerChain) -> None:
     accept(ballots, "a", block("n1", 1, ONE))
-    assert ballots.open() == [Ledger(), ONE]
+    assert ballots.possible_ledgers() == [Ledger(), ONE]
     accept(ballots, "b", block("n1", 1, ONE))
-    assert ballots.open() == [ONE]
+    assert ballots.possible_ledgers() == [ONE]
 
 
-def test_a_ballot_binds_when_the_first_other_holder_accepts_it() -> None:
+def test_ballot_binds_when_the_first_other_voter_accepts_it() -> None:
     bound: list[str] = []
-    ballots = Ballots(("a", "b", "c"), lambda before, after: None, binds=bound.append)
+    ballots = LedgerChain(("a", "b", "c"), lambda before, after: None, binds=bound.append)
     ballots.accept("a", "a.1", Block("x", (2, "x"), (1, "x"), ONE, 1), (2, "x"))
     accept(ballots, "x", block("x", 2, ONE))
     assert not bound  # only begun, and accepted only by its own writer

@@ -5,8 +5,8 @@ from typing import Callable
 
 import pytest
 
-from simulation.hardware.wire import Quality
-from simulation.trial import trial
+from simulation.hardware.wire import LinkQuality
+from simulation.trial import run_seed
 from simulation.world import World
 from sundog.config.model import Timing
 from sundog.core.lead import forcing
@@ -42,7 +42,7 @@ def lose_all_but(world: World, *survivors: str) -> World:
     return world
 
 
-def refusal(world: World, at: str) -> str:
+def try_force(world: World, at: str) -> str:
     """Run the command, and wait while it listens. Return the cause of its refusal, or "" if quorum was forced."""
     while True:
         objection = world.run(until=lambda: world.is_up(at)).invariants.generations.force(at)
@@ -52,48 +52,48 @@ def refusal(world: World, at: str) -> str:
 
 
 def force(world: World, at: str) -> World:
-    assert refusal(world.run(L), at) == ""
-    return world.run(until=lambda: not world.invariants.online_once())
+    assert try_force(world.run(L), at) == ""
+    return world.run(until=lambda: not world.invariants.unmet_expectations())
 
 
 def activations(world: World) -> object:
     return {name: (entry.state, entry.owner, entry.epoch) for name, entry in world.invariants.latest.groups.items()}
 
 
-def all_return(world: World) -> None:
+def bring_all_back(world: World) -> None:
     """Bring every voter back, and assert that no host is reset and no group is touched."""
     resets = world.resets
     groups = activations(world)
     world.heal()
     for key in world.machines:
         world.boot(key)
-    world.run(until=lambda: world.voters_are_whole() and all(map(world.joined, world.machines))).run(5 * L)
+    world.run(until=lambda: world.has_all_voters() and all(map(world.joined, world.machines))).run(5 * L)
     assert (world.resets, activations(world)) == (resets, groups)
-    assert not world.invariants.online_once() and not world.invariants.latest.written_off
+    assert not world.invariants.unmet_expectations() and not world.invariants.latest.written_off
 
 
-def makes_history(world: World, without: str) -> World:
+def advance_ledger(world: World, without: str) -> World:
     """Let the other nodes elect leaders and change the ledger while one node is off."""
-    world.power_off(without).run(until=lambda: not world.invariants.online_once())
+    world.power_off(without).run(until=lambda: not world.invariants.unmet_expectations())
     for _ in range(6):
         world.kill_daemon(world.run(until=world.leader).leader(), 0.1).run(2 * L)
-        world.answered(world.ask("move", "db"))
+        world.await_reply(world.ask("move", "db"))
         world.run(L)
     return world
 
 
 @pytest.mark.parametrize("kind", SITES)
-def test_the_survivors_go_on_without_any_kind_of_vote_and_each_comes_back_by_itself(kind: str) -> None:
+def test_survivors_continue_without_any_kind_of_voter_and_each_voter_rejoins(kind: str) -> None:
     made, survivors = SITES[kind]
     world = lose_all_but(made(World(2)).group("db", on="n1").settle().run(5), *survivors).run(10 * L)
     assert world.leader() is None
     force(world, survivors[-1]).run(10 * L)
     assert world.online("db") in survivors and tuple(world.voters()) == survivors
-    all_return(world)
+    bring_all_back(world)
 
 
 def test_a_majority_with_higher_ballots_and_versions_returns_and_joins() -> None:
-    world = lose_all_but(makes_history(three(), "n3")).boot("n3")
+    world = lose_all_but(advance_ledger(three(), "n3")).boot("n3")
     theirs = world.machines["n1"].stored
     ours = world.machines["n3"].stored
     force(world, "n3")
@@ -101,11 +101,11 @@ def test_a_majority_with_higher_ballots_and_versions_returns_and_joins() -> None
         block.mbal for block in theirs.blocks.values()
     ) > max(block.mbal for block in ours.blocks.values())
     elections = world.codes["LEADER-ELECTED"]
-    all_return(world)
+    bring_all_back(world)
     assert world.codes["QUORUM-SUPERSEDED"] == 2 and world.codes["LEADER-ELECTED"] == elections
 
 
-def test_the_second_of_two_nodes_returns_after_it_led_and_the_vote_disk_was_labelled_anew() -> None:
+def test_former_leader_rejoins_after_the_quorum_disk_was_reinitialised() -> None:
     """Its slot brings a higher ballot and the old voters to the disk.
 
     That cost a manually restarted cluster its leader.
@@ -115,19 +115,19 @@ def test_the_second_of_two_nodes_returns_after_it_led_and_the_vote_disk_was_labe
         world.kill_daemon("n1", 0.3).run(5)
     world.power_off("n1").run(10).boot("n1").run(10)
     assert world.leader() == "n2"
-    world.power_off("n2").power_off("n1").partitions["disk1"].label_anew()
-    all_return(force(world.boot("n1"), "n1"))
+    world.power_off("n2").power_off("n1").partitions["disk1"].reinitialise()
+    bring_all_back(force(world.boot("n1"), "n1"))
 
 
-def test_the_last_leader_returns_to_a_vote_disk_that_the_survivors_use() -> None:
+def test_former_leader_rejoins_through_a_quorum_disk_that_the_survivors_use() -> None:
     """The former leader hears no survivor, and its slot has the highest ballot of the old generation."""
     world = World(1).nodes("n1", "n2", "n3", "n4").disk().group("db", on="n1").settle().run(5)
-    world = lose_all_but(makes_history(world, "n4")).boot("n4")
+    world = lose_all_but(advance_ledger(world, "n4")).boot("n4")
     force(world, "n4").cut("n4")
     resets = world.resets
     world.boot("n1").boot("n2").boot("n3").run(20 * L)
     assert world.online("db") == "n4" and world.resets == resets and world.codes["QUORUM-SUPERSEDED"] == 3
-    all_return(world)
+    bring_all_back(world)
 
 
 def test_a_returning_majority_that_only_hears_the_survivor_starts_nothing() -> None:
@@ -136,123 +136,123 @@ def test_a_returning_majority_that_only_hears_the_survivor_starts_nothing() -> N
     assert world.online("db") == world.online("web") == "n3"
     world.cut("n3").power_off("n1").power_off("n2").boot("n1").boot("n2").run(20 * L)
     assert not world.machines["n1"].leads and not world.machines["n2"].leads
-    all_return(world)
+    bring_all_back(world)
 
 
 def test_a_returning_majority_listens_for_the_survivor_before_it_starts_a_group() -> None:
     world = force(lose_all_but(three(), "n3"), "n3")
     for link in world.wire.qualities:
         for other in ("n1", "n2"):
-            world.wire.ways[link, "n3", other] = Quality(shortest_s=0.75 * L)
+            world.wire.ways[link, "n3", other] = LinkQuality(shortest_s=0.75 * L)
     world.boot("n1").boot("n2").run(5 * L)
-    all_return(world)
+    bring_all_back(world)
 
 
-def test_the_newest_ledger_of_any_survivor_counts_with_what_operators_have_set() -> None:
+def test_newest_ledger_of_any_survivor_is_used_with_its_operator_settings() -> None:
     world = World(1).nodes("n1", "n2", "n3", "n4", "n5").group("db", on="n1").group("web").group("old").settle()
     world.run(5).power_off("n5")
-    world.answered(world.ask("offline", "old"))
-    world.answered(world.submit(BeginMaintenance(MaintenanceRecord("patching", "ann", 1), "web")))
+    world.await_reply(world.ask("offline", "old"))
+    world.await_reply(world.submit(BeginMaintenance(MaintenanceRecord("patching", "ann", 1), "web")))
     world.run(2 * L)
     lose_all_but(world, "n4").run(2 * L).boot("n5")
-    assert refusal(world, "n5") == ""
+    assert try_force(world, "n5") == ""
     world.run(until=lambda: world.online("db") in ("n4", "n5")).run(5 * L)
     assert not world.active_on("old") and not world.active_on("web")
     assert [one.reason for one in world.invariants.latest.maintenance.values()] == ["patching"]
 
 
-def test_it_lasts_over_reboots_of_the_survivors_and_a_second_force() -> None:
+def test_forced_quorum_outlasts_reboots_of_the_survivors_and_a_second_force() -> None:
     world = World(3).nodes("n1", "n2", "n3", "n4", "n5").group("db", on="n1").settle().run(5)
     force(lose_all_but(world, "n4", "n5"), "n4").kill_daemon("n4").run(5 * L)
     world.power_off("n4").power_off("n5").boot("n4").boot("n5").run(L).run(until=lambda: world.online("db"))
     force(world.power_off("n4").run(2 * L), "n5").power_off("n5").boot("n5").run(L)
     assert world.run(until=lambda: world.online("db")).online("db") == "n5"
-    all_return(world)
+    bring_all_back(world)
 
 
-def test_of_two_sides_that_were_forced_the_later_one_goes_on() -> None:
+def test_later_of_two_forced_quorums_wins() -> None:
     world = force(lose_all_but(three(), "n3"), "n3")
     force(world.power_off("n3").boot("n1"), "n1")
-    all_return(world)
+    bring_all_back(world)
     assert world.online("db") == "n1"
 
 
 def test_a_lost_side_that_still_runs_is_reset_when_the_two_sides_meet() -> None:
     world = three().cut("n3")
     world.invariants.waived = frozenset({"I1", "I5", "I6", "I8"})
-    assert refusal(world.run(L), "n3") == ""
+    assert try_force(world.run(L), "n3") == ""
     world.run(until=lambda: len(world.active_on("db")) == len(world.active_on("web")) == 2).run(L)
     world.heal().run(L / 2)
     assert world.resets == 2 and world.online("db") == world.online("web") == "n3"
-    all_return(world)
+    bring_all_back(world)
 
 
-def test_the_confirmation_stands_for_fencing_during_this_outage_only() -> None:
+def test_forced_quorum_replaces_fencing_during_this_outage_only() -> None:
     world = World(1).nodes("n1", "n2", "n3").group("db", on="n1").fence().settle().run(5)
     for device in world.devices.values():
         device.failing = True
     force(lose_all_but(world, "n3"), "n3")
     assert world.online("db") == "n3" and not any(device.orders for device in world.devices.values())
-    all_return(world)
-    world.answered(world.ask("move", "db", "n1"))
+    bring_all_back(world)
+    world.await_reply(world.ask("move", "db", "n1"))
     world.run(until=lambda: world.online("db") == "n1").devices["n1"].failing = True
     world.power_off("n1").run(10 * L)
     assert world.owner("db") == "n1" and world.devices["n1"].orders
 
 
-def test_a_configuration_and_a_timeout_of_the_lost_side_are_taken_back() -> None:
+def test_configuration_and_timeout_of_the_lost_side_are_discarded() -> None:
     world = three().power_off("n3")
-    world.answered(world.apply(replace(world.cluster, timing=Timing(1.5 * L)), "n1"))
+    world.await_reply(world.apply(replace(world.cluster, timing=Timing(1.5 * L)), "n1"))
     force(lose_all_but(world.run(20 * L)).boot("n3"), "n3")
-    all_return(world)
+    bring_all_back(world)
     assert {world.known_cluster(machine).digest for machine in world.machines.values()} == {world.first.digest}
 
 
-def test_a_survivor_s_configuration_counts_if_only_lost_nodes_have_the_newest() -> None:
+def test_survivors_configuration_is_used_if_only_lost_nodes_have_the_newest() -> None:
     world = three()
-    world.behind.add("n3")
-    world.answered(world.apply(replace(world.cluster), "n1"))
+    world.lagging.add("n3")
+    world.await_reply(world.apply(replace(world.cluster), "n1"))
     lose_all_but(world.run(L), "n3")
     force(world, "n3")
     assert (world.invariants.latest.config_version, world.invariants.latest.config_digest) == (3, world.first.digest)
-    all_return(world)
+    bring_all_back(world)
 
 
 @pytest.mark.parametrize("older", (False, True))
-def test_nodes_that_have_all_lost_their_votes_go_on(older: bool) -> None:
+def test_quorum_can_be_forced_after_all_nodes_have_lost_their_vote_files(older: bool) -> None:
     world = three()
     copies = {key: machine.stored for key, machine in world.machines.items()}
-    world.answered(world.ask("move", "db"))
+    world.await_reply(world.ask("move", "db"))
     for key, machine in lose_all_but(world.run(L)).machines.items():
-        machine.put_back(copies[key]) if older else machine.lose_vote_file()
+        machine.restore_vote_file(copies[key]) if older else machine.lose_vote_file()
         machine.power_on()
     assert world.run(10 * L).leader() is None
-    all_return(force(world, "n2"))
+    bring_all_back(force(world, "n2"))
 
 
-def test_it_is_refused_while_there_is_quorum_or_an_election_may_succeed() -> None:
+def test_force_is_refused_while_there_is_quorum_or_an_election_may_succeed() -> None:
     world = three()
-    assert refusal(world, "n3") == refusal(world.power_off("n1").run(L), "n3") == forcing.HAS_QUORUM
+    assert try_force(world, "n3") == try_force(world.power_off("n1").run(L), "n3") == forcing.HAS_QUORUM
     lose_all_but(world).boot("n2").boot("n3")
-    assert refusal(world, "n3") == forcing.HAS_QUORUM and world.invariants.latest.forced is None
+    assert try_force(world, "n3") == forcing.HAS_QUORUM and world.invariants.latest.forced is None
 
 
-def test_it_is_refused_while_another_node_is_heard_on_a_link_or_a_disk() -> None:
+def test_force_is_refused_while_another_node_is_heard_on_a_link_or_a_disk() -> None:
     world = lose_all_but(three(), "n2", "n3").cut("n3", "n2", one_way=True).run(30 * L)
-    assert refusal(world, "n3") == forcing.STILL_HEARD
+    assert try_force(world, "n3") == forcing.STILL_HEARD
     world = World(1).nodes("n1", "n2").disk().group("db", on="n1").settle().run(5)
     world.cut("n2").run(30 * L)
     outside = "n2" if world.leader() == "n1" else "n1"
-    assert refusal(world, outside) == forcing.STILL_HEARD and world.invariants.latest.forced is None
+    assert try_force(world, outside) == forcing.STILL_HEARD and world.invariants.latest.forced is None
 
 
-def test_it_is_refused_while_a_lost_node_may_run_an_earlier_version(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_force_is_refused_while_a_lost_node_may_run_an_earlier_version(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(formats, "NEWEST", formats.SECOND)
     world = lose_all_but(three(), "n3")
-    assert refusal(world.run(L), "n3") == forcing.EARLIER_VERSION
+    assert try_force(world.run(L), "n3") == forcing.EARLIER_VERSION
 
 
 @pytest.mark.parametrize("profile", ("forced", "forced-pings"))
 def test_storms_of_lost_sites_break_nothing(profile: str) -> None:
-    results = [trial(seed, storm_s=90.0, profile=profile) for seed in range(3)]
+    results = [run_seed(seed, storm_s=90.0, profile=profile) for seed in range(3)]
     assert all(sum(one.codes.get(code, 0) for one in results) for code in ("QUORUM-FORCED", "QUORUM-SUPERSEDED"))

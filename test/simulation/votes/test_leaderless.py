@@ -2,12 +2,12 @@
 
 import pytest
 
-from simulation.tap import tapped
+from simulation.tap import capture_frames
 from simulation.world import World
 from sundog.core.ledger.frames import Elected
 
 
-def test_a_node_that_missed_the_announcement_is_told_again_by_a_leader_that_it_does_not_beat_to() -> None:
+def test_leader_repeats_its_announcement_to_a_node_that_missed_it() -> None:
     """The voters cannot reach each other, so a node without a vote leads, and no node sends heartbeats to such a
     candidate.
     """
@@ -20,7 +20,7 @@ def test_a_node_that_missed_the_announcement_is_told_again_by_a_leader_that_it_d
 
 
 @pytest.mark.parametrize("nodes", [3, 7])
-def test_candidates_let_each_other_through_where_to_store_a_promise_takes_three_times_as_long_as_the_next_one_waits(
+def test_election_succeeds_when_storing_a_promise_takes_three_stagger_intervals(
     nodes: int,
 ) -> None:
     for seed in range(4):
@@ -31,7 +31,7 @@ def test_candidates_let_each_other_through_where_to_store_a_promise_takes_three_
 
 @pytest.mark.parametrize("for_s", [5.3, 0.6, 0.1])
 @pytest.mark.parametrize("disk", [True, False])
-def test_a_node_that_hears_nobody_keeps_no_others_from_electing_a_leader_in_time(disk: bool, for_s: float) -> None:
+def test_node_that_receives_nothing_does_not_delay_an_election(disk: bool, for_s: float) -> None:
     """All nodes hear n2, which hears none of them. The leader dies, and no healthy owner is reset."""
     for seed in range(1, 7):
         world = World(seed).nodes("n1", "n2", "n3", "n4", *(() if disk else ("n5",)))
@@ -47,17 +47,17 @@ def test_a_node_that_hears_nobody_keeps_no_others_from_electing_a_leader_in_time
         assert not world.resets
 
 
-def test_a_leader_that_was_paused_past_its_authority_tells_nobody_that_it_leads() -> None:
+def test_leader_paused_past_its_authority_does_not_announce_itself() -> None:
     """The others would wait for it again, and the next leader would be elected too late to renew their leases."""
     world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5)
     leader = world.leader() or ""
-    with tapped(world, lambda sender, to, body: sender.key == leader and type(body) is Elected) as told:
+    with capture_frames(world, lambda sender, to, body: sender.key == leader and type(body) is Elected) as told:
         world.freeze(leader).run(0.82).thaw(leader).run(0.01)
     assert not told and world.codes["LEADER-LOST"] == 1
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_a_change_that_slow_disks_take_long_to_store_does_not_cost_the_leader_its_authority(seed: int) -> None:
+def test_slowly_stored_change_does_not_cost_the_leader_its_authority(seed: int) -> None:
     """In the meantime, acknowledgements of the previous ledger still renew the authority."""
     world = World(seed).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n2").settle().run(10)
     world.store_s = 0.12 * world.cluster.timing.timeout_s

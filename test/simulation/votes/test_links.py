@@ -15,7 +15,7 @@ def states(world: World, node: str, peer: str) -> list[str]:
     return sorted(machine.node.link_states(machine.clock.read(), peer).values())
 
 
-def test_no_link_is_told_lost_while_all_is_well() -> None:
+def test_no_link_is_reported_lost_in_a_healthy_cluster() -> None:
     world = three().settle().run(60)
     assert "LINK-LOST" not in world.codes
     for node in world.machines:
@@ -23,7 +23,7 @@ def test_no_link_is_told_lost_while_all_is_well() -> None:
             assert node == peer or states(world, node, peer) == ["up", "up"]
 
 
-def test_a_link_between_any_two_nodes_that_is_cut_is_told_on_both_and_told_again_when_it_is_back() -> None:
+def test_cut_link_and_its_return_are_logged_on_both_nodes() -> None:
     world = three().settle().run(10)
     pairs = [("n1", "n2"), ("n1", "n3"), ("n2", "n3")]
     for one, other in pairs:
@@ -36,19 +36,19 @@ def test_a_link_between_any_two_nodes_that_is_cut_is_told_on_both_and_told_again
     assert world.online("web") == "n1" and world.resets == 0
 
 
-def test_a_link_that_is_deaf_one_way_is_told_on_that_side_only() -> None:
+def test_link_cut_in_one_direction_is_lost_only_on_the_receiving_side() -> None:
     world = three().settle().run(10)
     world.cut("n2", "n3", links=("link1",), one_way=True).run(10)
     assert (states(world, "n3", "n2"), states(world, "n2", "n3")) == (["lost", "up"], ["up", "up"])
 
 
-def test_a_node_that_is_gone_is_no_lost_link() -> None:
+def test_dead_node_is_not_reported_as_a_lost_link() -> None:
     world = three().settle().run(10).power_off("n3").run(10)
     assert "LINK-LOST" not in world.codes
     assert states(world, "n1", "n3") == ["down", "down"]
 
 
-def test_what_a_follower_sends_in_a_beat_does_not_grow_with_the_cluster() -> None:
+def test_traffic_of_a_follower_does_not_grow_with_the_cluster() -> None:
     sent = {}
     for count in (4, 12):
         world = World(seed=1).nodes(*(f"n{at}" for at in range(5))).nodes(*(f"m{at}" for at in range(count)), votes=0)

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from simulation.drawn.memberfaults import emptied
+from simulation.drawn.memberfaults import with_node_vacated
 from simulation.world import World
 from sundog.config.model import Cluster, DiskHolder, NodeSpec
 
@@ -20,13 +20,13 @@ def with_node(cluster: Cluster, name: str, votes: int = 1) -> Cluster:
 
 
 def without_node(cluster: Cluster, name: str) -> Cluster:
-    cluster = emptied(cluster, name)
+    cluster = with_node_vacated(cluster, name)
     return replace(cluster, nodes={node: spec for node, spec in cluster.nodes.items() if node != name})
 
 
-def applied(world: World, cluster: Cluster, at: str = "n1") -> tuple[bool, str]:
+def apply_and_wait(world: World, cluster: Cluster, at: str = "n1") -> tuple[bool, str]:
     """Apply the configuration, and wait until it is active on that node, as the command does."""
-    reply = world.answered(world.apply(cluster, at))
+    reply = world.await_reply(world.apply(cluster, at))
     world.run(1)
     return reply.ok, reply.text
 
@@ -34,21 +34,21 @@ def applied(world: World, cluster: Cluster, at: str = "n1") -> tuple[bool, str]:
 def add(world: World, name: str) -> None:
     if name not in world.machines:
         world.add_machine(name, name, f"hostid-{name}")
-    assert applied(world, with_node(world.cluster, name))[0]
+    assert apply_and_wait(world, with_node(world.cluster, name))[0]
     world.machines[name].cluster = world.cluster
-    world.boot(name).run(until=lambda: world.joined(name) and world.voters_are_whole(), within_s=10)
+    world.boot(name).run(until=lambda: world.joined(name) and world.has_all_voters(), within_s=10)
 
 
 def remove(world: World, name: str, at: str = "n1") -> None:
-    assert applied(world, emptied(world.cluster, name), at)[0]
+    assert apply_and_wait(world, with_node_vacated(world.cluster, name), at)[0]
     world.ask("vacate", node=name, at=at)
     world.run(until=lambda: name not in world.voters() and name not in map(world.owner, world.cluster.groups))
-    world.run(until=lambda: applied(world, without_node(world.cluster, name), at)[0])
+    world.run(until=lambda: apply_and_wait(world, without_node(world.cluster, name), at)[0])
 
 
-def test_a_node_comes_and_takes_a_group_and_another_one_goes(world: World) -> None:
+def test_added_node_takes_a_group_and_another_node_is_removed(world: World) -> None:
     add(world, "n4")
-    assert world.answered(world.ask("move", "web", "n4")).ok
+    assert world.await_reply(world.ask("move", "web", "n4")).ok
     world.run(until=lambda: world.online("web") == "n4")
     remove(world, "n1", at="n2")
     world.run(10)
@@ -56,34 +56,34 @@ def test_a_node_comes_and_takes_a_group_and_another_one_goes(world: World) -> No
     assert world.resets == 0 and world.stopped("n2", "db") == float("-inf")
 
 
-def test_a_node_with_a_group_or_a_vote_is_not_taken_out(world: World) -> None:
-    ok, text = applied(world, without_node(world.cluster, "n2"))
+def test_node_with_a_group_or_a_vote_is_not_removed(world: World) -> None:
+    ok, text = apply_and_wait(world, without_node(world.cluster, "n2"))
     assert not ok and "n2 has group db" in text
-    ok, text = applied(world, without_node(world.cluster, "n3"))
+    ok, text = apply_and_wait(world, without_node(world.cluster, "n3"))
     assert not ok and "n3 votes" in text
 
 
-def test_a_host_that_was_taken_out_does_nothing_until_it_is_added_again(world: World) -> None:
+def test_removed_host_stays_idle_until_it_is_added_again(world: World) -> None:
     remove(world, "n3")
     world.power_off("n3").boot("n3").run(20)
     assert not world.joined("n3") and world.resets == 0 and world.machines["n3"].node.leader is None
     add(world, "n3")
 
 
-def test_who_was_away_while_a_node_came_joins_though_that_one_leads_now(world: World) -> None:
+def test_node_that_missed_an_addition_joins_under_the_new_node_as_leader(world: World) -> None:
     world.power_off("n3").run(5)
     add(world, "n4")
     specs = {name: replace(spec, votes=int(name == "n4")) for name, spec in world.cluster.nodes.items()}
-    assert applied(world, replace(world.cluster, nodes=specs))[0]
+    assert apply_and_wait(world, replace(world.cluster, nodes=specs))[0]
     world.run(until=lambda: set(world.voters()) == {"n4"})
     world.kill_daemon("n1", back_in_s=2).kill_daemon("n2", back_in_s=2).run(until=lambda: world.leader() == "n4").run(5)
     world.boot("n3").run(until=lambda: world.joined("n3"), within_s=10)
 
 
-def test_a_leader_that_was_taken_out_leads_no_longer_though_a_disk_alone_decides(world: World) -> None:
+def test_removed_leader_steps_down_even_if_a_disk_has_the_only_vote(world: World) -> None:
     specs = {name: replace(spec, votes=0) for name, spec in world.cluster.nodes.items()}
     disks = {"disk1": DiskHolder("disk1", "/dev/rdsk/disk1")}
-    assert applied(world, replace(world.cluster, nodes=specs, holders=disks))[0]
+    assert apply_and_wait(world, replace(world.cluster, nodes=specs, holders=disks))[0]
     world.run(until=lambda: set(world.voters()) == {"disk1"}).run(3)
     leader = str(world.leader())
     other = next(name for name in world.cluster.nodes if name != leader)
@@ -95,17 +95,17 @@ def test_a_leader_that_was_taken_out_leads_no_longer_though_a_disk_alone_decides
     assert world.leader() not in (None, leader) and all(map(world.online, world.cluster.groups))
 
 
-def test_a_leader_that_has_yet_to_learn_who_has_left_does_not_take_it_back(world: World) -> None:
-    assert applied(world, emptied(world.cluster, "n3"))[0]
-    world.run(until=lambda: "n3" not in world.voters()).behind = {str(world.leader())}
-    assert applied(world, without_node(world.cluster, "n3"), at="n2")[0]
+def test_leader_with_an_outdated_configuration_does_not_readmit_a_removed_node(world: World) -> None:
+    assert apply_and_wait(world, with_node_vacated(world.cluster, "n3"))[0]
+    world.run(until=lambda: "n3" not in world.voters()).lagging = {str(world.leader())}
+    assert apply_and_wait(world, without_node(world.cluster, "n3"), at="n2")[0]
     world.run(3)
     assert world.leader() == "n1" and not world.joined("n3")
 
 
 def test_a_new_node_cannot_begin_a_cluster_of_its_own(world: World) -> None:
     only = {name: replace(spec, votes=0) for name, spec in world.cluster.nodes.items()}
-    ok, text = applied(world, with_node(replace(world.cluster, nodes=only), "n4"))
+    ok, text = apply_and_wait(world, with_node(replace(world.cluster, nodes=only), "n4"))
     assert not ok and "second cluster" in text
 
 
@@ -120,7 +120,7 @@ def test_one_host_becomes_three_and_is_one_again_while_its_group_runs() -> None:
     assert world.stopped("n1", "web") == float("-inf")
 
 
-def test_a_dead_host_is_taken_out_and_its_vote_is_not_missed(world: World) -> None:
+def test_dead_host_is_removed_and_its_vote_is_no_longer_needed(world: World) -> None:
     world.power_off("n2").run(until=lambda: world.online("db") not in (None, "n2"), within_s=10)
     remove(world, "n2")
     add(world, "n4")

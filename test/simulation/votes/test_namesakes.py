@@ -21,7 +21,7 @@ def test_a_second_host_with_a_nodes_name_leaves(world: World, name: str) -> None
 
 
 @pytest.mark.parametrize("name", ["n1", "n2"])
-def test_a_copy_of_a_host_that_lives_takes_nothing_from_it(world: World, name: str) -> None:
+def test_clone_of_a_live_host_takes_nothing_from_it(world: World, name: str) -> None:
     """A virtual machine was cloned, so even its hostid is the same, as it would be after a reboot."""
     world.settle().run(5)
     copy = world.add_machine("copy", name, f"hostid-{name}")
@@ -32,7 +32,7 @@ def test_a_copy_of_a_host_that_lives_takes_nothing_from_it(world: World, name: s
 
 
 @pytest.mark.parametrize("incarnation", [0, 1 << 20])
-def test_another_host_under_a_silent_owners_name_is_no_proof_that_the_owner_is_gone(
+def test_another_host_with_a_silent_owners_name_does_not_prove_that_the_owner_is_down(
     world: World, incarnation: int
 ) -> None:
     world.settle().run(5)
@@ -57,7 +57,7 @@ def test_a_second_host_with_a_nodes_hostid_leaves() -> None:
 
 
 @pytest.mark.parametrize("seed", [1, 2, 3, 4, 5, 6])
-def test_one_of_two_hosts_of_one_hostid_leaves_also_when_it_has_been_elected_first(seed: int) -> None:
+def test_one_of_two_hosts_with_the_same_hostid_leaves_even_if_it_was_elected(seed: int) -> None:
     world = World(seed).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n3").build()
     world.machines["n2"].hostid = world.machines["n1"].hostid
     for node in ("n1", "n2", "n3"):
@@ -68,7 +68,7 @@ def test_one_of_two_hosts_of_one_hostid_leaves_also_when_it_has_been_elected_fir
     assert [one.left for one in twins].count("") == 1 and world.codes["REFUSED"] == 1
 
 
-def test_a_host_that_has_another_name_now_waits_for_its_old_one_to_be_deposed() -> None:
+def test_renamed_host_waits_until_its_old_name_is_evicted() -> None:
     world = World(seed=1).nodes("n1", "n2", "n3").nodes("n4", votes=0).group("web", on="n2").build()
     world.machines["n4"].hostid = world.machines["n1"].hostid
     world.boot("n1").boot("n2").boot("n3").run(until=lambda: world.online("web") == "n2").run(5)

@@ -7,7 +7,7 @@ from simulation.world import World
 from sundog.core.ledger.effects import WriteDisk
 
 
-def test_two_nodes_and_a_witness_survive_each_other() -> None:
+def test_either_of_two_nodes_with_a_witness_survives_the_other() -> None:
     world = World(seed=2).nodes("n1", "n2").witness().group("web", on="n1").settle().run(5)
     world.power_off("n1")
     world.run(until=lambda: world.online("web") == "n2", within_s=10)
@@ -16,7 +16,7 @@ def test_two_nodes_and_a_witness_survive_each_other() -> None:
     world.run(until=lambda: world.online("web") == "n1", within_s=10)
 
 
-def test_an_ensemble_that_votes_alone_outlives_all_nodes_but_one() -> None:
+def test_ensemble_as_only_voter_keeps_quorum_down_to_one_node() -> None:
     world = World(seed=4).nodes("n1", "n2", "n3").ensemble().group("web", on="n1").settle().run(5)
     for dead, alive in (("n1", ("n2", "n3")), ("n2", ("n3",))):
         if world.online("web") == dead:
@@ -28,7 +28,7 @@ def test_an_ensemble_that_votes_alone_outlives_all_nodes_but_one() -> None:
     assert world.online("web") == "n3"
 
 
-def test_without_the_ensemble_nothing_runs_on() -> None:
+def test_groups_stop_without_the_ensemble() -> None:
     world = World(seed=5).nodes("n1", "n2").ensemble().group("web", on="n1").settle().run(5)
     world.partitions["zookeeper"].failing = 1.0
     world.run(until=lambda: world.online("web") is None, within_s=10)
@@ -36,7 +36,7 @@ def test_without_the_ensemble_nothing_runs_on() -> None:
     world.run(until=lambda: world.online("web") is not None, within_s=60)
 
 
-def test_nodes_that_neither_lead_nor_stand_leave_an_ensemble_alone() -> None:
+def test_only_the_leader_and_the_first_candidates_poll_the_ensemble() -> None:
     world = World(seed=7).nodes("n1", "n2", "n3", "n4").ensemble().group("web", on="n1").settle().run(10)
     asked: dict[str, int] = {}
     partition = world.partitions["zookeeper"]
@@ -56,7 +56,7 @@ def test_nodes_that_neither_lead_nor_stand_leave_an_ensemble_alone() -> None:
     "seed, cut_s",
     [*((seed, 0.8 + 0.03 * seed) for seed in range(12)), *((seed, 8 + 0.05 * seed) for seed in range(12))],
 )
-def test_who_stood_in_vain_against_a_leader_that_a_disk_still_showed_stands_as_soon_as_that_is_dead(
+def test_candidate_blocked_by_the_leaders_disk_counter_retries_as_soon_as_the_leader_dies(
     seed: int, cut_s: float
 ) -> None:
     """Only n2 can succeed n3, and it has not heard n3 for a while when n3 dies. n1 needs a new leader in time."""
@@ -67,7 +67,7 @@ def test_who_stood_in_vain_against_a_leader_that_a_disk_still_showed_stands_as_s
 
 
 @pytest.mark.parametrize("seed", [17, 62, 105])
-def test_a_disk_that_takes_its_time_costs_no_owner_when_the_leader_dies(seed: int) -> None:
+def test_slow_disk_resets_no_owner_when_the_leader_dies(seed: int) -> None:
     """No request queues behind a repeated one, and heartbeats sent to the candidate earn their leases with the
     election.
     """

@@ -4,7 +4,7 @@ from typing import Callable
 
 import pytest
 
-from simulation.scenarios import backup, three, two
+from simulation.scenarios import backup, three_nodes, two_nodes_with_ping_targets
 from simulation.world import World
 from sundog.core.ledger.effects import AnswerRequest, VoteState
 from sundog.core.ledger.requests import PrepareRemoval, ReplaceNode
@@ -15,11 +15,11 @@ def with_disk(seed: int) -> World:
 
 
 def replace_n2(world: World) -> AnswerRequest:
-    return world.answered(world.submit(ReplaceNode("n2", world.invariants.latest.config_version), at="n1"))
+    return world.await_reply(world.submit(ReplaceNode("n2", world.invariants.latest.config_version), at="n1"))
 
 
 @pytest.mark.parametrize("hostid", ["", "new"])
-@pytest.mark.parametrize("cluster", [three, with_disk, two])
+@pytest.mark.parametrize("cluster", [three_nodes, with_disk, two_nodes_with_ping_targets])
 def test_a_reinstalled_host_gets_a_new_vote_that_counts(cluster: Callable[[int], World], hostid: str) -> None:
     world = cluster(1).settle().run(5)
     assert "n2 is up" in replace_n2(world).text
@@ -34,7 +34,7 @@ def test_a_reinstalled_host_gets_a_new_vote_that_counts(cluster: Callable[[int],
 
 
 def test_the_old_installation_never_votes_after_its_replacement() -> None:
-    world = three().settle()
+    world = three_nodes().settle()
     put_back = backup(world, "n2")
     world.run(5).power_off("n2").run(10)
     assert replace_n2(world).ok
@@ -43,9 +43,9 @@ def test_the_old_installation_never_votes_after_its_replacement() -> None:
 
 
 def test_a_node_gets_its_vote_back_when_its_removal_is_abandoned() -> None:
-    world = three().settle().run(5)
+    world = three_nodes().settle().run(5)
     for _ in range(30):
-        answer = world.answered(world.submit(PrepareRemoval(("n2",), ("n1", "n3"), ("n1", "n3")), at="n1"))
+        answer = world.await_reply(world.submit(PrepareRemoval(("n2",), ("n1", "n3"), ("n1", "n3")), at="n1"))
         world.run(0.3)
     assert (answer.ok, answer.text) == (True, "") and set(world.voters()) == {"n1", "n3"}
     assert world.online("db") in ("n1", "n3")

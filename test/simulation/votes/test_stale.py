@@ -3,12 +3,12 @@
 import pytest
 
 from simulation.hardware.wire import Frame
-from simulation.tap import Wanted, arrives, tapped
+from simulation.tap import FrameFilter, capture_frames, deliver_frame
 from simulation.world import World
 from sundog.core.ledger.frames import NO_BALLOT, Heartbeat, Refused
 
 
-def beats(node: str, to: str = "") -> Wanted:
+def beats(node: str, to: str = "") -> FrameFilter:
     """Return a filter for the heartbeats of a node, to one recipient or to any."""
     return lambda sender, other, body: sender.key == node and to in ("", other) and type(body) is Heartbeat
 
@@ -22,7 +22,7 @@ def booted_again(world: World) -> Frame:
     assert world.leader() == "n1"
     world.ask("move", "web", "n2", at="n1")
     world.run(8)
-    with tapped(world, beats("n3")) as kept:
+    with capture_frames(world, beats("n3")) as kept:
         world.run(1)
     world.power_off("n3").boot("n3").run(10)
     world.ask("move", "web", "n3", at="n1")
@@ -34,21 +34,21 @@ def three() -> World:
     return World(seed=1, drift=0.0).nodes("n1", "n2", "n3")
 
 
-def test_a_heartbeat_of_an_earlier_boot_is_no_proof_that_the_later_one_is_over() -> None:
+def test_heartbeat_of_an_earlier_boot_does_not_prove_that_the_later_one_has_ended() -> None:
     world = three()
     late = booted_again(world)
     world.cut("n3").run(0.75)
-    arrives(world, late, "n1")
+    deliver_frame(world, late, "n1")
     world.run(until=lambda: world.online("web") not in (None, "n3")).heal().run(12)
     assert world.voters().get("n3", "").startswith("n3.") and not world.invariants.latest.distrusted
 
 
-def test_nor_does_it_take_the_place_of_a_fence_that_fails() -> None:
+def test_heartbeat_of_an_earlier_boot_does_not_replace_a_failed_fence() -> None:
     world = three().recovery(fencing="required").fence("n3")
     late = booted_again(world)
     world.devices["n3"].failing = True
     world.freeze("n3").run(8)
-    arrives(world, late, "n1")
+    deliver_frame(world, late, "n1")
     world.run(5)
     assert world.entry("web").owner == "n3" and world.entry("web").boot_id != late.boot_id
 
@@ -73,7 +73,7 @@ def test_a_new_leader_acts_on_no_heartbeat_from_before_it_led() -> None:
 
 
 @pytest.mark.parametrize("policy", ["fence", "block"])
-def test_a_group_that_was_adopted_without_a_vote_file_fails_and_is_cleared_as_any(policy: str) -> None:
+def test_group_adopted_without_a_vote_file_fails_and_is_cleared_like_any_other(policy: str) -> None:
     world = three().group("web", on="n3").recovery(on_stop_failed=policy).settle().run(5)
     machine = world.machines["n3"]
     machine.kill_daemon()
@@ -93,22 +93,22 @@ def test_a_group_that_was_adopted_without_a_vote_file_fails_and_is_cleared_as_an
 def test_a_refusal_from_before_a_boot_was_admitted_stops_nothing() -> None:
     world = three().group("web", on="n3", nodes=("n3",)).settle().run(5)
     assert world.leader() == "n1"
-    with tapped(world, lambda sender, to, body: type(body) is Refused) as kept:
+    with capture_frames(world, lambda sender, to, body: type(body) is Refused) as kept:
         world.power_off("n3").boot("n3", active=("web",)).run(8)
     assert world.online("web") == "n3"
     epoch = world.entry("web").epoch
-    arrives(world, kept[-1], "n3")
+    deliver_frame(world, kept[-1], "n3")
     world.run(8)
     assert world.online("web") == "n3" and world.entry("web").epoch == epoch and not world.entry("web").failures
 
 
-def test_nor_does_it_cost_the_later_boot_its_vote_when_that_has_been_deposed() -> None:
+def test_heartbeat_of_an_earlier_boot_does_not_cost_the_evicted_later_boot_its_vote() -> None:
     world = three()
     late = booted_again(world)
     world.ask("move", "web", "n2", at="n1")
     world.run(until=lambda: world.online("web") == "n2").run(2)
     world.cut("n3").run(5)
-    arrives(world, late, "n1")
+    deliver_frame(world, late, "n1")
     world.run(2).heal().run(5)
     assert world.joined("n3") and world.voters().get("n3", "").startswith("n3.")
 
@@ -124,7 +124,7 @@ def copy_of_the_owner(world: World) -> None:
     world.add_machine("copy", "n3", "hostid-n3").power_on()
 
 
-def test_an_older_copy_of_a_frozen_owner_does_not_take_the_place_of_its_fence() -> None:
+def test_older_clone_of_a_frozen_owner_does_not_replace_its_fence() -> None:
     world = three().recovery(fencing="required").fence("n3")
     copy_of_the_owner(world)
     world.devices["n3"].failing = True
@@ -132,7 +132,7 @@ def test_an_older_copy_of_a_frozen_owner_does_not_take_the_place_of_its_fence() 
     assert world.entry("web").boot_id == world.machines["n3"].boot_id
 
 
-def test_nor_once_its_daemon_has_been_started_as_often_as_the_owners() -> None:
+def test_older_clone_does_not_replace_a_fence_after_as_many_coordinator_starts() -> None:
     world = three().recovery(fencing="required").fence("n3")
     copy_of_the_owner(world)
     world.devices["n3"].failing = True
@@ -144,7 +144,7 @@ def test_nor_once_its_daemon_has_been_started_as_often_as_the_owners() -> None:
     assert world.entry("web").boot_id == world.machines["n3"].boot_id
 
 
-def test_a_heartbeat_that_was_meant_for_the_leaders_earlier_leadership_admits_nobody() -> None:
+def test_heartbeat_meant_for_the_leaders_earlier_term_admits_no_node() -> None:
     """n5 was evicted while it ran web, and is paused.
 
     If the heartbeat admitted it, n5 would hold a lease when it resumes.
@@ -152,28 +152,28 @@ def test_a_heartbeat_that_was_meant_for_the_leaders_earlier_leadership_admits_no
     world = World(seed=1, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n2", nodes=("n2", "n5"))
     world.settle().run(5)
     assert world.leader() == "n1"
-    with tapped(world, beats("n5", to="n1")) as kept:
+    with capture_frames(world, beats("n5", to="n1")) as kept:
         world.run(1)
     world.lead_elsewhere("n1").lead_elsewhere("n5")
     world.ask("move", "web", "n5", at="n1")
     world.run(until=lambda: world.online("web") == "n5").run(3)
     world.suspend("n5").cut("n5").run(until=lambda: world.online("web") == "n2").run(3)
     world.kill_daemon("n2", back_in_s=1.3).run(until=lambda: world.machines["n1"].leads)
-    arrives(world, kept[-1], "n1")
+    deliver_frame(world, kept[-1], "n1")
     world.run(0.3)
     assert not world.joined("n5")
 
 
-def test_a_refusal_for_good_from_before_a_node_was_admitted_does_not_make_it_leave() -> None:
+def test_fatal_refusal_from_before_a_node_was_admitted_does_not_make_it_leave() -> None:
     world = three().nodes("n4", votes=0).group("web", on="n4", nodes=("n4",)).build()
     world.machines["n4"].hostid = world.machines["n3"].hostid
     for node in ("n1", "n2", "n3"):
         world.boot(node)
     world.run(until=lambda: world.joined("n3")).run(30)
-    with tapped(world, lambda sender, to, body: type(body) is Refused and to == "n4", lost=True) as kept:
+    with capture_frames(world, lambda sender, to, body: type(body) is Refused and to == "n4", lost=True) as kept:
         world.boot("n4").run(until=lambda: bool(kept))
         world.power_off("n3").run(until=lambda: world.online("web") == "n4").run(10)
-    arrives(world, kept[0], "n4")
+    deliver_frame(world, kept[0], "n4")
     world.run(5)
     assert not world.machines["n4"].left
 
@@ -186,26 +186,26 @@ def test_a_late_frame_of_the_boot_before_does_not_make_a_host_leave() -> None:
     led = 0
     for apart_s in (2.5, 3.0, 3.5, 4.0, 4.5, 5.0):
         world = three().nodes("n4", votes=0).settle().run(5)
-        with tapped(world, beats("n4")) as kept:
+        with capture_frames(world, beats("n4")) as kept:
             world.run(1)
         world.cut("n2").cut("n3").power_off("n4").boot("n4").run(apart_s)
-        arrives(world, kept[-1], "n1")
+        deliver_frame(world, kept[-1], "n1")
         world.heal().run(20)
         assert world.joined("n4") and not world.machines["n4"].left
         led += world.leader() == "n1"
     assert led
 
 
-def test_a_late_heartbeat_of_a_boot_that_was_never_admitted_costs_nobody_a_vote() -> None:
+def test_late_heartbeat_of_a_boot_that_was_never_admitted_costs_no_vote() -> None:
     world = three().settle().run(5)
     assert world.leader() == "n1"
     world.power_off("n3").run(5)
-    with tapped(
+    with capture_frames(
         world, lambda sender, to, body: beats("n3")(sender, to, body) and body.ballot > NO_BALLOT, lost=True
     ) as kept:  # the earlier ones tell the leader that n3 is up
         world.boot("n3").run(until=lambda: bool(kept)).power_off("n3")
     late = kept[0]
     world.boot("n3").run(until=lambda: world.joined("n3")).run(5).cut("n3").run(5)
-    arrives(world, late, "n1")
+    deliver_frame(world, late, "n1")
     world.run(2).heal().run(20)
     assert not world.invariants.latest.distrusted and world.joined("n3")

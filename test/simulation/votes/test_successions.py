@@ -2,10 +2,10 @@
 
 import pytest
 
-from simulation.successions import succession
+from simulation.successions import kill_leader
 
 
 @pytest.mark.parametrize("first", range(250, 330, 20))
 def test_no_owner_is_reset_when_a_leader_dies_that_some_have_not_heard_for_a_while(first: int) -> None:
-    deaths = [death for death in map(succession, range(first, first + 20)) if death is not None]
+    deaths = [death for death in map(kill_leader, range(first, first + 20)) if death is not None]
     assert deaths and not [death for death in deaths if death.reset]

@@ -26,7 +26,7 @@ class Site(World):
 
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("holder", ["disk", "witness"])
-def test_the_one_with_the_shorter_timeout_waits_for_the_leases_of_the_other(holder: str, seed: int) -> None:
+def test_node_with_the_shorter_timeout_waits_for_the_leases_of_the_other(holder: str, seed: int) -> None:
     world = Site(seed, "n1", "n2")
     (world.disk if holder == "disk" else world.witness)("third")
     world.group("web", on="n1").settle().run(5)
@@ -37,7 +37,7 @@ def test_the_one_with_the_shorter_timeout_waits_for_the_leases_of_the_other(hold
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_what_a_disk_keeps_tells_of_a_longer_timeout_that_a_node_has_missed(seed: int) -> None:
+def test_quorum_disk_reveals_a_longer_timeout_that_a_node_has_missed(seed: int) -> None:
     world = Site(seed, "n1", "n2")
     world.disk().group("web", on="n1").build()
     for machine in world.machines.values():
@@ -52,7 +52,7 @@ def test_what_a_disk_keeps_tells_of_a_longer_timeout_that_a_node_has_missed(seed
 
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("forgotten", ["n1", "n3"])
-def test_a_majority_with_a_shorter_timeout_waits_for_the_lease_of_who_was_forgotten(forgotten: str, seed: int) -> None:
+def test_majority_with_a_shorter_timeout_waits_for_the_lease_of_the_unchanged_node(forgotten: str, seed: int) -> None:
     """n1 is the leader before the change."""
     world = Site(seed, "n1", "n2", "n3")
     world.group("web", on=forgotten).settle().run(5)
@@ -61,7 +61,7 @@ def test_a_majority_with_a_shorter_timeout_waits_for_the_lease_of_who_was_forgot
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_of_two_with_a_ping_arbiter_only_the_one_with_the_earlier_timeout_goes_on_alone(seed: int) -> None:
+def test_with_a_ping_arbiter_only_the_node_with_the_old_timeout_continues_alone(seed: int) -> None:
     for changed, kept in (("n1", "n2"), ("n2", "n1")):
         world = Site(seed, "n1", "n2")
         world.arbiter(honest=False).group("web", on="n1").group("db", on="n2").settle().run(5)
@@ -82,7 +82,7 @@ def test_a_leader_that_loses_its_disk_keeps_its_groups_for_the_whole_of_its_long
 
 
 @pytest.mark.parametrize("seed", range(8))
-def test_leases_by_the_longer_timeout_are_waited_for_before_a_ballot_and_not_only_after(seed: int) -> None:
+def test_leases_of_the_longer_timeout_are_awaited_before_a_ballot_begins(seed: int) -> None:
     """n1 restarts and shows that it no longer leads. n2, which may then lead, restarts and finds only its
     own timeout.
     """
@@ -94,7 +94,7 @@ def test_leases_by_the_longer_timeout_are_waited_for_before_a_ballot_and_not_onl
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_two_with_a_ping_arbiter_begin_with_a_new_timeout_though_one_has_lost_its_vote_file(seed: int) -> None:
+def test_two_nodes_with_a_ping_arbiter_start_with_a_new_timeout_despite_a_lost_vote_file(seed: int) -> None:
     world = Site(seed, "n1", "n2")
     world.arbiter().group("web", on="n1").group("db", on="n2").settle().run(5)
     for key in ("n1", "n2"):
@@ -107,7 +107,7 @@ def test_two_with_a_ping_arbiter_begin_with_a_new_timeout_though_one_has_lost_it
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_who_has_promised_its_vote_to_another_timeout_does_not_go_on_alone_with_the_old_one(seed: int) -> None:
+def test_node_that_promised_under_a_new_timeout_does_not_continue_alone_with_the_old_one(seed: int) -> None:
     """Both nodes get a new timeout.
 
     One promises the other its vote, dies before it accepts the ledger, and gets the old timeout back.
@@ -129,7 +129,7 @@ def test_who_has_promised_its_vote_to_another_timeout_does_not_go_on_alone_with_
 
 
 @pytest.mark.parametrize("rate", [0.95, 1.0, 1.05])
-def test_a_host_paused_past_its_lease_has_until_the_deadline_that_its_longer_timeout_set(rate: float) -> None:
+def test_host_paused_past_its_lease_keeps_the_deadline_of_its_longer_timeout(rate: float) -> None:
     """Failfast keeps that deadline when the coordinator restarts with a shorter timeout, whatever the clock's drift."""
     world = Site(0, "n1", "n2", "n3").group("web", on="n1").build()
     world.machines["n1"].clock.rate = rate

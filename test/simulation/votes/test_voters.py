@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from simulation.scenarios import backup, put_back_as_a_whole
+from simulation.scenarios import backup, host_is_restored_from_backup
 from simulation.world import World
 from sundog.config.model import Cluster, DiskHolder
 from sundog.core.ledger.effects import VoteState
@@ -27,9 +27,9 @@ def with_voters(cluster: Cluster, nodes: tuple[str, ...], disks: tuple[str, ...]
 
 def change(world: World, nodes: tuple[str, ...], disks: tuple[str, ...] = (), at: str = "n1") -> None:
     """Apply a configuration with these voters, and wait until the ledger names only them."""
-    reply = world.answered(world.apply(with_voters(world.cluster, nodes, disks), at))
+    reply = world.await_reply(world.apply(with_voters(world.cluster, nodes, disks), at))
     assert reply.ok, reply.text
-    world.run(until=lambda: set(world.voters()) == {*nodes, *disks} and world.voters_are_whole())
+    world.run(until=lambda: set(world.voters()) == {*nodes, *disks} and world.has_all_voters())
 
 
 def test_a_disk_added_to_two_nodes_lets_either_survive_the_other() -> None:
@@ -38,7 +38,7 @@ def test_a_disk_added_to_two_nodes_lets_either_survive_the_other() -> None:
     world.power_off("n1").run(until=lambda: world.online("web") not in (None, "n1"), within_s=4.0)
 
 
-def test_a_disk_that_was_removed_may_die() -> None:
+def test_removed_disk_may_fail() -> None:
     world = World(1).nodes("n1", "n2").disk().group("web", on="n1").settle().run(5)
     change(world, ("n1", "n2"))
     world.partitions["disk1"].failing = 1.0
@@ -73,7 +73,7 @@ def replaced(seed: int, stage: int) -> World:
     return world
 
 
-def survives(world: World, dead: str) -> None:
+def assert_survives(world: World, dead: str) -> None:
     """Power off one node, and assert that the other runs the group and that no host is reset."""
     alive = "n2" if dead == "n1" else "n1"
     world.power_off(dead).run(until=lambda: world.online("web") == alive, within_s=6.0)
@@ -89,7 +89,7 @@ def test_a_disk_is_replaced_while_groups_run_and_either_node_survives_the_other_
     world = replaced(1, stage)
     if stage == 2:
         world.partitions["disk1"].failing = 1.0
-    survives(world, dead)
+    assert_survives(world, dead)
 
 
 @pytest.mark.parametrize("stage", [0, 1])
@@ -102,7 +102,7 @@ def test_a_node_that_dies_while_a_disk_is_being_added_or_removed_is_survived_too
             world.run(until=lambda world=world: changing(world)).run(0.002 * (seed - 1))
         else:
             world.run(0.2 * seed)
-        survives(world, dead)
+        assert_survives(world, dead)
 
 
 def changing(world: World) -> bool:
@@ -116,23 +116,23 @@ def test_a_dead_disk_is_replaced_while_groups_run() -> None:
     for disks in REPLACED[1:]:
         change(world, ("n1", "n2"), disks)
     assert world.resets == 0 and world.stopped("n1", "web") == float("-inf")
-    survives(world, "n1")
+    assert_survives(world, "n1")
 
 
-def test_a_set_of_which_no_majority_answers_is_refused_with_the_reason() -> None:
+def test_voter_set_without_a_responding_majority_is_refused_with_the_reason() -> None:
     world = World(1).nodes("n1", "n2").disk().group("web", on="n1").settle().run(5).power_off("n2").run(5)
-    reply = world.answered(world.apply(with_voters(world.cluster, ("n1", "n2")), "n1"))
+    reply = world.await_reply(world.apply(with_voters(world.cluster, ("n1", "n2")), "n1"))
     assert not reply.ok and "silent: n2" in reply.text
 
 
-def test_a_set_of_new_holders_that_never_answer_is_waited_for_and_nothing_stops() -> None:
+def test_change_to_new_voters_that_never_respond_waits_and_stops_nothing() -> None:
     world = pair().disk_fails("disk1")
-    world.answered(world.apply(with_voters(world.cluster, ("n1",), ("disk1",)), "n1"))
+    world.await_reply(world.apply(with_voters(world.cluster, ("n1",), ("disk1",)), "n1"))
     world.run(10)
     assert set(world.voters()) == {"n1", "n2"} and world.online("web") == "n1" and world.codes["VOTERS-WAIT"] == 1
 
 
-def test_a_node_whose_vote_file_is_lost_is_taken_in_again_with_its_new_life(world: World) -> None:
+def test_node_that_lost_its_vote_file_is_added_again_with_a_new_store_id(world: World) -> None:
     world.settle().run(5).power_off("n3")
     world.machines["n3"].lose_vote_file()
     world.boot("n3").run(until=lambda: world.voters().get("n3") == "n3.2+")
@@ -140,7 +140,7 @@ def test_a_node_whose_vote_file_is_lost_is_taken_in_again_with_its_new_life(worl
     assert world.resets == 0 and (world.online("web"), world.online("db")) == ("n1", "n2")
 
 
-def test_a_node_that_forgot_gives_a_cut_off_one_no_majority(world: World) -> None:
+def test_node_that_lost_its_vote_file_gives_an_isolated_node_no_majority(world: World) -> None:
     """n3 acknowledged the ledger that n1 and n2 agreed on.
 
     Without its store, it must not help n2 to choose a different one.
@@ -153,31 +153,31 @@ def test_a_node_that_forgot_gives_a_cut_off_one_no_majority(world: World) -> Non
     world.boot("n1").run(until=lambda: world.voters().get("n3") == "n3.2+")
 
 
-def test_an_older_vote_file_that_was_put_back_never_votes_until_it_is_removed(world: World) -> None:
+def test_restored_older_vote_file_never_votes_until_it_is_removed(world: World) -> None:
     world.settle()
     copy = world.machines["n3"].stored
     world.run(5).power_off("n3").run(1)
-    world.machines["n3"].put_back(copy)
+    world.machines["n3"].restore_vote_file(copy)
     world.boot("n3").run(20)
     assert world.codes["VOTE-DISTRUSTED"] and world.resets == 0
     world.power_off("n3").machines["n3"].lose_vote_file()
-    world.boot("n3").run(until=world.voters_are_whole)
+    world.boot("n3").run(until=world.has_all_voters)
 
 
-def test_a_node_with_an_older_vote_file_does_not_stand_for_leader(world: World) -> None:
+def test_node_with_an_older_vote_file_is_never_a_candidate(world: World) -> None:
     world.settle()
     copy = world.machines["n3"].stored
     world.run(5).power_off("n3").run(1)
-    world.machines["n3"].put_back(copy)
+    world.machines["n3"].restore_vote_file(copy)
     world.power_off("n1").boot("n3").run(20)
     assert world.leader() is None
 
 
-def test_a_host_put_back_as_a_whole_is_found_out_by_its_incarnation_and_told(world: World) -> None:
-    node = put_back_as_a_whole(world).run(1).machines["n3"].node
+def test_fully_restored_host_is_detected_by_its_incarnation_and_informed(world: World) -> None:
+    node = host_is_restored_from_backup(world).run(1).machines["n3"].node
     assert node is not None and node.voting.roll.distrust
     world.power_off("n3").machines["n3"].lose_vote_file()
-    world.boot("n3").run(until=world.voters_are_whole)
+    world.boot("n3").run(until=world.has_all_voters)
 
 
 def test_a_clone_under_another_name_has_no_vote_before_it_is_refused(world: World) -> None:
@@ -185,28 +185,28 @@ def test_a_clone_under_another_name_has_no_vote_before_it_is_refused(world: Worl
     clone = world.machines["n3"]
     clone.hostid = "hostid-n2"
     clone.stored = world.machines["n2"].stored
-    world.invariants.forgot(clone)
+    world.invariants.forget_machine(clone)
     world.boot("n3").run(5)
     assert clone.left and not voters.has_vote((world.voters(),), "n3", clone.stored.store_id)
 
 
-def test_a_disk_labelled_anew_is_taken_in_again() -> None:
+def test_reinitialised_disk_is_added_again() -> None:
     world = World(1).nodes("n1", "n2").disk().group("web", on="n1").settle().run(5)
-    world.partitions["disk1"].label_anew()
+    world.partitions["disk1"].reinitialise()
     world.run(until=lambda: world.voters().get("disk1") == "disk1.2")
     assert world.resets == 0
 
 
-def test_a_holder_that_has_forgotten_the_first_ledger_gives_no_majority_to_one_that_never_had_it() -> None:
+def test_voter_that_lost_the_first_ledger_gives_no_majority_to_one_that_never_had_it() -> None:
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle()
     world.power_off("n1").power_off("n2").power_off("n3").machines["n3"].lose_vote_file()
     world.machines["n1"].stored = VoteState(store_id="n1.anew")  # the host was reinstalled
-    world.invariants.forgot(world.machines["n1"])
+    world.invariants.forget_machine(world.machines["n1"])
     world.boot("n1").boot("n3").run(30)
     assert world.leader() is None and not world.active_on("web")
 
 
-def test_while_a_change_of_voters_waits_those_of_now_stand_for_leader_without_delay(world: World) -> None:
+def test_current_voters_become_candidates_without_delay_while_a_change_waits(world: World) -> None:
     """A node that the configuration no longer names keeps its vote until the change is complete, so that no owner loses
     its lease.
     """
@@ -215,14 +215,14 @@ def test_while_a_change_of_voters_waits_those_of_now_stand_for_leader_without_de
     ask = world.apply(with_voters(world.cluster, (leader,), ("disk1", "disk2")), leader)
     for disk in ("disk1", "disk2"):
         world.partitions[disk].failing = 1.0
-    assert world.answered(ask).ok
+    assert world.await_reply(ask).ok
     world.run(2).power_off(leader).run(until=lambda: world.leader() not in (None, leader), within_s=1.5)
     world.run(10)
     assert world.online("web") == "n1" and world.resets == 0
 
 
 @pytest.mark.parametrize("again", ["host", "daemon"])
-def test_a_host_put_back_as_a_whole_gives_no_majority_to_one_that_has_missed_a_change(world: World, again: str) -> None:
+def test_fully_restored_host_gives_no_majority_to_a_node_that_missed_a_change(world: World, again: str) -> None:
     """n1 and n3 take web offline while n2 is cut off. Then n1 dies, and n3 returns from an earlier backup."""
     put_back = backup(world.settle().run(5), "n3")
     if again == "host":
@@ -239,11 +239,11 @@ def test_a_host_put_back_as_a_whole_gives_no_majority_to_one_that_has_missed_a_c
     assert world.entry("web").wanted == "offline" and world.online("db")
 
 
-def test_a_node_that_missed_that_disks_vote_leads_alone_with_them() -> None:
+def test_node_that_missed_the_addition_of_disks_leads_alone_with_them() -> None:
     """Its configuration names the disks, but its ledger does not. The other nodes are off."""
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5).lead_elsewhere("n1")
     world.disk_fails("disk1").disk_fails("disk2")
-    assert world.answered(world.apply(with_voters(world.cluster, ("n1", "n2", "n3"), ("disk1", "disk2")), "n2")).ok
+    assert world.await_reply(world.apply(with_voters(world.cluster, ("n1", "n2", "n3"), ("disk1", "disk2")), "n2")).ok
     world.run(3).power_off("n1").run(5).heal()
-    world.run(until=lambda: "disk1" in world.voters() and world.voters_are_whole()).run(5)
+    world.run(until=lambda: "disk1" in world.voters() and world.has_all_voters()).run(5)
     world.power_off("n2").power_off("n3").run(3).boot("n1").run(until=lambda: world.online("web") == "n1")

@@ -62,7 +62,7 @@ def breaches(cluster, ledger):
     return [
         name
         for name, node in hosts(ledger).items()
-        if node not in cluster.groups[name].nodes or rules.broken(cluster, ledger, name, node)
+        if node not in cluster.groups[name].nodes or rules.violated_rule(cluster, ledger, name, node)
     ]
 
 
@@ -71,7 +71,7 @@ def breaches(cluster, ledger):
 def test_no_node_is_over_capacity_and_no_relation_is_broken(failure):
     cluster, dead, ledger = failure
     first = {name: one.entry for name, one in decide.place_groups(cluster, NodeConditions(dead), ledger, {}).items()}
-    assert not rules.wrong_starts(cluster, ledger, ledger.with_groups(first))
+    assert not rules.placement_violations(cluster, ledger, ledger.with_groups(first))
     after = forecast.stable_ledger(cluster, ledger, dead)
     assert not breaches(cluster, after) and not dead.keys() & hosts(after).values()
 
@@ -125,7 +125,7 @@ def test_a_group_is_homeless_only_if_it_would_not_fit_without_all_lower_prioriti
                 if cluster.groups[name].rules.priority >= group.rules.priority
             },
         )
-        assert set(rules.open_nodes(cluster, equals, group.name)) <= dead.keys()
+        assert set(rules.allowed_nodes(cluster, equals, group.name)) <= dead.keys()
 
 
 @law
