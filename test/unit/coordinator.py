@@ -48,7 +48,7 @@ class Coordinator(socketserver.ThreadingUnixStreamServer):
     daemon_threads = True
 
     def __init__(self, path: str) -> None:
-        super().__init__(path, Conversation)
+        super().__init__(path, RequestHandler)
         self.path = path
         self.status = status()
         self.explained: Entry = {
@@ -100,7 +100,7 @@ class Coordinator(socketserver.ThreadingUnixStreamServer):
         self.server_close()
 
 
-class Conversation(socketserver.StreamRequestHandler):
+class RequestHandler(socketserver.StreamRequestHandler):
     server: Coordinator
 
     def say(self, answer: Any) -> None:

@@ -5,10 +5,10 @@ import threading
 from contextlib import contextmanager
 from typing import Any, Callable, Iterator
 
-Act = Callable[[socket.socket], None]
+Handler = Callable[[socket.socket], None]
 
 
-def says(*lines: bytes) -> Act:
+def sends_lines(*lines: bytes) -> Handler:
     """Return a handler that sends the first line at once, and each further line after receiving one."""
 
     def act(sock: socket.socket) -> None:
@@ -20,7 +20,7 @@ def says(*lines: bytes) -> Act:
     return act
 
 
-def answers(text: bytes) -> Act:
+def sends_http_response(text: bytes) -> Handler:
     """Return a handler that reads an HTTP request, sends `text` and closes the connection."""
 
     def act(sock: socket.socket) -> None:
@@ -32,27 +32,27 @@ def answers(text: bytes) -> Act:
     return act
 
 
-def keeps_silent(sock: socket.socket) -> None:
+def stays_silent(sock: socket.socket) -> None:
     while sock.recv(4096):
         pass
 
 
-def hangs_up(sock: socket.socket) -> None:
+def closes_connection(sock: socket.socket) -> None:
     sock.recv(4096)
 
 
-def goes_on_for_ever(sock: socket.socket) -> None:
+def sends_forever(sock: socket.socket) -> None:
     while True:
         sock.sendall(b"x" * 65536)
 
 
-def page(body: bytes, status: str = "200 OK", *more: str) -> bytes:
+def http_response(body: bytes, status: str = "200 OK", *more: str) -> bytes:
     head = "\r\n".join([f"HTTP/1.1 {status}", f"Content-Length: {len(body)}", *more, "", ""])
     return head.encode() + body
 
 
 @contextmanager
-def server(act: Act, context: Any = None, port: int = 0) -> Iterator[int]:
+def fake_server(act: Handler, context: Any = None, port: int = 0) -> Iterator[int]:
     """Run a server and yield its port. An SSLContext enables TLS, and `port` selects a specific port."""
     connections: list[socket.socket] = []
 

@@ -15,7 +15,7 @@ TOP = Path(__file__).parents[2]
 PAGE = "docs/developer/add-a-type.md"
 
 
-def test_the_type_of_the_page_is_one_file_and_its_test(tmp_path: Path) -> None:
+def test_documented_example_type_needs_only_its_module_and_its_test(tmp_path: Path) -> None:
     text = (TOP / PAGE).read_text(encoding="utf-8")
     files = dict(re.findall(r"`((?:lib|test)/\S+\.py)`:\n\n```python\n(.*?)```", text, re.DOTALL))
     assert sum(code.count("\n") for code in files.values()) < 60

@@ -10,7 +10,7 @@ TOP = Path(__file__).parents[2]
 PAGE = (TOP / "docs/developer/architecture.md").read_text(encoding="utf-8")
 
 
-def test_the_tree_names_every_part() -> None:
+def test_source_tree_listing_names_every_layer() -> None:
     library = TOP / "lib/sundog"
     parts = {path.relative_to(library).parts[0] for path in library.rglob("*.py")} - {"__init__.py"}
     assert set(re.findall(r"^  (\w+(?:\.py|(?=/)))", PAGE, re.M)) == parts

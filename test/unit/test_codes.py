@@ -15,7 +15,7 @@ A_SEVERITY = re.compile(f"[\"']({'|'.join(SEVERITIES)})[\"']")
 CODE = re.compile(r"[A-Z][A-Z0-9]*(-[A-Z0-9]+)*")
 
 
-def said() -> Iterator[tuple[str, str]]:
+def logged_codes() -> Iterator[tuple[str, str]]:
     """Yield (code, severity) from every call or tuple that has both in that order, also from conditional
     expressions.
     """
@@ -33,8 +33,8 @@ def said() -> Iterator[tuple[str, str]]:
                     )
 
 
-def test_every_code_that_is_said_is_listed_with_its_severity() -> None:
-    found = set(said())
+def test_every_logged_code_is_listed_with_its_severity() -> None:
+    found = set(logged_codes())
     assert len(found) > 60
     assert {code for code, _ in found if code not in CODES} <= {"DISK", "HOLDER"}  # each with -FAILED or -BACK
     assert [
@@ -42,7 +42,7 @@ def test_every_code_that_is_said_is_listed_with_its_severity() -> None:
     ] == [("FORK", WARNING)]
 
 
-def test_numbers_are_given_once_and_stay() -> None:
+def test_code_numbers_are_unique_and_stable() -> None:
     numbers = sorted(code.number for code in CODES.values())
     assert len(set(numbers)) == len(CODES) and sum(map(len, SECTIONS.values())) == len(CODES)
     kept = {"LEADER-ELECTED": 1, "TAKEOVER": 26, "FENCED": 53, "LINK-NO-DEVICE": 63, "SYSLOG-LOST": 107}

@@ -9,7 +9,7 @@ from sunlab.standin.python import makedirs
 
 
 @pytest.mark.parametrize("umask", [0o000, 0o077])
-def test_a_private_folder_does_not_close_its_new_parent(tmp_path, monkeypatch, umask):
+def test_private_directory_does_not_restrict_its_new_parent(tmp_path, monkeypatch, umask):
     monkeypatch.setattr(os, "makedirs", makedirs)
     before = os.umask(umask)
     try:
@@ -19,7 +19,7 @@ def test_a_private_folder_does_not_close_its_new_parent(tmp_path, monkeypatch, u
     assert [(tmp_path / name).stat().st_mode & 0o777 for name in ("run", "run/addresses")] == [0o755, 0o700]
 
 
-def test_links_and_pipes_are_not_taken_for_our_files(tmp_path):
+def test_links_and_pipes_are_not_accepted_as_own_files(tmp_path):
     for name in ("own", "secret"):
         (tmp_path / name).touch()
     os.link(tmp_path / "secret", tmp_path / "hard")

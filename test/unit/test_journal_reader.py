@@ -61,7 +61,7 @@ def test_an_endless_file_is_refused_at_a_stated_limit(device):
         entries.read_journal_file(device)
 
 
-def test_a_damaged_older_journal_hides_nothing_of_the_present_one(tmp_path):
+def test_damaged_rotated_journal_does_not_hide_the_current_one(tmp_path):
     (tmp_path / "journal.1").write_bytes(b"\xff\xfe garbage")
     (tmp_path / "journal").write_bytes(LINE)
     assert entries.read_local_journal(str(tmp_path / "journal")) == [GOOD]

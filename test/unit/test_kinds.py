@@ -39,17 +39,17 @@ def example(name: str) -> Resource:
     return result.cluster.groups["web"].resources[0]
 
 
-def through_smf(params: Any) -> Any:
+def round_trip_through_smf(params: Any) -> Any:
     """Return the parameters as a method receives them from svc.startd."""
     given = parse_args([f"{name}={property_value(getattr(params, name))}" for name in type(params).__annotations__])
     return build_params(type(params), given)
 
 
 @pytest.mark.parametrize("name", RESOURCES.names())
-def test_the_example_of_a_resource_type_is_accepted_and_travels_whole(name: str) -> None:
+def test_resource_type_example_is_valid_and_survives_smf(name: str) -> None:
     resource = example(name)
     assert resource.type == name
-    assert str(through_smf(resource.params)).replace("/etc/sundog/files/", "") == str(resource.params)
+    assert str(round_trip_through_smf(resource.params)).replace("/etc/sundog/files/", "") == str(resource.params)
     for method in ("start", "stop", "probe", "preflight"):
         assert callable(getattr(RESOURCES.module(name), method))
 
@@ -66,17 +66,17 @@ def sample(hint: Any) -> Any:
 
 
 @pytest.mark.parametrize("name", RESOURCES.names())
-def test_every_parameter_of_a_resource_type_survives_the_way_through_smf(name: str) -> None:
+def test_every_resource_parameter_survives_smf(name: str) -> None:
     params = RESOURCES.module(name).Params
     full = params(**{key: sample(hint) for key, hint in typing.get_type_hints(params).items()})
-    again = through_smf(full)
+    again = round_trip_through_smf(full)
     for key, value in full._asdict().items():
         carried = f"/etc/sundog/files/{value}" if isinstance(value, FileName) else value
         assert (getattr(again, key), type(getattr(again, key))) == (carried, type(value)), key
 
 
 @pytest.mark.parametrize(("family", "name"), TYPES)
-def test_a_type_says_what_it_and_each_of_its_keys_is(family: Family, name: str) -> None:
+def test_type_has_a_title_and_describes_every_key(family: Family, name: str) -> None:
     module = family.module(name)
     assert module.TITLE and yaml.safe_load(module.EXAMPLE)["type"] == name
     keys = PluginSections(family, lambda _: {})[name].keys
@@ -84,7 +84,7 @@ def test_a_type_says_what_it_and_each_of_its_keys_is(family: Family, name: str) 
 
 
 @pytest.mark.parametrize("name", FENCES.names())
-def test_the_example_of_a_fence_device_is_accepted_and_gives_a_device(name: str) -> None:
+def test_fence_device_example_is_valid_and_creates_a_device(name: str) -> None:
     text = CLUSTER.format(example=RESOURCES.module("zpool").EXAMPLE) + f"fence: {{n1: [{FENCES.module(name).EXAMPLE}]}}"
     result = validate(text, name=name, types=RESOURCES.parameters(), fetch=str)
     assert result.cluster is not None, [str(problem) for problem in result.problems]
@@ -112,7 +112,7 @@ def test_a_type_imports_no_driver_at_its_top(family: Family, name: str) -> None:
     assert known is None or {one.partition(".")[0] for one in names} <= {"sundog", *known}
 
 
-class Many(NamedTuple):
+class AllShapes(NamedTuple):
     """Parameters with every supported shape."""
 
     paths: Annotated[tuple[AbsPath, ...], "where"]
@@ -125,14 +125,14 @@ class Many(NamedTuple):
 @pytest.mark.parametrize(
     "params",
     [
-        Many((AbsPath("/a"), AbsPath("/b"))),
-        Many((), 0, Name("n1"), (), "x"),
-        Many((AbsPath("/a,b%2C $HOME"),), others=(Field("'x', \"y\""), Field("%"), Field(","))),
-        Many((AbsPath("/a b"),), 7),
+        AllShapes((AbsPath("/a"), AbsPath("/b"))),
+        AllShapes((), 0, Name("n1"), (), "x"),
+        AllShapes((AbsPath("/a,b%2C $HOME"),), others=(Field("'x', \"y\""), Field("%"), Field(","))),
+        AllShapes((AbsPath("/a b"),), 7),
     ],
 )
-def test_lists_numbers_and_absent_keys_reach_a_method_as_what_they_are(params: Many) -> None:
-    again = through_smf(params)
+def test_lists_numbers_and_absent_keys_keep_their_types_through_smf(params: AllShapes) -> None:
+    again = round_trip_through_smf(params)
     assert again == params
     assert [type(word) for word in again.paths] == [AbsPath] * len(params.paths)
 
@@ -147,24 +147,22 @@ def test_lists_numbers_and_absent_keys_reach_a_method_as_what_they_are(params: M
         ("exec", "start=/opt/a,b%24HOME stop= probe= timeout=30s user=", "/opt/a,b$HOME"),
     ],
 )
-def test_what_the_first_release_has_written_for_its_instances_is_still_understood(
-    name: str, words: str, first: str
-) -> None:
+def test_instance_properties_of_the_first_release_are_still_parsed(name: str, words: str, first: str) -> None:
     given = {key: text for key, text in parse_args(words.split()).items() if key not in ("group", "resource")}
     assert build_params(RESOURCES.module(name).Params, given)[0] == first
 
 
-def test_an_absent_key_and_an_empty_list_are_two_things() -> None:
+def test_absent_key_and_empty_list_are_encoded_differently() -> None:
     assert [format_param(value) for value in (None, (), ("a", "b"))] == ["", ",", "a,b,"]
 
 
 @pytest.mark.parametrize("name", ["zpol", "parts", "floating_ip", "os.path", "", "../x"])
-def test_what_is_no_type_is_refused_with_those_that_are(name: str) -> None:
+def test_unknown_type_is_refused_with_the_list_of_types(name: str) -> None:
     with pytest.raises(ConfigProblem, match="types are .*exec, .*floating-ip, .*zpool"):
         RESOURCES.module(name)
 
 
-def test_a_package_that_a_type_needs_is_named_where_it_is_absent(tmp_path: Path, monkeypatch: Any) -> None:
+def test_missing_package_of_a_type_is_reported(tmp_path: Path, monkeypatch: Any) -> None:
     (tmp_path / "drawer").mkdir()
     (tmp_path / "drawer/__init__.py").write_text("")
     (tmp_path / "drawer/with_driver.py").write_text("NEEDS = ('no_such_driver', 'json')\nParams = tuple\n")
@@ -174,7 +172,7 @@ def test_a_package_that_a_type_needs_is_named_where_it_is_absent(tmp_path: Path,
     assert ["no_such_driver" in problem.what for problem in family.lacking("with-driver")] == [True]
 
 
-def test_nobody_else_asks_for_a_type_by_its_name() -> None:
+def test_no_other_module_compares_type_names() -> None:
     """Type-specific behaviour belongs in the type's file, or follows from the value types of its parameters."""
     top = Path(RESOURCES.module("zpool").__file__).parents[1]
     names = {*RESOURCES.names(), *FENCES.names()} - {"ipmi"}  # a watchdog has a type of that name too

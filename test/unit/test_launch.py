@@ -15,7 +15,7 @@ TRAP = "import os\nos.write(2, b'TRAPPED ' + __file__.encode() + b'\\n')\nos._ex
 BAIT = ("socket", "json", "click", "yaml", "sundog", "usercustomize", "sitecustomize")
 
 
-def installed(top: Path) -> Path:
+def install_launchers(top: Path) -> Path:
     """Install the launchers and the library below `top`, in the layout of the package."""
     (top / "usr/lib/sundog/lib").mkdir(parents=True)
     for name, source in (
@@ -38,7 +38,7 @@ def installed(top: Path) -> Path:
 
 @pytest.mark.parametrize("words", [["sundog", "--help"], ["sundog-resource", "zpool"]], ids=lambda words: words[0])
 def test_files_of_others_are_not_imported(tmp_path: Path, words: list[str]) -> None:
-    top = installed(tmp_path / "host")
+    top = install_launchers(tmp_path / "host")
     version = "python{}.{}".format(*sys.version_info)
     here = tmp_path / "here"
     path = tmp_path / "path"

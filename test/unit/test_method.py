@@ -27,14 +27,14 @@ class Coordinator(socketserver.ThreadingUnixStreamServer):
     told: dict[str, Any] = {"ok": True}
 
     def __init__(self, path: str) -> None:
-        super().__init__(path, Conversation)
+        super().__init__(path, RequestHandler)
         self.asked: list[dict[str, Any]] = []
 
     def outcomes(self) -> list[dict[str, Any]]:
         return [request for request in self.asked if request["op"] == "outcome"]
 
 
-class Conversation(socketserver.StreamRequestHandler):
+class RequestHandler(socketserver.StreamRequestHandler):
     server: Coordinator
 
     def handle(self) -> None:
@@ -61,7 +61,7 @@ def called(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("sundog.resource.exec.SHELL", "/bin/sh")
 
 
-def words(tmp_path: Path, start: str = "", stop: str = "") -> list[str]:
+def exec_arguments(tmp_path: Path, start: str = "", stop: str = "") -> list[str]:
     return [
         "group=web",
         "resource=app",
@@ -74,8 +74,8 @@ def words(tmp_path: Path, start: str = "", stop: str = "") -> list[str]:
     ]
 
 
-def test_a_start_with_a_permit_is_done_and_told(coordinator: Coordinator, tmp_path: Path) -> None:
-    assert method.main(["exec", "start", *words(tmp_path)], str(tmp_path / "control")) == 0
+def test_start_with_a_permit_runs_and_is_reported(coordinator: Coordinator, tmp_path: Path) -> None:
+    assert method.main(["exec", "start", *exec_arguments(tmp_path)], str(tmp_path / "control")) == 0
     assert (tmp_path / "up").exists()
     assert coordinator.asked == [
         {"op": "permit", "fmri": FMRI, "group": "web", "resource": "app"},
@@ -93,11 +93,11 @@ def test_a_start_with_a_permit_is_done_and_told(coordinator: Coordinator, tmp_pa
     ]
 
 
-def test_a_start_without_a_permit_does_nothing_and_says_why(
+def test_start_without_a_permit_does_nothing_and_prints_the_reason(
     coordinator: Coordinator, tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
     coordinator.permit = REFUSED
-    assert method.main(["exec", "start", *words(tmp_path)], str(tmp_path / "control")) == 95
+    assert method.main(["exec", "start", *exec_arguments(tmp_path)], str(tmp_path / "control")) == 95
     assert not (tmp_path / "up").exists()
     stderr = capfd.readouterr().err
     assert stderr.count("\n") == 1
@@ -107,21 +107,21 @@ def test_a_start_without_a_permit_does_nothing_and_says_why(
 
 
 @pytest.mark.parametrize("answer", [{"ok": "true", "epoch": 1, "force": True, "why": ""}, {}, {"ok": 1}])
-def test_only_a_plain_yes_is_a_permit(coordinator: Coordinator, tmp_path: Path, answer: dict[str, Any]) -> None:
+def test_only_ok_true_grants_a_permit(coordinator: Coordinator, tmp_path: Path, answer: dict[str, Any]) -> None:
     coordinator.permit = answer
-    assert method.main(["exec", "start", *words(tmp_path)], str(tmp_path / "control")) == 95
+    assert method.main(["exec", "start", *exec_arguments(tmp_path)], str(tmp_path / "control")) == 95
     assert not (tmp_path / "up").exists()
 
 
-def test_without_a_coordinator_a_start_is_tried_again_and_a_stop_works(
+def test_without_a_coordinator_start_is_retried_and_stop_succeeds(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(method, "WAIT_FOR_COORDINATOR_S", 0.1)
     control = str(tmp_path / "control")
-    assert method.main(["exec", "start", *words(tmp_path)], control) == 1
+    assert method.main(["exec", "start", *exec_arguments(tmp_path)], control) == 1
     assert not (tmp_path / "up").exists()
     stop = f"/bin/touch {tmp_path / 'down'}"
-    assert method.main(["exec", "stop", *words(tmp_path, stop=stop)], control) == 0
+    assert method.main(["exec", "stop", *exec_arguments(tmp_path, stop=stop)], control) == 0
     assert (tmp_path / "down").exists()
 
 
@@ -129,7 +129,7 @@ def test_a_start_waits_for_a_coordinator_that_comes_back(tmp_path: Path) -> None
     result: list[int] = []
     control = tmp_path / "control"
     thread = threading.Thread(
-        target=lambda: result.append(method.main(["exec", "start", *words(tmp_path)], str(control)))
+        target=lambda: result.append(method.main(["exec", "start", *exec_arguments(tmp_path)], str(control)))
     )
     thread.start()
     with Coordinator(str(control)) as server:
@@ -142,16 +142,14 @@ def test_a_start_waits_for_a_coordinator_that_comes_back(tmp_path: Path) -> None
     assert (tmp_path / "up").exists()
 
 
-def test_a_failed_start_is_told_with_its_reason(coordinator: Coordinator, tmp_path: Path) -> None:
-    assert method.main(["exec", "start", *words(tmp_path, start="/bin/false")], str(tmp_path / "control")) == 1
+def test_failed_start_is_reported_with_its_reason(coordinator: Coordinator, tmp_path: Path) -> None:
+    assert method.main(["exec", "start", *exec_arguments(tmp_path, start="/bin/false")], str(tmp_path / "control")) == 1
     outcome = coordinator.outcomes()[0]
     assert (outcome["method"], outcome["ok"], outcome["refused"]) == ("start", False, False)
     assert "/bin/false" in outcome["error"]
 
 
-def test_a_stop_that_is_given_up_is_not_tried_again(
-    coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_aborted_stop_is_not_retried(coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     busy = [SundogError("pool tank is busy"), None]
 
     def stop(*_: Any) -> None:
@@ -165,15 +163,15 @@ def test_a_stop_that_is_given_up_is_not_tried_again(
     assert [method.main(arguments, str(tmp_path / "control")) for _ in range(2)] == [95, 0]
 
 
-def pool_17(monkeypatch: pytest.MonkeyPatch, known: Any) -> None:
+def fake_zpool_type(monkeypatch: pytest.MonkeyPatch, known: Any) -> None:
     monkeypatch.setattr("sundog.resource.zpool.start", lambda *_: None)
     monkeypatch.setattr("sundog.resource.zpool.known", known, raising=False)
 
 
-def test_a_start_tells_which_pool_it_was_unless_the_cluster_knows(
+def test_start_reports_the_pool_identity_unless_the_cluster_has_it(
     coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    pool_17(monkeypatch, lambda *_: {"pool tank": "17"})
+    fake_zpool_type(monkeypatch, lambda *_: {"pool tank": "17"})
     start = ["zpool", "start", "group=web", "resource=data", "pool=tank"]
     assert method.main(start, str(tmp_path / "control")) == 0
     coordinator.permit = {**GRANTED, "known": {"pool tank": "17"}}
@@ -181,18 +179,18 @@ def test_a_start_tells_which_pool_it_was_unless_the_cluster_knows(
     assert [outcome.get("known") for outcome in coordinator.outcomes()] == [{"pool tank": "17"}, None]
 
 
-def test_a_pool_that_cannot_be_told_from_others_is_started_all_the_same(
+def test_pool_starts_even_if_its_identity_cannot_be_read(
     coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def broken(*_: Any) -> None:
         raise SundogError("zpool is broken")
 
-    pool_17(monkeypatch, broken)
+    fake_zpool_type(monkeypatch, broken)
     assert method.main(["zpool", "start", "group=web", "resource=data", "pool=tank"], str(tmp_path / "control")) == 0
     assert coordinator.outcomes()[0]["ok"] is True
 
 
-def test_the_group_itself_asks_and_tells(coordinator: Coordinator, tmp_path: Path) -> None:
+def test_group_method_requests_a_permit_and_reports_outcomes(coordinator: Coordinator, tmp_path: Path) -> None:
     control = str(tmp_path / "control")
     assert method.main(["group", "start", "group=web", "resource="], control) == 0
     assert method.main(["group", "stop", "group=web", "resource="], control) == 0
@@ -212,7 +210,7 @@ def test_the_group_itself_asks_and_tells(coordinator: Coordinator, tmp_path: Pat
         [],
     ],
 )
-def test_wrong_parameters_are_a_matter_for_a_human(
+def test_invalid_arguments_exit_with_smf_exit_err_config(
     coordinator: Coordinator, tmp_path: Path, arguments: list[str]
 ) -> None:
     assert method.main(arguments, str(tmp_path / "control")) == 96
@@ -228,7 +226,7 @@ def test_wrong_parameters_are_a_matter_for_a_human(
         (["zpool", "probe", "pool=x"], 1, "zpool is broken"),
     ],
 )
-def test_a_probe_by_hand_says_why_it_cannot_tell_the_state(
+def test_manual_probe_reports_why_the_state_is_unknown(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     capfd: pytest.CaptureFixture[str],
@@ -247,7 +245,7 @@ def test_a_probe_by_hand_says_why_it_cannot_tell_the_state(
     assert err.startswith(f"sundog: probe method of {arguments[0]}: ") and said in err
 
 
-def test_a_probe_that_tells_the_state_says_nothing_else(
+def test_successful_probe_prints_only_the_state(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr("sundog.resource.zpool.probe", lambda *_: State(Condition.OFFLINE, "not imported"))
@@ -271,7 +269,7 @@ def test_a_method_imports_only_what_its_type_needs() -> None:
     assert result.stdout == "\n"
 
 
-def test_the_method_of_a_group_imports_next_to_nothing(coordinator, tmp_path):
+def test_group_method_imports_almost_no_modules(coordinator, tmp_path):
     code = (
         f"import sys, sundog.method; print(sundog.method.main(['group', 'start'], '{tmp_path}/control'),"
         " *sorted(set(sys.modules) & {'typing', 'json', 're', 'enum', 'socket', 'sundog.kinds'}))"
@@ -281,8 +279,8 @@ def test_the_method_of_a_group_imports_next_to_nothing(coordinator, tmp_path):
 
 
 @pytest.mark.parametrize("stretched, status", [("web", 0), ("db", 1)])
-def test_a_method_has_more_time_while_its_own_group_is_stretched(coordinator, tmp_path, stretched, status):
+def test_timeout_multiplier_applies_only_to_methods_of_its_group(coordinator, tmp_path, stretched, status):
     (tmp_path / "stretch").write_text(f"{stretched} 100.0\n")
-    slow = words(tmp_path, f"/bin/sleep {30 if status else 1.2}")
+    slow = exec_arguments(tmp_path, f"/bin/sleep {30 if status else 1.2}")
     given = ["timeout=1s" if word == "timeout=" else word for word in slow]
     assert method.main(["exec", "start", *given], str(tmp_path / "control")) == status

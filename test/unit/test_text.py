@@ -27,7 +27,7 @@ HOOK = "https://hooks.example.com/services/T0123/B4567/Zx9SecretToken?key=k3y%2B
         ("see https://ann:p@ss@proxy:3128/x", "see https://ann:***@proxy:3128/x"),
     ],
 )
-def test_nothing_is_left_that_a_terminal_obeys(raw, cleaned):
+def test_terminal_control_sequences_are_removed(raw, cleaned):
     assert clean(raw) == cleaned
 
 
@@ -72,7 +72,7 @@ def test_text_is_cut_between_words():
             assert set(cut.replace("...", " ").split()) <= set(words)
 
 
-def test_text_without_spaces_is_cut_all_the_same():
+def test_text_without_spaces_is_still_shortened():
     assert shorten("it says " + "あ" * 500, 100) == "it says " + "あ" * 89 + "..."
 
 

@@ -46,7 +46,7 @@ def test_the_advice_names_the_monitor_or_the_instance(lines, advice):
     assert todo(lines) == [advice]
 
 
-def test_a_group_that_stays_ill_by_a_monitor_names_it_too():
+def test_advice_names_the_monitor_of_a_group_that_stays_unhealthy():
     why = f"ill on n3: {BY_MONITOR}; stays: no other node"
     assert todo([entry(0, "GROUP-ILL", "n3", f"group db is {why}", group="db")])[1:] == [ASK]
 

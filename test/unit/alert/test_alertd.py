@@ -17,7 +17,7 @@ from unit.alert.mailserver import MailServer
 from unit.alert.tellers import BACK, FALLS, SERVES, Site, away, fails, serves
 from unit.alert.test_incident import BEGAN, db, lost
 from unit.ports import free_port
-from unit.talkers import server
+from unit.talkers import fake_server
 
 HOURS = 3 * 3600.0
 
@@ -33,7 +33,7 @@ def restart_quickly(site, at, node="n2"):
     site.until(at + 8)
 
 
-def test_an_incident_is_sent_when_it_is_over_and_what_follows_once_more(site):
+def test_incident_is_sent_when_it_ends_and_again_after_a_later_change(site):
     site.happens(*FALLS)
     site.until(8)
     site.happens(SERVES)
@@ -51,7 +51,7 @@ def test_an_incident_is_sent_when_it_is_over_and_what_follows_once_more(site):
     assert [(one.key, one.number, one.resolved) for _, one in site.sent] == [("100", 0, False), ("100", 1, True)]
 
 
-def test_one_that_goes_on_is_sent_after_a_minute_although_alertd_restarts(site):
+def test_open_incident_is_sent_after_a_minute_although_alertd_restarts(site):
     site.happens(fails(0))
     site.until(40)
     site["n2"].restart()
@@ -61,7 +61,7 @@ def test_one_that_goes_on_is_sent_after_a_minute_although_alertd_restarts(site):
     assert site.subjects() == ["CRITICAL: [shop] db is stopping on n2"]
 
 
-def test_what_was_asked_for_or_is_long_past_is_not_sent(tmp_path, monkeypatch):
+def test_planned_work_and_old_incidents_are_not_sent(tmp_path, monkeypatch):
     site = Site(tmp_path, monkeypatch)
     site.happens(*FALLS, SERVES, BACK, db(2990, "STOPPING", "n1", "an operator took it offline", "n1"))
     site.now = 3000
@@ -73,7 +73,7 @@ def test_what_was_asked_for_or_is_long_past_is_not_sent(tmp_path, monkeypatch):
     assert not site.sent
 
 
-def test_a_mail_server_that_is_away_gets_the_latest_of_each_incident_in_order(tmp_path):
+def test_mail_server_gets_the_latest_of_each_incident_in_order_after_its_outage(tmp_path):
     mails = MailServer()
     port = free_port()
     site = Site(tmp_path, alerts=f"alerts: {{ops: {{type: mail, to: [a@b.c], server: 127.0.0.1, port: {port}}}}}")
@@ -85,7 +85,7 @@ def test_a_mail_server_that_is_away_gets_the_latest_of_each_incident_in_order(tm
     site.happens(fails(170, "web"), serves(175, "web"))
     site.until(190, step=10)
     site["n2"].reboot()
-    with server(mails, port=port):
+    with fake_server(mails, port=port):
         site.until(300, step=20)
     assert [mail["Subject"].partition("] ")[2] for mail in mails.mails] == [
         "db failed over to n2; n1 is lost",
@@ -140,7 +140,7 @@ def test_an_incident_is_sent_though_the_clock_jumps_before_alertd_sees_it(site):
 
 
 @pytest.mark.parametrize(("age_s", "is_old"), [(5, False), (OLD_S, True)])
-def test_the_age_of_an_incident_from_a_node_with_a_wrong_clock_is_that_of_the_clusters_clock(age_s, is_old):
+def test_incident_age_uses_the_cluster_clock_if_a_node_clock_is_wrong(age_s, is_old):
     (incident,) = build_incidents([{**one, "clock": ["c", 100.0]} for one in (fails(0), serves(1))], BEGAN)
     assert (
         CurrentTime(ClusterClockReading("c", 100.0 + age_s), (BEGAN if is_old else BEGAN + HOURS,)).is_old(incident)
@@ -148,7 +148,7 @@ def test_the_age_of_an_incident_from_a_node_with_a_wrong_clock_is_that_of_the_cl
     )
 
 
-def test_a_move_to_another_node_is_no_repetition(site):
+def test_failover_to_another_node_is_not_a_repetition(site):
     restart_quickly(site, 10, "n3")
     restart_quickly(site, 200, "n1")
     restart_quickly(site, 400, "n3")
@@ -158,7 +158,7 @@ def test_a_move_to_another_node_is_no_repetition(site):
 @pytest.mark.parametrize(
     ("keys", "count"), [("when: [down]", 0), ("when: [degraded, unknown]", 0), ("when: [host-lost], groups: [db]", 1)]
 )
-def test_an_alert_gets_what_it_is_for(tmp_path, monkeypatch, keys, count):
+def test_alert_gets_only_the_messages_that_it_selects(tmp_path, monkeypatch, keys, count):
     site = Site(tmp_path, monkeypatch, alerts=f"alerts: {{ops: {{type: syslog, {keys}}}}}")
     site.happens(*FALLS, SERVES)
     site.until(10)
@@ -172,7 +172,7 @@ def test_an_alert_gets_what_it_is_for(tmp_path, monkeypatch, keys, count):
         (", when: [warning]", ["data of db on n2 warns: full on Thursday"]),
     ],
 )
-def test_a_monitor_of_the_host_is_sent_and_warnings_to_those_who_ask(tmp_path, monkeypatch, when, headlines):
+def test_host_monitor_failure_is_sent_and_warnings_only_if_selected(tmp_path, monkeypatch, when, headlines):
     def line(at, code, text, group=""):
         return {**lost(at, "n2"), "code": code, "text": text, "group": group, "own": 1}
 
@@ -196,7 +196,7 @@ def test_an_open_alert_is_closed_when_its_incident_leaves_the_history(site):
     assert [(one.key, one.resolved) for _, one in site.sent] == [("100", False), ("100", True)]
 
 
-def test_a_type_that_fails_in_its_own_way_leaves_the_message_waiting(site):
+def test_unexpected_exception_of_an_alert_type_leaves_the_message_queued(site):
     site.refuse = lambda *_: 1 / 0
     restart_quickly(site, 10)
     assert site["n2"].channel()["error"] == "division by zero"
@@ -217,7 +217,7 @@ def test_a_receiver_that_asks_for_a_pause_gets_it_from_all_nodes_and_across_a_re
 
 
 @pytest.mark.parametrize("error", [Refused, SundogError])
-def test_a_message_that_is_not_taken_holds_up_no_other_and_shows_as_failing(site, error):
+def test_refused_message_blocks_no_other_and_shows_as_failing(site, error):
     def picky(node, kind, message):
         if "db" in message.groups:
             raise error("status 400")
@@ -232,7 +232,7 @@ def test_a_message_that_is_not_taken_holds_up_no_other_and_shows_as_failing(site
     assert len(site.attempts) < 15 and site["n2"].channel()["failing"] == (error is SundogError)
 
 
-def test_a_receiver_that_hangs_holds_up_no_other_alert(tmp_path, monkeypatch):
+def test_hung_receiver_blocks_no_other_alert(tmp_path, monkeypatch):
     released = threading.Event()
     logged = threading.Event()
     site = Site(tmp_path, monkeypatch, alerts="alerts: {slow: {type: command, run: /bin/true}, ops: {type: syslog}}")
@@ -252,7 +252,7 @@ def test_a_receiver_that_hangs_holds_up_no_other_alert(tmp_path, monkeypatch):
     assert len(site.attempts) == 2
 
 
-def test_what_waits_is_sent_without_a_coordinator(site):
+def test_queued_messages_are_sent_without_a_coordinator(site):
     site.until(2)
     site["n2"].is_cut_off = True
     restart_quickly(site, 10)
@@ -270,7 +270,7 @@ def test_on_a_full_disk_a_message_goes_out_once_although_alertd_restarts(site, m
     assert len(site.sent) == 1
 
 
-def test_text_from_outside_is_cleaned(tmp_path, monkeypatch, capfd):
+def test_external_text_is_sanitized(tmp_path, monkeypatch, capfd):
     def not_found(*_):
         if len(site.attempts) == 1:
             raise SundogError("404: \x1b[2Jno page /hooks/T0P-s3cret")

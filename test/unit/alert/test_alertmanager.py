@@ -12,7 +12,7 @@ from sundog.alertd.testing import build_test_message
 from unit.alert.tellers import BACK, FALLS, SERVES, Site
 from unit.alert.test_types import DOWN, Hook, tell
 from unit.ports import free_port
-from unit.talkers import server
+from unit.talkers import fake_server
 
 pytestmark = pytest.mark.slow
 
@@ -65,7 +65,7 @@ def until(condition):
 def alertmanager(tmp_path_factory):
     folder = tmp_path_factory.mktemp("alertmanager")
     one = Alertmanager()
-    with server(one.hook) as port:
+    with fake_server(one.hook) as port:
         (folder / "config").write_text(CONFIG.format(port))
         with subprocess.Popen(
             [

@@ -15,7 +15,7 @@ from sundog.alert import Refused, RetryLater
 from sundog.errors import SundogError
 from sundog.link.tcp.certificate import create_certificate
 from unit.alert.test_types import DOWN, Hook, secret, tell
-from unit.talkers import page, says, server
+from unit.talkers import fake_server, http_response, sends_lines
 
 SECRET = "Xy7/kq+Zr9w"
 ENCODINGS = {
@@ -67,7 +67,7 @@ def failure(type_name, **params):
 @pytest.mark.parametrize("place", ["path", "query", "token", "routing key", "proxy password"])
 def test_the_answer_to_a_request_with_a_secret_is_never_quoted(tmp_path, place):
     file = secret(tmp_path, SECRET)
-    with server(replies(page(b"ECHO no_service", "404 ECHO", "Location: /ECHO"))) as port:
+    with fake_server(replies(http_response(b"ECHO no_service", "404 ECHO", "Location: /ECHO"))) as port:
         url = f"http://127.0.0.1:{port}/"
         keys = {
             "path": {"url": url + SECRET},
@@ -82,7 +82,7 @@ def test_the_answer_to_a_request_with_a_secret_is_never_quoted(tmp_path, place):
 
 
 def test_a_broken_status_line_is_not_quoted():
-    with server(replies(f"POST /{SECRET} HTTP/1.1\r\n\r\n".encode())) as port:
+    with fake_server(replies(f"POST /{SECRET} HTTP/1.1\r\n\r\n".encode())) as port:
         error = str(failure("webhook", url=f"http://127.0.0.1:{port}/{SECRET}"))
     assert "does not speak HTTP" in error and SECRET not in error
 
@@ -90,9 +90,9 @@ def test_a_broken_status_line_is_not_quoted():
 @pytest.mark.parametrize("status", [301, 302, 303, 307, 308])
 def test_a_redirect_is_neither_followed_nor_quoted(status):
     elsewhere = Hook()
-    with server(elsewhere) as other:
-        answer = page(SECRET.encode(), f"{status} Moved", f"Location: http://127.0.0.1:{other}/{SECRET}")
-        with server(replies(answer)) as port:
+    with fake_server(elsewhere) as other:
+        answer = http_response(SECRET.encode(), f"{status} Moved", f"Location: http://127.0.0.1:{other}/{SECRET}")
+        with fake_server(replies(answer)) as port:
             error = str(failure("webhook", url=f"http://127.0.0.1:{port}/{SECRET}"))
     assert "redirects are not followed" in error and SECRET not in error and not elsewhere.heads
 
@@ -100,7 +100,7 @@ def test_a_redirect_is_neither_followed_nor_quoted(status):
 @pytest.mark.parametrize("encoding", ENCODINGS)
 def test_a_password_that_a_mail_server_repeats_is_not_quoted(tmp_path, encoding):
     refusal = f"535 not known: {ENCODINGS[encoding](SECRET)}\r\n".encode()
-    with server(says(b"220 mx\r\n", b"250-mx\r\n250 AUTH PLAIN\r\n", refusal)) as port:
+    with fake_server(sends_lines(b"220 mx\r\n", b"250-mx\r\n250 AUTH PLAIN\r\n", refusal)) as port:
         error = failure(
             "mail",
             to="a@example.com",
@@ -114,7 +114,7 @@ def test_a_password_that_a_mail_server_repeats_is_not_quoted(tmp_path, encoding)
 
 
 def test_a_login_challenge_that_is_no_base64_is_an_error(tmp_path):
-    with server(says(b"220 mx\r\n", b"250-mx\r\n250 AUTH LOGIN\r\n", b"334 abcde\r\n")) as port:
+    with fake_server(sends_lines(b"220 mx\r\n", b"250-mx\r\n250 AUTH LOGIN\r\n", b"334 abcde\r\n")) as port:
         error = failure(
             "mail",
             to="a@example.com",
@@ -143,9 +143,9 @@ def test_a_command_that_prints_without_end_is_killed():
 
 
 def test_escape_sequences_of_a_tower_and_a_mail_server_are_not_quoted():
-    with server(replies(page(b"Er\x1b[2Jror"))) as port:
+    with fake_server(replies(http_response(b"Er\x1b[2Jror"))) as port:
         assert "it says: Error;" in str(failure("patlite", server="127.0.0.1", port=str(port), protocol="http"))
-    with server(says(b"554 go \x1b[2Jaway\r\n")) as port:
+    with fake_server(sends_lines(b"554 go \x1b[2Jaway\r\n")) as port:
         assert failure("mail", to="a@b", server="127.0.0.1", port=str(port)).remedy == "it says: go away"
 
 
@@ -186,7 +186,7 @@ def receivers(port):
 )
 def test_an_answer_that_comes_a_byte_at_a_time_is_cut_off(monkeypatch, receiver, start, said):
     monkeypatch.setattr(alert, "ANSWER_S", 0.5)
-    with server(endless(start, b"x", 0.05)) as port, pytest.raises(SundogError, match=said):
+    with fake_server(endless(start, b"x", 0.05)) as port, pytest.raises(SundogError, match=said):
         type_name, params = receivers(port)[receiver]
         tell(type_name, **params)
 
@@ -205,7 +205,7 @@ def test_an_answer_that_comes_a_byte_at_a_time_is_cut_off(monkeypatch, receiver,
 )
 def test_an_endless_answer_is_cut_off(receiver, start, piece, said):
     context = create_certificate().context if receiver == "https" else None
-    with server(endless(start, piece * 1000), context) as port:
+    with fake_server(endless(start, piece * 1000), context) as port:
         type_name, params = receivers(port)[receiver]
         error = str(failure(type_name, **params))
     assert said in error and len(error) < 400
@@ -225,8 +225,8 @@ def test_an_endless_answer_is_cut_off(receiver, start, piece, said):
     ids=lambda value: str(value)[:20],
 )
 def test_retry_after_is_passed_on(value, pause_s):
-    answer = page(b"", "429 Slow down", f"Retry-After: {value}", f"Date: {formatdate(1e9, usegmt=True)}")
-    with server(replies(answer)) as port:
+    answer = http_response(b"", "429 Slow down", f"Retry-After: {value}", f"Date: {formatdate(1e9, usegmt=True)}")
+    with fake_server(replies(answer)) as port:
         error = failure("webhook", url=f"http://127.0.0.1:{port}/")
     assert "status 429" in error.what and not isinstance(error, Refused)
     assert (error.after_s if isinstance(error, RetryLater) else None) == pause_s

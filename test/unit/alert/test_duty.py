@@ -55,7 +55,7 @@ def test_another_node_sends_while_the_leaders_alertd_hangs(site, returns, return
     assert [one.number for _, one in site.sent] == [0, 1]
 
 
-def test_another_node_sends_what_the_leader_could_not_record(site):
+def test_another_node_sends_an_incident_that_the_leader_could_not_record(site):
     site.happens(fails(2), serves(3), on=("n1", "n3"))
     site.until(8 + TURN_S + 2)
     assert site.told() == [("n1", "well")]
@@ -81,7 +81,7 @@ def test_the_only_node_that_reaches_the_receiver_sends(site):
     assert len(site.sent) == 1 and is_idle(site) and not site["n2"].channel()["failing"]
 
 
-def test_a_receiver_that_was_away_for_all_gets_one_message_although_the_leader_is_lost(site):
+def test_receiver_gets_one_message_after_its_outage_although_the_leader_is_lost(site):
     site.refuse = away
     site.happens(fails(2), serves(3))
     site.until(3700, step=50)
@@ -96,7 +96,7 @@ def test_a_receiver_that_was_away_for_all_gets_one_message_although_the_leader_i
     assert len(site.sent) == 1 and is_idle(site)
 
 
-def test_a_node_that_comes_back_does_not_send_a_state_that_is_over(site):
+def test_rejoining_node_does_not_send_an_outdated_state(site):
     site.refuse = away
     site.happens(fails(2))
     site.until(80)
@@ -211,7 +211,7 @@ def test_a_leader_of_an_earlier_version_gets_time_to_send(site, waiting, senders
     assert [node for node, _ in site.sent] == senders
 
 
-def test_a_node_of_an_earlier_version_is_shown_as_sent_only_what_is_delivered(site):
+def test_receipts_for_an_earlier_version_list_only_delivered_messages(site):
     def receipt():
         (one,) = receipts.read_receipts(str(site["n2"].folder / "alerts")).values()
         return one["alerts"], one["waiting"]

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.alertd.testing import build_test_message
 from unit.alert.test_types import DOWN, Hook, secret, tell
-from unit.talkers import server
+from unit.talkers import fake_server
 
 MARKUP = "<!channel> <@U1> <users/all> <at>Ann</at> @all <http://x|y> [y](http://x) ``` {{DATE(2026)}} a & b"
 MARKED_UP = DOWN._replace(headline=MARKUP, text=f"first\n\n{MARKUP}\n")
@@ -18,7 +18,7 @@ FORMATS = ("slack", "teams", "google-chat", "pagerduty", "alertmanager")
 def post(tmp_path):
     """Return a function that sends a message and returns the bodies of its requests."""
     hook = Hook("202 Accepted")
-    with server(hook) as port:
+    with fake_server(hook) as port:
 
         def post(name, message):
             hook.posted.clear()
@@ -61,7 +61,7 @@ def test_google_chat_gets_only_fields_that_it_knows_and_no_markup(post):
     assert first["text"].count("`") == len("``" + "```" + "```")
 
 
-def test_pagerduty_resolves_what_it_has_triggered(post):
+def test_pagerduty_alert_is_triggered_and_then_resolved(post):
     [trigger], [resolve] = post("pagerduty", DOWN), post("pagerduty", OVER)
     assert (trigger["routing_key"], trigger["event_action"]) == ("R0UTE", "trigger")
     assert [trigger["payload"][key] for key in ("summary", "source", "severity")] == [DOWN.subject, "shop", "critical"]
@@ -71,7 +71,7 @@ def test_pagerduty_resolves_what_it_has_triggered(post):
         assert post("pagerduty", other)[0]["dedup_key"] != trigger["dedup_key"]
 
 
-def test_a_test_leaves_nothing_open_at_pagerduty(post):
+def test_test_alert_leaves_nothing_open_at_pagerduty(post):
     trigger, resolve = post("pagerduty", build_test_message("shop", "ops", 1.0))
     assert (trigger["payload"]["severity"], resolve["event_action"]) == ("info", "resolve")
 

@@ -47,7 +47,7 @@ def db(after_s: float, code: str, node: str, why: str, was: str = "") -> dict[st
     return entry(after_s, code, node, f"group db does something: {why}", group="db", **({"was": was} if was else {}))
 
 
-def test_a_host_that_is_lost_and_its_group_that_goes_elsewhere_are_one_incident() -> None:
+def test_lost_node_and_the_failover_of_its_group_are_one_incident() -> None:
     moved, taken, offline = recorded("moved")
     assert (moved.asked, moved.cause, words.render_headline(moved)) == (
         True,
@@ -62,13 +62,13 @@ def test_a_host_that_is_lost_and_its_group_that_goes_elsewhere_are_one_incident(
     assert (offline.asked, words.render_headline(offline)) == (True, "web is offline as requested")
 
 
-def test_the_host_that_was_away_tells_what_it_has_missed_without_times_that_it_cannot_know() -> None:
+def test_rejoining_node_lists_missed_incidents_without_durations() -> None:
     _, missed, _ = recorded("returned")
     assert missed.late and missed.groups[0].away_s is None
     assert "when this node rejoined" in words.render_text(missed)
 
 
-def test_a_group_that_no_host_can_run_and_a_cluster_without_a_leader_are_told_while_they_last() -> None:
+def test_unplaceable_group_and_lost_quorum_are_reported_while_they_last() -> None:
     lines = [json.loads(line) for line in (DATA / "nowhere.jsonl").read_text().splitlines()]
 
     def until(code: str) -> Incident:
@@ -89,7 +89,7 @@ def test_a_group_that_no_host_can_run_and_a_cluster_without_a_leader_are_told_wh
     )
 
 
-def test_a_group_that_waits_for_a_fence_device_says_what_an_operator_has_to_do() -> None:
+def test_group_that_waits_for_fencing_has_advice_for_the_operator() -> None:
     story = [lost(0), db(0, "WAITS-FOR-FENCE", "n1", "waits for fencing of n1: ipmi is silent", "n1")]
     (one,) = build_incidents(story, BEGAN + 30)
     assert words.render_headline(one) == "db is down: failover waits for fencing of n1; n1 is lost"
@@ -113,7 +113,7 @@ def test_a_restart_lasts_until_the_group_is_back_or_removed(last: tuple[str, str
     assert (one.asked, words.render_headline(one), one.groups[0].away_s) == (True, headline, 9)
 
 
-def test_a_host_that_ends_in_an_orderly_way_is_no_trouble() -> None:
+def test_clean_node_shutdown_is_planned_work() -> None:
     ends = "the coordinator of n1 ends"
     story = [
         db(0, "MOVE", "n1", ends, "n1"),
@@ -125,7 +125,7 @@ def test_a_host_that_ends_in_an_orderly_way_is_no_trouble() -> None:
     assert [one.asked for one in build_incidents(story, BEGAN + 30)] == [True, True, True]
 
 
-def test_trouble_soon_after_trouble_belongs_to_it_and_later_trouble_does_not() -> None:
+def test_failure_soon_after_another_joins_its_incident_and_a_later_one_does_not() -> None:
     def falls(at: float) -> list[dict[str, Any]]:
         return [db(at, "STOPPING", "n1", "ill on n1: db: it hangs", "n1"), db(at + 5, "GROUP-ONLINE", "n1", "")]
 
@@ -136,7 +136,7 @@ def test_trouble_soon_after_trouble_belongs_to_it_and_later_trouble_does_not() -
     assert words.next_steps(later)[0].startswith("on n1, read the resource's log, whose path this shows")
 
 
-def test_an_ill_group_that_stays_is_open_until_it_is_well() -> None:
+def test_incident_of_an_unhealthy_group_stays_open_until_it_recovers() -> None:
     ill = db(0, "GROUP-ILL", "n1", "db: it does not answer; stays: it has no other node", "n1")
     (one,) = build_incidents([ill], BEGAN + 5)
     assert (
@@ -146,7 +146,7 @@ def test_an_ill_group_that_stays_is_open_until_it_is_well() -> None:
     assert one.ended and one.groups[0].away_s == 9
 
 
-def test_a_restart_where_it_ran_is_an_incident_of_that_host_alone_until_it_does_not_help() -> None:
+def test_local_restart_is_a_node_local_incident_unless_the_group_fails_over() -> None:
     own = {"was": "n1", "own": 1}
     ill = {**db(0, "RESOURCE-ILL", "n1", "refused"), **own}
     restarts = {**db(1, "RESTARTING", "n1", "refused"), **own}
@@ -193,7 +193,7 @@ def follow(told: HistoryRecorder, before: Ledger, after: Ledger, leads: bool = T
     told.record_ledger_change(before, after, leads, {}, lambda node: 2.5)
 
 
-def test_each_host_writes_what_changes_in_the_ledger(tmp_path: Path) -> None:
+def test_each_node_records_the_changes_of_the_ledger(tmp_path: Path) -> None:
     told = HistoryRecorder("n2", str(tmp_path), print, lambda *_: None)
     runs = ledger(4, db=GroupEntry("online", "n1", 1))
     waits = ledger(5, False, db=GroupEntry("online", "n1", 1, reason="waits for fencing of n1"))
@@ -211,7 +211,7 @@ def test_each_host_writes_what_changes_in_the_ledger(tmp_path: Path) -> None:
     ]
 
 
-def test_what_has_changed_while_a_host_was_away_is_marked_so(tmp_path: Path) -> None:
+def test_changes_during_a_node_absence_are_marked_as_late(tmp_path: Path) -> None:
     told = HistoryRecorder("n2", str(tmp_path), print, lambda *_: None)
     one, two, three = (ledger(number, db=GroupEntry("online", f"n{number}", number)) for number in (1, 2, 3))
     follow(told, one, two, leads=False)
@@ -219,7 +219,7 @@ def test_what_has_changed_while_a_host_was_away_is_marked_so(tmp_path: Path) -> 
     assert [(line.get("late"), line["was"]) for line in read_history(str(tmp_path))] == [(1, "n1"), (None, "n2")]
 
 
-def test_what_only_the_owner_knows_is_copied_from_its_journal(tmp_path: Path) -> None:
+def test_owner_health_checks_are_copied_from_its_journal(tmp_path: Path) -> None:
     journal = JournalWriter(str(tmp_path / "journal"), print)
     told = HistoryRecorder("n2", str(tmp_path), print, lambda *_: None)
     journal.follow(told.record_journal_entry)
@@ -231,7 +231,7 @@ def test_what_only_the_owner_knows_is_copied_from_its_journal(tmp_path: Path) ->
     assert [copied[name] for name in ("ledger", "was", "own", "by")] == [7, "n2", 1, "n2"]
 
 
-def test_a_host_that_hears_no_leader_says_so_after_a_while_and_once(tmp_path: Path) -> None:
+def test_node_without_quorum_records_that_once_after_a_delay(tmp_path: Path) -> None:
     said: list[tuple[str, ...]] = []
     told = HistoryRecorder("n2", str(tmp_path), print, lambda *line: said.append(line))
     for at, leader in ((0, ""), (29, ""), (31, ""), (99, ""), (100, "n1"), (125, ""), (129, ""), (130, "n1")):
@@ -259,12 +259,12 @@ def test_incidents_can_be_read_while_no_coordinator_runs(tmp_path: Path, capsys:
     assert run(["incident", "list", "--directory", str(tmp_path / "nowhere")]) == 2
 
 
-def test_a_host_without_a_chronicle_has_no_coordinator_yet(tmp_path: Path) -> None:
+def test_node_without_a_history_has_no_coordinator_yet(tmp_path: Path) -> None:
     with pytest.raises(ConfigProblem, match="there is no"):
         read_history(str(tmp_path))
 
 
-def test_a_suspended_group_that_is_down_with_its_host_is_away_until_it_is_resumed() -> None:
+def test_suspended_group_on_a_lost_node_is_down_until_it_is_resumed() -> None:
     down = db(3, "SUSPENDED-DOWN", "n1", "no node can run it: it is suspended: patching (ann)", "n1")
     (one,) = build_incidents([lost(2), down], BEGAN + 10)
     assert (one.ended, one.groups[0].state, one.groups[0].away_s) == ("", "nowhere", 10.0)

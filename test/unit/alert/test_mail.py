@@ -14,11 +14,11 @@ from sundog.errors import SundogError
 from unit.alert.mailserver import MailServer
 from unit.alert.test_types import DOWN, secret, tell
 from unit.ports import free_port
-from unit.talkers import says, server
+from unit.talkers import fake_server, sends_lines
 
 
 def deliver(mails, *messages, **keys):
-    with server(mails) as port:
+    with fake_server(mails) as port:
         for message in messages:
             tell("mail", message, server="127.0.0.1", port=str(port), to="a@example.com", **keys)
     return mails
@@ -77,7 +77,7 @@ def test_a_server_has_longer_to_confirm_a_mail_than_for_other_replies(monkeypatc
     assert len(deliver(mails, DOWN).mails) == 1 and mail.CONFIRMATION_S == 600
 
 
-def test_a_mail_that_is_never_confirmed_holds_up_no_other(monkeypatch):
+def test_unconfirmed_mail_blocks_no_other(monkeypatch):
     mails = MailServer()
     over = threading.Event()
     mails.before_confirmation = over.wait
@@ -110,10 +110,10 @@ def test_a_user_that_is_an_address_is_the_sender(tmp_path):
     assert [one["From"] for one in mails.mails] == ["ha@example.com", "other@example.com"]
 
 
-def test_a_server_that_takes_no_passwords_gets_the_advice_to_use_a_relay(tmp_path):
+def test_server_that_refuses_passwords_gets_the_advice_to_use_a_relay(tmp_path):
     refusal = b"535 5.7.139 basic authentication is disabled\r\n"
     with (
-        server(says(b"220 mx\r\n", b"250-mx\r\n250 AUTH LOGIN\r\n", refusal)) as port,
+        fake_server(sends_lines(b"220 mx\r\n", b"250-mx\r\n250 AUTH LOGIN\r\n", refusal)) as port,
         pytest.raises(SundogError, match="is disabled; .* use a relay"),
     ):
         tell(

@@ -10,7 +10,7 @@ from sundog.alertd.beacon import LIGHT_REFRESH_S
 from sundog.errors import SundogError
 from unit.alert.tellers import BACK, FALLS, SERVES, Site
 from unit.alert.test_types import tell
-from unit.talkers import page, server
+from unit.talkers import fake_server, http_response
 from unit.two_nodes import TWO
 
 RED, AMBER, GREEN = (f"58 58 53 00 00 06 {lamps} 09 09 09" for lamps in ("02 00 00", "00 01 00", "00 00 01"))
@@ -29,7 +29,7 @@ class Tower:
 
 def test_the_light_follows_the_cluster_however_often_it_changes(tmp_path):
     tower = Tower()
-    with server(tower) as port:
+    with fake_server(tower) as port:
         site = Site(tmp_path, names=("n2", "n3"), alerts=LIGHT.format(port))
         site.happens(*FALLS)
         site.until(6)
@@ -45,9 +45,9 @@ def test_the_light_follows_the_cluster_however_often_it_changes(tmp_path):
     assert tower.heard == [RED, AMBER, GREEN, AMBER]
 
 
-def test_the_light_is_set_again_and_again_by_one_node_that_works(tmp_path):
+def test_light_is_refreshed_periodically_by_one_working_node(tmp_path):
     tower = Tower()
-    with server(tower) as port:
+    with fake_server(tower) as port:
         site = Site(tmp_path, names=("n2", "n3"), alerts=LIGHT.format(port))
         site.happens(*FALLS)
         site.until(3 * LIGHT_REFRESH_S)
@@ -57,18 +57,18 @@ def test_the_light_is_set_again_and_again_by_one_node_that_works(tmp_path):
     assert tower.heard == [RED] * 5
 
 
-def test_a_test_lights_all_lamps_and_then_shows_the_state(tmp_path, monkeypatch):
+def test_test_alert_lights_all_lamps_and_then_shows_the_state(tmp_path, monkeypatch):
     monkeypatch.setattr(testing, "SHOWN_S", 0)
     tower = Tower()
-    with server(tower) as port:
+    with fake_server(tower) as port:
         (tmp_path / "new").write_text(TWO + LIGHT.format(port))
         testing.send_tests(str(tmp_path / "new"), "", str(tmp_path), str(tmp_path / "control"))
     assert tower.heard == ["58 58 53 00 00 06 01 01 01 09 09 09", AMBER]  # No coordinator answers.
 
 
-def test_a_shared_tower_keeps_its_other_lamps_and_a_refusal_is_told():
+def test_shared_tower_keeps_its_other_lamps_and_a_refusal_is_reported():
     tower = Tower(b"\x15")
-    with server(tower) as port, pytest.raises(SundogError, match="refuses the command; is its model la6"):
+    with fake_server(tower) as port, pytest.raises(SundogError, match="refuses the command; is its model la6"):
         tell(
             "patlite",
             server="127.0.0.1",
@@ -82,15 +82,15 @@ def test_a_shared_tower_keeps_its_other_lamps_and_a_refusal_is_told():
     assert tower.heard == ["41 42 53 00 00 06 09 09 09 02 00 01"]
 
 
-def test_by_http_the_page_says_whether_it_was_done():
+def test_http_reply_decides_whether_the_command_succeeded():
     heard = []
     pages = [b"Error.", b"Success."]
 
     def tower(line):
         heard.append(line.recv(4096))
-        line.sendall(page(pages.pop()))
+        line.sendall(http_response(pages.pop()))
 
-    with server(tower) as port:
+    with fake_server(tower) as port:
         tell("patlite", server="127.0.0.1", port=str(port), protocol="http")
         with pytest.raises(SundogError, match="refuses.*Error"):
             tell("patlite", server="127.0.0.1", port=str(port), protocol="http")
@@ -103,7 +103,7 @@ def test_by_http_the_page_says_whether_it_was_done():
 )
 def test_the_light_does_not_stay_green_without_a_coordinator(tmp_path, falls, lost, shown):
     tower = Tower()
-    with server(tower) as port:
+    with fake_server(tower) as port:
         site = Site(tmp_path, names=("n2", "n3"), alerts=LIGHT.format(port))
         site.up.add("n1")
         site.happens(*(FALLS if falls else ()))

@@ -81,7 +81,7 @@ def test_planned_work_sends_nothing_nor_does_the_time_just_after_it(site):
     assert site.told() == [("n2", "degraded")]
 
 
-def test_what_an_incident_says_is_not_sent_again(site):
+def test_problem_that_an_incident_reports_is_not_sent_again(site):
     site.happens(*FALLS, SERVES, fails(100))
     site.begin("node-down", "n1", "n1")
     site.begin("no-standby", "db", group="db")
@@ -136,7 +136,7 @@ def test_a_flapping_problem_makes_few_messages_and_the_last_is_true(site):
     assert len(site.sent) <= 6 and site.sent[-1][1].resolved
 
 
-def test_hundreds_of_one_problem_are_summed_up(site):
+def test_hundreds_of_problems_with_one_code_are_summarised(site):
     for number in range(500):
         site.begin("stale-mirror", f"tank{number}")
     site.until(40, step=5)

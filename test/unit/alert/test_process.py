@@ -41,7 +41,7 @@ class Monitord:
         return os.waitid(os.P_PID, self.pids[-1], os.WEXITED | os.WNOWAIT)
 
 
-def test_it_is_started_when_alerts_are_configured_and_not_again_if_it_finds_none(tmp_path):
+def test_alertd_is_started_for_configured_alerts_and_not_restarted_if_it_finds_none(tmp_path):
     monitord = Monitord(tmp_path, "exit 0")
     monitord.config.write_text(TWO)
     assert monitord.looks(5) == 0
@@ -52,7 +52,7 @@ def test_it_is_started_when_alerts_are_configured_and_not_again_if_it_finds_none
     assert monitord.looks(100) == 1
 
 
-def test_one_that_crashes_is_started_again_after_growing_pauses(tmp_path):
+def test_crashed_alertd_is_restarted_with_backoff(tmp_path):
     monitord = Monitord(tmp_path, "exit 1")
     monitord.looks(1)
     for count, pause in enumerate((FIRST_RESTART_DELAY, 2 * FIRST_RESTART_DELAY), 1):
@@ -61,7 +61,7 @@ def test_one_that_crashes_is_started_again_after_growing_pauses(tmp_path):
     os.waitpid(monitord.pids[-1], 0)
 
 
-def test_one_that_gives_no_sign_is_killed(tmp_path):
+def test_alertd_without_keepalives_is_killed(tmp_path):
     monitord = Monitord(tmp_path, "printf .; exec /bin/sleep 1000")
     monitord.looks(1)
     try:
@@ -75,7 +75,7 @@ def test_one_that_gives_no_sign_is_killed(tmp_path):
         os.waitpid(monitord.pids[0], 0)
 
 
-def test_it_runs_until_no_alert_is_configured(tmp_path, monkeypatch):
+def test_alertd_runs_until_no_alert_is_configured(tmp_path, monkeypatch):
     file = tmp_path / "cluster.yaml"
     looks = []
     file.write_text(TWO + OPS)
@@ -86,7 +86,7 @@ def test_it_runs_until_no_alert_is_configured(tmp_path, monkeypatch):
     assert len(looks) == 3
 
 
-def test_it_ends_with_an_error_if_another_runs(tmp_path, monkeypatch):
+def test_alertd_exits_with_an_error_if_another_is_running(tmp_path, monkeypatch):
     def held(*_):
         raise ConfigProblem("another alertd runs", "")
 
@@ -123,6 +123,6 @@ def test_the_coordinator_counts_a_missing_or_old_report_as_silence():
         ({"n1": "unused"}, True, 0),
     ],
 )
-def test_a_test_fails_if_no_alertd_would_send(senders, is_ok, warnings):
+def test_alert_test_fails_if_no_alertd_would_send(senders, is_ok, warnings):
     answer = with_senders([{"ok": True, "error": ""}], senders)
     assert (answer["alerts"][0]["ok"], len(answer["warnings"])) == (is_ok, warnings)

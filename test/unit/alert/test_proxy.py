@@ -10,7 +10,7 @@ from sundog.errors import SundogError
 from sundog.link.tcp.certificate import create_certificate
 from unit.alert.test_types import Hook, secret, tell
 from unit.ports import free_port
-from unit.talkers import server
+from unit.talkers import fake_server
 
 pytestmark = pytest.mark.slow
 
@@ -45,7 +45,7 @@ def is_listening(port):
 def test_a_webhook_arrives_through_a_proxy_without_the_proxys_password(proxy, tmp_path, scheme, logged):
     (keys, log) = proxy
     hook = Hook()
-    with server(hook, create_certificate().context if scheme == "https" else None) as port:
+    with fake_server(hook, create_certificate().context if scheme == "https" else None) as port:
         keys = {**keys, "url": f"{scheme}://127.0.0.1:{port}/hooks/x9?a=b", "certificate": "any"}
         tell("webhook", proxy_password_file=secret(tmp_path), **keys)
         with pytest.raises(SundogError, match="proxy 127.0.0.1 .*answers status 40[17]"):
@@ -57,7 +57,7 @@ def test_a_webhook_arrives_through_a_proxy_without_the_proxys_password(proxy, tm
 
 def test_the_receivers_certificate_is_checked_behind_a_proxy(proxy, tmp_path):
     with (
-        server(Hook(), create_certificate().context) as port,
+        fake_server(Hook(), create_certificate().context) as port,
         pytest.raises(SundogError, match="set 'certificate' to its file"),
     ):
         tell("webhook", url=f"https://127.0.0.1:{port}/", proxy_password_file=secret(tmp_path), **proxy[0])

@@ -36,7 +36,7 @@ def test_a_repetition_is_counted_as_held_back(tmp_path, monkeypatch):
     assert (row["waiting"], row["held"], row["trouble"], row["keys"]) == (1, 1, "", ["300"])
 
 
-def test_a_full_queue_keeps_the_newest_and_what_closes_an_alert_and_reads_no_file_again(tmp_path, monkeypatch):
+def test_full_queue_keeps_the_newest_and_closing_messages_without_rereading_files(tmp_path, monkeypatch):
     waiting = AlertQueue(str(tmp_path), 0.0)
     monkeypatch.setattr(os, "listdir", None)
     monkeypatch.setattr(queue, "read_object", None)

@@ -112,7 +112,7 @@ def test_snmptrapd_names_a_trap_by_the_mib(receiver, kinds, name):
     assert "Wrong Type" not in line
 
 
-def test_the_preset_is_an_inform_of_the_syslog_mib(receiver):
+def test_default_is_an_inform_of_the_syslog_mib(receiver):
     line = receiver.hears(community_file=receiver.password)
     assert ".192.0.1\t" in line and '.192.1.2.1.9.1 = STRING: "no-host"' in line and '"shop: db is down' in line
 

@@ -50,7 +50,7 @@ class Owner:
 
 
 @pytest.mark.parametrize("suspended", [CLUSTER, record_key("web"), record_key("web.zone"), record_key("web.page")])
-def test_what_is_ill_while_suspended_is_an_incident_from_the_end_of_that(tmp_path: Path, suspended: str) -> None:
+def test_failure_during_a_suspension_becomes_an_incident_when_it_ends(tmp_path: Path, suspended: str) -> None:
     owner = Owner(tmp_path, suspended)
     owner.finds_ill("monitor page: refused")
     owner.learns()
@@ -61,7 +61,7 @@ def test_what_is_ill_while_suspended_is_an_incident_from_the_end_of_that(tmp_pat
     assert [line["code"] for line in read_history(owner.folder)].count("RESOURCE-ILL") == 1
 
 
-def test_what_serves_again_in_time_is_no_incident(tmp_path: Path) -> None:
+def test_recovery_within_the_suspension_opens_no_incident(tmp_path: Path) -> None:
     owner = Owner(tmp_path, record_key("web"))
     owner.finds_ill()
     owner.says("STARTED-AGAIN", "zone: SMF starts it again")
@@ -70,7 +70,7 @@ def test_what_serves_again_in_time_is_no_incident(tmp_path: Path) -> None:
     assert owner.ill() == []
 
 
-def test_what_was_stopped_meanwhile_is_ill_no_more(tmp_path: Path) -> None:
+def test_group_stopped_during_the_suspension_is_no_longer_unhealthy(tmp_path: Path) -> None:
     owner = Owner(tmp_path, record_key("web"))
     owner.finds_ill()
     owner.learns(state="offline")
@@ -78,7 +78,7 @@ def test_what_was_stopped_meanwhile_is_ill_no_more(tmp_path: Path) -> None:
     assert owner.ill() == []
 
 
-def test_the_suspension_of_something_else_hides_nothing(tmp_path: Path) -> None:
+def test_unrelated_suspension_hides_no_failure(tmp_path: Path) -> None:
     owner = Owner(tmp_path, record_key("db"), record_key("web.ip"), record_key(node="n2"))
     owner.finds_ill()
     owner.says("STARTED-AGAIN", "zone: SMF starts it again")

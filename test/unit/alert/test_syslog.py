@@ -76,7 +76,7 @@ def test_an_entry_is_a_line_with_its_code_and_its_priority(
     assert syslogd.next() == (priority, "FENCE-UNREACHABLE n2: ipmi does not answer")
 
 
-def test_a_syslog_that_hangs_holds_up_nobody_and_loses_only_what_exceeds_the_queue(syslogd: Syslogd) -> None:
+def test_hung_syslog_blocks_nothing_and_loses_only_lines_beyond_the_buffer(syslogd: Syslogd) -> None:
     told = Syslog(syslogd, most=3)
     syslogd.works.clear()
     told.take(entry("0"))
@@ -93,14 +93,12 @@ def test_a_syslog_that_hangs_holds_up_nobody_and_loses_only_what_exceeds_the_que
     assert syslogd.next()[1] == "MOVE 6"
 
 
-def test_a_program_ends_though_syslog_hangs() -> None:
+def test_program_exits_although_syslog_hangs() -> None:
     lib = str(Path(__file__).parents[3] / "lib")
     subprocess.run([sys.executable, "-c", HANGS], env={**os.environ, "PYTHONPATH": lib}, check=True, timeout=20)
 
 
-def test_what_happens_while_there_is_no_thread_is_sent_when_there_is_one(
-    syslogd: Syslogd, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_entries_are_buffered_until_the_thread_can_start(syslogd: Syslogd, monkeypatch: pytest.MonkeyPatch) -> None:
     refusals: list[str] = []
 
     def refuse(thread: threading.Thread) -> None:
@@ -116,7 +114,7 @@ def test_what_happens_while_there_is_no_thread_is_sent_when_there_is_one(
     assert [syslogd.next()[1], syslogd.next()[1]] == ["MOVE 1", "MOVE 2"]
 
 
-def test_what_is_no_text_ends_nothing() -> None:
+def test_undecodable_bytes_do_not_stop_the_thread() -> None:
     """Use the real syslog(3C). The test host may or may not have a syslogd."""
     told = Syslog()
     told.take(entry("a\0b\nc\udce9", "unheard of"))

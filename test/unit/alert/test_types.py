@@ -18,7 +18,7 @@ from sundog.link.tcp.certificate import create_certificate
 from sundog.words import build_params
 from unit.alert.mailserver import MailServer
 from unit.ports import free_port
-from unit.talkers import page, says, server
+from unit.talkers import fake_server, http_response, sends_lines
 
 DOWN = Message(
     "shop",
@@ -42,9 +42,9 @@ def secret(tmp_path: Path, text: str = "s3cret") -> str:
     return str(tmp_path / "password")
 
 
-def test_a_mail_has_the_answer_in_its_subject_and_its_followers_are_in_its_thread() -> None:
+def test_mail_has_the_headline_as_subject_and_follow_ups_join_its_thread() -> None:
     mails = MailServer()
-    with server(mails) as port:
+    with fake_server(mails) as port:
         where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com,b@example.com"}
         tell("mail", **where)
         tell("mail", DOWN._replace(number=2, headline="db failed over to n2", severity="warning"), **where)
@@ -56,11 +56,11 @@ def test_a_mail_has_the_answer_in_its_subject_and_its_followers_are_in_its_threa
     assert second["Message-ID"].startswith("<shop.417.2.") and second["References"] == first["Message-ID"]
 
 
-def test_a_mail_server_that_wants_a_login_gets_it_by_tls_only(tmp_path: Path) -> None:
+def test_mail_login_is_sent_only_over_tls(tmp_path: Path) -> None:
     own = create_certificate()
     for how in ("starttls", "direct"):
         mails = MailServer("sundog:s3cret", own.context)
-        with server(mails, own.context if how == "direct" else None) as port:
+        with fake_server(mails, own.context if how == "direct" else None) as port:
             where = {
                 "server": "127.0.0.1",
                 "port": str(port),
@@ -78,7 +78,7 @@ def test_a_mail_server_that_wants_a_login_gets_it_by_tls_only(tmp_path: Path) ->
             assert "wrong" not in str(no.value)
         assert len(mails.mails) == 1
     plain = MailServer("sundog:s3cret")
-    with server(plain) as port, pytest.raises(SundogError, match="STARTTLS"):
+    with fake_server(plain) as port, pytest.raises(SundogError, match="STARTTLS"):
         tell(
             "mail",
             server="127.0.0.1",
@@ -89,9 +89,9 @@ def test_a_mail_server_that_wants_a_login_gets_it_by_tls_only(tmp_path: Path) ->
         )
 
 
-def test_a_recipient_that_is_not_known_is_named_and_the_others_have_their_mail() -> None:
+def test_unknown_recipient_is_named_and_the_others_get_the_mail() -> None:
     mails = MailServer(refuses=("x@example.com",))
-    with server(mails) as port:
+    with fake_server(mails) as port:
         where = {"server": "127.0.0.1", "port": str(port)}
         with pytest.raises(
             Partly, match="does not accept mail for x@example.com, only for the others; it says: nobody"
@@ -104,9 +104,9 @@ def test_a_recipient_that_is_not_known_is_named_and_the_others_have_their_mail()
         tell("mail", to="x@example.com", server="127.0.0.1", port=str(free_port()))
 
 
-def test_no_word_of_a_message_makes_a_header(tmp_path: Path) -> None:
+def test_message_text_cannot_inject_a_mail_header(tmp_path: Path) -> None:
     mails = MailServer()
-    with server(mails) as port:
+    with fake_server(mails) as port:
         where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com"}
         tell("mail", DOWN._replace(headline="x\r\nBcc: b@example.com"), **where)
     assert mails.mails[0]["Bcc"] is None and mails.mails[0]["Subject"].endswith("x Bcc: b@example.com")
@@ -128,7 +128,7 @@ class Hook:
             length = next(int(one.split()[1]) for one in head if one.startswith("Content-Length"))
             self.heads.append(head)
             self.posted.append(json.loads(heard.read(length)))
-        line.sendall(page(b"thank you", self.status, "Location: http://127.0.0.1:1/"))
+        line.sendall(http_response(b"thank you", self.status, "Location: http://127.0.0.1:1/"))
 
 
 def test_a_webhook_at_an_ipv6_address_has_the_usual_port(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -160,14 +160,14 @@ def test_the_servers_own_certificate_is_trusted_without_its_issuers(tmp_path: Pa
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     hook = Hook()
     context.load_cert_chain(tmp_path / "own.pem", tmp_path / "own.key")
-    with server(hook, context) as port:
+    with fake_server(hook, context) as port:
         tell("webhook", url=f"https://127.0.0.1:{port}/", certificate=str(tmp_path / "own.pem"))
     assert hook.posted
 
 
 def test_a_webhook_gets_the_incident_as_json_and_no_redirect_is_followed(tmp_path: Path) -> None:
     hook = Hook()
-    with server(hook) as port:
+    with fake_server(hook) as port:
         tell("webhook", url=f"http://127.0.0.1:{port}/hooks/s3cret?a=b", token_file=secret(tmp_path))
         assert hook.heads[0][0] == "POST /hooks/s3cret?a=b HTTP/1.1" and "Authorization: Bearer s3cret" in hook.heads[0]
         assert hook.posted[0]["text"] == "shop: db is down: no node can run it"
@@ -176,7 +176,7 @@ def test_a_webhook_gets_the_incident_as_json_and_no_redirect_is_followed(tmp_pat
         with pytest.raises(SundogError, match="127.0.0.1 answers status 302 .Found.; it says: thank you"):
             tell("webhook", url=f"http://127.0.0.1:{port}/")
     own = create_certificate()
-    with server(hook, own.context) as port:
+    with fake_server(hook, own.context) as port:
         with pytest.raises(SundogError, match="cannot send to 127.0.0.1: .*certificate") as no:
             tell("webhook", url=f"https://127.0.0.1:{port}/hooks/s3cret")
         assert "s3cret" not in str(no.value)
@@ -184,7 +184,7 @@ def test_a_webhook_gets_the_incident_as_json_and_no_redirect_is_followed(tmp_pat
         tell("webhook", url=f"https://127.0.0.1:{port}/", certificate="any")
 
 
-def test_a_command_is_told_by_its_environment_and_its_input(tmp_path: Path) -> None:
+def test_command_gets_the_message_in_its_environment_and_input(tmp_path: Path) -> None:
     tell(
         "command", run=f'/bin/echo "$SUNDOG_INCIDENT $SUNDOG_KINDS $SUNDOG_HEADLINE" > {tmp_path}/a; cat > {tmp_path}/b'
     )
@@ -202,25 +202,28 @@ def test_syslog_gets_a_line_for_the_facility(monkeypatch: pytest.MonkeyPatch) ->
     assert lines == [(syslog.LOG_ERR | syslog.LOG_LOCAL3, "INCIDENT 417 db is down: no node can run it")]
 
 
-def test_a_trial_says_that_it_is_one() -> None:
+def test_test_message_says_that_it_is_a_test() -> None:
     assert "No action is needed" in build_test_message("shop", "ops", 1.0).text
 
 
-def test_a_mail_that_was_taken_is_not_sent_again_for_what_follows() -> None:
+def test_accepted_mail_is_not_resent_after_a_later_error() -> None:
     mails = MailServer(bye="421 I am tired")
-    with server(mails) as port:
+    with fake_server(mails) as port:
         tell("mail", server="127.0.0.1", port=str(port), to="a@example.com")
     assert len(mails.mails) == 1
-    with server(MailServer(taken="554 that looks like spam")) as port, pytest.raises(Refused, match="like spam"):
+    with fake_server(MailServer(taken="554 that looks like spam")) as port, pytest.raises(Refused, match="like spam"):
         tell("mail", server="127.0.0.1", port=str(port), to="a@example.com")
 
 
 def test_a_secret_that_cannot_be_sent_is_not_quoted(tmp_path: Path) -> None:
     file = secret(tmp_path, "s3cr\u20act")
-    with server(Hook()) as port, pytest.raises(SundogError, match="the token in .*/password contains characters") as no:
+    with (
+        fake_server(Hook()) as port,
+        pytest.raises(SundogError, match="the token in .*/password contains characters") as no,
+    ):
         tell("webhook", url=f"http://127.0.0.1:{port}/", token_file=file)
     assert "20ac" not in str(no.value)
-    with server(MailServer("sundog:x")) as port, pytest.raises(SundogError, match="is not ASCII") as no:
+    with fake_server(MailServer("sundog:x")) as port, pytest.raises(SundogError, match="is not ASCII") as no:
         tell(
             "mail",
             server="127.0.0.1",
@@ -233,9 +236,9 @@ def test_a_secret_that_cannot_be_sent_is_not_quoted(tmp_path: Path) -> None:
     assert "20ac" not in str(no.value)
 
 
-def test_who_is_to_get_a_mail_later_gets_it_and_the_others_get_it_once() -> None:
+def test_deferred_recipient_gets_the_mail_later_and_the_others_once() -> None:
     mails = MailServer(refuses=("x@example.com",), no="450 greylisted, come again")
-    with server(mails) as port:
+    with fake_server(mails) as port:
         where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com,x@example.com"}
         for _ in range(2):
             with pytest.raises(Refused, match="for x@example.com.*greylisted"):
@@ -245,18 +248,18 @@ def test_who_is_to_get_a_mail_later_gets_it_and_the_others_get_it_once() -> None
     assert mails.to == [["a@example.com"], ["x@example.com"]]
 
 
-def test_a_webhook_that_has_taken_a_message_may_say_what_it_likes() -> None:
+def test_webhook_success_ignores_the_reply_body() -> None:
     def act(line: socket.socket) -> None:
         line.recv(65536)
         line.sendall(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nnonsense")
 
-    with server(act) as port:
+    with fake_server(act) as port:
         tell("webhook", url=f"http://127.0.0.1:{port}/")
 
 
 def test_a_relay_with_broken_tls_gets_the_mail_unless_tls_was_asked_for() -> None:
     mails = MailServer(context=ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))  # without a certificate
-    with server(mails) as port:
+    with fake_server(mails) as port:
         where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com"}
         tell("mail", **where)
         with pytest.raises(SundogError):
@@ -267,14 +270,14 @@ def test_a_relay_with_broken_tls_gets_the_mail_unless_tls_was_asked_for() -> Non
 def test_mail_to_port_465_begins_with_tls(monkeypatch: pytest.MonkeyPatch) -> None:
     mails = MailServer()
     connect = socket.create_connection
-    with server(mails, create_certificate().context) as port:
+    with fake_server(mails, create_certificate().context) as port:
         monkeypatch.setattr(socket, "create_connection", lambda _, *more: connect(("127.0.0.1", port), *more))
         tell("mail", to="a@example.com", server="127.0.0.1", port="465", certificate="any")
     assert mails.to == [["a@example.com"]]
 
 
 def test_a_receiver_of_another_protocol_is_named() -> None:
-    with server(says(*[b"220 mx ESMTP\r\n"] * 50)) as port:
+    with fake_server(sends_lines(*[b"220 mx ESMTP\r\n"] * 50)) as port:
         with pytest.raises(SundogError, match=f"TLS handshake with .* port {port} failed.*tls: starttls"):
             tell("mail", to="a@example.com", server="127.0.0.1", port=str(port), tls="direct", certificate="any")
         for scheme, said in (("http", "does not speak HTTP"), ("https", "the TLS handshake failed")):

@@ -77,7 +77,7 @@ def sealed(held):
     return envelope.seal(contents.to_json(held), "pässe")
 
 
-def test_a_backup_holds_named_scripts_and_passwords_and_says_what_it_lacks(gathered, tmp_path):
+def test_backup_has_referenced_scripts_and_passwords_and_lists_omissions(gathered, tmp_path):
     assert {os.path.basename(one.path): one.kind for one in gathered.host_files} == {
         "key": "key",
         "bmc": "credential",
@@ -135,7 +135,7 @@ def test_a_bad_file_is_refused_with_the_reason(gathered, tmp_path, monkeypatch, 
         reopen(tmp_path, spoil(sealed(gathered)))
 
 
-def test_a_wrong_passphrase_is_told_from_damage(gathered, tmp_path):
+def test_wrong_passphrase_is_distinguished_from_damage(gathered, tmp_path):
     with pytest.raises(WrongPassphrase):
         reopen(tmp_path, sealed(gathered), "passe")
 
@@ -158,7 +158,7 @@ def test_an_entry_that_the_configuration_does_not_allow_is_refused(gathered, tmp
         {"rights": (UserRights("ann", (), ("All",)),)},
     ],
 )
-def test_other_strange_contents_are_refused(gathered, tmp_path, change):
+def test_other_malformed_contents_are_refused(gathered, tmp_path, change):
     with pytest.raises(BadBackup):
         reopen(tmp_path, sealed(replace(gathered, **change)))
 
@@ -183,7 +183,7 @@ def test_the_files_of_the_console_are_found():
     assert paths.console_files("a: [") == paths.console_files("&a {b: *a}") == []
 
 
-def test_a_backup_replaces_only_a_backup_and_only_whole(tmp_path, monkeypatch):
+def test_backup_replaces_only_a_backup_and_atomically(tmp_path, monkeypatch):
     file = tmp_path / "backup"
     file.write_text("notes")
     with pytest.raises(SundogError, match="not a Sundog backup"):

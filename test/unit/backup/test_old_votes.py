@@ -65,7 +65,7 @@ def test_an_old_ledger_is_cleared_unless_it_is_written_to(cleanup, tmp_path, kin
     assert node.exchange(None) == () and node.store_id != old_life
 
 
-def test_a_witness_keeps_votes_that_were_written_after_the_last_look(cleanup, tmp_path):
+def test_witness_keeps_votes_that_were_written_after_the_last_check(cleanup, tmp_path):
     holder, node = witness(cleanup, tmp_path)
     node.exchange(block(1))
     (stale,) = survey(cleanup, holder).stale
@@ -76,7 +76,7 @@ def test_a_witness_keeps_votes_that_were_written_after_the_last_look(cleanup, tm
 
 
 @pytest.mark.parametrize("cluster, key, word", [("office", KEY, "sundog:office"), ("shop", bytes(32), "sundog")])
-def test_a_disk_of_another_cluster_or_key_is_overwritten_only_by_name(cleanup, tmp_path, cluster, key, word):
+def test_foreign_disk_is_overwritten_only_with_force(cleanup, tmp_path, cluster, key, word):
     holder, node = disk(cleanup, tmp_path, cluster, key)
     node.exchange(block(1))
     with pytest.raises(DiskUnusable, match=f"--force {word}$"):
@@ -85,6 +85,6 @@ def test_a_disk_of_another_cluster_or_key_is_overwritten_only_by_name(cleanup, t
     assert survey(cleanup, holder).stale == []
 
 
-def test_a_holder_that_is_absent_is_a_warning(cleanup, tmp_path):
+def test_unreachable_quorum_device_is_a_warning(cleanup, tmp_path):
     found = survey(cleanup, DiskHolder("disk1", str(tmp_path / "absent")))
     assert (found.stale, len(found.warnings)) == ([], 1)

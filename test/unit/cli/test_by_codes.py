@@ -22,7 +22,7 @@ ABORTED = "its stop was given up: ann has a shell there"
     ],
     ids=["code", "only the sentence", "earlier version"],
 )
-def test_an_aborted_stop_is_known_by_its_cause(now, is_aborted):
+def test_aborted_stop_is_recognised_by_its_cause(now, is_aborted):
     end = find_outcome(GroupGoal("move", "web", "", group()), now)
     assert (end and (end.code, end.text)) == (
         ("stop-aborted", "web stays online on n1: ann has a shell there") if is_aborted else None
@@ -40,7 +40,7 @@ def test_an_aborted_stop_is_known_by_its_cause(now, is_aborted):
     ],
 )
 @pytest.mark.parametrize("request_", ["online", "move"])
-def test_a_group_is_not_online_while_its_owner_is_dead_or_nobody_can_know(owner, leader, why, is_done, request_):
+def test_group_is_not_online_while_its_owner_is_down_or_there_is_no_leader(owner, leader, why, is_done, request_):
     now = with_owner({"leader": leader, "nodes": {"n1": owner}}, group(why=why))
     end = find_outcome(GroupGoal(request_, "web", "n1", group()), now)
     assert end.ok if is_done else end is None
@@ -61,7 +61,7 @@ def test_group_online_names_the_fencing_that_an_earlier_coordinator_waits_for(co
         ({"error": "group web cannot go there: a script says: this is no request"}, 1),
     ],
 )
-def test_only_an_earlier_leader_is_asked_again_without_anyway(coordinator, sundog, refusal, tries):  # noqa: F811
+def test_forced_request_is_retried_unforced_only_for_an_earlier_leader(coordinator, sundog, refusal, tries):  # noqa: F811
     coordinator.on_request = lambda request: {"ok": False, **refusal} if request["request"] == "move-anyway" else None
     sundog("group", "move", "web", "--anyway", "--no-wait")
     assert sum(one["op"] == "request" for one in coordinator.asked) == tries

@@ -150,7 +150,7 @@ def records_a_change(function, seen):
     )
 
 
-def test_every_command_either_only_reads_or_says_whether_it_changed_something():
+def test_every_command_is_read_only_or_reports_whether_it_changed_something():
     known = commands()
     changing = {line for line, command in known.items() if records_a_change(command.callback, set())}
     assert set(known) - changing == READ_ONLY
@@ -163,7 +163,7 @@ def test_changed_is_true_only_if_something_changed(play):  # noqa: F811
     async def scene(cluster, operator):
         file = operator.file(cluster.text() + "# a comment\n")
         for step, changed in STEPS:
-            answer = await operator.reads(*step.format(file=file).split())
+            answer = await operator.run_json(*step.format(file=file).split())
             assert (answer["ok"], answer.get("changed")) == (True, changed), (step, answer)
 
     play(214, scene)
@@ -193,7 +193,7 @@ def test_clear_takes_patterns_and_changes_only_what_had_failed(coordinator, sund
     assert [one["group"] for one in coordinator.asked if one["op"] == "request"] == cleared
 
 
-def test_a_command_that_fails_for_one_group_says_that_it_changed_another(coordinator, sundog):  # noqa: F811
+def test_partial_failure_still_reports_a_change(coordinator, sundog):  # noqa: F811
     coordinator.status = status(db=group(), web=group(failures=[{"node": "n1"}]))
     coordinator.on_request = lambda request: {"ok": False, "error": "no"} if request["group"] == "db" else None
     code, out, _ = sundog("group", "clear", "*", "--json")

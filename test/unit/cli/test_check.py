@@ -81,68 +81,68 @@ def sundog(file: Path, *args: str) -> int:
     return run(["--control", str(file.parent / "control"), *args])
 
 
-def said(capsys: pytest.CaptureFixture[str]) -> tuple[str, str]:
+def read_output(capsys: pytest.CaptureFixture[str]) -> tuple[str, str]:
     out, err = capsys.readouterr()
     return out, err
 
 
-def test_a_good_file_is_good_and_its_risks_are_said(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_valid_file_is_accepted_and_its_risks_are_listed(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert sundog(file, "check", str(file)) == 0
-    out, _ = said(capsys)
+    out, _ = read_output(capsys)
     assert f"{file}:6:1: risk: link public is the only heartbeat link" in out
     assert out.endswith(
         f"{file}: cluster shop is valid: 3 nodes, 1 link, 1 group; 3 votes (n1, n2, n3): 1 of them may fail; 1 risk\n"
     )
 
 
-def test_what_the_votes_protect_from_is_said_without_being_asked(
+def test_failures_that_the_quorum_survives_are_listed_by_default(
     file: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert sundog(file, "check", str(file)) == 0
-    out = said(capsys)[0].splitlines()
+    out = read_output(capsys)[0].splitlines()
     assert "protects from: the loss of any one of them" in out
     assert "does not protect from: the loss of 2 of them at once: every group stops" in out
     assert not any(line.startswith("assumed: ") for line in out)
     assert sundog(file, "check", str(file), "--explain") == 0
-    more = said(capsys)[0].splitlines()
+    more = read_output(capsys)[0].splitlines()
     assert [line for line in more if not line.startswith("assumed: ")] == out
     assert len(more) >= len(out) + 5
 
 
-def test_what_the_votes_protect_from_as_json(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_failures_that_the_quorum_survives_are_in_the_json(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert sundog(file, "check", str(file), "--json") == 0
-    votes = json.loads(said(capsys)[0])["votes"]
+    votes = json.loads(read_output(capsys)[0])["votes"]
     assert (votes["majority"], votes["may_fail"], votes["voters"][0]) == (2, 1, {"name": "n1", "kind": "node"})
     assert votes["protects_from"] == ["the loss of any one of them"]
     file.write_text(GOOD.replace("[n1, n2]", "[n1, n4]"))
     assert sundog(file, "check", str(file), "--json") == 2
-    assert json.loads(said(capsys)[0])["votes"] is None
+    assert json.loads(read_output(capsys)[0])["votes"] is None
 
 
-def test_every_mistake_is_printed_and_ends_with_2(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_every_error_is_printed_and_the_exit_status_is_2(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file.write_text(GOOD.replace("[n1, n2]", "[n1, n4]").replace("web1.cfg", "web2.cfg"))
     assert sundog(file, "check", str(file)) == 2
-    out, _ = said(capsys)
+    out, _ = read_output(capsys)
     assert f"{file}:9:17: error: group web names node 'n4'" in out
     assert f"{file}:11:46: error: web.zone: {file.parent}/zones/web2.cfg: No such file" in out
     assert out.endswith("2 errors, 1 risk; it cannot be used\n")
 
 
-def test_the_problems_as_json_have_places(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_problems_have_line_and_column(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file.write_text(GOOD.replace("[n1, n2]", "[n1, n4]"))
     assert sundog(file, "check", str(file), "--json") == 2
-    answer = json.loads(said(capsys)[0])
+    answer = json.loads(read_output(capsys)[0])
     assert answer["ok"] is False
     error = next(problem for problem in answer["problems"] if problem["severity"] == "error")
     assert (error["line"], error["column"]) == (9, 17)
 
 
-def test_check_here_says_what_this_host_lacks(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_check_here_lists_missing_prerequisites(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file.write_text(GOOD.replace("nodes:", f"key_file: {file.parent}/key\nnodes:", 1))
     (file.parent / "key").write_text("x")
     (file.parent / "key").chmod(0o644)
     assert sundog(file, "check", str(file), "--here") == 2
-    out = said(capsys)[0]
+    out = read_output(capsys)[0]
     assert "mode 0644 gives access to users other than its owner; chmod 600" in out
     assert out.endswith("\nthe file is valid; this host has 2 missing prerequisites\n")
 
@@ -179,7 +179,7 @@ def test_check_here_names_the_links_that_this_host_cannot_use(
     monkeypatch.setattr("sundog.support.host.lacks.os.uname", lambda: SimpleNamespace(nodename="n1.example.org"))
     file.write_text(LINKED.format(top=top))
     assert sundog(file, "check", str(file), "--here", "--json") == 2
-    absent = json.loads(said(capsys)[0])["host"]
+    absent = json.loads(read_output(capsys)[0])["host"]
     assert absent == [
         f"quorum disk disk2: {top}/disk2 does not exist; check the disk's path with 'format', and run this as root",
         "link public: 192.0.2.1 cannot be used here: Cannot assign requested address; 'ipadm show-addr' lists the "
@@ -199,10 +199,10 @@ def test_check_here_names_the_links_that_this_host_cannot_use(
         .replace("  six:    {type: lan, network: '2001:db8::/64'}\n", "")
         .replace(", 192.0.2.2, '2001:db8::2'", "")
     )
-    assert sundog(file, "check", str(file), "--here", "--json") == 0, said(capsys)
+    assert sundog(file, "check", str(file), "--here", "--json") == 0, read_output(capsys)
 
 
-def test_check_here_without_a_configuration_looks_at_the_host_alone(
+def test_check_here_without_a_configuration_checks_only_the_host(
     file: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(check, "ACTIVE_CONFIG", str(file.parent / "none.yaml"))
@@ -215,7 +215,7 @@ def test_check_here_without_a_configuration_looks_at_the_host_alone(
         lambda host, types: looked.append(types) or [slow, slow._replace(row=row._replace(must=False, name="rights"))],
     )
     assert sundog(file, "check", "--here") == 2
-    out = said(capsys)[0]
+    out = read_output(capsys)[0]
     assert "this host: clock: it is slow; Sundog expects a good one; mend it\n" in out
     assert (
         "this host: warning: rights: it is slow" in out
@@ -224,7 +224,7 @@ def test_check_here_without_a_configuration_looks_at_the_host_alone(
     assert looked == [names()]
     monkeypatch.setattr(check, "ACTIVE_CONFIG", str(file))
     assert sundog(file, "check", "--here", "--json") == 2
-    answer = json.loads(said(capsys)[0])
+    answer = json.loads(read_output(capsys)[0])
     assert answer["votes"]["majority"] == 2 and answer["assumptions"][0]["state"] == "differs"
     assert looked[1] == {"zone", "floating-ip"}
 
@@ -233,7 +233,7 @@ def test_apply_sends_the_text_and_the_files_that_it_names(
     file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert sundog(file, "apply", str(file)) == 0
-    assert said(capsys)[0] == "configuration 4 is in effect\n"
+    assert read_output(capsys)[0] == "configuration 4 is in effect\n"
     assert coordinator.asked[-1] == {
         "op": "apply",
         "source": GOOD,
@@ -244,7 +244,7 @@ def test_apply_sends_the_text_and_the_files_that_it_names(
     assert coordinator.by == current_user_label()
 
 
-def test_an_old_copy_throws_no_host_out_before_it_is_said_that_this_is_meant(
+def test_outdated_file_removes_no_node_without_confirmation(
     file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
@@ -254,7 +254,7 @@ def test_an_old_copy_throws_no_host_out_before_it_is_said_that_this_is_meant(
     coordinator.status["nodes"]["n4"] = coordinator.status["nodes"]["n3"]
     assert sundog(file, "apply", str(file)) == 1
     assert asked == [f"{file} does not list n4. Remove from the cluster?"]
-    assert "is an old copy" in said(capsys)[1]
+    assert "is an old copy" in read_output(capsys)[1]
     assert [one["op"] for one in coordinator.asked].count("apply") == 1
     assert sundog(file, "apply", "--yes", str(file)) == 0
 
@@ -264,7 +264,7 @@ def test_an_old_copy_throws_no_host_out_before_it_is_said_that_this_is_meant(
     ("gone", "interrupts", "terminal"),
     [(["n4"], True, False), (["n4"], True, True), (["n4"], False, False), ([], True, False)],
 )
-def test_a_script_takes_no_host_out_and_moves_no_group_without_yes(
+def test_script_removes_no_node_and_moves_no_group_without_yes(
     file: Path,
     coordinator: Coordinator,
     capsys: pytest.CaptureFixture[str],
@@ -292,31 +292,31 @@ def test_a_script_takes_no_host_out_and_moves_no_group_without_yes(
     monkeypatch.setattr("sys.stdin.isatty", lambda: terminal, raising=False)
     words = [command, *[str(file)] * (command == "apply"), "--json"]
     assert sundog(file, *words) == 1
-    told = json.loads(said(capsys)[0])
+    told = json.loads(read_output(capsys)[0])
     assert "--yes" in told["remedy"] and "db" not in told["error"].replace(str(file), "")
     assert ("remove n4 from" in told["error"], "move web" in told["error"]) == (bool(gone), interrupts)
     assert command not in [one["op"] for one in coordinator.asked]
     assert sundog(file, *words, "--yes") == 0 and coordinator.asked[-1]["op"] == command
 
 
-def test_apply_of_a_file_with_an_error_asks_nobody_and_installs_nothing(
+def test_apply_of_an_invalid_file_sends_and_installs_nothing(
     file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file.write_text(GOOD.replace("[n1, n2]", "[n1, n4]"))
     assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc")) == 2
-    out, err = said(capsys)
+    out, err = read_output(capsys)
     assert out == ""
     assert ":9:17: error: " in err
     assert coordinator.asked == []
     assert not (file.parent / "etc").exists()
 
 
-def test_apply_tells_the_problems_as_check_does(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_apply_reports_the_same_problems_as_check(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file.write_text(GOOD.replace("[n1, n2]", "[n1, n4]"))
     assert sundog(file, "check", str(file), "--json") == 2
-    problems = json.loads(said(capsys)[0])["problems"]
+    problems = json.loads(read_output(capsys)[0])["problems"]
     assert sundog(file, "apply", str(file), "--json") == 2
-    assert json.loads(said(capsys)[0])["problems"] == problems != []
+    assert json.loads(read_output(capsys)[0])["problems"] == problems != []
 
 
 def test_apply_without_a_coordinator_installs_the_files_here(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -328,7 +328,7 @@ def test_apply_without_a_coordinator_installs_the_files_here(file: Path, capsys:
     assert sundog(file, "apply", str(file), "--into", str(etc)) == 0
     assert (
         f"installed {etc}/cluster.yaml; no coordinator runs here, so it takes effect when the coordinator starts: "
-        "svcadm enable -r sundog" in said(capsys)[0]
+        "svcadm enable -r sundog" in read_output(capsys)[0]
     )
     assert load(str(etc / "cluster.yaml"), TYPES) == load(str(file), TYPES)
     assert sorted(str(path.relative_to(etc)) for path in etc.rglob("*") if path.is_file()) == [
@@ -338,26 +338,26 @@ def test_apply_without_a_coordinator_installs_the_files_here(file: Path, capsys:
     ]
 
 
-def test_the_first_apply_names_absent_passwords_and_keys(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_first_apply_lists_missing_passwords_and_keys(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file.write_text(f"""{{cluster: office, mode: single,
         monitors: {{box: {{type: imap, user: a, password_file: {file.parent}/absent}}}},
         alerts: {{ops: {{type: mail, to: [a@b], user: a, password_file: {file.parent}/absent}}}}}}""")
     assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc")) == 0
-    out = said(capsys)[0]
+    out = read_output(capsys)[0]
     assert "warning: monitor box: password file" in out and "warning: alert ops: password file" in out
 
 
-def test_apply_on_a_host_without_a_key_says_so_and_what_to_do(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_apply_without_a_cluster_key_prints_the_remedy(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file.write_text(f"key_file: {file.parent}/key\n{GOOD}")
     assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc")) == 0
-    out = said(capsys)[0]
+    out = read_output(capsys)[0]
     assert out.startswith(
         f"this host has no usable cluster key: key file {file.parent}/key: No such file or directory; "
         "copy it from a host that has it, or create one with: (umask 077; "
     )
     assert "installed" not in out
     assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc"), "--json") == 0
-    assert "has no usable cluster key" in json.loads(said(capsys)[0])["host"][0]
+    assert "has no usable cluster key" in json.loads(read_output(capsys)[0])["host"][0]
 
 
 def test_an_install_that_fails_leaves_the_old_configuration(file: Path, tmp_path: Path) -> None:

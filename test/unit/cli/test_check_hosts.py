@@ -30,7 +30,7 @@ SILENT = {"checked": False, "errors": [], "warnings": ["not checked: it does not
         (NoDaemon("no coordinator runs", absent=True), ""),
     ],
 )
-def test_a_check_that_the_hosts_have_not_made_is_named(tmp_path, monkeypatch, answer, said):
+def test_check_that_a_node_did_not_make_is_reported(tmp_path, monkeypatch, answer, said):
     def ask(*_, **__):
         if isinstance(answer, Exception):
             raise answer

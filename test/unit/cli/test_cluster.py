@@ -5,13 +5,13 @@ from typing import Any
 
 import pytest
 
-from unit.cli.test_commands import Sundog, coordinator, leads_to, sundog  # noqa: F401
+from unit.cli.test_commands import Sundog, accept_and_change, coordinator, sundog  # noqa: F401
 from unit.coordinator import GIVEN_UP, Coordinator, group, status
 
 TWO = {"web": group(), "db": group(owner="n2"), "old": group(state="offline", wanted="offline")}
 
 
-def becomes(coordinator: Coordinator, **groups: dict[str, Any]) -> None:  # noqa: F811
+def change_groups_on_request(coordinator: Coordinator, **groups: dict[str, Any]) -> None:  # noqa: F811
     """Make the next request change these groups, one status update for each."""
 
     def follow(request: dict[str, Any]) -> None:
@@ -25,10 +25,10 @@ def becomes(coordinator: Coordinator, **groups: dict[str, Any]) -> None:  # noqa
     coordinator.on_request = follow
 
 
-def test_stop_says_which_groups_stop_where_and_waits_for_them(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
+def test_stop_lists_the_groups_and_waits_for_them(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
     coordinator.status = status(**TWO)
     off = {"state": "offline", "wanted": "stopped"}
-    becomes(coordinator, web=off, db=off)
+    change_groups_on_request(coordinator, web=off, db=off)
     code, out, err = sundog("cluster", "stop", "--yes")
     assert (code, err) == (0, "")
     lines = out.splitlines()
@@ -37,9 +37,9 @@ def test_stop_says_which_groups_stop_where_and_waits_for_them(coordinator: Coord
     assert {"op": "request", "request": "stop-cluster", "group": "", "node": ""} in coordinator.asked
 
 
-def test_a_group_that_somebody_uses_is_named_and_the_others_stop(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
+def test_group_in_use_is_reported_and_the_others_stop(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
     coordinator.status = status(**TWO)
-    becomes(
+    change_groups_on_request(
         coordinator,
         web={"why": GIVEN_UP + "process 312 (sh) of ann sits in /tank"},
         db={"state": "offline", "wanted": "stopped"},
@@ -50,19 +50,19 @@ def test_a_group_that_somebody_uses_is_named_and_the_others_stop(coordinator: Co
     assert [answer["groups"][name]["ok"] for name in ("web", "db")] == [False, True]
 
 
-def test_start_brings_back_what_was_stopped_and_names_the_hosts_that_are_away(
+def test_start_starts_the_stopped_groups_and_lists_absent_nodes(
     coordinator: Coordinator,  # noqa: F811
     sundog: Sundog,  # noqa: F811
 ) -> None:
     coordinator.status = status(**{**TWO, "web": group(state="offline", wanted="stopped")})
-    becomes(coordinator, web={"state": "online", "wanted": "online", "epoch": 5})
+    change_groups_on_request(coordinator, web={"state": "online", "wanted": "online", "epoch": 5})
     code, out, _ = sundog("cluster", "start")
     assert code == 0 and out.startswith("cluster shop: starts web\nnot in the cluster: n3; ")
     assert "web is online on n1, after" in out
 
 
 @pytest.mark.parametrize("answer, done", [("n", False), ("y", True)])
-def test_at_a_terminal_it_asks(
+def test_stop_asks_for_confirmation_at_a_terminal(
     coordinator: Coordinator,  # noqa: F811
     sundog: Sundog,  # noqa: F811
     monkeypatch: pytest.MonkeyPatch,
@@ -76,7 +76,7 @@ def test_at_a_terminal_it_asks(
     assert any(one.get("request") == "stop-cluster" for one in coordinator.asked) == done
 
 
-def test_a_leader_of_an_earlier_version_is_said_to_be_one(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
+def test_leader_of_an_earlier_version_is_reported(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
     coordinator.on_request = lambda request: {"ok": False, "error": "there is no group ", "remedy": ""}
     code, _, err = sundog("cluster", "stop", "--yes")
     assert code == 1 and "earlier version" in err and "sundog group offline GROUP" in err

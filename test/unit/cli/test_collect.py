@@ -37,7 +37,7 @@ from unit.two_nodes import TWO
         ("-----BEGIN RSA PRIVATE KEY-----\nabc\n-----END RSA PRIVATE KEY-----\nnext", "(removed)\nnext"),
     ],
 )
-def test_a_secret_is_known_by_what_stands_before_it(text, told):
+def test_secret_is_recognised_by_the_preceding_keyword(text, told):
     assert hidden.redact(text) == told
 
 
@@ -54,7 +54,7 @@ def test_a_secret_is_known_by_what_stands_before_it(text, told):
         "mysqld --port 1",
     ],
 )
-def test_what_is_none_stays(text):
+def test_text_without_secrets_is_unchanged(text):
     assert hidden.redact(text) == text
 
 
@@ -76,16 +76,16 @@ def host(tmp_path, monkeypatch):
     return tmp_path
 
 
-def files(path):
+def read_archive(path):
     with tarfile.open(path) as archive:
         return {one.name.partition("/")[2]: archive.extractfile(one).read().decode() for one in archive.getmembers()}
 
 
-def test_one_archive_has_what_a_helper_asks_first_and_no_secret(host, coordinator, sundog):  # noqa: F811
+def test_bundle_has_all_parts_and_no_secret(host, coordinator, sundog):  # noqa: F811
     code, out, _ = sundog("collect", "--json")
     told = json.loads(out)
     assert code == 0 and told["ok"] and oct(os.stat(told["file"]).st_mode)[-3:] == "600"
-    found = files(told["file"])
+    found = read_archive(told["file"])
     assert set(found) > {
         "about.txt",
         "cluster.yaml",
@@ -101,10 +101,10 @@ def test_one_archive_has_what_a_helper_asks_first_and_no_secret(host, coordinato
     assert "hunter2" not in "".join(found.values()) and "key" not in found
 
 
-def test_it_works_without_a_coordinator_and_says_what_is_missing(host, sundog):  # noqa: F811
+def test_bundle_without_a_coordinator_lists_the_missing_parts(host, sundog):  # noqa: F811
     code, out, _ = sundog("collect", "--output", "x.tar.gz", "--anonymous")
     assert code == 0 and "status.txt is not available: no coordinator runs on this host" in out
-    found = files("x.tar.gz")
+    found = read_archive("x.tar.gz")
     assert "host-2 at address-" in found["journal"] and "n1:" not in found["cluster.yaml"]
     code, _, err = sundog("collect", "--output", "x.tar.gz")
     assert code == 1 and "x.tar.gz: File exists" in err
@@ -115,10 +115,10 @@ def test_the_archive_for_the_console_has_no_secret_either(host, monkeypatch):
     monkeypatch.setattr(bundle, "host_check_text", str)
     told = bundle.for_download(str(host / "control"), anonymous=False)
     (host / told["file"]).write_bytes(base64.b64decode(told["content"]))
-    assert "with (removed) and (removed)" in files(told["file"])["journal"] and "status.json" in told["missing"]
+    assert "with (removed) and (removed)" in read_archive(told["file"])["journal"] and "status.json" in told["missing"]
 
 
-def test_webhooks_and_files_of_several_lines_keep_their_secrets(host):
+def test_secrets_in_webhooks_and_multiline_files_are_removed(host):
     keys = ["A" * 43 + "=", "B" * 43 + "="]
     (host / "ETC/key").write_text("\n".join(keys))
     (host / "bmc").write_text('hun"ter2\nof the controller\n')
@@ -130,10 +130,10 @@ def test_webhooks_and_files_of_several_lines_keep_their_secrets(host):
     assert json.loads(clean(json.dumps([*keys, 'hun"ter2']))) == [hidden.REMOVED] * 3
 
 
-def test_an_anonymous_archive_names_no_group_or_is_not_made(host, sundog):  # noqa: F811
+def test_anonymous_bundle_hides_group_names_or_is_refused(host, sundog):  # noqa: F811
     (host / "LOGS/system-sundog-group:web.log").write_text("")
     sundog("collect", "--output", "x.tar.gz", "--anonymous")
-    assert "log/system-sundog-group:group-1.log" in files("x.tar.gz")
+    assert "log/system-sundog-group:group-1.log" in read_archive("x.tar.gz")
     (host / "ETC/cluster.yaml").write_text(TWO + "wrong: [")
     code, _, err = sundog("collect", "--output", "y.tar.gz", "--anonymous")
     assert code == 1 and "the names to replace are not known" in err and not (host / "y.tar.gz").exists()
@@ -205,7 +205,7 @@ ENTRIES = [
 ]
 
 
-def collected(host, sundog, config, entries):  # noqa: F811
+def collect_anonymous(host, sundog, config, entries):  # noqa: F811
     (host / "ETC/cluster.yaml").write_text(TWO + config)
     lines = "".join(
         json.dumps({"time": "2026-12-21T14:03:12.000Z", "code": code, "text": text}) + "\n" for code, text in entries
@@ -217,11 +217,11 @@ def collected(host, sundog, config, entries):  # noqa: F811
     )
     code, _, err = sundog("collect", "--output", "x.tar.gz", "--anonymous")
     assert code == 0, err
-    return files("x.tar.gz")
+    return read_archive("x.tar.gz")
 
 
 def test_an_anonymous_archive_has_no_marker_from_any_place(host, sundog):  # noqa: F811
-    found = collected(host, sundog, MARKED, ENTRIES)
+    found = collect_anonymous(host, sundog, MARKED, ENTRIES)
     everything = "\n".join([*found, *found.values()]).lower()
     assert not re.findall(r"\S*(?:zq|customer|山田|u5c71|10\.[6-9]\.0|fd00)\S*", everything)
     texts = [json.loads(line)["text"] for line in found["journal"].splitlines()]
@@ -248,7 +248,7 @@ alerts: {chat: {type: webhook, url: "https://tower/x"}}
         ("NOTE", "root: order with token: abc"),
         ("RESOURCE-ILL", "/home/big and /home/root are full"),
     ]
-    found = collected(host, sundog, config, entries)
+    found = collect_anonymous(host, sundog, config, entries)
     logs = "\n".join(text for part, text in found.items() if part.startswith(("journal", "log/", "cluster.")))
     assert not re.findall(r".*\b(?:mark|grant|page|order|owner|plan|will|White|tower|guard|Light)\b.*", logs)
     assert "it is online" in found["journal"]
@@ -257,6 +257,6 @@ alerts: {chat: {type: webhook, url: "https://tower/x"}}
 def test_an_anonymous_archive_keeps_sundogs_own_words(host, coordinator, sundog):  # noqa: F811
     (host / "VAR/chronicle").write_text((Path(__file__).parents[2] / "data/chronicles/moved.jsonl").read_text())
     assert sundog("collect", "--output", "x.tar.gz", "--anonymous")[0] == 0
-    found = files("x.tar.gz")
+    found = read_archive("x.tar.gz")
     assert json.loads(found["status.json"])["leader"] == "host-2" and "leader host-2" in found["status.txt"]
     assert not re.findall(r".{20}(?<!boot )word-", found["status.txt"] + found["chronicle"] + found["cluster.yaml"])

@@ -40,7 +40,7 @@ def sundog(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Sundog:
     return call
 
 
-def test_status_shows_nodes_groups_and_who_leads(coordinator: Coordinator, sundog: Sundog) -> None:
+def test_status_shows_nodes_groups_and_leader(coordinator: Coordinator, sundog: Sundog) -> None:
     code, out, err = sundog("status")
     assert (code, err) == (0, "")
     lines = [" ".join(line.split()) for line in out.splitlines()]
@@ -50,9 +50,7 @@ def test_status_shows_nodes_groups_and_who_leads(coordinator: Coordinator, sundo
     assert "web online - n1 2/2 chosen: first in order" in lines
 
 
-def test_status_tells_what_is_ill_what_nobody_looks_at_and_what_is_under_way(
-    coordinator: Coordinator, sundog: Sundog
-) -> None:
+def test_status_shows_unhealthy_and_unchecked_resources_and_progress(coordinator: Coordinator, sundog: Sundog) -> None:
     watch = {
         "db": {"state": "bad", "said": "pg_isready: no answer", "for_s": 4.0},
         "log": {"state": "off", "said": ""},
@@ -79,7 +77,7 @@ def test_status_tells_what_is_ill_what_nobody_looks_at_and_what_is_under_way(
     assert "ftp is starting on n1 for 3 s" in lines
 
 
-def test_status_tells_what_failed_and_what_was_dropped(coordinator: Coordinator, sundog: Sundog) -> None:
+def test_status_shows_failures_and_dropped_frames(coordinator: Coordinator, sundog: Sundog) -> None:
     coordinator.status = status(
         web=group(
             state="offline",
@@ -131,7 +129,7 @@ def test_watch_shows_the_status_and_then_every_change(coordinator: Coordinator) 
         assert next_line()["groups"]["web"]["state"] == "stopping"
 
 
-def test_log_goes_on_with_what_is_written_later(coordinator: Coordinator) -> None:
+def test_log_follow_shows_later_entries(coordinator: Coordinator) -> None:
     coordinator.writes("first")
     with running(coordinator, "log", "-f") as next_line:
         assert next_line()["text"] == "first"
@@ -144,7 +142,7 @@ def test_node_list_shows_the_nodes(coordinator: Coordinator, sundog: Sundog) -> 
     assert set(json.loads(sundog("node", "list", "--json")[1])) == {"n1", "n2", "n3"}
 
 
-def test_explain_gives_every_candidate_its_verdict(coordinator: Coordinator, sundog: Sundog) -> None:
+def test_explain_shows_a_reason_for_every_node(coordinator: Coordinator, sundog: Sundog) -> None:
     coordinator.explained = {
         "group": "web",
         "owner": "n1",
@@ -169,7 +167,7 @@ def test_log_shows_the_last_entries(coordinator: Coordinator, sundog: Sundog) ->
     assert [json.loads(line)["text"] for line in sundog("log", "-n", "1", "--json")[1].splitlines()] == ["entry 4"]
 
 
-def leads_to(coordinator: Coordinator, *changes: dict[str, Any]) -> None:
+def accept_and_change(coordinator: Coordinator, *changes: dict[str, Any]) -> None:
     """Make the coordinator accept the next request, and then report these changes."""
 
     def follow(request: dict[str, Any]) -> None:
@@ -182,8 +180,8 @@ def leads_to(coordinator: Coordinator, *changes: dict[str, Any]) -> None:
 STOPPED = {"state": "offline", "owner": "n1", "why": "moving to n2"}
 
 
-def test_a_move_is_waited_for_until_the_group_is_online_there(coordinator: Coordinator, sundog: Sundog) -> None:
-    leads_to(
+def test_move_waits_until_the_group_is_online_on_the_target(coordinator: Coordinator, sundog: Sundog) -> None:
+    accept_and_change(
         coordinator,
         {"state": "stopping"},
         STOPPED,
@@ -197,7 +195,7 @@ def test_a_move_is_waited_for_until_the_group_is_online_there(coordinator: Coord
 
 
 def test_a_move_that_ends_on_another_node_has_failed(coordinator: Coordinator, sundog: Sundog) -> None:
-    leads_to(
+    accept_and_change(
         coordinator,
         STOPPED,
         {"state": "starting", "owner": "n2", "epoch": 5},
@@ -210,8 +208,10 @@ def test_a_move_that_ends_on_another_node_has_failed(coordinator: Coordinator, s
     assert err.startswith("sundog: web came online on n1 instead: failed on n2; see 'sundog explain web'")
 
 
-def test_a_group_that_does_not_stop_ends_the_wait(coordinator: Coordinator, sundog: Sundog) -> None:
-    leads_to(coordinator, {"state": "stopping", "wanted": "offline"}, {"state": "stop-failed", "why": "pool is busy"})
+def test_failed_stop_ends_the_wait(coordinator: Coordinator, sundog: Sundog) -> None:
+    accept_and_change(
+        coordinator, {"state": "stopping", "wanted": "offline"}, {"state": "stop-failed", "why": "pool is busy"}
+    )
     code, out, _ = sundog("group", "offline", "web", "--json")
     assert code == 1
     answer = json.loads(out)
@@ -220,17 +220,17 @@ def test_a_group_that_does_not_stop_ends_the_wait(coordinator: Coordinator, sund
 
 
 def test_offline_ends_when_the_group_is_off(coordinator: Coordinator, sundog: Sundog) -> None:
-    leads_to(coordinator, {"wanted": "offline"}, {"state": "stopping"}, {"state": "offline"})
+    accept_and_change(coordinator, {"wanted": "offline"}, {"state": "stopping"}, {"state": "offline"})
     code, out, _ = sundog("group", "offline", "web", "--json")
     assert code == 0
     assert json.loads(out)["state"] == "offline"
 
 
-def test_online_of_what_is_online_is_done_at_once(coordinator: Coordinator, sundog: Sundog) -> None:
+def test_online_of_an_online_group_returns_at_once(coordinator: Coordinator, sundog: Sundog) -> None:
     assert sundog("group", "online", "web")[0] == 0
 
 
-def test_a_group_that_no_node_can_take_is_not_waited_for(
+def test_wait_ends_if_no_node_can_run_the_group(
     coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sundog.cli.group.QUIET_S", 0.02)
@@ -243,14 +243,14 @@ def test_a_group_that_no_node_can_take_is_not_waited_for(
         "seen_by": "n1",
         "candidates": [{"node": "n1", "verdict": "down since 12:03:10"}],
     }
-    leads_to(coordinator, {"wanted": "online"})
+    accept_and_change(coordinator, {"wanted": "online"})
     code, _, err = sundog("group", "online", "web", "--timeout", "1h")
     assert code == 1
     assert "web stays offline, no node can run it (n1: down since 12:03:10)" in err
 
 
-def test_a_wait_that_is_too_long_ends_with_its_own_status(coordinator: Coordinator, sundog: Sundog) -> None:
-    leads_to(coordinator, {"state": "stopping"})
+def test_timeout_has_its_own_exit_status(coordinator: Coordinator, sundog: Sundog) -> None:
+    accept_and_change(coordinator, {"state": "stopping"})
     code, _, err = sundog("group", "move", "web", "--timeout", "50ms")
     assert code == 4
     assert "web is stopping after the timeout; the operation continues" in err
@@ -262,13 +262,13 @@ HELD = GIVEN_UP + ANN
 
 @pytest.mark.parametrize("before", ["chosen: first in order", HELD], ids=["the first time", "once more"])
 @pytest.mark.parametrize("seen", [True, False], ids=["seen", "unseen"])
-def test_a_move_that_somebody_holds_up_names_him_and_the_way_out(
+def test_blocked_move_names_the_blocking_process_and_the_remedy(
     coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch, before: str, seen: bool
 ) -> None:
     monkeypatch.setattr("sundog.cli.group.QUIET_S", 0.02)
     monkeypatch.setattr("sundog.cli.group.PROPAGATION_S", 0.1)
     coordinator.status = status(web=group(why=before, since="12:00"))
-    leads_to(
+    accept_and_change(
         coordinator,
         *[{"state": "stopping", "why": "an operator moves it to n2"}] * seen,
         {"state": "online", "why": HELD, "since": "12:01" if seen else "12:00"},
@@ -279,7 +279,7 @@ def test_a_move_that_somebody_holds_up_names_him_and_the_way_out(
     assert answer["remedy"].endswith("sundog group move web --node n2 --force")
 
 
-def test_anyway_is_a_request_of_its_own_which_an_older_leader_does_not_need(
+def test_forced_stop_is_a_separate_request_except_for_an_earlier_leader(
     coordinator: Coordinator, sundog: Sundog
 ) -> None:
     assert sundog("group", "offline", "web", "--anyway", "--no-wait")[0] == 0
@@ -301,7 +301,7 @@ def test_no_wait_returns_when_the_request_is_accepted(coordinator: Coordinator, 
     assert sundog("group", "move", "web", "--no-wait")[:2] == (0, "move accepted\n")
 
 
-def test_a_refusal_is_said_with_its_remedy(coordinator: Coordinator, sundog: Sundog) -> None:
+def test_refusal_is_printed_with_its_remedy(coordinator: Coordinator, sundog: Sundog) -> None:
     coordinator.on_request = lambda request: {"ok": False, "error": "web has no node n9", "remedy": "nodes are n1, n2"}
     assert sundog("group", "move", "web", "--node", "n9") == (1, "", "sundog: web has no node n9; nodes are n1, n2\n")
     code, out, _ = sundog("group", "clear", "web", "--json")
@@ -314,7 +314,7 @@ def test_a_refusal_is_said_with_its_remedy(coordinator: Coordinator, sundog: Sun
     }
 
 
-def test_an_unknown_group_is_refused_before_anything_is_asked(coordinator: Coordinator, sundog: Sundog) -> None:
+def test_unknown_group_is_refused_before_any_request(coordinator: Coordinator, sundog: Sundog) -> None:
     code, _, err = sundog("group", "offline", "wab")
     assert code == 1
     assert "there is no group wab" in err
@@ -334,14 +334,16 @@ def test_an_unknown_group_is_refused_before_anything_is_asked(coordinator: Coord
     ],
     ids=" ".join,
 )
-def test_without_a_coordinator_every_question_ends_with_3(sundog: Sundog, args: tuple[str, ...]) -> None:
+def test_every_query_exits_with_3_without_a_coordinator(sundog: Sundog, args: tuple[str, ...]) -> None:
     code, out, err = sundog(*args)
     assert (code, out) == (3, "")
     assert "no coordinator runs on this host" in err
     assert "svcadm enable -r sundog" in err
 
 
-def test_a_host_in_no_cluster_is_told_how_to_get_into_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_host_without_a_cluster_gets_a_hint_to_create_or_join_one(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Enabling the services would only put them into SMF's maintenance state."""
     for there, said in ((False, "'sundog init' to create one"), (True, "svcadm enable -r sundog")):
         monkeypatch.setattr(client, "CLUSTER_FILE", str(tmp_path if there else tmp_path / "none"))
@@ -351,7 +353,7 @@ def test_a_host_in_no_cluster_is_told_how_to_get_into_one(tmp_path: Path, monkey
         assert said in caught.value.remedy
 
 
-def test_a_coordinator_that_goes_away_during_a_wait_is_3(coordinator: Coordinator, sundog: Sundog) -> None:
+def test_losing_the_coordinator_during_a_wait_exits_with_3(coordinator: Coordinator, sundog: Sundog) -> None:
     def dies(request: dict[str, Any]) -> None:
         with coordinator.changed:
             coordinator.gone = True
@@ -366,7 +368,7 @@ def test_a_coordinator_that_goes_away_during_a_wait_is_3(coordinator: Coordinato
     [("stat",), ("group", "move"), ("log", "-n", "x"), ("status", "--bad"), ("group", "move", "web", "--timeout", "5")],
     ids=" ".join,
 )
-def test_wrong_usage_ends_with_2(sundog: Sundog, args: tuple[str, ...]) -> None:
+def test_usage_error_exits_with_2(sundog: Sundog, args: tuple[str, ...]) -> None:
     assert sundog(*args)[0] == 2
 
 
@@ -384,7 +386,7 @@ def test_wrong_usage_ends_with_2(sundog: Sundog, args: tuple[str, ...]) -> None:
         (("stat",), "No such command 'stat'", "sundog --help"),
     ],
 )
-def test_wrong_usage_is_said_as_json_where_that_is_asked_for(
+def test_usage_error_is_json_with_the_json_option(
     sundog: Sundog, args: tuple[str, ...], error: str, remedy: str
 ) -> None:
     code, out, err = sundog(*args, "--json")
@@ -471,9 +473,7 @@ def test_a_command_that_only_asks_the_coordinator_imports_little(coordinator: Co
     }
 
 
-def test_what_a_command_of_the_host_printed_does_not_command_the_terminal(
-    coordinator: Coordinator, sundog: Sundog
-) -> None:
+def test_control_sequences_in_host_output_do_not_reach_the_terminal(coordinator: Coordinator, sundog: Sundog) -> None:
     coordinator.explained = {
         "group": "web",
         "owner": "n1",

@@ -24,7 +24,7 @@ LEVELS = {
 }
 
 
-def test_a_node_is_fenced_only_by_who_means_it(coordinator: Coordinator, sundog: Sundog) -> None:
+def test_fencing_requires_confirmation(coordinator: Coordinator, sundog: Sundog) -> None:
     code, out, err = sundog("fence", "n1")
     assert code == 1 and "use --yes" in err and not [one for one in coordinator.asked if one["op"] == "fence"]
     code, out, err = sundog("fence", "n1", "--yes")
@@ -36,7 +36,7 @@ def test_a_node_is_fenced_only_by_who_means_it(coordinator: Coordinator, sundog:
     ]
 
 
-def test_a_confirmation_is_asked_for_and_a_refusal_is_told(coordinator: Coordinator, sundog: Sundog) -> None:
+def test_fence_confirm_requires_confirmation_and_reports_a_refusal(coordinator: Coordinator, sundog: Sundog) -> None:
     code, out, err = sundog("fence", "confirm", "n1")
     assert code == 1 and "confirmation needs a terminal" in err
     coordinator.on_request = lambda request: {"ok": False, "error": "n1 is heard: it is not off", "remedy": "see to it"}
@@ -45,7 +45,7 @@ def test_a_confirmation_is_asked_for_and_a_refusal_is_told(coordinator: Coordina
     assert coordinator.asked[-1] == {"op": "fence", "request": "fence-confirm", "node": "n1"}
 
 
-def test_devices_are_listed_with_what_is_wrong(coordinator: Coordinator, sundog: Sundog) -> None:
+def test_devices_are_listed_with_their_errors(coordinator: Coordinator, sundog: Sundog) -> None:
     assert sundog("fence", "list")[1] == "no fence devices are configured\n"
     coordinator.status = {**coordinator.status, "fence": LEVELS}
     lines = [" ".join(line.split()) for line in sundog("fence", "list")[1].splitlines()]
@@ -58,7 +58,7 @@ def test_devices_are_listed_with_what_is_wrong(coordinator: Coordinator, sundog:
     assert "fence device ipmi 10.9.0.3 of n3 does not work: ipmi 10.9.0.3 does not answer" in sundog("status")[1]
 
 
-def test_a_test_that_finds_a_device_silent_has_exit_status_1(coordinator: Coordinator, sundog: Sundog) -> None:
+def test_unresponsive_device_gives_exit_status_1(coordinator: Coordinator, sundog: Sundog) -> None:
     coordinator.status = {**coordinator.status, "fence": LEVELS}
     assert sundog("fence", "test")[0] == 1
     code, out, err = sundog("fence", "test", "n1", "--json")

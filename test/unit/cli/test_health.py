@@ -19,7 +19,7 @@ STOPPED = Problem("cluster-stopped", "shop", None, "cluster shop was stopped", "
 PERFORMANCE_DATUM = r"\w+=\d+;;;0(;\d+)?"
 
 
-def having(*problems, **groups):
+def status_with_health(*problems, **groups):
     found = sort_worst_first(problems)
     return {
         **status(**(groups or {"web": group(serving=DOWN not in found)})),
@@ -39,8 +39,8 @@ def having(*problems, **groups):
         ((BLIND, VOTE, DOWN), 2, "SUNDOG CRITICAL - cluster shop is critical: 0 of 1 groups serving"),
     ],
 )
-def test_the_exit_status_and_first_line_are_a_plugins(coordinator, sundog, problems, exit_status, start):  # noqa: F811
-    coordinator.status = having(*problems)
+def test_exit_status_and_first_line_follow_the_plugin_guidelines(coordinator, sundog, problems, exit_status, start):  # noqa: F811
+    coordinator.status = status_with_health(*problems)
     code, out, err = sundog("health")
     first, *details = out.splitlines()
     assert (code, err) == (exit_status, "") and first.startswith(start)
@@ -52,18 +52,20 @@ def test_the_exit_status_and_first_line_are_a_plugins(coordinator, sundog, probl
 
 
 def test_a_group_of_unknown_state_is_not_counted_as_down(coordinator, sundog):  # noqa: F811
-    coordinator.status = having(BLIND, web=group(serving=None), db=group(serving=True), mail=group(serving=False))
+    coordinator.status = status_with_health(
+        BLIND, web=group(serving=None), db=group(serving=True), mail=group(serving=False)
+    )
     assert ": 1 of 3 groups serving (1 unknown), " in sundog("health")[1]
 
 
-def test_without_a_coordinator_there_is_no_verdict(sundog):  # noqa: F811
+def test_health_is_unknown_without_a_coordinator(sundog):  # noqa: F811
     code, out, _ = sundog("health")
     assert code == 3 and out.startswith("SUNDOG UNKNOWN - no coordinator runs")
     code, out, _ = sundog("health", "--json")
     assert (code, json.loads(out)["health"], json.loads(out)["ok"]) == (3, "unknown", False)
 
 
-def test_a_coordinator_that_hangs_gives_no_verdict_within_the_timeout(sundog, tmp_path):  # noqa: F811
+def test_health_is_unknown_within_the_timeout_if_the_coordinator_hangs(sundog, tmp_path):  # noqa: F811
     with socket.socket(socket.AF_UNIX) as mute:
         mute.bind(str(tmp_path / "control"))
         mute.listen()
@@ -71,7 +73,7 @@ def test_a_coordinator_that_hangs_gives_no_verdict_within_the_timeout(sundog, tm
     assert code == 3 and out.startswith("SUNDOG UNKNOWN - ")
 
 
-def test_an_earlier_coordinator_gives_no_verdict(coordinator, sundog):  # noqa: F811
+def test_health_is_unknown_with_an_earlier_coordinator(coordinator, sundog):  # noqa: F811
     code, out, _ = sundog("health")
     assert code == 3 and "earlier version" in out
 
@@ -85,14 +87,14 @@ def test_wrong_usage_is_unknown_and_not_critical(sundog, words):  # noqa: F811
 
 
 def test_many_problems_with_one_code_share_a_line(coordinator, sundog):  # noqa: F811
-    coordinator.status = having(VOTE, *(DOWN._replace(name=f"g{number:03}") for number in range(500)))
+    coordinator.status = status_with_health(VOTE, *(DOWN._replace(name=f"g{number:03}") for number in range(500)))
     lines = sundog("health")[1].splitlines()
     assert len(lines) == 6 and "497 more of this kind: g003, " in lines[4] and "vote-lost" in lines[5]
     assert len(sundog("health", "--all")[1].splitlines()) == 502
 
 
 def test_status_shows_the_coordinators_problems_and_finds_none_itself(coordinator, sundog):  # noqa: F811
-    coordinator.status = having(BLIND, VOTE, web=group(serving=None), db=group(serving=True))
+    coordinator.status = status_with_health(BLIND, VOTE, web=group(serving=None), db=group(serving=True))
     lines = sundog("status")[1].splitlines()
     assert lines[1:8] == [
         "health: degraded",
@@ -109,7 +111,9 @@ def test_status_shows_the_coordinators_problems_and_finds_none_itself(coordinato
 
 def test_a_group_of_a_dead_owner_is_not_online_for_any_command(coordinator, sundog):  # noqa: F811
     cause = {"code": "waits-for-fence", "node": "n1", "detail": "the device does not answer"}
-    coordinator.status = having(web=group(resources={"db": "unknown", "ip": "unknown"}, serving=False, cause=cause))
+    coordinator.status = status_with_health(
+        web=group(resources={"db": "unknown", "ip": "unknown"}, serving=False, cause=cause)
+    )
     for words in (["status"], ["group", "list"]):
         row = next(line for line in sundog(*words)[1].splitlines() if line.startswith("web "))
         assert row.split()[:5] == ["web", "unknown", "-", "n1", "?/2"]
@@ -122,5 +126,5 @@ def test_a_group_of_a_dead_owner_is_not_online_for_any_command(coordinator, sund
 
 def test_the_administrator_of_a_group_sees_no_problem_of_another():
     other = DOWN._replace(name="db", group="db")
-    seen = filter_status(Rights(groups=frozenset({"web"})), having(DOWN, other, VOTE, STOPPED))
+    seen = filter_status(Rights(groups=frozenset({"web"})), status_with_health(DOWN, other, VOTE, STOPPED))
     assert (seen["health"], [one["subject"]["name"] for one in seen["problems"]]) == ("critical", ["web", "shop"])

@@ -84,7 +84,7 @@ def no_votes_yet(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(system.os.path, "isdir", lambda path: False)
 
 
-def look(name: str, answer: str = "", text: str = "") -> table.RequirementResult:
+def check_row(name: str, answer: str = "", text: str = "") -> table.RequirementResult:
     """Check one requirement on a host that meets all of them, except for one command's output."""
     answers: dict[str, Any] = {key: (0, said, "") for key, said in SOLARIS.items()}
     answers.update({key: (1, "", said) for key, said in ERRORS.items()})
@@ -95,8 +95,8 @@ def look(name: str, answer: str = "", text: str = "") -> table.RequirementResult
 
 
 @pytest.mark.parametrize("name", ROWS)
-def test_a_host_of_solaris_is_as_assumed(name: str) -> None:
-    assert look(name) == (ROWS[name], table.AS_ASSUMED, "")
+def test_solaris_host_meets_every_requirement(name: str) -> None:
+    assert check_row(name) == (ROWS[name], table.AS_ASSUMED, "")
 
 
 @pytest.mark.parametrize(
@@ -150,19 +150,19 @@ def test_a_host_of_solaris_is_as_assumed(name: str) -> None:
         ("time for zones", "svcprop -p stop/timeout_seconds", "60\n", "gives them 60 s"),
     ],
 )
-def test_another_host_is_told_of(name: str, answer: str, text: str, seen: str) -> None:
-    one = look(name, answer, text)
+def test_deviation_is_reported_with_its_remedy(name: str, answer: str, text: str, seen: str) -> None:
+    one = check_row(name, answer, text)
     assert one.state == table.DIFFERS and seen in one.seen
     assert f"Sundog expects {one.row.made_for}; {one.row.remedy}" in str(one)
 
 
-def test_an_smf_that_refuses_the_names_of_instances_is_no_host_for_groups() -> None:
+def test_smf_that_refuses_the_instance_names_cannot_run_groups() -> None:
     script = Script({"svcs -H -R": (1, "", 'svcs: Restarter FMRI "x" is invalid.\n')})
     found = table.check_requirement(Host(script), ROWS["instance names"])
     assert found.is_blocking and "floating-ip:my_web-1,ip_v4-1" in found.seen
 
 
-def test_a_command_that_does_not_answer_is_no_other_host_and_one_that_is_absent_is() -> None:
+def test_timeout_is_unknown_and_a_missing_command_is_a_deviation() -> None:
     def silent(argv: Any, **_: Any) -> CommandResult:
         return CommandResult(tuple(argv), -9, "", "", True, 30.0)
 
@@ -175,7 +175,7 @@ def test_a_command_that_does_not_answer_is_no_other_host_and_one_that_is_absent_
     assert missing.is_blocking and "pkg install" in str(missing) and "makers" not in str(missing)
 
 
-def test_a_host_that_stays_off_after_a_panic_is_told_of(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_halt_on_panic_is_reported(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     (tmp_path / "sundog").write_text("* as always\nset halt_on_panic = 1\n")
     monkeypatch.setattr(system.glob, "glob", lambda pattern: [str(tmp_path / "sundog")])
     assert system.check_reboot_after_panic(Host()) == f"{tmp_path}/sundog sets halt_on_panic"
@@ -183,23 +183,23 @@ def test_a_host_that_stays_off_after_a_panic_is_told_of(monkeypatch: pytest.Monk
     assert system.check_reboot_after_panic(Host()) == ""
 
 
-def test_an_address_of_a_load_balancer_is_no_other_loopback() -> None:
+def test_load_balancer_address_on_loopback_is_accepted() -> None:
     known = SOLARIS["ipadm show-addr"] + "lo0/vip:static:down:10.0.0.80/32\n"
-    assert look("ipadm show-addr", "ipadm show-addr", known).state == table.AS_ASSUMED
+    assert check_row("ipadm show-addr", "ipadm show-addr", known).state == table.AS_ASSUMED
 
 
-def test_on_another_system_nothing_else_is_looked_at() -> None:
+def test_nothing_else_is_checked_on_another_operating_system() -> None:
     linux = Host(Script({"uname": (0, "Linux 6.1\n", "")}))
     assert [str(one)[:30] for one in table.check_requirements(linux, ("zone",))] == ["system: this host runs Linux 6"]
 
 
-def test_only_what_the_groups_need_is_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_requirements_of_the_configured_resource_types_are_checked(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(table, "check_requirement", lambda host, row: table.RequirementResult(row, table.AS_ASSUMED))
     names = {one.row.name for one in table.check_requirements(Host(), ("exec",))}
     assert "ctstat" in names and not names & {"zoneadm list", "zpool list", "ipadm show-addr"}
 
 
-def test_the_brand_of_a_zone_that_may_come_is_looked_for(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_brand_of_a_zone_that_may_run_here_is_checked(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(system.os.path, "isdir", lambda path: path in (zone.BRANDS_DIR, f"{zone.BRANDS_DIR}/sparse"))
     web = Resource("z", "zone", (), SimpleNamespace(zone="web1", config="web1.cfg"))
     for text, wrong in (("create -t sparse", 0), ("create -t SYSsolaris-kz", 1), ("create -b; set brand=lx", 1)):
@@ -210,7 +210,7 @@ def test_the_brand_of_a_zone_that_may_come_is_looked_for(monkeypatch: pytest.Mon
         )
 
 
-def test_a_group_that_could_not_come_to_this_host_is_told_of() -> None:
+def test_group_that_could_not_start_on_this_host_is_reported() -> None:
     answers = {
         "svcs -H -o state,nstate,fmri svc:/system/sundog/group:*": (0, "online - svc:/system/sundog/group:db\n", ""),
         "svcs -H -o state,nstate,fmri svc:/site/mail:default": (

@@ -67,12 +67,12 @@ def test_the_journal_can_be_read_while_the_coordinator_is_down(journal, sundog):
     ],
     ids=" ".join,
 )
-def test_lines_are_chosen_from_the_whole_journal(journal, sundog, words, expected):  # noqa: F811
+def test_filters_search_the_whole_journal(journal, sundog, words, expected):  # noqa: F811
     code, out, err = sundog("log", "--json", *words)
     assert (code, codes(out), err) == (0, expected, "")
 
 
-def test_where_no_line_fits_that_is_said(journal, sundog):  # noqa: F811
+def test_empty_result_is_reported(journal, sundog):  # noqa: F811
     assert sundog("log", "--group", "web", "--code", "JOINED") == (0, "", "sundog: no journal entry matches\n")
 
 
@@ -111,11 +111,11 @@ def test_a_mistyped_name_gets_a_hint_from_the_coordinator(journal, coordinator, 
         (" 2026-12-20  08:00:01+01:00\r", "2026-12-20T07:00:01.000Z"),
     ],
 )
-def test_a_time_is_written_as_one_says_it(word, time):
+def test_times_are_accepted_in_everyday_forms(word, time):
     assert entries.parse_time_argument(word, NOW) == time
 
 
-def test_what_is_no_time_is_refused_with_those_that_are(sundog):  # noqa: F811
+def test_invalid_time_is_refused_with_the_valid_forms(sundog):  # noqa: F811
     with pytest.raises(BadValue, match="use 2h"):
         entries.parse_time_argument("soon", NOW)
     code, _, err = sundog("log", "--since", "soon")
@@ -132,7 +132,7 @@ def test_journals_of_several_hosts_are_merged_by_time(journal, tmp_path, capsys)
     assert "contains no journal entries" in capsys.readouterr().err
 
 
-def test_a_script_writes_a_line_of_its_own(coordinator, sundog):  # noqa: F811
+def test_script_writes_a_note(coordinator, sundog):  # noqa: F811
     code, out, _ = sundog("log", "--say", "backup begins", "--group", "web", "--severity", "warning")
     assert code == 0 and out == f"{coordinator.by}: backup begins\n" and coordinator.by
     assert coordinator.asked == [{"op": "note", "text": "backup begins", "severity": "warning", "group": "web"}]

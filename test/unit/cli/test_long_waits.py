@@ -8,7 +8,7 @@ from sundog.cli.parts.durations import timeout_extension_s
 
 
 @pytest.mark.parametrize(("arguments", "printed"), [([], "7200.0"), (["--timeout", "5m"], "0.0")])
-def test_only_the_default_grows(arguments: list[str], printed: str) -> None:
+def test_only_the_default_timeout_is_extended(arguments: list[str], printed: str) -> None:
     @click.command()
     @click.option("--timeout", default="5m")
     def command(timeout: str) -> None:

@@ -19,14 +19,14 @@ from unit.cli.test_commands import Sundog, coordinator, sundog  # noqa: F401  (f
 from unit.coordinator import Coordinator, group, status
 
 
-def asked(coordinator: Coordinator) -> Any:  # noqa: F811
+def sent_requests(coordinator: Coordinator) -> Any:  # noqa: F811
     return next(one for one in coordinator.asked if one["op"] == "maintain")
 
 
-def test_a_suspension_has_an_end_a_reason_and_an_author(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
+def test_suspension_has_an_expiry_a_reason_and_an_author(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
     code, out, err = sundog("suspend", "--for", "4h", "--reason", " new\tswitches ", "--fail-over", "--json")
     assert (code, json.loads(out)["ok"]) == (0, True), err
-    one = asked(coordinator)
+    one = sent_requests(coordinator)
     assert (one["request"], one["for_s"], one["reason"], one["fail_over"]) == ("suspend", 14400, "new switches", True)
     assert coordinator.by == current_user_label()
 
@@ -41,7 +41,9 @@ def test_a_suspension_has_an_end_a_reason_and_an_author(coordinator: Coordinator
         (("node", "drain", "n1", "--reason", " "), "must not be empty"),
     ],
 )
-def test_what_is_missing_is_named(coordinator: Coordinator, sundog: Sundog, words: list[str], said: str) -> None:  # noqa: F811
+def test_missing_or_invalid_option_is_named(
+    coordinator: Coordinator, sundog: Sundog, words: list[str], said: str
+) -> None:  # noqa: F811
     code, _, err = sundog(*words)
     assert code == 2 and said in err and not coordinator.asked
 
@@ -55,10 +57,10 @@ def test_draining_waits_until_the_node_is_empty(coordinator: Coordinator, sundog
     code, out, err = sundog("node", "drain", "n1", "--reason", "patching")
     assert coordinator.status["groups"]["web"]["owner"] == "n2"
     assert code == 0 and out.startswith("n1 is empty, after "), err
-    assert (asked(coordinator)["node"], asked(coordinator)["for_s"]) == ("n1", 0)
+    assert (sent_requests(coordinator)["node"], sent_requests(coordinator)["for_s"]) == ("n1", 0)
 
 
-def test_draining_tells_what_stays_and_why(
+def test_drain_reports_the_groups_that_stay_and_why(
     coordinator: Coordinator,  # noqa: F811
     sundog: Sundog,  # noqa: F811
     monkeypatch: pytest.MonkeyPatch,  # noqa: F811
@@ -72,7 +74,7 @@ def test_draining_tells_what_stays_and_why(
 
 
 @pytest.mark.parametrize("what, said", [("group web", "it is suspended"), ("group mail", "it waits for a group")])
-def test_draining_does_not_wait_for_a_group_that_fits_elsewhere_but_may_not_go(
+def test_drain_does_not_wait_for_a_group_that_is_not_allowed_to_move(
     coordinator: Coordinator,  # noqa: F811
     sundog: Sundog,  # noqa: F811
     monkeypatch: pytest.MonkeyPatch,
@@ -87,7 +89,7 @@ def test_draining_does_not_wait_for_a_group_that_fits_elsewhere_but_may_not_go(
     assert code == 1 and f"web ({said}" in err
 
 
-def test_every_status_tells_of_it(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
+def test_status_shows_maintenance(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
     coordinator.status = status(web=group())
     coordinator.status["maintenance"] = [
         {"what": "node n1", "done": "drained", "reason": "patching", "by": "ann on n1", "since": 1000, "until": None},
@@ -98,7 +100,7 @@ def test_every_status_tells_of_it(coordinator: Coordinator, sundog: Sundog) -> N
     assert "the cluster is suspended until 1970-01-01" in out and ": switches (bob)" in out
 
 
-def test_the_leader_ends_what_is_over_by_its_clock_and_nothing_else() -> None:
+def test_leader_ends_only_maintenance_that_has_expired_by_its_clock() -> None:
     asked: list[Any] = []
 
     async def request(what: Any) -> None:

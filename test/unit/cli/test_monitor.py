@@ -11,7 +11,7 @@ from sundog.config.load import validate
 from sundog.resource import parameters
 from sundog.support.host.lacks import check_resources_and_monitors
 from sundog.terminal import show
-from unit.talkers import answers, page, server
+from unit.talkers import fake_server, http_response, sends_http_response
 from unit.two_nodes import TWO
 
 TEXT = (
@@ -31,11 +31,9 @@ def sundog(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, st
     return code, said.out, said.err
 
 
-def test_a_monitor_is_tried_from_a_file_that_nobody_has_applied(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_monitor_is_tested_from_an_unapplied_file(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "new.yaml"
-    with server(answers(page(b""))) as port:
+    with fake_server(sends_http_response(http_response(b""))) as port:
         file.write_text(TEXT % port)
         code, out, _ = sundog(capsys, "monitor", "test", "shop-page", "--file", str(file))
         assert code == 0 and out.startswith("web.shop-page: good after ") and out.endswith(" s: status 200 OK\n")
@@ -46,7 +44,7 @@ def test_a_monitor_is_tried_from_a_file_that_nobody_has_applied(
     assert code == 2 and "did you mean 'shop-page'" in err
 
 
-def test_the_status_names_a_bad_answer_beside_the_resources() -> None:
+def test_status_shows_a_failed_monitor_beside_the_resources() -> None:
     group = {
         "state": "online",
         "resources": {"db": "online"},
@@ -55,7 +53,7 @@ def test_the_status_names_a_bad_answer_beside_the_resources() -> None:
     assert show.summarise_resources(group) == "1/1 (monitor page failed: status 503)"
 
 
-def test_a_check_of_the_host_names_a_password_that_a_monitor_has_not_got_here() -> None:
+def test_host_check_reports_a_missing_monitor_password() -> None:
     login = '/", user: shop, password_file: /no/such/file}}'
     reading = validate((TEXT % 80).replace('/"}}', login), name="c.yaml", types=parameters(), fetch=lambda name: "")
     assert reading.cluster is not None, reading.problems
@@ -64,13 +62,13 @@ def test_a_check_of_the_host_names_a_password_that_a_monitor_has_not_got_here() 
 
 
 @pytest.mark.parametrize("here", ["n1", "n2"])
-def test_a_bad_answer_on_a_standby_says_where_the_group_runs(
+def test_failed_check_on_a_standby_names_the_groups_owner(
     here: str, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     status = {"node": here, "groups": {"web": {"state": "online", "owner": "n2"}}}
     monkeypatch.setattr("sundog.cli.parts.session.Session.control", Mock(status=lambda: status))
     monkeypatch.setattr("sundog.cli.monitor.ACTIVE_CONFIG", str(tmp_path / "cluster.yaml"))
-    with server(answers(page(b"", "503 Service Unavailable"))) as port:
+    with fake_server(sends_http_response(http_response(b"", "503 Service Unavailable"))) as port:
         (tmp_path / "cluster.yaml").write_text(TEXT % port)
         code, out, _ = sundog(capsys, "monitor", "test", "shop-page")
     assert code == 1 and ("add --node n2" in out) == (here == "n1")

@@ -57,26 +57,26 @@ def monitor(coordinator):  # noqa: F811
         "node drain n1 --reason x --no-wait",
     ],
 )
-def test_what_stops_the_group_warns_and_goes_on(monitor, sundog, words):  # noqa: F811
+def test_command_that_stops_the_group_warns_and_continues(monitor, sundog, words):  # noqa: F811
     code, _, err = sundog(*words.split())
     assert code == 0 and err.count(ADVICE) == 1
 
 
-def test_the_flag_counts_whatever_the_warning_says(monitor, sundog):  # noqa: F811
+def test_unverified_flag_is_used_regardless_of_the_warning_text(monitor, sundog):  # noqa: F811
     monitor["warning"] = "reworded"
     assert ADVICE not in sundog("group", "move", "web", "--no-wait")[2]
     monitor["unverified"] = True
     assert ADVICE in sundog("group", "move", "web", "--no-wait")[2]
 
 
-def test_another_group_warns_only_if_it_takes_this_one_along(monitor, coordinator, sundog):  # noqa: F811
+def test_moving_another_group_warns_only_if_this_one_moves_too(monitor, coordinator, sundog):  # noqa: F811
     coordinator.answers["preview"] = {"preview": preview("db")}
     assert sundog("group", "move", "db", "--no-wait")[2] == ""
     coordinator.answers["preview"] = {"preview": preview("db", preview("web"))}
     assert ADVICE in sundog("group", "move", "db", "--no-wait")[2]
 
 
-def test_the_status_of_its_host_tells_until_it_is_frozen(monitor, coordinator, sundog):  # noqa: F811
+def test_status_on_the_owner_warns_until_the_monitor_is_frozen(monitor, coordinator, sundog):  # noqa: F811
     coordinator.status["node"] = "n1"
     coordinator.status["groups"]["web"]["monitors"] = {
         "page": {"state": "unknown", "said": "refused", "warning": monitor["warning"]},
@@ -97,17 +97,17 @@ def test_the_status_of_its_host_tells_until_it_is_frozen(monitor, coordinator, s
     assert ADVICE not in sundog("status")[1]
 
 
-def test_a_status_does_not_wait_for_the_hosts_of_monitors(monitor, coordinator, sundog):  # noqa: F811
+def test_status_does_not_query_other_nodes_for_monitors(monitor, coordinator, sundog):  # noqa: F811
     assert sundog("status")[0] == 0
     assert [one["op"] for one in coordinator.asked] == ["status", "standbys"]
 
 
-def test_preflight_warns_of_the_groups_that_it_tries(monitor, coordinator, sundog):  # noqa: F811
+def test_preflight_warns_for_the_groups_that_it_checks(monitor, coordinator, sundog):  # noqa: F811
     coordinator.answers["preflight"] = {"preflight": []}
     assert ADVICE in sundog("preflight")[2]
     assert sundog("preflight", "db")[2] == ""
 
 
-def test_a_refused_question_holds_up_no_move(monitor, coordinator, sundog):  # noqa: F811
+def test_refused_monitor_query_does_not_block_a_move(monitor, coordinator, sundog):  # noqa: F811
     coordinator.answers["monitors"] = {"ok": False, "error": "unknown op 'monitors'"}
     assert sundog("group", "move", "web", "--no-wait") == (0, "move accepted\n", "")

@@ -7,7 +7,7 @@ import pytest
 from sundog.cli.parts.package_restart import MULTIPLIER_DURATION_S, restart_with_long_leases
 from sundog.cli.parts.session import Session
 from unit.cli.test_commands import coordinator  # noqa: F401 (fixture)
-from unit.coordinator import Conversation
+from unit.coordinator import RequestHandler
 
 TIMEOUT_S = 0.5
 
@@ -21,7 +21,7 @@ class Host:
         self.leases_at_restart = []
         self.status["nodes"]["n2"]["run"] = 1
         self.stretch(1)
-        monkeypatch.setattr(Conversation, "on_stretch", self.on_stretch(), raising=False)
+        monkeypatch.setattr(RequestHandler, "on_stretch", self.on_stretch(), raising=False)
 
     def on_stretch(self):
         def answer(conversation, request):
@@ -54,27 +54,27 @@ def host(coordinator, monkeypatch):  # noqa: F811
     return Host(coordinator, monkeypatch)
 
 
-def test_the_daemons_restart_with_a_long_lease_and_the_stretch_ends_afterwards(host):
+def test_daemons_restart_with_a_long_lease_and_the_multiplier_is_removed(host):
     assert host.upgrade() == [20, 1]
     assert host.leases_at_restart == [10]
 
 
-def test_a_long_timeout_is_not_stretched(host):
+def test_long_timeout_needs_no_multiplier(host):
     host.status["timeouts"] = {"timeout_s": 10, "lease_s": 10}
     assert (host.upgrade(), host.leases_at_restart) == ([], [10])
 
 
-def test_an_operators_stretch_stays_as_it_is(host):
+def test_operators_multiplier_is_left_unchanged(host):
     host.stretch(4, 3600, "storage firmware")
     assert (host.upgrade(), host.leases_at_restart) == ([], [2])
 
 
-def test_a_stretch_that_is_about_to_end_is_renewed_and_not_cut_short(host):
+def test_multiplier_about_to_expire_is_renewed_and_not_cut_short(host):
     host.stretch(50, 1, "storage firmware")
     assert (host.upgrade(), host.leases_at_restart) == ([50], [25])
 
 
-def test_a_stretch_that_another_host_set_during_the_restart_is_not_ended(host):
+def test_multiplier_that_another_node_set_during_the_restart_is_kept(host):
     def restart():
         host.stretch(20, MULTIPLIER_DURATION_S, "package upgrade on n1")
         host.restart()
@@ -82,7 +82,7 @@ def test_a_stretch_that_another_host_set_during_the_restart_is_not_ended(host):
     assert host.upgrade(restart) == [20]
 
 
-def test_the_daemons_restart_even_if_the_stretch_is_refused(host, capfd):
+def test_daemons_restart_even_if_the_multiplier_is_refused(host, capfd):
     host.server.answers["stretch"] = {"ok": False, "error": "a node runs the first release"}
     assert (host.upgrade(), host.leases_at_restart) == ([20], [TIMEOUT_S])
     assert "multiplier was not set for the restart: a node runs the first release" in capfd.readouterr().err

@@ -92,9 +92,7 @@ def test_a_partition_with_the_votes_of_another_key_is_refused(
 
 
 @pytest.mark.parametrize("state", ["blank", "labelled", "absent"])
-def test_a_partition_that_can_vote_or_is_not_seen_from_here_is_applied(
-    coordinator: Coordinator, tmp_path: Path, state: str
-) -> None:
+def test_usable_or_locally_invisible_partition_is_applied(coordinator: Coordinator, tmp_path: Path, state: str) -> None:
     device = tmp_path / "slice"
     if state != "absent":
         device.write_bytes(bytes(1 << 20))
@@ -118,7 +116,7 @@ def test_a_second_path_to_a_partition_that_votes_is_refused(
     assert applied(coordinator) == []
 
 
-def test_a_change_tells_the_warnings_that_it_brings_with_it(tmp_path: Path) -> None:
+def test_change_prints_its_new_warnings(tmp_path: Path) -> None:
     two = CLUSTER.format(folder=tmp_path)
     three = two.replace("links:", "  n3: {addresses: [10.0.0.3]}\nlinks:")
     before = configuration.read(three, "")

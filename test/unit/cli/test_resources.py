@@ -68,7 +68,7 @@ def test_the_administrator_of_a_group_sees_and_restarts_only_its_resources():
 
 
 @pytest.mark.slow
-def test_a_restart_takes_the_dependents_along_and_counts_as_no_failure(shop):
+def test_restart_includes_dependents_and_counts_as_no_failure(shop):
     async def scene(cluster, operator):
         smf = cluster["n1"].smf
         stopped = []
@@ -77,11 +77,11 @@ def test_a_restart_takes_the_dependents_along_and_counts_as_no_failure(shop):
         smf.disable = lambda fmris, lasting: (stopped.extend(fmris), disable(fmris, lasting))
         for _ in range(4):
             stopped.clear()
-            answer = await operator.reads("resource", "restart", "web.app")
+            answer = await operator.run_json("resource", "restart", "web.app")
             assert (answer["result"], answer["node"], answer["resources"]) == ("done", "n1", ["app", "cache"])
             assert [fmri.rpartition(",")[2] for fmri in stopped] == ["cache", "app"]
         assert (cluster.entry("n1").epoch, cluster.entry("n1").failures) == (epoch, ())
-        rows = (await operator.reads("resource", "list"))["resources"]
+        rows = (await operator.run_json("resource", "list"))["resources"]
         assert [(row["resource"], row["node"], row["state"]) for row in rows] == [
             ("app", "n1", "online"),
             ("cache", "n1", "online"),
@@ -95,7 +95,7 @@ def test_a_restart_takes_the_dependents_along_and_counts_as_no_failure(shop):
         smf.disable = lambda fmris, lasting: (may_stop.wait(60), disable(fmris, lasting))
         try:
             assert (await operator.types("resource", "restart", "other", "--timeout", "1s"))[0] == 4
-            assert "starting or stopping" in (await operator.reads("resource", "restart", "cache"))["error"]
+            assert "starting or stopping" in (await operator.run_json("resource", "restart", "cache"))["error"]
         finally:
             may_stop.set()
 
@@ -103,10 +103,10 @@ def test_a_restart_takes_the_dependents_along_and_counts_as_no_failure(shop):
 
 
 @pytest.mark.slow
-def test_a_restart_that_cannot_be_done_is_refused_and_one_that_fails_says_so(shop):
+def test_impossible_restart_is_refused_and_a_failed_one_is_reported(shop):
     async def scene(cluster, operator):
         async def refusal(resource="web.app"):
-            answer = await operator.reads("resource", "restart", resource)
+            answer = await operator.run_json("resource", "restart", resource)
             assert not answer["ok"] and "changed" not in answer
             return answer["error"]
 
@@ -124,7 +124,7 @@ def test_a_restart_that_cannot_be_done_is_refused_and_one_that_fails_says_so(sho
         smf.enable = lambda fmris: smf.now.update(
             {fmri: InstanceStatus("maintenance", False) for fmri in fmris if fmri.endswith(",other")}
         )
-        answer = await operator.reads("resource", "restart", "other")
+        answer = await operator.run_json("resource", "restart", "other")
         assert (answer["ok"], answer["result"], answer["changed"]) == (False, "failed", True)
 
     shop(218, scene)

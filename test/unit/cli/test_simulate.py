@@ -65,16 +65,16 @@ def test_a_group_leaves_with_its_partner_when_the_link_of_its_address_fails(simu
     "text, fail",
     [(DISK, "a"), (DISK.replace("0.9/24", "0.9/24, watch: off"), "n1:a"), (DISK + "recovery: {moves: 0}\n", "n1:a")],
 )
-def test_a_group_that_stays_where_no_client_reaches_it_has_no_home(simulate, text, fail):
+def test_group_that_no_client_can_reach_counts_as_unplaced(simulate, text, fail):
     answer = json.loads(simulate(text, "--json", "--fail", fail)[1])
     assert answer["homeless"] == answer["nodes"]["n1"]["groups"] == ["web"]
     assert "it stays on n1" in answer["groups"]["web"]["why"]
 
 
-def test_a_cut_that_ping_targets_cannot_settle_is_warned_of(simulate):
+def test_partition_that_ping_targets_cannot_decide_gets_a_warning(simulate):
     assert "split brain" in simulate(TWO + WEB + "quorum: {arbiter: ping, targets: [10.0.0.254]}\n", "--fail", "a,b")[1]
 
 
-def test_a_misspelt_name_is_wrong_usage(simulate):
+def test_misspelt_name_is_a_usage_error(simulate):
     status, said = simulate(DISK, "--fail", "Disk1")
     assert status == 2 and "did you mean 'disk1'" in said

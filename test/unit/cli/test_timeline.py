@@ -59,7 +59,7 @@ def test_a_move_has_its_phases_on_every_host():
     assert spans(move) == [(STOPPED, 0.5), (STARTED, 1.2)] and move.away_s == pytest.approx(1.7)
 
 
-def test_the_owners_journals_tell_of_each_resource_besides():
+def test_owners_journals_add_the_time_of_each_resource():
     both = sorted([*FIRST, *LEADER, *OWNERS], key=lambda one: one["time"])
     _, move = find_moves(both, "web")
     assert spans(move) == [(STOPPED, 0.4), (PASSED_ON, 0.2), (STARTED, 1.0)]
@@ -67,7 +67,7 @@ def test_the_owners_journals_tell_of_each_resource_besides():
     assert move.phases[2].steps[0].took_s == pytest.approx(0.8) and move.away_s == pytest.approx(1.6)
 
 
-def test_the_first_answer_ends_its_own_move_though_the_owners_clock_differs():
+def test_first_good_check_ends_its_own_move_despite_clock_skew():
     answers = entry(43.0, "GROUP-ANSWERS", "n2", "", steps={"monitor port": [30.0, 29.0], "monitor sql": [30.0, 0.0]})
     found = find_moves([*FIRST, *LEADER], "web")
     first, move = with_first_checks(found, [answers, answers])
@@ -76,7 +76,7 @@ def test_the_first_answer_ends_its_own_move_though_the_owners_clock_differs():
     assert with_first_checks(found, [{**answers, "node": "n1"}]) == found
 
 
-def test_a_failover_begins_when_the_dead_host_was_last_heard():
+def test_failover_begins_at_the_last_heartbeat_of_the_failed_node():
     down = {
         **entry(
             20.0,
@@ -95,7 +95,7 @@ def test_a_failover_begins_when_the_dead_host_was_last_heard():
     assert move.source == "n1", "a host that the group did not run on has nothing to do with it"
 
 
-def test_what_was_over_before_this_host_knew_has_no_length():
+def test_phase_that_ended_before_this_node_knew_of_it_has_no_duration():
     late = [{**one, "late": 1} for one in LEADER]
     assert len(find_moves([*FIRST, *late], "web")) == 1
     down = {**entry(20.0, "NODE-DOWN", "n2", "n2 is down, or cut off from the others", silent_s=2.0), "group": ""}
@@ -104,7 +104,7 @@ def test_what_was_over_before_this_host_knew_has_no_length():
     assert (move.source, move.away_s) == ("n2", 3.0)
 
 
-def test_a_group_that_was_offline_was_away_until_it_is_back():
+def test_downtime_of_an_offline_group_lasts_until_it_is_online():
     stop = [
         entry(30.0, "STOPPING", "n1", "group web is to stop on n1: an operator took it offline"),
         entry(30.5, "OFFLINE", "n1", "group web is offline: an operator took it offline"),
@@ -118,7 +118,7 @@ def test_a_group_that_was_offline_was_away_until_it_is_back():
     assert (on.source, on.target, on.away_s) == ("", "n1", 21.0)
 
 
-def test_a_stop_that_was_given_up_is_no_move():
+def test_aborted_stop_is_not_a_move():
     kept = [
         LEADER[0],
         OWNERS[0],
@@ -178,7 +178,7 @@ def test_the_journal_has_how_long_each_resource_took():
     assert steps.extra_fields("ASSIGNED", "web") == {}
 
 
-def test_a_host_that_was_away_adds_the_moves_that_it_missed_and_doubles_none():
+def test_rejoined_node_adds_missed_moves_without_duplicates():
     def move(begin, target, after_s=0):
         return {"begin": begin, "to": target, "phases": [{"kind": "started", "at_s": after_s}]}
 

@@ -32,7 +32,7 @@ def test_the_coordinator_rehearses(coordinator, sundog):  # noqa: F811
 
 
 @pytest.mark.parametrize("words", ["--seed 2", "--for 1m", "--directory old", "missing.yaml"])
-def test_what_the_coordinator_cannot_do_is_not_passed_over(coordinator, sundog, words):  # noqa: F811
+def test_options_that_the_coordinator_cannot_honour_are_refused(coordinator, sundog, words):  # noqa: F811
     code, _, err = sundog("rehearse", *words.split())
     assert code == 2 and words.split()[0] in err and not coordinator.asked
 

@@ -11,8 +11,8 @@ import pytest
 from sundog.control import client
 from sundog.control.rights import Denied, Rights, check_permission
 from sundog.daemon import allowance, control
-from unit.control.desk import UIDS, coordinator, users
-from unit.daemon.test_three import play
+from unit.control.desk import UIDS, coordinator, install_users
+from unit.daemon.test_three import run_on_three_nodes
 
 TOP = Path(__file__).parents[3]
 LAUNCHERS = ("sundogd", "sundog-failfast")
@@ -66,7 +66,7 @@ def test_every_node_answers_request_explain_with_a_line_for_each_node(tmp_path):
         refused = await cluster["n3"].ask(**{**EXPLAIN, "group": "nosuch"})
         assert (refused["ok"], refused["code"]) == (False, "unknown-group")
 
-    play(tmp_path, 214, scene, timeout="5s")
+    run_on_three_nodes(tmp_path, 214, scene, timeout="5s")
 
 
 @pytest.mark.parametrize("rights", [Rights(read=True), Rights(groups=frozenset({"web"}))])
@@ -88,7 +88,7 @@ def test_request_explain_is_not_journalled_or_counted_as_an_action(tmp_path, mon
     monkeypatch.setattr(allowance.RateLimiter, "count_request", lambda self, user, rights, name: counted.append(name))
     monkeypatch.setattr(control, "peer_uid", lambda connection: UIDS["reader"])
     with coordinator(tmp_path) as desk:
-        users(monkeypatch)
+        install_users(monkeypatch)
         desk.request = leader
         assert client.Control(desk.path).ask(**EXPLAIN)["text"] == "n1 chosen"
         assert (desk.said(), counted) == ([], [])

@@ -22,7 +22,7 @@ def read(keys: str, in_force: bool = False) -> ValidationResult:
     return validate(TEXT % keys, name="f", types={}, fetch=lambda name: "", in_force=in_force)
 
 
-def said(keys: str, severity: str, in_force: bool = False) -> list[str]:
+def messages(keys: str, severity: str, in_force: bool = False) -> list[str]:
     return [
         f"{p.text}; {p.remedy}" for p in read(keys, in_force).problems if p.severity == severity and "fence" in p.text
     ]
@@ -45,15 +45,15 @@ def level(keys: str) -> Optional[FenceLevel]:
         ("agent: fence_mine, options: {ip: 10.9.0.1}", "not among the agents that are known to cut a host's power"),
     ],
 )
-def test_an_agent_whose_off_proves_nothing_is_refused_and_stops_no_coordinator(keys: str, why: str) -> None:
-    assert len(said(keys, "error")) == 1 and why in said(keys, "error")[0]
-    assert read(keys, in_force=True).cluster is not None and why in said(keys, "warning", in_force=True)[0]
+def test_unsafe_agent_is_refused_but_does_not_stop_a_coordinator(keys: str, why: str) -> None:
+    assert len(messages(keys, "error")) == 1 and why in messages(keys, "error")[0]
+    assert read(keys, in_force=True).cluster is not None and why in messages(keys, "warning", in_force=True)[0]
 
 
-def test_an_operators_word_is_taken_for_an_agent_that_is_not_known_and_for_no_other() -> None:
+def test_trust_accepts_an_unknown_agent_but_not_an_unsafe_one() -> None:
     assert level("agent: fence_mine, trust: cuts-power") == FenceLevel("agent", Agent("fence_mine", trust="cuts-power"))
-    assert said("agent: fence_crosslink, trust: cuts-power", "error")
-    assert "write cuts-power" in said("agent: fence_mine, trust: always", "error")[0]
+    assert messages("agent: fence_crosslink, trust: cuts-power", "error")
+    assert "write cuts-power" in messages("agent: fence_mine, trust: always", "error")[0]
 
 
 @pytest.mark.parametrize(
@@ -68,33 +68,33 @@ def test_an_operators_word_is_taken_for_an_agent_that_is_not_known_and_for_no_ot
         ("agent: fence_apc, options: {delay: 10, power_wait: 5}", 35),
     ],
 )
-def test_an_agent_has_the_time_that_it_takes(keys: str, timeout_s: float) -> None:
+def test_default_timeout_covers_the_agents_own_timeout(keys: str, timeout_s: float) -> None:
     found = level(keys)
-    assert found is not None and found.timeout_s == timeout_s and not said(keys, "warning")
+    assert found is not None and found.timeout_s == timeout_s and not messages(keys, "warning")
 
 
-def test_less_time_than_an_agent_takes_is_a_warning() -> None:
-    assert said("agent: fence_azure_arm, timeout: 1m", "warning") == [
+def test_timeout_shorter_than_the_agents_is_a_warning() -> None:
+    assert messages("agent: fence_azure_arm, timeout: 1m", "warning") == [
         "fence.n1: fence_azure_arm may take 150 s, but is killed and restarted after 1m; set 'timeout: 150s', or "
         "remove the key"
     ]
 
 
-def test_a_secret_is_named_by_its_file() -> None:
+def test_secrets_are_read_from_files() -> None:
     keys = "agent: fence_apc_snmp, options: {ip: 10.9.0.9, port: '2,3'}, secrets: {community: /etc/sundog/pdu}"
     assert level(keys) == FenceLevel(
         "agent",
         Agent("fence_apc_snmp", (("ip", "10.9.0.9"), ("port", "2,3")), secrets=(("community", "/etc/sundog/pdu"),)),
     )
-    assert not said(keys, "warning") + said(keys, "risk")
+    assert not messages(keys, "warning") + messages(keys, "risk")
 
 
 @pytest.mark.parametrize("option", ["community", "secret_key", "secret-key", "apikey", "api_token", "hexadecimal_kg"])
-def test_a_secret_in_the_file_itself_is_taken_with_a_warning(option: str) -> None:
+def test_inline_secret_is_accepted_with_a_warning(option: str) -> None:
     keys = f"agent: fence_aws, options: {{{option}: hush}}"
     found = level(keys)
     assert found is not None and found.params.options == ((option, "hush"),)
-    assert f"secrets: {{{option}: /etc/sundog/FILE}}" in said(keys, "warning")[0]
+    assert f"secrets: {{{option}: /etc/sundog/FILE}}" in messages(keys, "warning")[0]
     assert "hush" not in "".join(map(str, read(keys).problems))
 
 
@@ -109,18 +109,18 @@ def test_a_secret_in_the_file_itself_is_taken_with_a_warning(option: str) -> Non
         ("secrets: {community: public}", "does not begin with '/'"),
     ],
 )
-def test_a_secret_that_is_misplaced_is_an_error(keys: str, what: str) -> None:
-    assert [one for one in said(f"agent: fence_apc_snmp, {keys}", "error") if what in one]
+def test_misplaced_secret_is_an_error(keys: str, what: str) -> None:
+    assert [one for one in messages(f"agent: fence_apc_snmp, {keys}", "error") if what in one]
 
 
-def test_one_outlet_may_not_be_all_of_a_hosts_power() -> None:
+def test_single_power_outlet_is_a_risk() -> None:
     assert (
         "second power supply keeps running; list all of the host's outlets, '2,…'"
-        in said("agent: fence_apc, options: {plug: 2}", "risk")[0]
+        in messages("agent: fence_apc, options: {plug: 2}", "risk")[0]
     )
-    assert not said("agent: fence_apc, options: {plug: '2,8'}", "risk")
+    assert not messages("agent: fence_apc, options: {plug: '2,8'}", "risk")
 
 
-def test_an_option_may_have_a_dot_as_agents_have_it() -> None:
+def test_option_name_may_contain_a_dot() -> None:
     found = level("agent: fence_ilo, options: {tls1.0: '1'}")
     assert found is not None and found.params.options == (("tls1.0", "1"),)

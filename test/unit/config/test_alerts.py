@@ -19,7 +19,7 @@ from sundog.incident.words import KINDS
 from sundog.resource import parameters
 from unit.alert.mailserver import MailServer
 from unit.ports import free_port
-from unit.talkers import server
+from unit.talkers import fake_server
 from unit.two_nodes import TWO
 
 GROUP = "groups: {db: {nodes: [n1, n2], resources: {db: {type: exec, start: /opt/db}}}}\n"
@@ -29,7 +29,7 @@ def read(alerts: str):
     return validate(TWO + GROUP + alerts, name="c.yaml", types=parameters(), fetch=lambda _: "")
 
 
-def test_an_alert_says_whom_how_and_of_what() -> None:
+def test_alert_has_recipient_type_and_conditions() -> None:
     found = read("alerts: {ops: {type: mail, to: [a@example.com], when: [down, well], groups: [db]}}\n").cluster
     one = found.alerts["ops"]
     assert (one.type, one.params.to, one.when, one.groups) == ("mail", ("a@example.com",), ("down", "well"), ("db",))
@@ -64,7 +64,7 @@ def test_an_alert_says_whom_how_and_of_what() -> None:
         ("{type: command, run: page-somebody}", "it does not begin with an absolute path"),
     ],
 )
-def test_what_is_wrong_with_an_alert_is_named(given: str, said: str) -> None:
+def test_invalid_alert_is_reported(given: str, said: str) -> None:
     found = read(f"alerts: {{ops: {given}}}\n")
     assert found.cluster is None and said in " ".join(map(str, found.problems))
 
@@ -108,7 +108,7 @@ def test_a_new_key_waits_until_every_node_can_read_it(keys: str, new: str) -> No
         check_readable_by_all_nodes(changed, earlier)
 
 
-def test_an_alert_is_tried_before_it_is_applied(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_alert_can_be_tested_before_it_is_applied(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "new.yaml"
     mails = MailServer()
     port = free_port()
@@ -116,7 +116,7 @@ def test_an_alert_is_tried_before_it_is_applied(tmp_path: Path, capsys: pytest.C
         TWO + f"alerts: {{ops: {{type: mail, to: [a@example.com], server: 127.0.0.1, port: {port}}}, "
         "run: {type: command, run: /bin/true}}\n"
     )
-    with server(mails, port=port):
+    with fake_server(mails, port=port):
         assert run(["alert", "test", "--file", str(file)]) == 0
     assert capsys.readouterr().out == "ops: sent\nrun: sent\n"
     assert mails.mails[0]["Subject"].startswith("INFO: [shop] this is a test of alert ops, from ")
@@ -127,7 +127,7 @@ def test_an_alert_is_tried_before_it_is_applied(tmp_path: Path, capsys: pytest.C
     assert "did you mean 'ops'" in capsys.readouterr().err
 
 
-def test_the_list_says_what_waits(
+def test_alert_list_shows_pending_alerts(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = tmp_path / "cluster.yaml"

@@ -50,7 +50,7 @@ def warnings(file: str, *groups: str, in_force: bool = False) -> list[str]:
         (DISK, "type: exec, start: /usr/bin/srv --home=/u", "", "an argument"),
     ],
 )
-def test_a_zone_or_a_command_has_to_need_what_it_lies_on(base: str, upper: str, file: str, named: str) -> None:
+def test_zone_or_command_must_depend_on_its_storage(base: str, upper: str, file: str, named: str) -> None:
     (said,) = warnings(file, f"a: {{{base}}}, b: {{{upper}}}")
     assert named in said and "of g0.b is on g0.a" in said and said.endswith("add a to its needs")
     assert warnings(file, f"a: {{{base}}}, b: {{{upper}, needs: [a]}}") == []
@@ -58,18 +58,18 @@ def test_a_zone_or_a_command_has_to_need_what_it_lies_on(base: str, upper: str, 
     assert warnings(file, f"a: {{{base}}}, {between}, b: {{{upper}, needs: [c]}}") == []
 
 
-def test_a_zone_is_told_of_each_thing_that_it_does_not_need() -> None:
+def test_each_missing_dependency_of_a_zone_is_reported() -> None:
     file = "set zonepath=/zp1/web1\n" + NET.format("10.0.0.9/24")
     assert len(warnings(file, f"a: {{{POOL}}}, nic: {{{NIC}}}, b: {{{ZONE}}}")) == 2
     assert "put both into one group" in warnings(file, f"a: {{{POOL}}}", f"b: {{{ZONE}}}")[0]
 
 
 @pytest.mark.parametrize("command", ["/usr/bin/srv", "/u2/srv", "/u/../opt/srv", "/opt/srv http://u/u", "/opt/u/srv u"])
-def test_a_path_that_only_looks_alike_needs_nothing(command: str) -> None:
+def test_similar_path_implies_no_dependency(command: str) -> None:
     assert warnings("", f"a: {{{DISK}}}, b: {{type: exec, start: '{command}'}}") == []
 
 
-def test_an_argument_may_name_what_comes_after_the_command_or_is_another_groups() -> None:
+def test_argument_may_refer_to_a_dependent_or_to_another_group() -> None:
     command = "b: {type: exec, start: /opt/prepare /u}"
     assert warnings("", f"a: {{{DISK}, needs: [b]}}, {command}") == warnings("", f"a: {{{DISK}}}", command) == []
 
@@ -94,7 +94,7 @@ def test_the_arguments_of_a_command_are_never_shown(command: str) -> None:
         ("set ip-type=exclusive", False),
     ],
 )
-def test_the_address_for_a_zone_is_one_that_its_file_allows(file: str, warned: bool) -> None:
+def test_zone_address_must_be_allowed_by_the_zone_file(file: str, warned: bool) -> None:
     address = "ip: {type: floating-ip, address: 10.0.0.9/24, zone: web1, needs: [z]}"
     said = warnings(file, f"z: {{{ZONE}}}, {address}", in_force=True)
     assert (read(file, f"z: {{{ZONE}}}, {address}").cluster is None) is warned

@@ -36,7 +36,7 @@ def read(text: str, config: str = "create\n") -> Cluster:
     return parse(text, name="c.yaml", types=types, files={"z.cfg": config})
 
 
-def test_a_comment_and_another_order_of_keys_change_nothing() -> None:
+def test_comments_and_key_order_are_ignored() -> None:
     other = "# new\n" + TEXT.replace("data: {type: zpool, pool: web}, ", "").replace(
         "config: z.cfg}}", "config: z.cfg}, data: {pool: web, type: zpool}}"
     )
@@ -61,16 +61,16 @@ def test_a_comment_and_another_order_of_keys_change_nothing() -> None:
         ("shop", "shop2", "fixed", ("cluster",)),
     ],
 )
-def test_a_change_is_found_where_it_is(old: str, new: str, field: str, names: tuple) -> None:
+def test_change_is_attributed_to_its_section(old: str, new: str, field: str, names: tuple) -> None:
     found = diff(read(TEXT), read(TEXT.replace(old, new)))
     assert getattr(found, field) == names
 
 
-def test_a_changed_file_changes_the_group_that_names_it_only() -> None:
+def test_changed_file_affects_only_the_group_that_references_it() -> None:
     assert diff(read(TEXT), read(TEXT, "create -b\n")) == ConfigDiff((), (), ("web",), (), (), ())
 
 
-def test_a_node_that_comes_or_goes_with_its_line_is_no_fixed_section() -> None:
+def test_adding_or_removing_a_node_with_its_serial_link_is_a_live_change() -> None:
     more = read(
         TEXT.replace("}}\nlinks", "}, n3: {addresses: [10.0.0.3]}}\nlinks").replace(
             "/24}}", "/24}, " + SERIAL.replace("n2", "n3") + "}"

@@ -18,7 +18,7 @@ def examples(page: str) -> list[str]:
 
 
 @pytest.mark.parametrize("page", ["README.md", "docs/reference/configuration.md"])
-def test_the_examples_of_a_page_are_good(page: str) -> None:
+def test_examples_in_the_manual_are_valid(page: str) -> None:
     from sundog.resource import parameters
 
     assert examples(page)
@@ -27,7 +27,7 @@ def test_the_examples_of_a_page_are_good(page: str) -> None:
         assert [str(problem) for problem in reading.problems if problem.severity != "risk"] == []
 
 
-def test_what_the_page_says_that_the_votes_of_its_example_protect_from_is_what_check_says() -> None:
+def test_documented_fault_tolerance_matches_check_output() -> None:
     from sundog.resource import parameters
 
     page = "docs/reference/configuration.md"

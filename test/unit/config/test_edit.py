@@ -53,7 +53,7 @@ def read(text: str) -> Cluster:
 
 @pytest.mark.parametrize("quorum", QUORUMS)
 @pytest.mark.parametrize("tail", ["", TAIL])
-def test_a_holder_is_added_and_every_word_that_was_there_is_there_still(quorum: str, tail: str) -> None:
+def test_adding_a_quorum_device_preserves_the_existing_text(quorum: str, tail: str) -> None:
     text = HEAD + QUORUMS[quorum] + tail
     new = with_quorum_device(text, "disk2", SPEC)
     before = read(text)
@@ -65,7 +65,7 @@ def test_a_holder_is_added_and_every_word_that_was_there_is_there_still(quorum: 
 
 
 @pytest.mark.parametrize("quorum", WITH_DISK1)
-def test_a_holder_is_taken_out_and_the_others_stay(quorum: str) -> None:
+def test_removing_a_quorum_device_keeps_the_others(quorum: str) -> None:
     text = HEAD + QUORUMS[quorum] + TAIL
     new = without_quorum_device(text, "disk1")
     assert set(read(new).holders) == set(read(text).holders) - {"disk1"}
@@ -73,12 +73,12 @@ def test_a_holder_is_taken_out_and_the_others_stay(quorum: str) -> None:
 
 
 @pytest.mark.parametrize("quorum", QUORUMS)
-def test_what_was_added_can_be_taken_out_again(quorum: str) -> None:
+def test_added_quorum_device_can_be_removed_again(quorum: str) -> None:
     text = HEAD + QUORUMS[quorum] + TAIL
     assert read(without_quorum_device(with_quorum_device(text, "disk2", SPEC), "disk2")).holders == read(text).holders
 
 
-def test_a_holder_that_is_not_there_cannot_be_taken_out() -> None:
+def test_unknown_quorum_device_cannot_be_removed() -> None:
     with pytest.raises(CannotEdit, match="no quorum device disk9"):
         without_quorum_device(HEAD + TAIL, "disk9")
 
@@ -137,14 +137,14 @@ def site(text: str) -> Cluster:
     return parse(text, name="c.yaml", types={"task": Task}, files={})
 
 
-def test_a_node_gives_up_its_vote_and_the_groups_that_others_can_run() -> None:
+def test_retired_node_loses_its_vote_and_the_groups_that_others_can_run() -> None:
     found = site(with_node_retired(SITE, "n2"))
     assert {name: node.votes for name, node in found.nodes.items()} == {"n1": 1, "n2": 0, "n3": 1}
     assert [group.nodes for group in found.groups.values()] == [("n1", "n3"), ("n3",), ("n2",)]
     assert found.fence and "com1" in found.links and site(with_node_retired(SITE, "n3")).nodes["n3"].votes == 0
 
 
-def test_a_node_leaves_with_all_that_names_it_and_every_other_word_stays() -> None:
+def test_removing_a_node_removes_all_references_and_nothing_else() -> None:
     text = without_node(SITE.replace("  old: {nodes: [n2], resources: {app: {type: task}}}\n", ""), "n2")
     found = site(text)
     assert set(found.nodes) == {"n1", "n3"} and set(found.links) == {"lan"} and not found.fence
@@ -155,7 +155,7 @@ def test_a_node_leaves_with_all_that_names_it_and_every_other_word_stays() -> No
 
 
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
-def test_a_node_leaves_with_several_serial_links_in_one_flow_mapping(newline: str) -> None:
+def test_removing_a_node_removes_several_serial_links_from_one_flow_mapping(newline: str) -> None:
     serial = "{type: serial, nodes: [n1, n2], device: /dev/cua/a}"
     text = f"nodes: {{n2: {{}},\n  n1: {{}}}}\nlinks: {{lan: {{type: lan}}, a: {serial}, b: {serial}}}  # all\n"
     expected = "nodes: {n1: {}}\nlinks: {lan: {type: lan}}  # all\n"

@@ -42,7 +42,7 @@ def errors(text: str) -> list[str]:
     ]
 
 
-def test_levels_read_as_they_are_written_in_their_order() -> None:
+def test_levels_keep_their_order_and_values() -> None:
     cluster = read(TEXT).cluster
     assert cluster is not None
     assert cluster.fence["n1"] == (
@@ -96,7 +96,7 @@ def test_levels_read_as_they_are_written_in_their_order() -> None:
         ("delay: 1s", "delay: 2m", "11:28", "at most 1m"),
     ],
 )
-def test_a_mistake_is_said_at_its_place(old: str, new: str, place: str, what: str) -> None:
+def test_error_is_reported_at_its_position(old: str, new: str, place: str, what: str) -> None:
     assert old in TEXT
     found = errors(TEXT.replace(old, new, 1))
     assert [line for line in found if line.startswith(place + ":") and what in line], found
@@ -128,7 +128,7 @@ def test_one_device_for_two_nodes_is_an_error_and_manual_comes_last() -> None:
         ),
     ],
 )
-def test_one_device_is_known_by_whatever_way_it_is_spoken_to(first: str, second: str, what: str) -> None:
+def test_shared_device_is_detected_across_protocols(first: str, second: str, what: str) -> None:
     section = f"fence: {{n1: [{first}], n2: [{second}]}}\n"
     text = TEXT[: TEXT.index("fence:")] + section + TEXT[TEXT.index("groups:") :]
     assert [line for line in errors(text) if f"{what} of node n2 is already used by node n1" in line]
@@ -146,9 +146,7 @@ def test_one_device_is_known_by_whatever_way_it_is_spoken_to(first: str, second:
         ("{type: agent, agent: fence_ilo4, options: {ipaddr: 10.0.0.2}}", "10.0.0.2 is an address of node n2 itself"),
     ],
 )
-def test_an_address_that_is_no_controller_of_this_node_is_refused_and_stops_no_coordinator(
-    device: str, what: str
-) -> None:
+def test_wrong_controller_address_is_refused_but_does_not_stop_a_coordinator(device: str, what: str) -> None:
     text = TEXT.replace("groups:", f"  n3: [{device}]\ngroups:")
     assert [line for line in errors(text) if what in line]
     from sundog.resource import parameters
@@ -156,25 +154,25 @@ def test_an_address_that_is_no_controller_of_this_node_is_refused_and_stops_no_c
     assert validate(text, name="f", types=parameters(), fetch=lambda name: "", in_force=True).cluster
 
 
-def test_outlets_of_one_device_are_devices_of_their_own() -> None:
+def test_outlets_of_one_device_count_as_separate_devices() -> None:
     own = "  n3: [{type: agent, agent: fence_redfish, options: {ip: 10.9.0.1, systems_uri: /redfish/v1/Systems/3}}]\n"
     assert errors(TEXT.replace("groups:", f"{own}groups:")) == []
 
 
-def test_a_device_without_brackets_and_an_agent_with_a_typing_error_are_told_the_right_way() -> None:
+def test_missing_brackets_and_misspelt_agent_get_a_remedy() -> None:
     device = "{type: agent, agent: fence_ipmiln, options: {ip: 10.9.0.3}}"
     assert "put it in brackets" in errors(TEXT.replace("groups:", f"  n3: {device}\ngroups:"))[0]
     assert "did you mean fence_ipmilan?" in errors(TEXT.replace("groups:", f"  n3: [{device}]\ngroups:"))[0]
 
 
-def test_an_operator_alone_is_worth_a_thought() -> None:
+def test_manual_fencing_alone_is_a_warning() -> None:
     problems = read(
         TEXT.replace("{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc, cipher: 3}, ", "")
     ).problems
     assert [p.text for p in problems if p.severity == "warning" and "sundog fence confirm n1" in p.text]
 
 
-def test_shared_disks_are_a_level_like_others() -> None:
+def test_scsi_fencing_is_an_ordinary_level() -> None:
     text = TEXT.replace("{type: manual}", "{type: scsi, disks: [/dev/rdsk/c0t3d0s2, /dev/rdsk/c0t4d0s2]}")
     cluster = read(text).cluster
     assert cluster is not None
@@ -192,7 +190,7 @@ def test_shared_disks_are_a_level_like_others() -> None:
     assert plain is not None and "may still run commands" in describe_protection(plain)[0]
 
 
-def test_a_pools_disk_that_a_level_does_not_name_is_found() -> None:
+def test_pool_disk_missing_from_a_scsi_level_is_found() -> None:
     both = TEXT.replace(
         "{type: manual}",
         "{type: scsi, disks: [/dev/rdsk/c0t3d0s2, /dev/rdsk/c0t4d0s2]}, {type: scsi, disks: [/dev/rdsk/c0t3d0s2]}",
@@ -210,7 +208,7 @@ def test_a_pools_disk_that_a_level_does_not_name_is_found() -> None:
         ("links: {l1: {type: disk, device: /dev/rdsk/c0t3d0s6}, public:", "links.l1"),
     ],
 )
-def test_a_disk_that_votes_or_beats_must_be_writable_without_a_key(section: str, name: str) -> None:
+def test_quorum_or_heartbeat_disk_cannot_be_a_fence_disk(section: str, name: str) -> None:
     text = TEXT.replace("{type: manual}", "{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}")
     text = (
         text.replace("links: {public:", section)
@@ -224,13 +222,13 @@ def risks(text: str) -> list[str]:
     return [p.text for p in read(text).problems if p.severity == "risk" and "pool" in p.text]
 
 
-def test_a_pool_is_at_risk_where_a_node_has_no_device_or_need_not_wait_for_it() -> None:
+def test_pool_is_at_risk_without_required_fencing() -> None:
     assert risks(TEXT) == []
     assert "on n3 without a fence device" in risks(TEXT.replace("[n1, n2]", "[n1, n3]"))[0]
     assert "required" in risks(TEXT.replace("links:", "recovery: {fencing: tried}\nlinks:"))[0]
 
 
-def test_it_is_said_for_each_node_what_fencing_protects_from() -> None:
+def test_protection_is_described_for_each_node() -> None:
     cluster = read(TEXT).cluster
     assert cluster is not None
     first, second, third = describe_protection(cluster)
@@ -239,7 +237,7 @@ def test_it_is_said_for_each_node_what_fencing_protects_from() -> None:
     assert third.startswith("node n3: no fence device; it resets itself")
 
 
-def test_a_disk_with_reservations_may_have_another_path_on_each_node() -> None:
+def test_fence_disk_may_have_a_different_path_on_each_node() -> None:
     own = "devices: {n1: [/dev/rdsk/c1t3d0s2], n2: [/dev/rdsk/c2t3d0s2], n3: [/dev/rdsk/c1t3d0s2]}"
     cluster = read(TEXT.replace("{type: manual}", f"{{type: scsi, {own}}}")).cluster
     assert cluster is not None
@@ -251,7 +249,7 @@ def test_a_disk_with_reservations_may_have_another_path_on_each_node() -> None:
     assert unfenced_disks(cluster, "n1", ["c1t3d0s0", "c2t3d0s0"]) == ["c2t3d0s0"]
 
 
-def test_a_host_whose_controller_another_nodes_fence_names_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_host_reports_that_its_controller_is_configured_for_another_node(monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = read(TEXT).cluster
     assert cluster is not None
     monkeypatch.setattr("sundog.joining.here.find_bmc_address", lambda run: "10.9.0.2")

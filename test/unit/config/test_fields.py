@@ -59,7 +59,7 @@ KINDS = [
         (fields.Size, ["64G", "1.5T", "512M"], ["64", "64GB", "G", "64g"]),
     ],
 )
-def test_a_kind_takes_what_is_right_and_refuses_what_is_wrong(kind: type[Field], right: list, wrong: list) -> None:
+def test_value_type_accepts_valid_and_rejects_invalid_text(kind: type[Field], right: list, wrong: list) -> None:
     for text in right:
         assert kind.parse(text) == text
         assert type(kind.parse(text)) is kind
@@ -69,7 +69,7 @@ def test_a_kind_takes_what_is_right_and_refuses_what_is_wrong(kind: type[Field],
         assert caught.value.remedy
 
 
-def test_values_know_their_measure() -> None:
+def test_values_expose_their_parsed_quantities() -> None:
     assert Duration.parse("500ms").seconds == 0.5
     assert Duration.parse("1.5h").seconds == 5400
     assert Size.parse("64G").bytes == 64 << 30
@@ -80,7 +80,7 @@ def test_values_know_their_measure() -> None:
 @given(st.sampled_from(KINDS), st.text(max_size=80))
 @example(fields.Boolean, "FALSE")
 @example(fields.Boolean, "Yes")
-def test_no_text_makes_a_kind_raise_anything_but_bad_value(kind: type[Field], text: str) -> None:
+def test_parsing_raises_only_bad_value(kind: type[Field], text: str) -> None:
     try:
         value = kind.parse(text)
     except BadValue as error:
@@ -92,7 +92,7 @@ def test_no_text_makes_a_kind_raise_anything_but_bad_value(kind: type[Field], te
         assert value == text
 
 
-def test_a_method_that_imports_the_kinds_imports_nothing_heavy_with_them() -> None:
+def test_importing_the_value_types_imports_no_heavy_module() -> None:
     program = "import sys; sys.path.insert(0, sys.argv[1]); import sundog.config.fields; print(*sys.modules)"
     library = str(Path(fields.__file__).parents[2])
     seen = subprocess.run([sys.executable, "-S", "-c", program, library], capture_output=True, text=True, check=True)

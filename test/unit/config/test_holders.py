@@ -35,16 +35,16 @@ DEVICES = TWO + "quorum: {holders: {d1: {type: disk, devices: {%s}}}}\n"
 EACH = "n1: /dev/rdsk/c1t5d0s6, n2: /dev/rdsk/c3t5d0s6"
 
 
-def said(text: str) -> str:
+def messages(text: str) -> str:
     return "\n".join(map(str, read(text).problems))
 
 
-def test_a_witness_is_the_third_vote_of_two_nodes() -> None:
+def test_witness_is_the_tie_breaker_of_two_nodes() -> None:
     assert dict(cluster(WITNESS).holders) == {"w1": WitnessHolder("w1", "10.9.0.9", 3122)}
-    assert said(WITNESS) == ""
+    assert messages(WITNESS) == ""
 
 
-def test_an_ensemble_votes_alone() -> None:
+def test_ensemble_is_the_only_voter() -> None:
     made = cluster(ENSEMBLE)
     assert dict(made.holders) == {
         "zookeeper": ZooKeeperHolder(
@@ -57,7 +57,7 @@ def test_an_ensemble_votes_alone() -> None:
         )
     }
     assert {node.votes for node in made.nodes.values()} == {0}
-    assert said(ENSEMBLE) == ""
+    assert messages(ENSEMBLE) == ""
 
 
 @pytest.mark.parametrize(
@@ -142,11 +142,11 @@ def test_an_ensemble_votes_alone() -> None:
         ),
     ],
 )
-def test_a_mistake_is_said_with_its_place_and_what_to_do(text: str, what: str) -> None:
-    assert what in said(text)
+def test_error_is_reported_with_position_and_remedy(text: str, what: str) -> None:
+    assert what in messages(text)
 
 
-def test_a_partition_may_have_another_path_on_each_node() -> None:
+def test_partition_may_have_a_different_path_on_each_node() -> None:
     links = f"  d1: {{type: disk, devices: {{{EACH}}}}}\n"
     links += links.replace("d1", "d2").replace("s6", "s5")
     made = cluster(TWO + links + DEVICES[len(TWO) :] % EACH)
@@ -156,12 +156,12 @@ def test_a_partition_may_have_another_path_on_each_node() -> None:
     assert list(made.heartbeat_disks) == ["d2"] and made.heartbeat_disks["d2"].on("n2") == "/dev/rdsk/c3t5d0s5"
     # Controller numbers can be swapped, because each host assigns its own.
     crossed = "}, d2: {type: disk, devices: {n1: /dev/rdsk/c3t5d0s6, n2: /dev/rdsk/c1t5d0s6}}}}\n"
-    assert said(DEVICES.replace("}}}}\n", "}" + crossed) % EACH).startswith("c.yaml:2:1: warning: 4 votes")
+    assert messages(DEVICES.replace("}}}}\n", "}" + crossed) % EACH).startswith("c.yaml:2:1: warning: 4 votes")
     same = cluster(DEVICES % EACH.replace("c3", "c1"))
     assert dict(same.holders) == {"d1": DiskHolder("d1", "/dev/rdsk/c1t5d0s6")}
 
 
-def test_check_says_who_votes_and_what_that_is_good_for() -> None:
+def test_check_lists_the_voters_and_the_fault_tolerance() -> None:
     assert describe_votes(cluster(WITNESS)) == (
         "3 votes (n1, n2, witness w1): 1 of them may fail; with the witness, either node survives the loss of "
         "the other, "
@@ -172,7 +172,7 @@ def test_check_says_who_votes_and_what_that_is_good_for() -> None:
     )
 
 
-def test_check_here_names_a_witness_that_is_not_reached_and_a_password_that_is_not_there() -> None:
+def test_check_here_reports_unreachable_witness_and_missing_password() -> None:
     [unreached] = check_quorum_device(WitnessHolder("w1", "127.0.0.1", 1))
     assert unreached.startswith("witness w1: cannot connect to 127.0.0.1 port 1 from this host")
     found = check_quorum_device(ZooKeeperHolder("zookeeper", ("127.0.0.1:1",), "/s", "sundog", "/none"))
@@ -181,7 +181,7 @@ def test_check_here_names_a_witness_that_is_not_reached_and_a_password_that_is_n
     assert "zookeeper.tls: /none.pem: " in check_quorum_device(secure)[0]
 
 
-def test_without_kazoo_the_check_and_the_start_say_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_check_and_start_report_missing_kazoo(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "kazoo.client", None)
     assert "kazoo, which is not installed" in check_quorum_device(ZooKeeperHolder("zookeeper", ()))[0]
     with pytest.raises(ConfigProblem, match="pip install kazoo"):
@@ -195,7 +195,7 @@ clusters:
 """
 
 
-def test_the_file_of_a_witness() -> None:
+def test_witness_file_is_loaded() -> None:
     assert examine_witness(GOOD, "w.yaml") == (
         WitnessConfig("10.9.0.9", 3122, "/var/sundog/witness", {"shop": "/etc/sundog/keys/shop"}),
         (),
@@ -212,14 +212,14 @@ def test_the_file_of_a_witness() -> None:
         ("clusters:\n  shop: {key_file: /etc/sundog/keys/shop}", "", "has no 'clusters'"),
     ],
 )
-def test_a_mistake_in_the_file_of_a_witness_is_said_at_its_place(old: str, new: str, what: str) -> None:
+def test_witness_file_error_is_reported_at_its_position(old: str, new: str, what: str) -> None:
     found, problems = examine_witness(GOOD.replace(old, new), "w.yaml")
     assert found is None
     assert what in "\n".join(map(str, problems))
 
 
 @pytest.mark.parametrize("text", ["", "# nothing\n"])
-def test_an_empty_file_of_a_witness_is_told_how_such_a_file_begins(text: str) -> None:
+def test_empty_witness_file_gets_a_remedy(text: str) -> None:
     [problem] = examine_witness(text, "w.yaml")[1]
     assert problem.remedy == "begin with 'listen: ADDRESS:PORT'; see docs/reference/witness.md"
 
@@ -255,7 +255,7 @@ def test_the_witness_checks_its_file_and_keys(tmp_path: Path) -> None:
     assert not (tmp_path / "store").exists()
 
 
-def test_what_is_wrong_with_the_file_of_a_witness_is_data_with_places(tmp_path: Path) -> None:
+def test_witness_file_problems_are_available_as_json_with_positions(tmp_path: Path) -> None:
     file = tmp_path / "witness.yaml"
     key = tmp_path / "shop.key"
 
@@ -295,7 +295,7 @@ def witness_file(tmp_path: Path) -> Path:
     return file
 
 
-def test_an_address_that_the_host_of_a_witness_lacks_is_said_at_its_place(witness_file: Path) -> None:
+def test_listen_address_missing_from_the_host_is_reported_at_its_position(witness_file: Path) -> None:
     witness_file.write_text(witness_file.read_text() + "listen: 192.0.2.1:3122\n")
     checked = sundogd("--witness", "--config", str(witness_file), "--check")
     assert (checked.returncode, checked.stderr) == (96, "")
@@ -307,7 +307,7 @@ def test_an_address_that_the_host_of_a_witness_lacks_is_said_at_its_place(witnes
     assert (started.returncode, started.stderr) == (1, f"sundogd: {checked.stdout}")
 
 
-def test_a_port_that_is_taken_is_no_mistake_of_the_file_for_the_witness_may_run(witness_file: Path) -> None:
+def test_port_in_use_is_not_an_error_because_the_witness_may_be_running(witness_file: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as running:
         port = running.getsockname()[1]
         witness_file.write_text(witness_file.read_text() + f"listen: 127.0.0.1:{port}\n")

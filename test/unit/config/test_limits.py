@@ -25,7 +25,7 @@ def test_the_limits_hold_500_full_groups_four_times_over():
     )
 
 
-def test_a_text_is_refused_where_its_file_would_be():
+def test_text_has_the_same_size_limit_as_a_file():
     source, files = full_groups(1)
     (name,) = files
     too_large = "# " + "é" * (limits.MAX_FILE_BYTES // 2) + "\n"
@@ -35,12 +35,12 @@ def test_a_text_is_refused_where_its_file_would_be():
     assert parse(source, name="x", types=parameters(), files={name: padded(files[name], limits.MAX_FILE_BYTES)})
 
 
-def test_a_file_without_an_end_is_refused():
+def test_endless_file_is_refused():
     (problem,) = validate_file("/dev/zero", parameters()).problems
     assert problem.text == "/dev/zero is larger than 4 MiB"
 
 
-def test_files_that_are_too_large_together_are_refused_unless_they_are_in_force(tmp_path, monkeypatch):
+def test_total_size_limit_does_not_apply_to_the_active_configuration(tmp_path, monkeypatch):
     monkeypatch.setattr(limits, "MAX_TOTAL_BYTES", 4000)
     source, files = full_groups(2)
     texts = limits.all_texts(source, {name: padded(text, 1000) for name, text in files.items()})
@@ -55,7 +55,7 @@ def test_files_that_are_too_large_together_are_refused_unless_they_are_in_force(
         limits.require_total_fits(texts, files)
 
 
-def test_no_file_grows_past_what_an_earlier_version_starts_with():
+def test_file_cannot_grow_past_the_limit_of_earlier_versions():
     full, over = (padded("", limits.EARLIER_FILE_BYTES + more) for more in (0, 1))
     assert limits.refusal_for_old_versions({"a": full}) is None
     assert limits.refusal_for_old_versions({"a": over}, {"a": over + "#"}) is None
@@ -65,7 +65,7 @@ def test_no_file_grows_past_what_an_earlier_version_starts_with():
         limits.require_coordinator_accepts(over, {}, dict)
 
 
-def test_removing_a_node_reads_the_text_as_often_for_many_groups_as_for_one(monkeypatch):
+def test_parse_count_of_node_removal_is_independent_of_group_count(monkeypatch):
     compose = yaml_editor.compose
     counts = []
     for groups in (1, 30):

@@ -65,7 +65,7 @@ groups:
 GROUPS = GOOD[GOOD.index("groups:") :]
 
 
-def said(text: str, files: Optional[dict[str, str]] = None) -> list[str]:
+def messages(text: str, files: Optional[dict[str, str]] = None) -> list[str]:
     """Return the problems of `text`, each with its line and column."""
 
     def fetch(name: str) -> str:
@@ -79,7 +79,7 @@ def said(text: str, files: Optional[dict[str, str]] = None) -> list[str]:
 
 
 def errors(text: str) -> list[str]:
-    return [line for line in said(text) if " error: " in line]
+    return [line for line in messages(text) if " error: " in line]
 
 
 def place(text: str, word: str, last: bool = False) -> str:
@@ -93,7 +93,7 @@ def replaced(old: str, new: str) -> str:
     return GOOD.replace(old, new)
 
 
-def test_the_whole_example_becomes_the_objects_that_it_says() -> None:
+def test_full_example_is_loaded_into_the_model() -> None:
     cluster = parse(GOOD, name="c.yaml", types=TYPES, files=FILES)
     assert isinstance(cluster, Cluster)
     assert (cluster.name, cluster.key_file, cluster.timing.timeout_s) == ("shop", "/etc/sundog/key", 2.0)
@@ -113,7 +113,7 @@ def test_the_whole_example_becomes_the_objects_that_it_says() -> None:
     assert (cluster.source, cluster.files) == (GOOD, FILES)
 
 
-def test_a_frozen_dataclass_serves_as_a_parameters_class_as_well() -> None:
+def test_frozen_dataclass_works_as_a_parameter_class() -> None:
     from dataclasses import dataclass
 
     @dataclass(frozen=True)
@@ -192,16 +192,16 @@ MISTAKES = [
 
 
 @pytest.mark.parametrize(("old", "new", "word", "what"), MISTAKES, ids=[m[3] for m in MISTAKES])
-def test_a_mistake_is_said_at_its_place_with_what_to_write(old: str, new: str, word: str, what: str) -> None:
+def test_error_is_reported_with_position_and_remedy(old: str, new: str, word: str, what: str) -> None:
     text = replaced(old, new)
     found = [line for line in errors(text) if what in line]
-    assert len(found) == 1, said(text)
+    assert len(found) == 1, messages(text)
     if word:
         assert found[0].startswith(place(text, word) + ": error: "), (found, place(text, word))
     assert "; " in found[0]
 
 
-def test_all_mistakes_of_a_file_are_found_at_once_and_in_its_order() -> None:
+def test_all_errors_are_reported_in_one_run_in_file_order() -> None:
     text = GOOD
     for old, new in (
         ("2s", "2"),
@@ -239,7 +239,7 @@ SECOND = """\
         ),
     ],
 )
-def test_no_two_groups_own_the_same_thing(resource: str, what: str) -> None:
+def test_two_groups_cannot_share_an_exclusive_resource(resource: str, what: str) -> None:
     assert any(what in line for line in errors(GOOD + SECOND % resource))
 
 
@@ -263,11 +263,11 @@ def test_no_two_groups_own_the_same_thing(resource: str, what: str) -> None:
         ),
     ],
 )
-def test_an_address_beside_its_zone_is_told_of(old: str, new: str, what: str) -> None:
-    assert [line for line in said(GOOD.replace(old, new)) if what in line]
+def test_address_not_tied_to_its_zone_is_reported(old: str, new: str, what: str) -> None:
+    assert [line for line in messages(GOOD.replace(old, new)) if what in line]
 
 
-def test_no_two_groups_start_and_stop_one_service() -> None:
+def test_two_groups_cannot_share_a_service() -> None:
     resource = "httpd: {type: service, fmri: 'svc:/network/http:apache24'}"
     found = errors(GOOD + f"      {resource}\n" + SECOND % resource)
     assert any(
@@ -281,7 +281,7 @@ def test_the_same_ipv6_address_in_two_spellings_is_found() -> None:
     assert any("address fd00:0::1 of node n2 is already used by node n1" in line for line in errors(text))
 
 
-def test_a_node_without_an_address_in_a_floating_addresss_network_cannot_be_in_the_group() -> None:
+def test_group_node_needs_an_address_in_the_floating_network() -> None:
     text = GOOD.replace("[10.0.0.2, 192.168.7.2]", "[192.168.7.2]")
     assert [line for line in errors(text) if "node n2 has no address in network public, so it cannot host" in line]
 
@@ -293,24 +293,26 @@ def test_a_network_without_a_link_holds_floating_addresses() -> None:
     assert parse(text, name="c.yaml", types=TYPES, files=FILES).networks == {"service": "10.5.0.0/16"}
 
 
-def test_nodes_that_share_no_link_are_told() -> None:
+def test_nodes_without_a_common_link_are_an_error() -> None:
     text = GOOD.replace("[10.0.0.1, 192.168.7.1]", "[10.0.0.1]").replace("[10.0.0.2, 192.168.7.2]", "[192.168.7.2]")
     assert any("nodes n1 and n2 have no link in common" in line for line in errors(text))
 
 
 def test_two_votes_are_warned_of_and_a_disk_makes_them_three() -> None:
     alone = GOOD.replace("  holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}\n", "")
-    assert [line for line in said(alone) if line.startswith("4:1: warning: 2 votes")]
-    assert not [line for line in said(GOOD) if " warning: " in line]
+    assert [line for line in messages(alone) if line.startswith("4:1: warning: 2 votes")]
+    assert not [line for line in messages(GOOD) if " warning: " in line]
 
 
-def test_nobody_to_vote_is_an_error() -> None:
+def test_cluster_without_votes_is_an_error() -> None:
     text = GOOD.replace("  holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}\n", "")
     assert any("the cluster has no votes" in line for line in errors(text.replace("]}\n", "], votes: 0}\n")))
 
 
 def test_a_pool_on_nodes_without_a_fence_device_is_a_risk() -> None:
-    assert [line for line in said(GOOD) if line.startswith(place(GOOD, "shopweb") + ": risk: pool shopweb of web.data")]
+    assert [
+        line for line in messages(GOOD) if line.startswith(place(GOOD, "shopweb") + ": risk: pool shopweb of web.data")
+    ]
 
 
 @pytest.mark.parametrize(
@@ -340,13 +342,13 @@ def test_a_pool_on_nodes_without_a_fence_device_is_a_risk() -> None:
         ),
     ],
 )
-def test_what_is_no_configuration_at_all_is_said_plainly(text: str, start: str, what: str) -> None:
-    found = [line for line in said(text) if what in line]
-    assert found, said(text)
+def test_invalid_yaml_gets_a_plain_message(text: str, start: str, what: str) -> None:
+    found = [line for line in messages(text) if what in line]
+    assert found, messages(text)
     assert found[0].startswith(start + ": error: "), found
 
 
-def test_a_colon_without_a_space_is_the_only_mistake_that_is_said() -> None:
+def test_missing_space_after_colon_causes_no_further_errors() -> None:
     text = GOOD.replace("{type: zpool, pool: shopweb", "{type:zpool, pool:shopweb")
     assert [line.partition(" error: ")[2] for line in errors(text)] == [
         "groups.web.resources.data: no space after the colon in 'type:zpool'; write type: zpool",
@@ -354,7 +356,7 @@ def test_a_colon_without_a_space_is_the_only_mistake_that_is_said() -> None:
     ]
 
 
-def test_a_file_and_what_it_names_are_read_from_beside_it(tmp_path: Path) -> None:
+def test_referenced_files_are_read_from_the_same_directory(tmp_path: Path) -> None:
     (tmp_path / "zones").mkdir()
     (tmp_path / "zones/web1.cfg").write_text("create -b\n")
     (tmp_path / "c.yaml").write_text(GOOD)
@@ -387,7 +389,7 @@ def test_a_file_with_a_byte_order_mark_is_read(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_long_chain_of_needs_is_no_cycle_and_needs_no_recursion() -> None:
+def test_long_dependency_chain_is_checked_without_recursion() -> None:
     chain = "".join(f"      r{i}: {{type: zpool, pool: p{i}, needs: [r{i + 1}]}}\n" for i in range(1500))
     text = GOOD.split("groups:")[0] + f"groups:\n  g:\n    nodes: [n1, n2]\n    resources:\n{chain}"
     assert len(errors(text + "      r1500: {type: zpool, pool: p1500}\n")) == 0
@@ -441,14 +443,14 @@ DUMPER = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
 @given(st.text() | st.text(alphabet="{}[]:,-?&*!|>'\"%#@` \n\tab1~\\U", max_size=80))
 @settings(max_examples=300)
 def test_any_text_is_read_or_refused_and_nothing_else_is_raised(text: str) -> None:
-    said(text)
+    messages(text)
 
 
 @pytest.mark.slow
 @given(VALUES)
 @settings(max_examples=300)
 def test_any_yaml_is_read_or_refused_and_nothing_else_is_raised(value: object) -> None:
-    said(yaml.dump(value, Dumper=DUMPER))
+    messages(yaml.dump(value, Dumper=DUMPER))
 
 
 @pytest.mark.slow
@@ -464,12 +466,12 @@ def test_the_good_file_with_any_value_swapped_is_read_or_refused(data: st.DataOb
             continue
         at[key] = data.draw(VALUES)
         break
-    said(yaml.dump(tree, Dumper=DUMPER))
+    messages(yaml.dump(tree, Dumper=DUMPER))
 
 
-def test_one_node_with_a_vote_disk_is_told_to_add_a_node() -> None:
+def test_single_node_with_a_quorum_disk_is_advised_to_add_a_node() -> None:
     text = (
         "cluster: shop\nnodes: {n1: {addresses: [10.0.0.1]}}\nlinks: {lan: {type: lan, network: 10.0.0.0/24}}\n"
         "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}\n"
     )
-    assert [line for line in said(text) if "2 votes" in line and line.endswith("add a second node")]
+    assert [line for line in messages(text) if "2 votes" in line and line.endswith("add a second node")]

@@ -35,14 +35,14 @@ def monitor(text: str) -> Monitor:
     return reading.cluster.groups["web"].monitors[0]
 
 
-def test_a_monitor_is_for_the_last_resource_that_runs_programs() -> None:
+def test_monitor_defaults_to_the_last_resource_that_runs_programs() -> None:
     one = monitor("{type: http, url: 'http://10.0.0.100/'}")
     assert (one.name, one.type, one.resource) == ("page", "http", "server")
     assert (one.watch, one.tries, one.start_wait_s) == (Watch(True, 10.0, 5.0), 2, 30.0)
     assert one.steps == Steps(moves=3)
 
 
-def test_what_is_written_counts_and_the_rest_is_as_the_resource_has_it() -> None:
+def test_monitor_inherits_unset_keys_from_its_resource() -> None:
     one = monitor(
         "{type: tcp, port: 5432, resource: db, every: 20s, within: 2s, tries: 3, start_wait: 5m, recovery: {moves: 0}}"
     )
@@ -75,7 +75,7 @@ def test_what_is_written_counts_and_the_rest_is_as_the_resource_has_it() -> None
         ("page: {type: tcp, port: 80, tries: 0}", "write a whole number from 1 to 20"),
     ],
 )
-def test_what_cannot_be_meant_is_refused_with_its_place(monitors: str, said: str) -> None:
+def test_invalid_monitor_is_refused_with_its_position(monitors: str, said: str) -> None:
     reading = read(monitors)
     assert reading.cluster is None
     assert any(said in str(one) for one in reading.problems), [str(one) for one in reading.problems]
@@ -87,7 +87,7 @@ def test_monitors_change_while_the_group_is_online() -> None:
     assert str(diff(old, new)) == "settings: monitors"
 
 
-def test_a_monitor_that_asks_from_inside_a_zone_is_for_that_zone() -> None:
+def test_monitor_inside_a_zone_defaults_to_that_zone() -> None:
     text = TEXT.replace("      late:", "      web1: {type: zone, zone: web1, config: web1.cfg}\n      late:")
     reading = validate(
         text % "page: {type: tcp, port: 80, zone: web1}",

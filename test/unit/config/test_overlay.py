@@ -38,7 +38,7 @@ def test_whole_names_and_the_narrowest_network_are_replaced_in_one_pass():
         ("addresses: {10.0.0.1/24: 10.2.0.1/24}", "host bits"),
     ],
 )
-def test_a_mistake_is_named(text, said):
+def test_invalid_overlay_is_reported(text, said):
     with pytest.raises(ConfigProblem, match=said):
         Overlay(text, "o.yaml").apply_to(WITNESS, {})
 
@@ -52,6 +52,6 @@ def test_only_a_valid_result_is_written(tmp_path, monkeypatch, name, status):
     assert [file.read_text() for file in tmp_path.glob("next/*")] == [WITNESS.replace("n1", "m1")] * (not status)
 
 
-def test_an_address_in_a_line_of_comment_is_not_reported_as_shared():
+def test_address_in_a_comment_is_not_reported_as_shared():
     source = "cluster: shop\n#  n1: [{type: ipmi, address: 10.9.0.1}]\nnodes: {n1: {addresses: [10.0.0.1]}}\n"
     assert Overlay("cluster: shop2", "next.yaml").apply_to(source, {}).kept == ["10.0.0.1"]

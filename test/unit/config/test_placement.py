@@ -16,7 +16,7 @@ def read(old="", new=""):
     return validate(SHOP.replace(old, new, 1), name="c.yaml", types=parameters(), fetch=lambda name: "")
 
 
-def test_rules_are_completed_by_those_of_other_groups():
+def test_rules_include_the_effects_of_other_groups_rules():
     cluster, problems = read("after: [db]", "after: [db]\n    priority: 20")
     db = cluster.groups["db"]
     web = cluster.groups["web"]
@@ -45,7 +45,7 @@ def test_rules_are_completed_by_those_of_other_groups():
         ("after: [db]", "failback: automatic", "no preferred node"),
     ],
 )
-def test_a_mistake_is_named_once(old, new, said):
+def test_error_is_reported_once(old, new, said):
     (problem,) = [one for one in read(old, new).problems if "has one node" not in str(one)]
     assert said in str(problem)
 

@@ -27,7 +27,7 @@ def errors(section):
     return [str(problem) for problem in read(section).problems if problem.severity == "error"]
 
 
-def test_what_is_left_out_has_the_defaults():
+def test_omitted_keys_get_defaults():
     assert read().cluster.protection == Protection()
     assert Protection().expiry == "panic" and Protection().shutdown_s == 300
 
@@ -37,7 +37,7 @@ def test_one_controller_for_two_nodes_is_an_error():
     assert len(found) == 1 and "fd00:0::1 of n2 is already used by n1" in found[0]
 
 
-def test_everything_can_be_said():
+def test_every_key_can_be_set():
     made = read("""protection:
   expiry: panic
   watchdog: {type: ipmi, interface: lanplus, timeout: 30s, user: sundog, password_file: /etc/sundog/bmc, cipher: 3,
@@ -55,7 +55,7 @@ def test_everything_can_be_said():
     )
 
 
-def test_the_watchdogs_time_is_several_timeouts():
+def test_default_watchdog_timeout_is_a_multiple_of_the_cluster_timeout():
     assert read("protection: {watchdog: {type: ipmi}}\n").cluster.protection.watchdog.timeout_s == 20
     assert read("protection: {watchdog: {type: none}}\n").cluster.protection.watchdog is None
 
@@ -85,16 +85,16 @@ def test_the_watchdogs_time_is_several_timeouts():
         ("{shutdown: 5}", "it has no unit"),
     ],
 )
-def test_a_mistake_is_said_with_its_place(section, said):
+def test_error_is_reported_with_its_position(section, said):
     found = errors(f"protection: {section}\n")
     assert any(said in line for line in found), found
 
 
-def test_a_watchdog_that_would_come_before_failfast_is_refused():
+def test_watchdog_that_expires_before_failfast_is_refused():
     text = FILE.replace("3s", "9s") + "protection: {watchdog: {type: ipmi, timeout: 8s}}\n"
     found = [str(one) for one in validate(text, name="f", types={}, fetch=str).problems]
     assert any("f:9:46: error: protection.watchdog.timeout 8s is not longer" in line for line in found), found
 
 
-def test_it_changes_while_the_cluster_runs():
+def test_protection_changes_while_the_cluster_runs():
     assert diff(read().cluster, read("protection: {expiry: reset}\n").cluster).live == ("protection",)

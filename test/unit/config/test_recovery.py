@@ -29,36 +29,36 @@ def read(cluster: str = "", group: str = "", resource: str = "") -> ValidationRe
     )
 
 
-def said(reading: ValidationResult) -> list[str]:
+def messages(reading: ValidationResult) -> list[str]:
     return [str(problem) for problem in reading.problems]
 
 
-def test_without_a_word_every_resource_is_watched():
+def test_health_checks_are_on_by_default():
     resource = read().cluster.groups["web"].resources[0]
     assert resource.watch == Watch(True, 10, 30)
     assert resource.steps == Steps(2, 600, 1, "nothing", "")
 
 
-def test_a_resource_says_how_it_is_watched():
+def test_resource_sets_its_health_check_timing():
     resource = read(resource="watch: {every: 1m, within: 5s}").cluster.groups["web"].resources[0]
     assert resource.watch == Watch(True, 60, 5)
 
 
 @pytest.mark.parametrize("word", ["off", "Off", "no", "'off'"])
-def test_the_watch_is_switched_off_by_a_word(word):
+def test_watch_off_disables_health_checks(word):
     assert not read(resource=f"watch: {word}").cluster.groups["web"].resources[0].watch.on
 
 
-def test_watch_on_is_the_presets():
+def test_watch_on_uses_the_defaults():
     assert read(resource="watch: on").cluster.groups["web"].resources[0].watch == Watch()
 
 
-def test_what_nobody_looks_at_has_a_recovery_for_what_smf_gives_up():
+def test_unchecked_resource_keeps_its_recovery_for_smf_failures():
     resource = read(resource="watch: off, recovery: {restarts: 1}").cluster.groups["web"].resources[0]
     assert not resource.watch.on and resource.steps.restarts == 1
 
 
-def test_the_nearest_recovery_counts_key_by_key():
+def test_recovery_is_inherited_key_by_key():
     reading = read(
         "recovery: {restarts: 5, moves: 3, script: /opt/a}",
         "recovery: {moves: 2, final: stop-group}",
@@ -84,19 +84,21 @@ def test_the_nearest_recovery_counts_key_by_key():
         ("watch: {every: 10m}, recovery: {restarts: 3, restart_window: 5m}", "restarted forever"),
     ],
 )
-def test_what_is_wrong_is_said_with_its_place_and_a_remedy(given, word):
-    lines = [line for line in said(read(resource=given)) if line.startswith("cluster.yaml:11:")]
+def test_error_is_reported_with_position_and_remedy(given, word):
+    lines = [line for line in messages(read(resource=given)) if line.startswith("cluster.yaml:11:")]
     assert len(lines) == 1
     assert word in lines[0]
 
 
-def test_a_group_of_one_node_is_not_to_move():
+def test_moves_for_a_group_with_one_node_is_a_warning():
     text = TEXT.replace("nodes: [n1, n2]\n    %s", "nodes: [n1]\n    %s") % ("", "recovery: {moves: 1}", "")
     found = validate(text, name="cluster.yaml", types=parameters(), fetch=lambda name: "")
-    assert [line for line in said(found) if "it never fails over" in line][0].startswith("cluster.yaml:9:23: warning: ")
+    assert [line for line in messages(found) if "it never fails over" in line][0].startswith(
+        "cluster.yaml:9:23: warning: "
+    )
 
 
-def test_another_watch_or_recovery_changes_nothing_that_runs():
+def test_changing_watch_or_recovery_stops_nothing():
     from sundog.config.diff import diff
 
     change = diff(read().cluster, read("", "recovery: {restarts: 4}", "watch: {every: 5s}").cluster)

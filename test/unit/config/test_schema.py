@@ -34,11 +34,11 @@ def errors(schema: Any, text: str) -> list[str]:
     return [error.message for error in jsonschema.Draft7Validator(schema).iter_errors(yaml.safe_load(text))]
 
 
-def test_it_is_a_schema(schema: Any) -> None:
+def test_schema_is_valid_json_schema(schema: Any) -> None:
     pytest.importorskip("jsonschema").Draft7Validator.check_schema(schema)
 
 
-def test_it_knows_each_type_with_its_keys_and_what_they_are(schema: Any) -> None:
+def test_schema_has_each_type_with_its_keys_and_descriptions(schema: Any) -> None:
     resource = resource_schema(schema)
     assert resource["properties"]["type"]["enum"] == list(RESOURCES.names())
     pool = next(one["then"] for one in resource["allOf"] if one["if"]["properties"]["type"]["const"] == "zpool")
@@ -47,7 +47,7 @@ def test_it_knows_each_type_with_its_keys_and_what_they_are(schema: Any) -> None
 
 
 @pytest.mark.parametrize("page", ["README.md", "docs/reference/configuration.md", "docs/first-cluster.md"])
-def test_it_takes_the_examples_of_the_pages(schema: Any, page: str) -> None:
+def test_schema_accepts_the_examples_in_the_manual(schema: Any, page: str) -> None:
     blocks = re.findall(r"^```yaml\n(.*?)^```", (TOP / page).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
     for block in blocks:
         if block.startswith("cluster:"):
@@ -65,7 +65,7 @@ def test_it_takes_the_examples_of_the_pages(schema: Any, page: str) -> None:
         ("pool: tank", "needs: []", "'pool' is a required property"),
     ],
 )
-def test_it_marks_what_is_no_key_no_type_or_no_list(schema: Any, old: str, new: str, said: str) -> None:
+def test_schema_rejects_unknown_keys_unknown_types_and_non_lists(schema: Any, old: str, new: str, said: str) -> None:
     text = """
 cluster: shop
 nodes: {n1: {addresses: [10.0.0.1]}}
@@ -86,7 +86,7 @@ groups: {web: {nodes: [n1], resources: {data: {type: zpool, pool: tank}}}}
         ("type: nfs, share: /a, version: 5", False),
     ],
 )
-def test_it_takes_a_number_without_quotes(schema: Any, monitor: str, is_taken: bool) -> None:
+def test_schema_accepts_unquoted_numbers(schema: Any, monitor: str, is_taken: bool) -> None:
     text = f"""
 cluster: shop
 nodes: {{n1: {{addresses: [10.0.0.1]}}}}
@@ -96,7 +96,7 @@ groups: {{web: {{nodes: [n1], resources: {{data: {{type: zpool, pool: tank}}}}, 
     assert (errors(schema, text) == []) == is_taken, errors(schema, text)
 
 
-def test_every_kind_of_value_takes_in_an_editor_what_it_takes_in_a_check(schema: Any) -> None:
+def test_schema_accepts_every_value_that_check_accepts(schema: Any) -> None:
     """An editor reads YAML 1.2, in which digits are a number, `true` is a boolean and `yes` is a string."""
 
     def kinds(base: Any) -> list[Any]:

@@ -63,11 +63,11 @@ def test_a_password_in_a_command_is_warned_of_and_not_repeated(command: str) -> 
         "/opt/token/start",
     ],
 )
-def test_a_command_that_names_where_its_password_is_is_well(command: str) -> None:
+def test_command_that_refers_to_a_password_indirectly_is_accepted(command: str) -> None:
     assert [one for one in read(command=command).problems if "password" in one.text] == []
 
 
-def test_no_error_repeats_what_a_command_is_given() -> None:
+def test_errors_never_quote_command_arguments() -> None:
     """Other nodes write these errors to their journals."""
     said = [str(one) for one in read(command="start --password sesame").problems if one.severity == "error"]
     assert "'start …' is not a command: it does not begin with an absolute path" in said[0] and "sesame" not in said[0]
@@ -77,7 +77,7 @@ def test_no_error_repeats_what_a_command_is_given() -> None:
         assert "sesame" not in str(refused.value)
 
 
-def test_a_file_that_travels_is_no_hosts_own_secret() -> None:
+def test_distributed_file_cannot_also_be_a_local_secret() -> None:
     said = [str(one) for one in read(file="bmc").problems if "is copied to" in one.text]
     assert said == [
         "cluster.yaml:12:46: error: web.zone: 'bmc' is copied to every node, but line 7 uses /etc/sundog/bmc as a "

@@ -22,7 +22,7 @@ def read(text):
     return validate(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
 
 
-def test_a_single_host_needs_no_nodes_links_or_fence_and_is_no_cluster_by_an_apply():
+def test_single_mode_needs_no_cluster_keys_and_cannot_be_changed_by_apply():
     cluster, problems = read(SINGLE + GROUP)
     assert not problems and cluster.groups["web"].nodes == tuple(cluster.nodes) == ("shop",)
     assert [(one.steps.restarts, one.watch.every_s) for one in cluster.groups["web"].monitors] == [(0, 10), (2, 60)]
@@ -56,6 +56,6 @@ def test_a_single_host_needs_no_nodes_links_or_fence_and_is_no_cluster_by_an_app
         ),
     ],
 )
-def test_a_mistake_is_named(text, said):
+def test_error_is_reported(text, said):
     cluster, problems = read(text)
     assert cluster is None and said in "\n".join(map(str, problems))

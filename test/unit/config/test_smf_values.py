@@ -38,7 +38,7 @@ def accepts(argv, **_):
 
 
 @pytest.mark.parametrize(("character", "counts"), [("x", 1), ("é", 2), ('"', 2), ("\\", 2), ("$", 3), ("%", 3)])
-def test_check_draws_the_line_where_svccfg_does(character, counts):
+def test_check_has_the_same_length_limit_as_svccfg(character, counts):
     command = "/bin/abcd " + character * (1008 // counts) + "wxyz"
     fits = text(type="exec", start=command)
     over = text(type="exec", start=command + "x")
@@ -55,7 +55,7 @@ def test_a_list_counts_as_one_value():
     assert too_long(source) == [(ERROR, "groups.web.resources.app.volumes")]
 
 
-def test_a_configuration_that_is_in_force_already_still_loads():
+def test_active_configuration_with_a_long_value_still_loads():
     assert too_long(text(type="exec", start="/bin/" + "x" * 2000), in_force=True) == [
         (WARNING, "groups.web.resources.app.start")
     ]

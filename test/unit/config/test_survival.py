@@ -107,12 +107,12 @@ STOPS = "every group stops"
         ),
     ],
 )
-def test_each_set_up_has_its_own_sentences(text: str, lines: list[str]) -> None:
+def test_each_quorum_configuration_has_its_own_description(text: str, lines: list[str]) -> None:
     assert list(describe_fault_tolerance(cluster(text)).lines())[:3] == lines
 
 
 @pytest.mark.parametrize("text", [TWO, THREE, FOUR, DISK, WITNESS, ONE, ZOOKEEPER, PING])
-def test_no_set_up_promises_anything_for_ever_and_all_name_what_they_assume(text: str) -> None:
+def test_every_description_states_its_limits_and_assumptions(text: str) -> None:
     found = describe_fault_tolerance(cluster(text))
     said = "\n".join((*found.lines(), *found.assumptions()))
     assert "always" not in said
@@ -124,7 +124,7 @@ def test_no_set_up_promises_anything_for_ever_and_all_name_what_they_assume(text
     assert any("targets" in line for line in found.assumptions()) == (text is PING)
 
 
-def test_one_disk_does_not_make_a_majority_of_one_among_three() -> None:
+def test_one_quorum_disk_does_not_give_one_of_three_nodes_quorum() -> None:
     one = DISKS.replace(", d2: {type: disk, device: /dev/rdsk/c0t6d0s6}", "")
     assert "network" not in describe_fault_tolerance(cluster(one)).lines()[2]
 
@@ -139,7 +139,7 @@ def test_one_disk_does_not_make_a_majority_of_one_among_three() -> None:
         (ONE, [("n1", "node")], 1, 0),
     ],
 )
-def test_as_data(text: str, voters: Any, majority: int, may_fail: int) -> None:
+def test_fault_tolerance_is_available_as_json(text: str, voters: Any, majority: int, may_fail: int) -> None:
     told = describe_fault_tolerance(cluster(text)).plain()
     assert [(one["name"], one["kind"]) for one in told["voters"]] == voters
     assert (told["majority"], told["may_fail"]) == (majority, may_fail)

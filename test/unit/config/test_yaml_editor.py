@@ -93,6 +93,6 @@ def test_a_name_changes_unless_it_is_taken():
         with_key_renamed(TEXT, ["nodes", "n1"], "n2")
 
 
-def test_places_and_paths_lead_to_each_other():
+def test_positions_and_paths_convert_both_ways():
     assert line_of(parse_root(TEXT), ["fence", "n1", 0, "user"]) == 15
     assert path_at(parse_root(TEXT), 15, 13) == ["fence", "n1", 0, "user"]

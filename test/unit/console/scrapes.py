@@ -9,7 +9,7 @@ def problem(code, name, node=None, planned=False):
     return Problem(code, name, node, "message", "remedy", name if code.startswith("group") else None, planned)
 
 
-def answers(*problems, age_s=0.0, page="good", waiting=0, held=0, **changes):
+def make_replies(*problems, age_s=0.0, page="good", waiting=0, held=0, **changes):
     web = group(serving=not problems, monitors={"page": {"state": "off"}})
     row = {"node": "n1", "took_s": 0.1, "within_s": 5.0, "age_s": 0.4}
     return {

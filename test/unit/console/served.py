@@ -96,7 +96,7 @@ class Browser:
             )
 
 
-class Served:
+class RunningConsole:
     def __init__(self, folder, port):
         self.folder = folder
         self.port = port
@@ -131,7 +131,7 @@ def serve(clusters, folder, listener=None, **settings):
     """
     with listener or listen("127.0.0.1", 0) as listener:
         port = listener.getsockname()[1]
-        served = Served(Path(folder) / f"console-{port}", port)
+        served = RunningConsole(Path(folder) / f"console-{port}", port)
         certificate = tls.self_signed_context(str(served.folder))
         journal = JournalWriter(str(served.folder / "journal"), lambda text: None)
         given = ConsoleSettings(

@@ -18,7 +18,7 @@ from sundog.console.settings import ApiToken
 from sundog.control.operations import COMMAND, OPERATIONS, READ, Operation, RequestField
 from sunlab.demo.shop import PARTS
 from unit.console.served import PASSWORD, serve, until
-from unit.control.desk import coordinator, users
+from unit.control.desk import coordinator, install_users
 from unit.coordinator import group
 
 TOKENS = (
@@ -34,7 +34,7 @@ def shop(tmp_path, monkeypatch):
     monkeypatch.setattr(feed, "RIGHTS_CACHE_S", 0)
     monkeypatch.setattr(feed, "_RETRY_INTERVAL_S", 0.05)
     with coordinator(tmp_path) as made:
-        made.held = users(monkeypatch)
+        made.held = install_users(monkeypatch)
         yield made
 
 
@@ -48,7 +48,7 @@ def first(events, test):
     return next(data for _, data in events if test(data))
 
 
-def test_an_action_is_done_with_the_user_s_rights_and_is_in_both_journals(console, shop):
+def test_action_runs_with_the_users_rights_and_is_in_both_journals(console, shop):
     ann = console.browser("ann")
     assert ann.ask("request", **MOVE, by="root").json == {"ok": True, "text": "accepted"}
     assert ann.ask("request", request="move", group="payroll").status == 403
@@ -63,7 +63,7 @@ def test_an_action_is_done_with_the_user_s_rights_and_is_in_both_journals(consol
     assert "payroll" in console.browser("reader").get("/api/v1/clusters").text
 
 
-def test_wrong_requests_are_refused_in_words(console, shop):
+def test_invalid_requests_are_refused_with_an_explanation(console, shop):
     root = console.browser()
     path = "/api/v1/clusters/shop/request"
     for reply, status, message in (
@@ -104,7 +104,7 @@ def test_an_operation_added_to_the_table_is_in_the_api_and_its_description(conso
     )
 
 
-def test_events_follow_the_cluster_its_silence_the_rights_and_the_session(console, shop):
+def test_events_follow_status_reachability_rights_and_session(console, shop):
     ann = console.browser("ann")
     with ann.events() as events:
         shop.becomes(groups={"web": group(owner="n2"), "payroll": group()})
@@ -127,7 +127,7 @@ def test_events_follow_the_cluster_its_silence_the_rights_and_the_session(consol
     assert ann.ask("status").json["error"] == "the session has ended"
 
 
-def test_a_calm_stream_has_events_by_which_a_page_knows_that_it_lives(console, monkeypatch):
+def test_idle_stream_sends_keepalive_events(console, monkeypatch):
     monkeypatch.setattr(api, "_KEEP_ALIVE_S", 0.001)
     with console.browser().open("GET", "/api/v1/events") as response:
         assert [response.readline() for _ in range(12)].count(b"event: alive\n") >= 2
@@ -141,7 +141,7 @@ def test_logins_through_two_ports_of_localhost_keep_a_cookie_each(console):
     assert [browser.send("GET", "/api/v1/session", None, host).json["user"] for host in tunnels.values()] == [*tunnels]
 
 
-def test_another_host_is_followed_when_one_is_cut_off_or_hangs(shop, tmp_path, monkeypatch):
+def test_another_node_is_followed_when_one_is_partitioned_or_hangs(shop, tmp_path, monkeypatch):
     monkeypatch.setattr(feed, "LIVENESS_TIMEOUT_S", 0.5)
 
     def shown():
@@ -164,7 +164,7 @@ def test_another_host_is_followed_when_one_is_cut_off_or_hangs(shop, tmp_path, m
             thawed.set()
 
 
-def test_a_console_outside_shows_a_cluster_by_its_token_and_certificate(console, shop, tmp_path):
+def test_external_console_reaches_a_cluster_with_token_and_certificate(console, shop, tmp_path):
     trust = tls.client_context(str(console.certificate))
     token = TOKENS[0].secret
     with serve(
@@ -184,7 +184,7 @@ def test_a_console_outside_shows_a_cluster_by_its_token_and_certificate(console,
     until(lambda: shop.control._followers == 1)
 
 
-def test_a_token_opens_only_what_its_access_names(console, shop):
+def test_token_allows_only_its_access_level(console, shop):
     office, prometheus, deploy = (console.stranger(one.secret) for one in TOKENS)
     relayed = "/api/v1/relay/shop", {"op": "request", **MOVE, "as_user": "root"}
     assert {
@@ -204,7 +204,7 @@ def test_a_token_opens_only_what_its_access_names(console, shop):
     assert shop.said() == ["ann from 127.0.0.1 (token deploy) asks: move web"]
 
 
-def test_nothing_is_told_or_done_without_session_and_csrf_token(console, shop):
+def test_requests_require_a_session_and_a_csrf_token(console, shop):
     browser = console.stranger()
     path = "/api/v1/clusters/shop/request"
     for closed in ("/api/v1/clusters", "/api/v1/events", "/api/v1/session", "/metrics", "/%61pi/v1/clusters"):
@@ -235,14 +235,14 @@ def test_failed_logins_are_limited_and_journalled_without_the_password(console):
     assert "swordfish" not in str(console.journal())
 
 
-def test_a_connection_that_asks_nothing_is_closed(console, monkeypatch):
+def test_idle_connection_is_closed(console, monkeypatch):
     monkeypatch.setattr(app, "REQUEST_TIMEOUT_S", 0.05)
     plain = socket.create_connection(("127.0.0.1", console.port), 60)
     with suppress(ConnectionError, ssl.SSLEOFError), console.stranger().trust.wrap_socket(plain) as idle:
         assert idle.recv(1) == b""
 
 
-def test_attempts_count_by_network_and_are_forgotten():
+def test_login_attempts_count_by_network_and_expire():
     now = [0.0]
     limit = attempts.LoginRateLimiter(lambda: now[0])
     assert not any(limit.begin(f"user{number}", f"fd00::{number}") for number in range(attempts.MAX_PER_ADDRESS))
@@ -251,7 +251,7 @@ def test_attempts_count_by_network_and_are_forgotten():
     assert limit.begin("ann", "fd00::ff") == 0
 
 
-def test_a_session_ends_when_idle_and_at_last_however_busy():
+def test_session_ends_after_idle_timeout_or_maximum_lifetime():
     now = [0.0]
     sessions = Sessions(10, 25, lambda: now[0])
     idle = sessions.begin("ann")
@@ -263,7 +263,7 @@ def test_a_session_ends_when_idle_and_at_last_however_busy():
     assert seen == [(True, True), (False, True), (False, False)]
 
 
-def test_pam_s_messages_are_read_as_solaris_lays_them_out():
+def test_pam_messages_are_read_in_the_solaris_layout():
     array = (pam.PamMessage * 2)((4, b"hello"), (1, b"Password:"))
     assert pam.read_message_styles(2, ctypes.pointer(ctypes.cast(array, ctypes.POINTER(pam.PamMessage))), sun=True) == [
         4,

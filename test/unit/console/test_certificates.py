@@ -15,7 +15,7 @@ from sundog.solaris.run import CommandResult
 TLS = "tls: {certificate_file: FOLDER/certificate.pem, key_file: FOLDER/key.pem}\n"
 
 
-def make(folder, from_day, to_day, name="certificate.pem", is_authority=False):
+def append_certificate(folder, from_day, to_day, name="certificate.pem", is_authority=False):
     """Append a certificate that is valid between these days from now. The first of certificate.pem gets key.pem."""
     key = ec.generate_private_key(ec.SECP256R1())
     now = datetime.now(timezone.utc)
@@ -68,21 +68,21 @@ def check(tmp_path, capsys, monkeypatch):
         ((-1, 20000), 0, "", ""),
     ],
 )
-def test_check_judges_the_dates_of_the_own_certificate(tmp_path, check, text, days, status, severity, said):
-    make(tmp_path, *days)
+def test_check_validates_the_dates_of_the_server_certificate(tmp_path, check, text, days, status, severity, said):
+    append_certificate(tmp_path, *days)
     exit_status, problems = check(text)
     assert (exit_status, problems.partition(":")[0]) == (status, severity) and said in problems
 
 
 def test_an_expired_certificate_does_not_keep_the_console_from_starting(tmp_path, check):
-    make(tmp_path, -400, -1)
+    append_certificate(tmp_path, -400, -1)
     assert check(TLS)[0] == 96
     assert settings.load(str(tmp_path / "console.yaml"), str(tmp_path / "none")).certificate
 
 
 def test_an_expired_intermediate_is_a_warning(tmp_path, check):
-    make(tmp_path, -1, 400)
-    make(tmp_path, -400, -1, is_authority=True)
+    append_certificate(tmp_path, -1, 400)
+    append_certificate(tmp_path, -400, -1, is_authority=True)
     status, problems = check(TLS)
     assert status == 0 and problems.startswith("warning: certificate 2 in")
 
@@ -91,9 +91,9 @@ def test_an_expired_intermediate_is_a_warning(tmp_path, check):
     ("ends", "is_authority", "status", "severity"),
     [([-1], False, 96, "error"), ([-1], True, 96, "error"), ([-1, 400], False, 0, "warning"), ([-1, 400], True, 0, "")],
 )
-def test_check_judges_the_trusted_certificates(tmp_path, check, ends, is_authority, status, severity):
+def test_check_validates_the_trusted_certificates(tmp_path, check, ends, is_authority, status, severity):
     for end in ends:
-        make(tmp_path, -400, end, "shop.pem", is_authority)
+        append_certificate(tmp_path, -400, end, "shop.pem", is_authority)
     exit_status, problems = check("", "ca_file: FOLDER/shop.pem")
     assert (exit_status, problems.partition(":")[0]) == (status, severity)
 
@@ -106,7 +106,7 @@ def test_a_damaged_self_signed_certificate_is_an_error_without_a_traceback(tmp_p
 
 @pytest.mark.parametrize(("end", "is_renewed"), [(-1, True), (10, True), (40, False)])
 def test_the_self_signed_certificate_is_renewed_by_its_dates_and_not_by_its_file(tmp_path, end, is_renewed):
-    make(tmp_path, -400, end)
+    append_certificate(tmp_path, -400, end)
     before = (tmp_path / "certificate.pem").read_text()
     assert isinstance(tls.self_signed_context(str(tmp_path)), ssl.SSLContext)
     assert ((tmp_path / "certificate.pem").read_text() != before) == is_renewed

@@ -23,7 +23,7 @@ def test_maintenance_gets_its_scope(what, key):
     assert row["scope"] == upkeep.parse_key(key)
 
 
-def test_a_field_that_is_there_is_not_derived_from_text():
+def test_fields_are_derived_from_text_only_if_missing():
     states = {
         "a": {"state": "answers; is to be removed"},
         "b": {"state": "silent"},

@@ -15,13 +15,13 @@ from sundog.console.settings import ApiToken
 from sundog.daemon.operations import history
 from sundog.incident.outages import read_outages, sum_outages
 from sundog.incident.story import SERVES, GroupOutcome, format_timestamp
-from unit.console.scrapes import answers, problem, values
+from unit.console.scrapes import make_replies, problem, values
 from unit.console.served import serve
 from unit.control.desk import coordinator
 from unit.coordinator import group, status
 
 
-def test_a_silent_cluster_and_a_missing_part_are_said_and_names_stay_text(tmp_path):
+def test_unreachable_cluster_and_missing_part_are_reported_and_names_are_escaped(tmp_path):
     async def refuse(call, **words):
         return {"ok": False, "error": "unknown op", "remedy": ""}
 
@@ -42,7 +42,7 @@ def test_a_silent_cluster_and_a_missing_part_are_said_and_names_stay_text(tmp_pa
     } <= set(lines)
 
 
-def test_an_earlier_coordinators_group_is_ill_by_the_ledger_or_by_what_its_owner_finds():
+def test_earlier_coordinators_group_is_unhealthy_by_ledger_or_check_results():
     bad = {"state": "bad"}
     stays = "ill on n1: db: refused; stays: it has no other node"
     told = status(
@@ -68,7 +68,9 @@ def test_an_earlier_coordinators_group_is_ill_by_the_ledger_or_by_what_its_owner
 
 
 def test_the_health_and_the_problems_are_the_coordinators():
-    parts = answers(problem("group-owner-down", "web", "n1"), problem("maintenance", "node n2", "n2", True), age_s=7)
+    parts = make_replies(
+        problem("group-owner-down", "web", "n1"), problem("maintenance", "node n2", "n2", True), age_s=7
+    )
     assert values(parts, "cluster_health") == {
         ("ok",): 0,
         ("degraded",): 0,
@@ -85,9 +87,9 @@ def test_the_health_and_the_problems_are_the_coordinators():
     assert values(parts, "daemon_age_seconds") == {("n1", "monitord"): 3}
 
 
-def test_a_group_is_not_online_with_a_dead_owner_or_without_quorum_and_is_ill_on_any_node():
+def test_group_is_not_online_with_a_dead_owner_or_without_quorum_and_is_unhealthy_on_any_node():
     def web(*problems):
-        parts = answers(*problems)
+        parts = make_replies(*problems)
         return [
             values(parts, name)[label,]
             for name, label in (("group_online", "web"), ("node_groups", "n1"), ("group_ill", "web"))
@@ -101,25 +103,25 @@ def test_a_group_is_not_online_with_a_dead_owner_or_without_quorum_and_is_ill_on
 def test_the_state_of_a_monitor_never_vanishes():
     def present(parts):
         states = values(parts, "monitor_state")
-        assert states.keys() == values(answers(), "monitor_state").keys()
+        assert states.keys() == values(make_replies(), "monitor_state").keys()
         return {labels[:3]: labels[3] for labels, value in states.items() if value}
 
-    assert present(answers()) == {
+    assert present(make_replies()) == {
         ("web", "page", ""): "good",
         ("", "disk", "n1"): "good",
         ("", "disk", "n2"): "unknown",
         ("", "disk", "n3"): "unknown",
     }
-    assert present(answers(page="unknown"))["web", "page", ""] == "unknown"
-    assert set(present(answers(monitors=None)).values()) == {"unknown"}
+    assert present(make_replies(page="unknown"))["web", "page", ""] == "unknown"
+    assert set(present(make_replies(monitors=None)).values()) == {"unknown"}
 
 
 def test_a_group_without_an_incident_has_zeros():
-    assert values(answers(), "group_failovers") == {("web", "1d"): 0, ("web", "30d"): 0}
-    assert list(values(answers(), "group_away_seconds").values()) == [0] * 4
+    assert values(make_replies(), "group_failovers") == {("web", "1d"): 0, ("web", "30d"): 0}
+    assert list(values(make_replies(), "group_away_seconds").values()) == [0] * 4
 
 
-def test_only_an_unplanned_change_of_host_is_a_failover():
+def test_only_an_unplanned_change_of_node_is_a_failover():
     def incident(age_s, asked, *nodes):
         return SimpleNamespace(
             log_request=asked,
@@ -134,7 +136,7 @@ def test_only_an_unplanned_change_of_host_is_a_failover():
     }
 
 
-def test_a_host_that_was_down_takes_the_time_away_from_another(tmp_path):
+def test_node_that_was_down_gets_the_downtime_from_another_node(tmp_path):
     def chronicle(name, *entries):
         (tmp_path / name).mkdir()
         (tmp_path / name / "chronicle").write_text(
@@ -176,7 +178,7 @@ def test_a_host_that_was_down_takes_the_time_away_from_another(tmp_path):
     ]
 
 
-def test_dashboard_and_manual_name_the_metrics_that_there_are():
+def test_dashboard_and_manual_name_the_existing_metrics():
     manual = (Path(__file__).parents[3] / "docs/reference/console.md").read_text(encoding="utf-8")
     assert set(re.findall(r"sundog_(\w+)", json.dumps(build_dashboard()) + main.ALERT_RULES.read_text())) <= set(
         METRICS

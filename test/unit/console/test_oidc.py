@@ -16,7 +16,7 @@ from sundog.console.login.oidc import OidcClient
 from sundog.console.main import listen
 from sundog.console.settings import OidcProvider
 from unit.console.served import serve
-from unit.control.desk import coordinator, users
+from unit.control.desk import coordinator, install_users
 
 
 def encoded(raw):
@@ -63,7 +63,7 @@ def console(tmp_path_factory):
     folder = tmp_path_factory.mktemp("oidc")
     listener = listen("127.0.0.1", 0)
     with pytest.MonkeyPatch.context() as patch, HTTPServer(("127.0.0.1", 0), Issuer) as issuer:
-        users(patch)
+        install_users(patch)
         issuer.socket = tls.self_signed_context(str(folder)).wrap_socket(issuer.socket, server_side=True)
         issuer.url = f"https://127.0.0.1:{issuer.server_port}"
         issuer.codes = {}
@@ -89,7 +89,7 @@ def console(tmp_path_factory):
             issuer.shutdown()
 
 
-def at_the_provider(console, **changes):
+def log_in_at_provider(console, **changes):
     """Return a browser that has logged in at the provider, and the URL to which it is redirected back."""
     browser = console.stranger()
     console.console.attempts = LoginRateLimiter()
@@ -111,7 +111,7 @@ def at_the_provider(console, **changes):
 
 @pytest.mark.parametrize("changes", [{}, {"email": None}, {"email_verified": None}], ids=["token", "userinfo", "okta"])
 def test_a_known_address_gets_the_rights_of_its_account(console, changes):
-    browser, back = at_the_provider(console, **changes)
+    browser, back = log_in_at_provider(console, **changes)
     assert browser.get(back).headers["Location"] == "/"
     session = browser.get("/api/v1/session").json
     assert (session["user"], session["rights"]["shop"]["groups"]) == ("ann", ["web"])
@@ -135,20 +135,20 @@ def test_a_known_address_gets_the_rights_of_its_account(console, changes):
     ],
 )
 def test_a_wrong_token_opens_no_session(console, changes, said):
-    browser, back = at_the_provider(console, **changes)
+    browser, back = log_in_at_provider(console, **changes)
     assert said in browser.get(back).text and said in console.journal()[-1]["text"]
     assert browser.get("/api/v1/session").status == 401
 
 
 def test_a_login_is_finished_only_by_the_browser_that_began_it(console):
-    (other, own), (third, _), (_, back) = (at_the_provider(console) for _ in range(3))
+    (other, own), (third, _), (_, back) = (log_in_at_provider(console) for _ in range(3))
     assert "not started in this browser" in console.stranger().get(back).text
     assert "not started in this browser" in third.get(back).text
     assert "invalid_grant: wrong verifier" in other.get(own).text
 
 
 def test_the_providers_description_of_an_error_is_shown_and_journalled_as_plain_text(console):
-    browser, back = at_the_provider(console)
+    browser, back = log_in_at_provider(console)
     refusal = "error=access_denied&error_description=User+is+not+%1B%5B31massigned%0Ato+the+app"
     shown = browser.get(back.replace("code=c", refusal)).text
     assert "access_denied: User is not assigned to the app" in shown
@@ -178,7 +178,7 @@ def map_groups(console, monkeypatch):
 def test_a_group_of_the_provider_gives_an_account(console, map_groups, monkeypatch, claims, userinfo, account):
     map_groups()
     monkeypatch.setattr(console.issuer, "userinfo", userinfo)
-    browser, back = at_the_provider(console, **{"email": "bob@example.com", **claims})
+    browser, back = log_in_at_provider(console, **{"email": "bob@example.com", **claims})
     browser.get(back)
     assert browser.get("/api/v1/session").json["user"] == account
 
@@ -193,14 +193,14 @@ def test_a_group_of_the_provider_gives_an_account(console, map_groups, monkeypat
 )
 def test_a_user_outside_of_the_mapped_groups_is_refused(console, map_groups, claims, said):
     map_groups()
-    browser, back = at_the_provider(console, email="bob@example.com", **claims)
+    browser, back = log_in_at_provider(console, email="bob@example.com", **claims)
     assert said in browser.get(back).text
     assert browser.get("/api/v1/session").status == 401
 
 
 def test_the_journal_names_the_person_behind_a_shared_account(console, map_groups):
     map_groups(groups_claim="realm_access.roles", scopes=("roles",))
-    browser, back = at_the_provider(console, email="bob@example.com", realm_access={"roles": ["admins"]})
+    browser, back = log_in_at_provider(console, email="bob@example.com", realm_access={"roles": ["admins"]})
     assert console.issuer.codes["c"][0]["scope"] == "openid email profile roles"
     browser.get(back)
     browser.headers["X-CSRF-Token"] = browser.get("/api/v1/session").json["csrf"]

@@ -8,7 +8,7 @@ from unit.console.typed import type_errors
 from unit.coordinator import group, status
 
 
-def test_every_operation_has_a_summary_and_a_typed_answer():
+def test_every_operation_has_a_summary_and_a_typed_reply():
     described = build_description()
     names = {method["operationId"] for path in described["paths"].values() for method in path.values()}
     assert set(SUMMARIES) == names, "add the operation to console/summaries.py"
@@ -21,7 +21,7 @@ def test_every_operation_has_a_summary_and_a_typed_answer():
         jsonschema.Draft202012Validator.check_schema(schema)
 
 
-def test_a_type_reaches_into_the_answer():
+def test_nested_fields_of_a_reply_are_validated():
     assert type_errors("status", {"ok": True, "status": status(web=group(owner=None))}) == []
     assert type_errors("status", {"ok": True, "status": status(web=group(epoch="4"))}) == [
         "status $.status.groups.web.epoch: '4' is not of type 'integer'"

@@ -11,7 +11,7 @@ from prometheus_client.exposition import generate_latest
 from sundog.console import main
 from sundog.console.dashboard import build_dashboard
 from sundog.console.metrics import ScrapeCollector
-from unit.console.scrapes import answers, problem, samples
+from unit.console.scrapes import make_replies, problem, samples
 
 RULES = {
     rule["alert"]: rule for group in yaml.safe_load(main.ALERT_RULES.read_text())["groups"] for rule in group["rules"]
@@ -20,52 +20,56 @@ OWNER_DOWN = problem("group-owner-down", "web", "n1")
 VOTE_LOST = problem("vote-lost", "witness")
 FAILING = [problem(code, "web") for code in ("group-unhealthy", "group-recovering", "group-down")]
 DRAINED = problem("maintenance", "node n1", "n1", planned=True)
-EARLIER = answers()
+EARLIER = make_replies()
 del EARLIER["status"]["health"], EARLIER["status"]["problems"]
 
 #: For each scenario: the clusters' replies at a given minute, the minutes to evaluate, and the alerts that fire then.
 SCENARIOS = {
-    "healthy": (lambda minute: {"shop": answers()}, (3, 20), []),
+    "healthy": (lambda minute: {"shop": make_replies()}, (3, 20), []),
     "never scraped": (lambda minute: {}, (3,), ["SundogMetricsAbsent"]),
     "the only console ends": (
-        lambda minute: {"shop": answers()} if minute < 5 else {},
+        lambda minute: {"shop": make_replies()} if minute < 5 else {},
         (8, 20),
         ["SundogMetricsAbsent"],
     ),
     "one of two consoles ends": (
-        lambda minute: {"annex": answers(), **({"shop": answers()} if minute < 5 else {})},
+        lambda minute: {"annex": make_replies(), **({"shop": make_replies()} if minute < 5 else {})},
         (8, 20),
         ["SundogClusterMetricsAbsent"],
     ),
     "unreachable": (lambda minute: {"shop": None}, (2, 20), ["SundogClusterUnreachable"]),
     "earlier version": (lambda minute: {"shop": EARLIER}, (16,), ["SundogHealthUnknown"]),
-    "a part is missing": (lambda minute: {"shop": answers(links=None)}, (11,), ["SundogScrapeIncomplete"]),
+    "a part is missing": (lambda minute: {"shop": make_replies(links=None)}, (11,), ["SundogScrapeIncomplete"]),
     "owner down": (
-        lambda minute: {"shop": answers(OWNER_DOWN, age_s=60 * minute)},
+        lambda minute: {"shop": make_replies(OWNER_DOWN, age_s=60 * minute)},
         (1, 3, 4, 20),
         ["SundogCriticalProblem"],
     ),
-    "a quick failover": (lambda minute: {"shop": answers(*[OWNER_DOWN] * (minute == 3))}, (3, 4), []),
+    "a quick failover": (lambda minute: {"shop": make_replies(*[OWNER_DOWN] * (minute == 3))}, (3, 4), []),
     "endless failovers": (
-        lambda minute: {"shop": answers(FAILING[minute % 3], age_s=30)},
+        lambda minute: {"shop": make_replies(FAILING[minute % 3], age_s=30)},
         (4, 5),
         ["SundogClusterUnstable"],
     ),
-    "vote lost": (lambda minute: {"shop": answers(VOTE_LOST)}, (6,), ["SundogProblem"]),
+    "vote lost": (lambda minute: {"shop": make_replies(VOTE_LOST)}, (6,), ["SundogProblem"]),
     "unknown check result": (
-        lambda minute: {"shop": answers(problem("check-unknown", "web.page"), page="unknown")},
+        lambda minute: {"shop": make_replies(problem("check-unknown", "web.page"), page="unknown")},
         (6,),
         ["SundogProblem"],
     ),
     "stopped": (
-        lambda minute: {"shop": answers(problem("cluster-stopped", "shop", planned=True))},
+        lambda minute: {"shop": make_replies(problem("cluster-stopped", "shop", planned=True))},
         (61,),
         ["SundogClusterStopped"],
     ),
-    "drained": (lambda minute: {"shop": answers(DRAINED, age_s=60 * minute)}, (20,), []),
-    "drained and forgotten": (lambda minute: {"shop": answers(DRAINED, age_s=90000)}, (1,), ["SundogLongMaintenance"]),
-    "undelivered": (lambda minute: {"shop": answers(waiting=2, held=1)}, (11,), ["SundogAlertsWaiting"]),
-    "rate limited": (lambda minute: {"shop": answers(waiting=2, held=2)}, (11,), []),
+    "drained": (lambda minute: {"shop": make_replies(DRAINED, age_s=60 * minute)}, (20,), []),
+    "drained and forgotten": (
+        lambda minute: {"shop": make_replies(DRAINED, age_s=90000)},
+        (1,),
+        ["SundogLongMaintenance"],
+    ),
+    "undelivered": (lambda minute: {"shop": make_replies(waiting=2, held=1)}, (11,), ["SundogAlertsWaiting"]),
+    "rate limited": (lambda minute: {"shop": make_replies(waiting=2, held=2)}, (11,), []),
 }
 
 
@@ -100,8 +104,8 @@ def test_the_command_prints_rules_that_promtool_accepts(tmp_path, capsys):
     assert f"SUCCESS: {len(RULES)} rules found" in promtool("check", "rules", tmp_path / "rules.yml")
 
 
-def test_promtool_has_no_remark_on_the_metrics():
-    promtool("check", "metrics", text=generate_latest(ScrapeCollector({"shop": answers(VOTE_LOST)})).decode())
+def test_promtool_accepts_the_metrics():
+    promtool("check", "metrics", text=generate_latest(ScrapeCollector({"shop": make_replies(VOTE_LOST)})).decode())
 
 
 def test_each_situation_fires_its_alert_once_and_no_other(tmp_path):
@@ -157,10 +161,10 @@ def test_an_alert_names_the_problem(tmp_path):
 @pytest.mark.parametrize(
     ("parts", "counts"),
     [
-        (answers(), {}),
-        (answers(FAILING[0], page="bad"), {"Clusters critical": 1, "Groups unhealthy": 1, "Monitors failing": 1}),
+        (make_replies(), {}),
+        (make_replies(FAILING[0], page="bad"), {"Clusters critical": 1, "Groups unhealthy": 1, "Monitors failing": 1}),
         (
-            answers(VOTE_LOST, page="unknown", waiting=3),
+            make_replies(VOTE_LOST, page="unknown", waiting=3),
             {"Clusters degraded": 1, "Monitors unknown": 1, "Alerts waiting": 3},
         ),
     ],

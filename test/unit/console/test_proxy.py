@@ -19,7 +19,7 @@ from sundog.console.state import client_address
         ("192.0.2.2", "10.0.0.7", "192.0.2.2"),
     ],
 )
-def test_only_a_named_proxy_tells_the_users_address(tmp_path, peer, forwarded, address):
+def test_only_a_configured_proxy_may_report_the_client_address(tmp_path, peer, forwarded, address):
     (tmp_path / "console.yaml").write_text("proxies: [192.0.2.1]")
     (tmp_path / "cluster.yaml").write_text("cluster: shop")
     console = SimpleNamespace(settings=settings.load(str(tmp_path / "console.yaml"), str(tmp_path / "cluster.yaml")))
@@ -38,7 +38,7 @@ def test_only_a_named_proxy_tells_the_users_address(tmp_path, peer, forwarded, a
     )
 
 
-def test_the_page_names_no_address_from_the_root():
+def test_page_uses_no_absolute_paths():
     files = [*pages.HERE.glob("static/**/*.*"), *pages.HERE.glob("templates/*")]
     rooted = re.compile(r"""["`(]/(api|static|language|login)/""")
     assert files and [path.name for path in files if rooted.search(path.read_text(encoding="utf-8"))] == []

@@ -31,14 +31,14 @@ def load(tmp_path_factory):
     return load
 
 
-def test_the_manual_s_examples_are_taken_as_windows_saves_them(load):
+def test_manual_examples_are_accepted_with_bom_and_crlf(load):
     given = load("\ufeff" + "".join(re.findall(r"```yaml\n(.*?)```", MANUAL, re.DOTALL)).replace("\n", "\r\n"))
     assert [type(endpoint) for endpoint in given.clusters["shop"]] == [LocalEndpoint, RemoteEndpoint, RemoteEndpoint]
     assert (given.address, given.logins) == ("0.0.0.0", ("password", "oidc"))
     assert given.tokens[1] == ("deploy", "deploy.token" * 4, "user", "ann")
 
 
-def test_a_file_of_comments_means_the_own_cluster_on_localhost(load):
+def test_file_with_only_comments_serves_the_local_cluster_on_localhost(load):
     given = load("# listen: 0.0.0.0:3123\n")
     assert (given.address, given.port, list(given.clusters), given.certificate) == ("127.0.0.1", 3123, ["shop"], None)
     assert load("tls: {certificate_file: /etc/sundog/shop.pem, key_file: /etc/sundog/key.pem}").certificate
@@ -63,12 +63,12 @@ def test_a_file_of_comments_means_the_own_cluster_on_localhost(load):
         ("tls: {certificate_file: /etc/sundog/shop.pem, key_file: /etc/sundog/short}", "not a certificate and its key"),
     ],
 )
-def test_a_mistake_is_named_with_its_line(load, text, said):
+def test_error_is_reported_with_its_line(load, text, said):
     with pytest.raises(ConfigError, match=f"console.yaml:2:.*{said}"):
         load("\n" + text)
 
 
-def test_a_provider_is_checked_by_name_even_if_pinned_and_alike_by_every_python(load, monkeypatch):
+def test_pinned_provider_is_checked_by_name_on_every_python_version(load, monkeypatch):
     def as_python_3_13(cafile):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.load_verify_locations(cafile)

@@ -13,7 +13,7 @@ from sundog.errors import NotPermitted
 from sundog.journal.audited import AuditedJournal
 from unit.coordinator import group, status
 
-HELD = {
+USER_AUTHORISATIONS = {
     "root": ["solaris.*"],
     "ann": ["solaris.smf.manage.sundog/web"],
     "reader": ["solaris.sundog.read"],
@@ -21,12 +21,12 @@ HELD = {
     "guest": ["solaris.mail.mailq"],
     "sundogui": [],
 }
-UIDS = {name: 7000 + number for number, name in enumerate(HELD)}
+UIDS = {name: 7000 + number for number, name in enumerate(USER_AUTHORISATIONS)}
 
 
-def users(monkeypatch):
+def install_users(monkeypatch):
     """Install the test users, and return their authorisations by name. A test may change them at any time."""
-    held = dict(HELD)
+    held = dict(USER_AUTHORISATIONS)
     names = {uid: name for name, uid in UIDS.items()}
     monkeypatch.setattr(
         callers, "look_up_account", lambda who: (names.get(who, who), held.get(names.get(who, who), []))
@@ -35,7 +35,7 @@ def users(monkeypatch):
     return held
 
 
-class Shop:
+class FakeDaemon:
     def __init__(self, folder, name):
         (folder / f"{name}.var").mkdir(exist_ok=True)
         self.path = str(folder / name)
@@ -47,7 +47,7 @@ class Shop:
         self.requests = []
         self.loop = asyncio.new_event_loop()
 
-    def tell(self, code, severity, text, group="", node="", fields={}):  # noqa: B006 (never changed)
+    def log(self, code, severity, text, group="", node="", fields={}):  # noqa: B006 (never changed)
         self.journal.add(code, severity, text, group, fields=fields)
 
     def status(self):
@@ -88,7 +88,7 @@ class Shop:
 @contextmanager
 def coordinator(folder, name="n1"):
     """Run a fake daemon. Fail if an error occurred that would have ended a real one."""
-    shop = Shop(folder, name)
+    shop = FakeDaemon(folder, name)
     defects = []
     shop.loop.set_exception_handler(lambda loop, context: defects.append(context))
     thread = threading.Thread(target=shop.loop.run_forever, daemon=True)

@@ -26,12 +26,12 @@ def test_objects_are_written_and_read_as_json_does(told):
 
 
 @pytest.mark.parametrize("line", NO_OBJECTS)
-def test_what_is_no_object_is_no_answer(line):
+def test_line_that_is_not_an_object_is_rejected(line):
     with pytest.raises(MalformedReply):
         decode_line(line)
 
 
-def test_it_is_so_too_where_json_was_never_imported():
+def test_lines_are_rejected_without_the_json_module_imported():
     code = (
         f"from sundog.control.connection import {MalformedReply.__name__} as Malformed, {decode_line.__name__} as "
         "decode\n"

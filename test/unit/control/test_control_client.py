@@ -18,7 +18,7 @@ from sundog.control.client import Control, NoDaemon
         (b"[1]\n", "malformed reply", "Sundog's control socket"),
     ],
 )
-def test_who_hangs_up_is_told_from_who_speaks_another_protocol(
+def test_closed_connection_is_distinguished_from_another_protocol(
     tmp_path: Path, said: bytes, what: str, remedy: str
 ) -> None:
     path = str(tmp_path / "control")

@@ -17,7 +17,7 @@ from sundog.failfast.server import FailfastState
 from sundog.journal.writer import JournalWriter
 
 
-class Counter:
+class RecordingDaemon:
     """A fake daemon that records its calls."""
 
     def __init__(self) -> None:
@@ -28,7 +28,7 @@ class Counter:
         self.state = "offline"
         self.looks = 0  # the number of status calls; every age in the status grows by a second with each
 
-    def tell(self, *what: Any) -> None:
+    def log(self, *what: Any) -> None:
         self.said.append(what)
 
     async def permit(self, group: str, resource: str) -> dict[str, Any]:
@@ -38,7 +38,7 @@ class Counter:
         self.outcomes.append(what)
         return self.again
 
-    def identified(self, group: str, known: dict[str, str]) -> None:
+    def record_identities(self, group: str, known: dict[str, str]) -> None:
         self.known.append((group, known))
 
     async def check_strays_before(self, request, group):
@@ -86,13 +86,13 @@ class Call:
         return await self.line()
 
 
-def serve(tmp_path, scene: Callable[[Call, Counter, ControlServer, JournalWriter], Any]) -> list[Any]:
+def serve(tmp_path, scene: Callable[[Call, RecordingDaemon, ControlServer, JournalWriter], Any]) -> list[Any]:
     """Run the scene. Return the errors that reached the loop's exception handler, which would end the daemon."""
     defects: list[Any] = []
 
     async def run() -> None:
         asyncio.get_running_loop().set_exception_handler(lambda loop, context: defects.append(context["exception"]))
-        desk = Counter()
+        desk = RecordingDaemon()
         journal = JournalWriter(str(tmp_path / "journal"), lambda text: None)
         control = ControlServer(asyncio.get_running_loop(), str(tmp_path / "control"), desk, journal)
         await control.open()
@@ -108,14 +108,14 @@ def serve(tmp_path, scene: Callable[[Call, Counter, ControlServer, JournalWriter
 
 
 def test_every_user_may_connect(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         assert stat.S_IMODE((tmp_path / "control").stat().st_mode) == 0o666
 
     serve(tmp_path, scene)
 
 
 def test_a_refusal_comes_with_its_remedy(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         said = await call.ask({"op": "permit", "fmri": "x", "group": "web", "resource": "ip"})
         assert said == {
             "ok": False,
@@ -127,8 +127,8 @@ def test_a_refusal_comes_with_its_remedy(tmp_path):
     serve(tmp_path, scene)
 
 
-def test_an_outcome_is_handed_on_with_the_methods_words(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+def test_method_outcome_is_forwarded_with_its_error_and_remedy(tmp_path):
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         said = await call.ask(
             {
                 "op": "outcome",
@@ -162,8 +162,8 @@ def test_an_outcome_is_handed_on_with_the_methods_words(tmp_path):
     serve(tmp_path, scene)
 
 
-def test_an_outcome_may_say_what_was_started_and_hear_that_it_is_of_no_use_to_try_again(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+def test_outcome_carries_resource_identities_and_its_reply_can_forbid_a_retry(tmp_path):
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         told = {"op": "outcome", "fmri": "f", "group": "web", "method": "start", "ok": True}
         assert await call.ask({**told, "known": {"pool tank": "17"}}) == {"ok": True}
         assert desk.known == [("web", {"pool tank": "17"})]
@@ -174,8 +174,8 @@ def test_an_outcome_may_say_what_was_started_and_hear_that_it_is_of_no_use_to_tr
     serve(tmp_path, scene)
 
 
-def test_nonsense_is_refused_and_the_connection_goes_on(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+def test_invalid_requests_are_refused_and_the_connection_stays_open(tmp_path):
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         for nonsense in (
             b"hello",
             b"[]",
@@ -196,10 +196,10 @@ def test_nonsense_is_refused_and_the_connection_goes_on(tmp_path):
     serve(tmp_path, scene)
 
 
-def test_a_line_that_is_too_long_is_refused_and_nobody_need_wait_for_the_answer(tmp_path, monkeypatch) -> None:
+def test_oversized_line_is_refused_even_if_the_client_does_not_wait(tmp_path, monkeypatch) -> None:
     monkeypatch.setattr("sundog.daemon.control.MAX_LINE_BYTES", 1000)
 
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         with socket.socket(socket.AF_UNIX) as hasty:
             hasty.connect(call.path)
             hasty.sendall(b"x" * 2000)
@@ -214,8 +214,8 @@ def test_a_line_that_is_too_long_is_refused_and_nobody_need_wait_for_the_answer(
     assert serve(tmp_path, scene) == []
 
 
-def test_a_defect_in_an_operation_is_not_taken_for_a_mistake_of_the_client(tmp_path) -> None:
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+def test_bug_in_an_operation_is_not_reported_as_a_client_error(tmp_path) -> None:
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         desk.request = lambda request: int(request.group)
         call.writer.write(b'{"op": "request", "request": "clear", "group": "web"}\n')
         assert await call.reader.read() == b""
@@ -223,8 +223,8 @@ def test_a_defect_in_an_operation_is_not_taken_for_a_mistake_of_the_client(tmp_p
     assert [type(defect) for defect in serve(tmp_path, scene)] == [ValueError]
 
 
-def test_a_defect_in_an_operation_that_only_reads_is_answered_and_ends_nothing(tmp_path) -> None:
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+def test_bug_in_a_read_only_operation_returns_an_error_and_the_daemon_survives(tmp_path) -> None:
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         answer = await call.ask({"op": "explain", "group": "web"})
         assert (answer["ok"], answer["code"]) == (False, "internal-error")
         assert "has failed: ValueError" in answer["error"]
@@ -235,7 +235,7 @@ def test_a_defect_in_an_operation_that_only_reads_is_answered_and_ends_nothing(t
 
 
 def test_a_watcher_gets_a_line_at_every_change_and_none_for_the_passing_of_time(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         first = await call.ask({"op": "watch"})
         assert first["status"]["groups"]["web"]["state"] == "offline"
         control.notify_watchers()
@@ -248,11 +248,11 @@ def test_a_watcher_gets_a_line_at_every_change_and_none_for_the_passing_of_time(
     serve(tmp_path, scene)
 
 
-def test_a_change_after_a_calm_is_told_sooner_than_the_next():
+def test_change_after_a_quiet_period_is_sent_sooner_than_the_next():
     async def scene():
         due = []
         control = ControlServer(
-            SimpleNamespace(time=lambda: 0, call_at=lambda at, wake: due.append(at)), "", Counter(), None
+            SimpleNamespace(time=lambda: 0, call_at=lambda at, wake: due.append(at)), "", RecordingDaemon(), None
         )
         control._watchers.append(asyncio.Event())
         control.notify_watchers()
@@ -263,8 +263,8 @@ def test_a_change_after_a_calm_is_told_sooner_than_the_next():
     assert asyncio.run(scene()) == [0.01, 0.05]
 
 
-def test_a_watcher_that_hangs_up_is_forgotten_at_once(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+def test_disconnected_watcher_is_removed_at_once(tmp_path):
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         async with Call(str(tmp_path / "control")) as other:
             await other.ask({"op": "watch"})
             assert len(control._watchers) == 1
@@ -274,8 +274,8 @@ def test_a_watcher_that_hangs_up_is_forgotten_at_once(tmp_path):
     serve(tmp_path, scene)
 
 
-def test_the_log_is_given_and_followed(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+def test_log_can_be_read_and_followed(tmp_path):
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         journal.add("A", "info", "one")
         journal.add("A", "info", "two")
         assert (await call.ask({"op": "log", "lines": 1}))["entry"]["text"] == "two"
@@ -308,7 +308,7 @@ class Failfast:
         self.sock.sendto(self.deadline.handle_request(datagram), sender)
 
 
-def keep(tmp_path, scene: Callable[[DeadlineKeeper, Failfast, list[str]], Any]) -> None:
+def run_keeper_scene(tmp_path, scene: Callable[[DeadlineKeeper, Failfast, list[str]], Any]) -> None:
     async def run() -> None:
         told: list[str] = []
         failfast = Failfast(tmp_path)
@@ -339,10 +339,10 @@ def test_only_the_acknowledgement_of_the_current_deadline_counts(tmp_path):
         assert await keeper.wait_for_acknowledgement(1.0)
         assert failfast.deadline.at == 20.0
 
-    keep(tmp_path, scene)
+    run_keeper_scene(tmp_path, scene)
 
 
-def test_a_silent_failfast_is_told_once_and_asked_again(tmp_path):
+def test_unresponsive_failfast_is_logged_once_and_retried(tmp_path):
     async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: list[str]) -> None:
         keeper.set(10.0)
         assert (await failfast.next())[0] == b"arm 101 10.000000"
@@ -353,10 +353,10 @@ def test_a_silent_failfast_is_told_once_and_asked_again(tmp_path):
         assert await keeper.wait_for_acknowledgement(1.0)
         assert told == ["FAILFAST-SILENT", "FAILFAST-BACK"]
 
-    keep(tmp_path, scene)
+    run_keeper_scene(tmp_path, scene)
 
 
-def test_an_answer_that_nobody_waits_for_is_found_with_the_next_deadline(tmp_path):
+def test_unawaited_acknowledgement_is_read_with_the_next_deadline(tmp_path):
     async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: list[str]) -> None:
         for beat in range(8):
             keeper.set(10.0 + beat)
@@ -367,7 +367,7 @@ def test_an_answer_that_nobody_waits_for_is_found_with_the_next_deadline(tmp_pat
         assert told == []
         assert await keeper.wait_for_acknowledgement(0.0)
 
-    keep(tmp_path, scene)
+    run_keeper_scene(tmp_path, scene)
 
 
 def test_the_daemon_itself_resets_a_host_whose_deadline_has_passed(tmp_path):
@@ -378,11 +378,11 @@ def test_the_daemon_itself_resets_a_host_whose_deadline_has_passed(tmp_path):
         assert keeper.expire_if_passed(10.0)
         assert told == ["RESET"]
 
-    keep(tmp_path, scene)
+    run_keeper_scene(tmp_path, scene)
 
 
-def test_who_follows_the_journal_and_does_not_read_is_told_how_much_is_left_out(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+def test_slow_journal_follower_learns_how_many_entries_were_dropped(tmp_path):
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         backlog = LogBacklog()
         for number in range(MAX_BUFFERED + 7):
             backlog.add({"text": str(number)})
@@ -395,10 +395,10 @@ def test_who_follows_the_journal_and_does_not_read_is_told_how_much_is_left_out(
     serve(tmp_path, scene)
 
 
-def test_so_many_may_follow_and_others_are_still_answered(tmp_path, monkeypatch):
+def test_followers_are_limited_and_other_requests_still_work(tmp_path, monkeypatch):
     monkeypatch.setattr("sundog.daemon.control.MAX_FOLLOWERS", 2)
 
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         async with Call(call.path) as one, Call(call.path) as two, Call(call.path) as three:
             assert (await one.ask({"op": "watch"}))["ok"]
             journal.add("X", "notice", "text")
@@ -416,7 +416,7 @@ def test_so_many_may_follow_and_others_are_still_answered(tmp_path, monkeypatch)
 def test_clients_leave_descriptors_for_everything_else(tmp_path, monkeypatch):
     monkeypatch.setattr("sundog.daemon.control.max_connections", lambda: 2)
 
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         assert (await call.ask({"op": "status"}))["ok"]
         async with Call(call.path) as two:
             assert (await two.ask({"op": "status"}))["ok"]
@@ -432,8 +432,8 @@ def test_clients_leave_descriptors_for_everything_else(tmp_path, monkeypatch):
     serve(tmp_path, scene)
 
 
-def test_who_asks_and_what_an_operator_notes_is_in_the_journal(tmp_path):
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+def test_requesting_user_and_notes_are_journalled(tmp_path):
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         await call.ask({"op": "request", "request": "move", "group": "web", "node": "n2", "by": "ann as root"})
         await call.ask({"op": "request", "request": "clear", "group": "web"})
         assert (
@@ -456,7 +456,7 @@ def test_a_configuration_that_waits_for_a_node_to_leave_is_one_request_in_the_jo
 
     monkeypatch.setattr("sundog.daemon.operations.configuration._apply", apply)
 
-    async def scene(call: Call, desk: Counter, control: ControlServer, journal: JournalWriter) -> None:
+    async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         for source in ("less", "less", "less", "more", "more"):
             await call.ask({"op": "apply", "source": source, "files": {}, "by": "ann"})
         assert desk.said == [("ASKED", "notice", "ann asks: apply a configuration", "")] * 3

@@ -19,7 +19,7 @@ from sundog.incident.moves import STARTED, GroupMove, TimelinePhase, with_steps
 from sundog.incident.story import format_timestamp
 from sundog.journal import writer as journal
 from sundog.support import elsewhere, journals
-from unit.daemon.test_three import play
+from unit.daemon.test_three import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -34,7 +34,7 @@ def sundog(capsys):
     return typed
 
 
-async def settled(cluster):
+async def wait_until_settled(cluster):
     await cluster.until(
         lambda: all(
             cluster.entry(one.name).state == "online"
@@ -50,9 +50,9 @@ def codes(machine):
     return [entry["code"] for entry in machine.run.journal.last(1000)]
 
 
-def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, sundog, monkeypatch):
+def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path, sundog, monkeypatch):
     async def scene(cluster):
-        await settled(cluster)
+        await wait_until_settled(cluster)
         one, two, three = cluster.machines
         for machine in (two, three, one):
             assert (await sundog(machine, "log", f"Backup of {machine.name}"))[0] == 0
@@ -89,12 +89,12 @@ def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, 
         assert status == 3 and "reported by n" in out and "web" in out and "no coordinator runs" in err
         assert json.loads((await sundog(three, "status", "--from", "n2", "--json"))[1])["node"] == "n2"
 
-    play(tmp_path, 232, scene, timeout="6s")
+    run_on_three_nodes(tmp_path, 232, scene, timeout="6s")
 
 
-def test_the_others_keep_the_last_words_of_a_host_and_tell_how_long_its_group_was_away(tmp_path, sundog):
+def test_other_nodes_keep_the_final_log_lines_and_report_the_downtime(tmp_path, sundog):
     async def scene(cluster):
-        await settled(cluster)
+        await wait_until_settled(cluster)
         owner = cluster[cluster.owner()]
         two, three = (one for one in cluster.machines if one is not owner)
         daemon = owner.run.daemon
@@ -114,10 +114,10 @@ def test_the_others_keep_the_last_words_of_a_host_and_tell_how_long_its_group_wa
         assert "no incident" in (await three.ask(op="incidents", id="x"))["error"]
         assert f"from {owner.name} to" in (await sundog(three, "timeline", "web"))[1]
 
-    play(tmp_path, 234, scene)
+    run_on_three_nodes(tmp_path, 234, scene)
 
 
-def test_steps_of_a_host_with_another_clock_fit_into_their_phase():
+def test_steps_from_a_node_with_clock_skew_fit_into_their_phase():
     move = GroupMove("n1", "n2", "", (TimelinePhase(STARTED, "starts on n2", 100.0, 103.0),), 3.0)
     foreign = [
         {"time": format_timestamp(at), "code": "GROUP-ONLINE", "node": "n2", "steps": {name: [2.0, 1.0]}}
@@ -127,7 +127,7 @@ def test_steps_of_a_host_with_another_clock_fit_into_their_phase():
     assert with_steps(move, foreign[:1]) == move
 
 
-def test_a_merged_log_ends_where_the_lines_of_one_host_would_be_missing():
+def test_merged_log_is_truncated_where_one_nodes_entries_would_be_missing():
     answers = {
         host: {"ok": True, "entries": [{"time": one} for one in times]}
         for host, times in (("busy", "567"), ("quiet", "18"))
@@ -136,14 +136,14 @@ def test_a_merged_log_ends_where_the_lines_of_one_host_would_be_missing():
     assert [one["time"] for one in told["entries"]] == list("5678") and told["truncated"]
 
 
-def test_the_log_goes_on_after_the_clocks_are_set_back(tmp_path, sundog, monkeypatch):
+def test_log_continues_after_the_clocks_are_set_back(tmp_path, sundog, monkeypatch):
     class SetBack(datetime):
         @classmethod
         def now(cls, zone=None):
             return datetime.now(zone) - timedelta(hours=3)
 
     async def scene(cluster):
-        await settled(cluster)
+        await wait_until_settled(cluster)
         one, two, _ = cluster.machines
         await two.ask(op="note", text="before")
         monkeypatch.setattr(journals, "POLL_S", 0.02)
@@ -163,12 +163,12 @@ def test_the_log_goes_on_after_the_clocks_are_set_back(tmp_path, sundog, monkeyp
         for words in ((), ("--local",)):
             assert "after, on n2" in (await sundog(two, "log", "--since", before["time"], *words))[1]
 
-    play(tmp_path, 232, scene, timeout="6s")
+    run_on_three_nodes(tmp_path, 232, scene, timeout="6s")
 
 
 def test_the_leaders_refusals_reach_every_node_with_a_code(tmp_path):
     async def scene(cluster):
-        await settled(cluster)
+        await wait_until_settled(cluster)
         await cluster.until(lambda: all(one.run.node.ledger.format >= formats.THIRD for one in cluster.machines), 30)
         follower = next(one for one in cluster.machines if one.name != one.run.node.leader)
 
@@ -179,4 +179,4 @@ def test_the_leaders_refusals_reach_every_node_with_a_code(tmp_path):
         assert await refusal(group="wbe") == ("unknown-group", {"group": "wbe"})
         assert await refusal(group="web", node="n9") == ("cannot-place", {"group": "web", "node": "n9"})
 
-    play(tmp_path, 234, scene)
+    run_on_three_nodes(tmp_path, 234, scene)

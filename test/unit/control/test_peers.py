@@ -5,12 +5,12 @@ import pytest
 from sundog import peers
 from sundog.config.sections.paths import lan_endpoints
 from sundog.control.client import Refused
-from unit.daemon.test_three import play
+from unit.daemon.test_three import run_on_three_nodes
 
 STATUS = {"op": "status"}
 
 
-def test_a_coordinator_asks_the_others_and_is_told_why_one_does_not_answer(tmp_path):
+def test_coordinator_queries_its_peers_and_learns_why_one_does_not_reply(tmp_path):
     async def scene(cluster):
         await cluster.until(lambda: cluster.owner() == "n1", 30)
         own = cluster["n1"].run.daemon.peers
@@ -32,4 +32,4 @@ def test_a_coordinator_asks_the_others_and_is_told_why_one_does_not_answer(tmp_p
         dead_link_first = [lan_endpoints(own.cluster(), node)["public"] for node in ("n3", "n1")]
         assert (await peers.exchange("n1", dead_link_first, cluster["n1"].run.key, STATUS, 30))["ok"]
 
-    play(tmp_path, 230, scene)
+    run_on_three_nodes(tmp_path, 230, scene)

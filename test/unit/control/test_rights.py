@@ -17,7 +17,7 @@ from sundog.control.rights import Denied, Rights, check_permission, derive_right
 from sundog.daemon import control
 from sundog.solaris import rbac
 from sundog.solaris.run import CommandResult
-from unit.control.desk import UIDS, coordinator, users
+from unit.control.desk import UIDS, coordinator, install_users
 
 ZONES = {"web": ["web1"], "web2": [], "pair": ["a", "b"]}
 ANN = Rights(groups=frozenset({"web"}))
@@ -65,13 +65,13 @@ def test_authorisations_give_rights(held, rights):
         (OPERATOR, "of-a-later-version"),
     ],
 )
-def test_a_request_takes_the_right_of_what_it_does_whatever_group_it_names(rights, asked):
+def test_request_requires_the_right_for_its_effect_whatever_group_it_names(rights, asked):
     with pytest.raises(Denied):
         check_permission("ann", rights, "request", {"request": asked, "group": "web", "node": ""})
 
 
 @pytest.mark.parametrize("rights", [ANN, OPERATOR])
-def test_to_accept_a_loss_of_data_takes_the_right_to_configure(rights):
+def test_accepting_data_loss_requires_the_configure_right(rights):
     check_permission("bob", Rights(True, True, True), "accept-loss", {"group": "web"})
     with pytest.raises(Denied):
         check_permission("ann", rights, "accept-loss", {"group": "web"})
@@ -87,7 +87,7 @@ def test_a_new_operation_is_closed_to_the_administrator_of_a_group(monkeypatch, 
         check_permission("ann", ANN, "new", {"group": "web"})
 
 
-def test_what_methods_and_the_monitor_say_is_for_root_alone():
+def test_operations_of_methods_and_monitord_require_root():
     assert {one.right for one in OPERATIONS.values() if one.who != COMMAND} == {ROOT}
     with pytest.raises(Denied, match="run it as root"):
         check_permission("bob", Rights(True, True, True), "permit", {"group": "web"})
@@ -100,12 +100,12 @@ def shop(tmp_path, monkeypatch):
         return client.Control(made.path)
 
     with coordinator(tmp_path) as made:
-        made.held = users(monkeypatch)
+        made.held = install_users(monkeypatch)
         made.called_by = connect
         yield made
 
 
-def test_the_journal_has_the_name_that_the_kernel_tells(shop):
+def test_journal_names_the_user_that_the_kernel_reports(shop):
     ann = shop.called_by("ann")
     ann.ask(op="request", request="move", group="web", by="root")
     with pytest.raises(client.Refused, match="sundog allow ann payroll"):
@@ -117,7 +117,7 @@ def test_the_journal_has_the_name_that_the_kernel_tells(shop):
     ]
 
 
-def test_the_administrator_of_a_group_sees_only_that(shop):
+def test_group_administrator_sees_only_that_group(shop):
     shop.becomes(
         later_field="payroll",
         maintenance=[
@@ -144,7 +144,7 @@ def test_the_administrator_of_a_group_sees_only_that(shop):
         (Rules(before=("payroll",)), "offline", "move"),
     ],
 )
-def test_a_request_that_takes_other_groups_along_takes_the_rights_to_those(shop, rules, refused, accepted):
+def test_request_that_affects_other_groups_requires_rights_to_them(shop, rules, refused, accepted):
     shop.cluster.groups["web"].rules, ann = rules, shop.called_by("ann")
     with pytest.raises(client.Refused, match="sundog allow ann payroll"):
         ann.request(refused, "web", "n2")
@@ -154,7 +154,7 @@ def test_a_request_that_takes_other_groups_along_takes_the_rights_to_those(shop,
     assert shop.requests == [(accepted, "web"), (refused, "web")]
 
 
-def test_a_watch_ends_when_the_right_is_taken_away(shop):
+def test_watch_ends_when_the_right_is_revoked(shop):
     changes = shop.called_by("reader").changes()
     next(changes)
     shop.held["reader"] = []
@@ -163,7 +163,7 @@ def test_a_watch_ends_when_the_right_is_taken_away(shop):
         next(changes)
 
 
-def test_only_the_console_is_believed_when_it_names_a_user(shop):
+def test_only_the_console_may_act_for_another_user(shop):
     move = {"op": "request", "request": "move", "group": "web"}
     shop.called_by("sundogui").ask(**move, as_user="ann", origin="10.0.0.7")
     for user, request in (
@@ -177,7 +177,7 @@ def test_only_the_console_is_believed_when_it_names_a_user(shop):
     assert (len(shop.requests), shop.said()[0]) == (1, "ann from 10.0.0.7 asks: move web")
 
 
-def test_a_user_s_connections_and_lines_are_limited_and_root_still_gets_in(shop):
+def test_users_connections_and_line_sizes_are_limited_but_not_roots(shop):
     with pytest.raises(client.Refused, match="may not send more than"):
         shop.called_by("operator").ask(op="note", text="x" * 70_000)
     reader = shop.called_by("reader")
@@ -189,7 +189,7 @@ def test_a_user_s_connections_and_lines_are_limited_and_root_still_gets_in(shop)
         assert shop.called_by("root").ask(op="note", text="x" * 700_000)["ok"]
 
 
-def test_a_connection_counts_for_its_user_until_the_last_answer_is_sent(shop, monkeypatch):
+def test_connection_counts_for_its_user_until_the_last_reply_is_sent(shop, monkeypatch):
     """A client has closed its sending side and does not read: the descriptor stays open in the coordinator."""
 
     def with_small_buffer(line):
@@ -220,13 +220,13 @@ def test_a_connection_counts_for_its_user_until_the_last_answer_is_sent(shop, mo
 
 
 @pytest.mark.parametrize("words", [{"node": "x" * 999}, {"node": "\ud800"}, {"for_s": 10**30}, {"for_s": -1}])
-def test_a_word_that_no_ledger_could_carry_does_not_reach_the_leader(shop, words):
+def test_out_of_bounds_field_does_not_reach_the_leader(shop, words):
     with pytest.raises(client.Refused, match="longer than|too large"):
         shop.called_by("operator").ask(op="maintain", request="suspend", reason="x", **words)
     assert shop.requests == []
 
 
-def test_a_defect_in_a_user_s_request_does_not_end_the_daemon(shop):
+def test_bug_in_a_users_request_does_not_end_the_daemon(shop):
     with pytest.raises(client.Refused, match="'links' of reader has failed: NotImplementedError"):
         shop.called_by("reader").links()
 
@@ -240,7 +240,7 @@ def test_a_watcher_that_leaves_without_reading_does_not_end_the_daemon(shop):
     assert reader.status()
 
 
-def test_a_caller_of_another_zone_is_nobody(shop):
+def test_caller_from_another_zone_is_refused(shop):
     def libc(zone):
         return SimpleNamespace(
             getpeerucred=lambda *_: 0,

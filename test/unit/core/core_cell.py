@@ -21,11 +21,11 @@ CLUSTER = Cluster(
 Kind = TypeVar("Kind", bound=Effect)
 
 
-def of(kind: type[Kind], done: list[Effect]) -> list[Kind]:
+def effects_of(kind: type[Kind], done: list[Effect]) -> list[Kind]:
     return [one for one in done if isinstance(one, kind)]
 
 
-class Cell:
+class InstantCluster:
     """Three nodes with synchronised clocks and instant frames. The test submits the results of starts and stops."""
 
     cluster = CLUSTER
@@ -42,34 +42,34 @@ class Cell:
         self.runs[name] += 1
         boot = Boot(f"boot-{name}", self.runs[name], f"host-{name}")
         self.nodes[name] = Node(self.cluster, name, boot, VoteState(store_id=f"{name}.1"))
-        self.happen(name, events.Adopted({}))
+        self.submit(name, events.Adopted({}))
 
     def restart_daemon(self, name: str, found: dict[str, str]) -> None:
         """Restart only the coordinator. Its stored state and the running groups remain."""
-        stored = of(effects.Store, self.done[name])[-1].stored
+        stored = effects_of(effects.Store, self.done[name])[-1].stored
         self.runs[name] += 1
         self.nodes[name] = Node(self.cluster, name, Boot(f"boot-{name}", self.runs[name], f"host-{name}"), stored)
-        self.happen(name, events.Adopted(found))
+        self.submit(name, events.Adopted(found))
 
-    def happen(self, name: str, event: events.Event) -> list[Effect]:
+    def submit(self, name: str, event: events.Event) -> list[Effect]:
         if name not in self.nodes:
             return []
         wanted = self.nodes[name].step(self.now, event)
         self.done[name] += wanted
-        for one in of(effects.Send, wanted):
-            self.happen(one.to, FrameReceived("lan", name, f"boot-{name}", self.runs[name], one.body))
+        for one in effects_of(effects.Send, wanted):
+            self.submit(one.to, FrameReceived("lan", name, f"boot-{name}", self.runs[name], one.body))
         return wanted
 
-    def run(self, for_s: float) -> "Cell":
+    def run(self, for_s: float) -> "InstantCluster":
         end = self.now + for_s
         while self.now < end:
             self.now += 0.05
             for name in list(self.nodes):
                 if self.nodes[name].wake_at(self.now) <= self.now:
-                    self.happen(name, events.Tick())
+                    self.submit(name, events.Tick())
         return self
 
-    def settled(self) -> "Cell":
+    def settled(self) -> "InstantCluster":
         self.run(3.0)
-        self.happen("n1", events.Activated("web", 1, True))
+        self.submit("n1", events.Activated("web", 1, True))
         return self.run(1.0)

@@ -21,7 +21,7 @@ from sundog.core.ledger.requests import BeginMaintenance
 from sundog.kinds import MOVE
 from sundog.link.codec import pack, unpack
 from unit.core import test_upkeep
-from unit.core.core_cell import of
+from unit.core.core_cell import effects_of
 
 TOP = Path(__file__).parents[3]
 #: The codes of causes. Those after NO_CAUSE belong to refusals, which are not stored.
@@ -65,30 +65,32 @@ def test_the_reason_of_a_drain_does_not_make_a_group_unhealthy(cell, ledger_form
 
 @pytest.mark.parametrize("output", LOOKALIKES)
 def test_the_output_of_a_probe_does_not_follow_a_group_to_its_next_node(cell, output):
-    cell.happen("n1", events.ResourceUnhealthy("web", "ip0", failed_check(output, MOVE)))
+    cell.submit("n1", events.ResourceUnhealthy("web", "ip0", failed_check(output, MOVE)))
     cell.run(3.0)
     entry = cell.entry()
     assert (entry.state, entry.owner, entry.is_unhealthy) == ("online", "n2", False)
     assert not {"GROUP-ILL", "GROUP-WELL"}.intersection(cell.codes())
-    (stop,) = of(effects.Deactivate, cell.done["n1"])
+    (stop,) = effects_of(effects.Deactivate, cell.done["n1"])
     for cause in (entry.cause, stop.cause):
         assert replace(cause, detail="") == Cause(codes.FAILOVER, "n1", resource="ip0")
     assert (entry.failures[0].finding.resource, entry.failures[0].finding.monitor) == ("ip0", "")
 
 
 @pytest.mark.parametrize("monitor, output, owner", [("page", "status 503", "n1"), ("", "monitor page: 503", "n2")])
-def test_the_settings_of_a_monitor_count_only_for_what_it_has_found(ledger_format, monkeypatch, monitor, output, owner):
+def test_monitor_settings_apply_only_to_failures_that_the_monitor_detects(
+    ledger_format, monkeypatch, monitor, output, owner
+):
     cluster = test_upkeep.Site.cluster
     web = replace(cluster.groups["web"], monitors=(Monitor("page", "http", (), "ip0", steps=Steps(moves=0)),))
     monkeypatch.setattr(test_upkeep.Site, "cluster", replace(cluster, groups={**cluster.groups, "web": web}))
     cell = test_upkeep.site()
-    cell.happen("n1", events.ResourceUnhealthy("web", "ip0", failed_check(output, MOVE), monitor))
+    cell.submit("n1", events.ResourceUnhealthy("web", "ip0", failed_check(output, MOVE), monitor))
     cell.run(3.0)
     entry = cell.entry()
     assert (entry.owner, entry.cause.monitor, entry.is_unhealthy) == (owner, monitor, bool(monitor))
 
 
-def test_an_unhealthy_group_is_not_said_to_serve_again_when_it_waits_for_a_fence():
+def test_unhealthy_group_is_not_logged_as_recovered_while_it_waits_for_fencing():
     unhealthy = GroupEntry("online", "n1", 1).with_causes(Cause(codes.UNHEALTHY, "n1", resource="db", detail="refused"))
     waiting = unhealthy.with_causes(Cause(codes.WAITS_FOR_FENCE, "n1"))
     (line,) = told.describe_changes(Ledger(groups={"web": unhealthy}), Ledger(groups={"web": waiting}))

@@ -63,7 +63,7 @@ def situations(draw: st.DrawFn) -> tuple[placement.NodeConditions, GroupEntry]:
 
 
 @given(situations())
-def test_a_group_goes_only_where_nothing_speaks_against_it(
+def test_group_is_placed_only_on_a_node_without_objection(
     situation: tuple[placement.NodeConditions, GroupEntry],
 ) -> None:
     nodes, entry = situation
@@ -72,7 +72,7 @@ def test_a_group_goes_only_where_nothing_speaks_against_it(
         assert placement.objection(WEB, found.node, nodes, ledger(entry)) is None
 
 
-def test_a_group_without_a_fit_standby_is_told_with_the_reason_of_each_other_node() -> None:
+def test_group_without_a_ready_standby_is_reported_with_a_reason_for_each_node() -> None:
     runs = ledger(GroupEntry(state=ONLINE, owner="n1", epoch=1))
     unfit = {"n3": {"web": "no pool tank"}}
     assert placement.groups_without_standby([WEB], placement.NodeConditions({"n2": "it is away"}, unfit), runs) == {
@@ -103,20 +103,22 @@ def test_every_candidate_has_a_verdict_and_at_most_one_is_chosen(
         (GroupEntry(OFFLINE, "n2", 1), ["chosen", "fits", "down"]),
     ],
 )
-def test_beside_a_group_that_runs_no_other_node_is_called_chosen(entry: GroupEntry, verdicts: list[str]) -> None:
+def test_only_the_owner_of_a_running_group_is_marked_chosen(entry: GroupEntry, verdicts: list[str]) -> None:
     found = placement.place_group(WEB, placement.NodeConditions({"n3": "down"}), ledger(entry))
     assert [one.verdict for one in placement.with_current_owner(found.candidates, entry)] == verdicts
 
 
 @given(situations())
-def test_a_group_that_has_run_before_waits_for_nobody(situation: tuple[placement.NodeConditions, GroupEntry]) -> None:
+def test_group_that_has_run_before_does_not_wait_for_a_preferred_node(
+    situation: tuple[placement.NodeConditions, GroupEntry],
+) -> None:
     nodes, entry = situation
     found = placement.place_group(WEB, nodes, ledger(replace(entry, epoch=1)))
     fits = [node for node in NODES if placement.objection(WEB, node, nodes, ledger(entry)) is None]
     assert (found.node is None) == (not fits)
 
 
-def test_a_new_cluster_waits_for_the_preferred_node_and_no_longer_than_it_must() -> None:
+def test_new_cluster_waits_for_the_preferred_node_only_while_nodes_are_awaited() -> None:
     down = {"n1": "it is not in the cluster now"}
     assert (
         placement.place_group(WEB, placement.NodeConditions(down, {}, awaited=True), ledger(GroupEntry())).node is None
@@ -127,7 +129,7 @@ def test_a_new_cluster_waits_for_the_preferred_node_and_no_longer_than_it_must()
 
 
 @given(st.lists(names, max_size=8))
-def test_a_failure_speaks_against_its_node_until_it_is_cleared(failed: list[str]) -> None:
+def test_failure_blocks_its_node_until_it_is_cleared(failed: list[str]) -> None:
     entry = GroupEntry()
     for node in failed:
         entry = recovery.add_failure(entry, node, DIED)
@@ -138,7 +140,7 @@ def test_a_failure_speaks_against_its_node_until_it_is_cleared(failed: list[str]
     assert recovery.clear_failures(entry).failures == ()
 
 
-def test_the_last_failures_of_a_group_keep_their_reasons_cut_to_size() -> None:
+def test_latest_failures_keep_their_truncated_reasons() -> None:
     entry = GroupEntry()
     for node in ("n1", "n2", "n1", "n3"):
         entry = recovery.add_failure(entry, node, replace(DIED, detail=f"{node} died" + " again" * 100))
@@ -189,19 +191,19 @@ def test_no_lease_outlives_the_instant_at_which_a_later_leader_may_take_over(
     assert until <= takeover.leases_expire_at(came_at, float("-inf"), TIMING.timeout_s) - TIMING.guard_s + 1e-6
 
 
-def test_a_silent_node_is_taken_over_at_the_timeout_and_not_before() -> None:
+def test_silent_node_fails_over_at_the_timeout_and_not_before() -> None:
     assert takeover.check_leases_expired(11.999, 10.0, 5.0, 2.0) is not None
     assert takeover.check_leases_expired(12.0, 10.0, 5.0, 2.0) is None
     assert takeover.check_leases_expired(12.0, float("-inf"), 10.5, 2.0) is not None
 
 
-def test_a_holder_that_has_promised_is_free_for_others_when_the_promise_is_over() -> None:
+def test_voter_accepts_other_ballots_when_its_promise_expires() -> None:
     assert authority.refusal_remaining_s(10.5, False, 10.0, 0.8) == pytest.approx(0.3)
     assert authority.refusal_remaining_s(10.8, False, 10.0, 0.8) == pytest.approx(0.0)
     assert authority.refusal_remaining_s(10.5, True, 10.0, 0.8) == 0.0
 
 
-def test_a_deadline_stands_while_something_is_active_and_falls_with_it() -> None:
+def test_failfast_deadline_is_set_only_while_a_group_is_active() -> None:
     assert lease.failfast_deadline(True, 5.0, 4.0) == 5.0
     assert lease.failfast_deadline(True, None, 4.0) == 4.0
     assert lease.failfast_deadline(False, 5.0, 4.0) is None
@@ -229,7 +231,7 @@ def test_the_owner_of_the_epoch_with_a_lease_gets_the_permit() -> None:
         ("n1", "b1", replace(OWNED, state=OFFLINE), 10.0, False),
     ],
 )
-def test_anything_less_gets_none_and_hears_why(
+def test_permit_is_refused_with_a_reason_if_any_condition_is_missing(
     node: str, boot_id: str, entry: GroupEntry, lease_until: float, stopping: bool
 ) -> None:
     assert permits.permit_refusal(9.9, node, boot_id, entry, lease_until, stopping)
@@ -270,7 +272,7 @@ def test_a_report_frees_a_group_only_when_its_owner_has_stopped_this_epoch(
         ),
     ],
 )
-def test_a_group_that_was_to_stop_says_so_when_its_owner_is_gone(entry: GroupEntry, said: str) -> None:
+def test_group_that_was_due_to_stop_keeps_that_cause_when_its_owner_is_lost(entry: GroupEntry, said: str) -> None:
     assert moves.release_from_owner(entry, SILENT).reason == said
 
 
@@ -281,7 +283,7 @@ def test_force_outlasts_a_start_that_failed_and_ends_when_the_group_is_online() 
     assert not moves.apply_report(starting, GroupReport("web", 4, "online"), True).force
 
 
-def test_a_stop_tried_again_is_not_ended_by_the_report_of_the_first() -> None:
+def test_retried_stop_ignores_the_report_of_the_first_attempt() -> None:
     again = GroupEntry(STOPPING, "n1", 3, "b1")
     report = GroupReport("web", 3, "stop-failed", "busy")
     assert moves.apply_report(again, report, current=False) is again
@@ -317,9 +319,7 @@ def test_a_move_to_a_node_that_is_down_is_refused_with_the_reason_and_changes_no
     st.sampled_from(["", *NODES, "n9"]),
     st.booleans(),
 )
-def test_any_request_in_any_state_makes_a_legal_change_and_asking_again_changes_nothing_more(
-    state: str, op: str, node: str, failed: bool
-) -> None:
+def test_any_request_in_any_state_is_legal_and_idempotent(state: str, op: str, node: str, failed: bool) -> None:
     entry = GroupEntry(state, "n1", 3, "b1", failures=(Failure("n2", 1, "died"),) if failed else ())
     once = requests.handle_group_request(ask(op, node), ledger(entry), WEB, placement.NodeConditions({"n3": "down"}))
     twice = requests.handle_group_request(ask(op, node), once.ledger, WEB, placement.NodeConditions({"n3": "down"}))
@@ -330,7 +330,7 @@ def test_any_request_in_any_state_makes_a_legal_change_and_asking_again_changes_
 # ---- joining
 
 
-def heard(
+def membership_with_new_boot(
     at: float, boot_id: str, *groups: GroupReport, hostid: str = "hn1", until: float = 0.0, incarnation: int = SECOND
 ) -> Membership:
     """Return a membership in which n1's boot b1 was last heard at 10 s, and `boot_id` sends heartbeats from `at` on."""
@@ -349,31 +349,31 @@ def verdict(now: float, peers: Membership) -> join.JoinDecision:
 
 
 def test_a_clean_reboot_joins_as_soon_as_the_old_boot_is_silent() -> None:
-    peers = heard(10.3, "b2")
+    peers = membership_with_new_boot(10.3, "b2")
     assert verdict(10.5, peers) == join.WAIT
     assert verdict(10.7, peers) is None
 
 
-def test_a_boot_that_counts_no_further_than_the_member_proves_nothing_about_it() -> None:
+def test_boot_without_a_higher_incarnation_does_not_replace_the_member() -> None:
     """Either its heartbeat is delayed, or its host was restored from a backup."""
-    assert verdict(10.7, heard(10.3, "b0", incarnation=FIRST)) == join.WAIT
+    assert verdict(10.7, membership_with_new_boot(10.3, "b0", incarnation=FIRST)) == join.WAIT
 
 
 def test_a_host_with_groups_that_are_not_its_own_is_refused_until_it_has_stopped_them() -> None:
-    refusal = verdict(11.0, heard(10.3, "b2", GroupReport("web", 3, "online")))
+    refusal = verdict(11.0, membership_with_new_boot(10.3, "b2", GroupReport("web", 3, "online")))
     assert isinstance(refusal, Refused) and not refusal.fatal and "web" in refusal.reason
-    assert verdict(11.0, heard(10.3, "b2", GroupReport("web", 3, "stopped"))) is None
+    assert verdict(11.0, membership_with_new_boot(10.3, "b2", GroupReport("web", 3, "stopped"))) is None
 
 
 def test_another_hostid_under_a_members_name_proves_nothing_about_the_member() -> None:
-    assert verdict(11.9, heard(10.3, "b2", hostid="other")) == join.WAIT
+    assert verdict(11.9, membership_with_new_boot(10.3, "b2", hostid="other")) == join.WAIT
 
 
-def test_a_namesake_is_refused_for_good_once_both_have_spoken_for_the_timeout() -> None:
-    peers = heard(10.3, "b2", until=12.0)
+def test_duplicate_node_name_is_refused_permanently_after_both_hosts_are_heard_for_the_timeout() -> None:
+    peers = membership_with_new_boot(10.3, "b2", until=12.0)
     peers.record_frame(12.4, "lan", "n1", "b1")
     assert verdict(12.4, peers) == join.WAIT, "after a silence of one timeout, this is a single late frame"
-    peers = heard(10.3, "b2", until=12.0)
+    peers = membership_with_new_boot(10.3, "b2", until=12.0)
     for at in (11.5, 12.4):
         peers.record_frame(at, "lan", "n1", "b1")
     refusal = verdict(12.4, peers)
@@ -381,7 +381,7 @@ def test_a_namesake_is_refused_for_good_once_both_have_spoken_for_the_timeout() 
 
 
 def test_two_hosts_of_one_hostid_are_never_both_members() -> None:
-    peers = heard(20.0, "b2", hostid="hn2")
+    peers = membership_with_new_boot(20.0, "b2", hostid="hn2")
     assert verdict(20.0, peers) == join.WAIT, "n2 is silent: it may be this host under its old name"
     peers.record_frame(19.8, "lan", "n2", ledger(GroupEntry()).members["n2"].boot_id)
     refusal = verdict(20.0, peers)
@@ -392,10 +392,10 @@ def test_two_hosts_of_one_hostid_are_never_both_members() -> None:
     ("me", "elected_at", "said"),
     [("n1", 10.0, [JournalMessage, ExitMisconfigured]), ("n1", 19.9, []), ("n3", 10.0, [Send]), ("n3", 19.9, [])],
 )
-def test_who_is_refused_for_good_is_told_when_those_who_vote_are_in_and_a_leader_leaves(
+def test_permanent_refusal_waits_for_the_voters_and_makes_a_refused_leader_exit(
     me: str, elected_at: float, said: list[type]
 ) -> None:
-    peers = heard(20.0, "b2", hostid="hn2")
+    peers = membership_with_new_boot(20.0, "b2", hostid="hn2")
     peers.record_frame(20.0, "lan", "n2", "b1")
     cluster = Cluster("shop", "key", {node: NodeSpec(node, ()) for node in NODES}, {}, {}, TIMING)
     view = LeaderView(20.0, me, cluster, peers, elected_at, elected_at, FenceTracker(), fork.NO_SPLIT_BRAIN)
@@ -403,15 +403,15 @@ def test_who_is_refused_for_good_is_told_when_those_who_vote_are_in_and_a_leader
     assert [type(one) for one in draft.effects if not isinstance(one, JournalMessage) or one.code == "REFUSED"] == said
 
 
-def test_a_pulse_on_a_disk_keeps_a_node_its_groups_but_says_nothing_of_its_boot() -> None:
-    peers = heard(10.3, "b2")
+def test_disk_heartbeat_prevents_failover_but_does_not_identify_a_boot() -> None:
+    peers = membership_with_new_boot(10.3, "b2")
     peers.record_disk_heartbeat(12.9, "disk1", "n1")
     assert peers.heard_at("n1", "b1") == 12.9 and peers.last_frame_at("n1", "b1") == 10.0
     assert verdict(12.9, peers) is None
 
 
 @pytest.mark.parametrize("removed", [False, True])
-def test_a_node_that_was_taken_out_of_the_configuration_proves_nothing_of_another(removed: bool) -> None:
+def test_removed_node_does_not_justify_a_forced_import(removed: bool) -> None:
     """The ledger lists a removed node for ever. n2 is expelled and must be fenced, so nothing is taken from it by
     force.
     """
@@ -444,7 +444,7 @@ def test_a_node_that_was_taken_out_of_the_configuration_proves_nothing_of_anothe
     assert (entry.state, entry.owner, entry.force) == (STARTING, "n1", False)
 
 
-def test_each_node_keeps_its_name_and_the_end_of_its_reason_where_a_group_fits_nowhere() -> None:
+def test_reason_of_an_unplaced_group_keeps_each_node_name_and_remedy() -> None:
     verdicts = {"n1": f"first {'x' * 400} export it", "n2": "down", "n3": f"third {'y' * 400} reset it"}
     why = placement.Placement(None, tuple(placement.Candidate(*one) for one in verdicts.items())).reasons
     assert len(why) == 300 and [(part[:9], part[-8:]) for part in why.split("; ")] == [

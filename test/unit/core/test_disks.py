@@ -9,7 +9,7 @@ from sundog.core.vote.paxos import PaxosWriter
 from sundog.core.vote.voters import ANY_STORE
 
 
-def test_that_a_writer_led_is_seen_even_when_it_has_stepped_down_or_started_again_before_the_next_look() -> None:
+def test_past_leadership_is_detected_after_the_writer_stepped_down_or_restarted() -> None:
     disks = DeviceViews(("disk1",), "n1", Timing())
     writer = PaxosWriter("n2", {"n2": ANY_STORE}, Block("n2"), 1_000_000, 2.0)
     disks.record_read(10.0, "disk1", "life", (writer.next_block(False),))
@@ -23,7 +23,7 @@ def test_that_a_writer_led_is_seen_even_when_it_has_stepped_down_or_started_agai
     assert disks.led_at(19.0, "disk1") == 19.0  # its previous run may have been the leader until this one began
 
 
-def test_a_pulse_that_leaves_the_block_as_it_was_says_nothing_of_leading() -> None:
+def test_disk_heartbeat_of_a_non_leader_does_not_advance_the_leader_counter() -> None:
     writer = PaxosWriter("n2", {"n2": ANY_STORE}, Block("n2"), 1_000_000, 2.0)
     led = writer.next_block(True)
     assert (led.led, writer.next_block(False).led) == (led.counter, led.counter)

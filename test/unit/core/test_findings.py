@@ -27,7 +27,7 @@ from sundog.link.codec import pack_body, unpack_body
         ),
     ],
 )
-def test_an_answer_arrives_whole_and_is_text_only_in_the_first_format(version, question, found, text):
+def test_query_reply_arrives_complete_and_is_text_only_in_format_1(version, question, found, text):
     request = parse_command(question)
     asking = OpenRequests("n2", "1")
     ask = asking.add(0.0, RequestEnvelope("n2:1", request))

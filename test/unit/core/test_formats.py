@@ -14,7 +14,7 @@ from sundog.core.ledger.frames import Block, Blocks, GroupReport, Heartbeat, Led
 from sundog.core.ledger.ledger import STARTING, Failure, GroupEntry, Ledger, Member
 from sundog.core.ledger.request_codec import parse_command
 from sundog.link.codec import FrameError, pack, pack_body, unpack, unpack_body
-from unit.core.core_cell import NODES, Cell, of
+from unit.core.core_cell import NODES, InstantCluster, effects_of
 
 BALLOT = (4, "n1/a")
 LEDGER = Ledger(
@@ -73,18 +73,18 @@ OLD_BEAT = (
         ),
     ],
 )
-def test_both_versions_say_the_same_with_the_same_bytes(body: Any, old: str) -> None:
+def test_both_versions_encode_the_same_bytes(body: Any, old: str) -> None:
     assert unpack_body(old.encode()) == body
     assert pack_body(body) == old.encode()
 
 
-def test_a_vote_file_of_the_first_release_is_read_whole_and_written_as_it_was() -> None:
+def test_vote_file_of_the_first_release_round_trips_unchanged() -> None:
     old = f'j[{{"n1":{OLD_BLOCK}}},[4,"n1/a"],{OLD_LEDGER},"a",100,""]'.encode()
     stored = VoteState({"n1": BLOCK}, BALLOT, LEDGER, "a", 100)
     assert unpack(VoteState, old) == stored and pack(stored) == old
 
 
-def test_what_was_added_travels_when_it_says_something_and_no_further_than_it_is_known() -> None:
+def test_added_field_is_sent_only_if_set_and_allowed_by_the_format() -> None:
     entry = GroupEntry(identities={"pool tank": "1234"})
     ledger = Ledger(groups={"web": entry}, format=formats.SECOND)
     assert unpack(Ledger, pack(ledger)) == ledger == ledger.reduced_to_format()
@@ -109,63 +109,64 @@ def test_a_failure_has_no_more_than_the_format_in_use_allows() -> None:
     "said, known",
     [({}, 1), (formats.SHOWN, formats.NEWEST), ({"/format": "odd"}, 1), ({"/format": "²"}, 1), ({"/format": "17"}, 17)],
 )
-def test_a_node_shows_what_it_knows_in_words_that_an_earlier_version_passes_over(
-    said: Mapping[str, str], known: int
-) -> None:
+def test_node_advertises_its_format_in_a_key_that_earlier_versions_ignore(said: Mapping[str, str], known: int) -> None:
     assert formats.advertised_format(said) == known
 
 
-def is_of_the_first(value: Any) -> bool:
+def is_format_1(value: Any) -> bool:
     """Return whether the first release can read the value."""
     if is_dataclass(value):
         return formats.reduce_to_format(value, formats.FIRST) is value and all(
-            is_of_the_first(getattr(value, field.name)) for field in fields(value)
+            is_format_1(getattr(value, field.name)) for field in fields(value)
         )
     if isinstance(value, Mapping):
-        return all(map(is_of_the_first, value.values()))
-    return not isinstance(value, tuple) or all(map(is_of_the_first, value))
+        return all(map(is_format_1, value.values()))
+    return not isinstance(value, tuple) or all(map(is_format_1, value))
 
 
-class Upgrade(Cell):
+class Upgrade(InstantCluster):
     """Hosts in `old` run the first release."""
 
     def __init__(self, *old: str) -> None:
         self.old = set(old)
         super().__init__()
 
-    def happen(self, name: str, event: events.Event) -> list[Effect]:
+    def submit(self, name: str, event: events.Event) -> list[Effect]:
         if isinstance(event, events.FrameReceived) and isinstance(event.body, Heartbeat) and event.sender in self.old:
             event = event._replace(body=replace(event.body, not_ready={}))
-        return super().happen(name, event)
+        return super().submit(name, event)
 
 
-def test_nothing_new_is_written_or_said_before_every_node_has_shown_that_it_knows_it() -> None:
+def test_nothing_new_is_stored_or_sent_until_every_node_supports_it() -> None:
     cell = Upgrade("n3").settled()
-    cell.happen("n2", events.Requested("n2:1", parse_command("move", "web", "n2")))
+    cell.submit("n2", events.Requested("n2:1", parse_command("move", "web", "n2")))
     cell.run(1.0)
     said = [one for name in NODES for one in cell.done[name] if isinstance(one, (effects.Send, effects.Store))]
-    assert said and all(map(is_of_the_first, said))
+    assert said and all(map(is_format_1, said))
     cell.old.clear()
     assert {node.ledger.format for node in cell.run(1.0).nodes.values()} == {formats.NEWEST}
 
 
-def test_a_node_that_is_away_may_be_of_the_first_release() -> None:
+def test_absent_node_keeps_the_ledger_in_format_1() -> None:
     cell = Upgrade("n3").settled()
     del cell.nodes["n3"]
     assert {node.ledger.format for node in cell.run(70.0).nodes.values()} == {formats.FIRST}
     told = [
-        one for name in cell.nodes for one in of(effects.JournalMessage, cell.done[name]) if one.code == "FORMAT-WAITS"
+        one
+        for name in cell.nodes
+        for one in effects_of(effects.JournalMessage, cell.done[name])
+        if one.code == "FORMAT-WAITS"
     ]
     assert [one.text.partition(":")[0] for one in told] == ["n3"]
 
 
-def test_a_host_that_comes_back_with_the_first_release_is_told_why_it_is_not_admitted() -> None:
+def test_node_that_returns_with_the_first_release_is_refused_with_a_reason() -> None:
     cell = Upgrade().settled()
     stopped = cell.nodes.pop("n3")
     assert stopped.ledger.format == formats.NEWEST
     cell.run(3.0).old.add("n3")
     cell.done["n3"].clear()
     cell.boot("n3")
-    told = [one.text for one in of(effects.JournalMessage, cell.run(3.0).done["n3"]) if one.code == "REFUSED"]
+    told = [one.text for one in effects_of(effects.JournalMessage, cell.run(3.0).done["n3"]) if one.code == "REFUSED"]
     assert "earlier version" in told[0] and "install" in told[0]
     assert not cell.nodes["n1"].ledger.members["n3"].joined

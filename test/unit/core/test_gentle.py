@@ -11,12 +11,12 @@ from sundog.core.ledger.effects import Deactivate, JournalMessage
 from sundog.core.ledger.events import Deactivated, Requested
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.ledger.request_codec import parse_command
-from unit.core.core_cell import CLUSTER, NODES, Cell, of
+from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
 
 ANN = "process 312 (sh) of ann sits in /tank"
 
 
-class Site(Cell):
+class Site(InstantCluster):
     """A cluster in the newest format, with web online on n1."""
 
     def __init__(self) -> None:
@@ -25,7 +25,7 @@ class Site(Cell):
 
     def asks(self, op: str, node: str = "") -> "Site":
         self.asked = f"n3:{op}{self.now}"
-        self.happen("n3", Requested(self.asked, parse_command(op, "web", node)))
+        self.submit("n3", Requested(self.asked, parse_command(op, "web", node)))
         return self
 
     @property
@@ -34,16 +34,16 @@ class Site(Cell):
 
     def stops(self, name: str = "n1") -> list[bool]:
         """Return, for each stop on the node, whether it was graceful."""
-        return [one.graceful for one in of(Deactivate, self.done[name])]
+        return [one.graceful for one in effects_of(Deactivate, self.done[name])]
 
     def ends(self, ok: bool = False, kept: bool = False, reason: str = ANN) -> "Site":
-        self.happen("n1", Deactivated("web", 1, ok, "" if ok else reason, kept))
+        self.submit("n1", Deactivated("web", 1, ok, "" if ok else reason, kept))
         self.run(0.5)
         return self
 
 
 @pytest.mark.parametrize("op", ["move", "offline"])
-def test_a_group_that_somebody_uses_goes_on_and_its_reason_names_him(op: str) -> None:
+def test_group_in_use_stays_online_and_its_reason_names_the_blocking_process(op: str) -> None:
     site = Site().asks(op)
     assert site.stops() == [True] and site.web.state == "stopping"
     site.ends(kept=True)
@@ -54,7 +54,7 @@ def test_a_group_that_somebody_uses_goes_on_and_its_reason_names_him(op: str) ->
     assert site.stops() == [True, True] and site.web.state == ("starting" if op == "move" else "offline")
 
 
-def test_a_node_that_leaves_does_not_wait_out_the_pause_of_a_group_that_was_in_use() -> None:
+def test_node_removal_does_not_wait_for_the_full_backoff_of_an_aborted_stop() -> None:
     site = Site().asks("move").ends(kept=True)
     for _ in range(5):
         site.asks("vacate", "n1").run(5.0)
@@ -63,72 +63,72 @@ def test_a_node_that_leaves_does_not_wait_out_the_pause_of_a_group_that_was_in_u
     assert site.asks("vacate", "n1").run(0.5).stops() == [True, True]
 
 
-def test_who_used_a_group_on_its_former_node_holds_up_no_move_from_the_next() -> None:
+def test_backoff_from_a_previous_node_does_not_delay_a_move_from_the_next() -> None:
     site = Site().asks("move", "n2").ends(kept=True).run(1.0).asks("move", "n2").ends(ok=True)
-    site.happen("n2", events.Activated("web", 2, True))
+    site.submit("n2", events.Activated("web", 2, True))
     assert site.run(1.0).asks("vacate", "n2").run(0.5).stops("n2") == [True]
 
 
-def test_svcadm_disable_of_a_group_costs_no_host_that_somebody_works_on() -> None:
+def test_svcadm_disable_stops_the_group_gracefully() -> None:
     site = Site()
-    site.happen("n1", events.OperatorDisabled("web"))
+    site.submit("n1", events.OperatorDisabled("web"))
     assert site.run(0.5).stops() == [True]
     site.ends(kept=True)
     assert (site.web.state, site.web.wanted) == ("online", "online") and ANN in site.web.reason
 
 
 @pytest.mark.parametrize("op", ["leave", "leave-gently"])
-def test_a_group_whose_coordinator_ends_is_moved_by_no_operator(op: str) -> None:
+def test_handover_is_attributed_to_the_coordinator_shutdown(op: str) -> None:
     assert Site().asks(op).web.reason == "coordinator shutdown on n1"
 
 
 @pytest.mark.parametrize("op", ["move-anyway", "offline-anyway"])
-def test_who_insists_has_it_stopped_all_the_same(op: str) -> None:
+def test_forced_stop_overrides_a_graceful_one(op: str) -> None:
     assert Site().asks(op).stops() == [False]
     site = Site().asks(op.partition("-")[0]).asks(op)
     assert site.stops() == [True, False]
     assert site.ends(kept=True).web.state == "stopping"  # that result belongs to the first, graceful stop
 
 
-def test_what_has_stopped_may_start_again_while_a_gentle_stop_lasts_and_not_while_another_does() -> None:
+def test_permits_are_granted_during_a_graceful_stop_but_not_during_a_forced_one() -> None:
     for op, allowed in (("move", True), ("move-anyway", False)):
         site = Site().asks(op)
-        answer = of(effects.AnswerPermit, site.happen("n1", events.PermitRequested(1, "web", "ip")))[0]
+        answer = effects_of(effects.AnswerPermit, site.submit("n1", events.PermitRequested(1, "web", "ip")))[0]
         assert (answer.permit is not None) == allowed
 
 
-def test_a_daemon_that_starts_in_the_middle_stops_as_gently() -> None:
+def test_restarted_coordinator_continues_a_graceful_stop() -> None:
     site = Site().asks("move")
-    site.done["n1"] = of(effects.Store, site.done["n1"])[-1:]
+    site.done["n1"] = effects_of(effects.Store, site.done["n1"])[-1:]
     site.restart_daemon("n1", {"web": "online"})
     assert site.run(2.0).stops() == [True]
     assert site.ends(kept=True).web.state == "online"
 
 
-def test_a_gentle_stop_that_fails_ends_like_any_other() -> None:
+def test_failed_graceful_stop_leads_to_self_fencing() -> None:
     site = Site().asks("move").ends(reason="the pool is suspended")
     assert site.web.state == "stop-failed" and not site.web.graceful
-    assert "SELF-FENCING" in {one.code for one in of(JournalMessage, site.done["n1"])}
+    assert "SELF-FENCING" in {one.code for one in effects_of(JournalMessage, site.done["n1"])}
 
 
-def test_a_failback_that_was_held_up_is_not_tried_again_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_aborted_failback_is_not_retried_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     groups = {"web": Group("web", ("n2", "n1"), CLUSTER.groups["web"].resources, "automatic")}
     monkeypatch.setattr(Site, "cluster", replace(CLUSTER, groups=groups))
     monkeypatch.setattr(Site, "settled", lambda site: site.run(1.0))
     site = Site()
     site.run(3.0)
-    site.happen("n2", events.Activated("web", 1, True))
-    site.asks("leave", "n1").happen("n2", Deactivated("web", 1, True))
-    site.run(0.5).happen("n1", events.Activated("web", 2, True))
+    site.submit("n2", events.Activated("web", 1, True))
+    site.asks("leave", "n1").submit("n2", Deactivated("web", 1, True))
+    site.run(0.5).submit("n1", events.Activated("web", 2, True))
     site.run(25.0)
     assert site.stops() == [True]
-    site.happen("n1", Deactivated("web", 2, False, ANN, True))
+    site.submit("n1", Deactivated("web", 2, False, ANN, True))
     site.run(30.0)
     assert site.stops() == [True] and site.web.owner == "n1" and ANN in site.web.reason
 
 
 @pytest.mark.parametrize("op", ["move", "online"])
-def test_what_an_operator_puts_elsewhere_goes_home_when_that_node_has_been_away(
+def test_group_placed_by_an_operator_fails_back_only_after_its_preferred_node_rejoins(
     op: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     groups = {"web": Group("web", NODES, CLUSTER.groups["web"].resources, "automatic")}
@@ -136,8 +136,8 @@ def test_what_an_operator_puts_elsewhere_goes_home_when_that_node_has_been_away(
     site = Site()
     if op == "online":
         site.asks("offline").ends(ok=True)
-    site.asks(op, "n2").happen("n1", Deactivated("web", 1, True))
-    site.run(0.5).happen("n2", events.Activated("web", 2, True))
+    site.asks(op, "n2").submit("n1", Deactivated("web", 1, True))
+    site.run(0.5).submit("n2", events.Activated("web", 2, True))
     assert site.run(60.0).web.owner == "n2" and not site.stops("n2")
     del site.nodes["n1"]
     site.run(5.0)
@@ -146,7 +146,7 @@ def test_what_an_operator_puts_elsewhere_goes_home_when_that_node_has_been_away(
     assert site.run(35.0).stops("n2") == [True]
 
 
-def test_pauses_grow_while_a_group_is_held_up_each_time() -> None:
+def test_backoff_grows_with_each_aborted_stop() -> None:
     holdups = GroupBackoff()
     holdups.record_attempt(0.0, ["web"])
     assert (

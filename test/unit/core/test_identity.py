@@ -10,13 +10,13 @@ from sundog.core.ledger.effects import Activate, AnswerRequest, Deactivate, Jour
 from sundog.core.ledger.events import Activated, Deactivated, IdentitiesFound, Requested
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.request_codec import parse_command
-from unit.core.core_cell import CLUSTER, NODES, Cell, of
+from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
 
 TANK = {"pool tank": "1111"}
 WEB = Group("web", NODES, (Resource("data", "zpool", (), (PoolName("tank"),)),))
 
 
-class Site(Cell):
+class Site(InstantCluster):
     cluster = replace(CLUSTER, groups={"web": WEB})
 
     def known(self) -> Mapping[str, str]:
@@ -24,64 +24,64 @@ class Site(Cell):
 
     def asks(self, op: str) -> str:
         self.done["n3"].clear()
-        self.happen("n3", Requested(f"n3:{self.now}", parse_command(op, "web")))
+        self.submit("n3", Requested(f"n3:{self.now}", parse_command(op, "web")))
         self.run(0.5)
-        return of(AnswerRequest, self.done["n3"])[0].text
+        return effects_of(AnswerRequest, self.done["n3"])[0].text
 
 
-def test_what_a_group_has_is_in_the_ledger_after_its_first_start_and_in_every_permit() -> None:
+def test_identities_reach_the_ledger_after_the_first_start_and_every_later_permit() -> None:
     site = Site().run(3.0)
-    assert of(Activate, site.done["n1"])[0].permit.identities == {}
-    site.happen("n1", IdentitiesFound("web", {**TANK, "pool of others": "2"}))
-    site.happen("n1", Activated("web", 1, True))
+    assert effects_of(Activate, site.done["n1"])[0].permit.identities == {}
+    site.submit("n1", IdentitiesFound("web", {**TANK, "pool of others": "2"}))
+    site.submit("n1", Activated("web", 1, True))
     assert site.run(0.5).known() == TANK
     assert not any(one.identities for one in site.nodes["n1"]._agent.reports_to_send(site.nodes["n1"].ledger))
     site.asks("move")
-    site.happen("n1", Deactivated("web", 1, True))
-    assert of(Activate, site.run(0.5).done["n2"])[0].permit.identities == TANK
+    site.submit("n1", Deactivated("web", 1, True))
+    assert effects_of(Activate, site.run(0.5).done["n2"])[0].permit.identities == TANK
 
 
-def test_a_pool_that_gets_another_guid_while_it_is_online_is_known_by_that() -> None:
+def test_new_guid_of_an_online_pool_is_recorded() -> None:
     site = Site().settled()
-    site.happen("n1", IdentitiesFound("web", TANK))
-    site.run(0.5).happen("n1", IdentitiesFound("web", {"pool tank": "2222"}))
+    site.submit("n1", IdentitiesFound("web", TANK))
+    site.run(0.5).submit("n1", IdentitiesFound("web", {"pool tank": "2222"}))
     assert site.run(0.5).known() == {"pool tank": "2222"}
-    told = next(one.text for one in of(JournalMessage, site.done["n1"]) if one.code == "POOL-REGUID")
+    told = next(one.text for one in effects_of(JournalMessage, site.done["n1"]) if one.code == "POOL-REGUID")
     assert told.startswith("pool tank of group web has a new GUID, 2222 instead of 1111")
 
 
 def test_another_pool_of_that_name_counts_once_an_operator_accepts_it() -> None:
     site = Site().settled()
-    site.happen("n1", IdentitiesFound("web", TANK))
+    site.submit("n1", IdentitiesFound("web", TANK))
     assert site.run(0.5).asks("accept") == "group web now accepts the resource identities found on n1"
     assert site.known() == TANK
     site.asks("offline")
-    assert of(Deactivate, site.done["n1"])
-    site.happen("n1", Deactivated("web", 1, True))
+    assert effects_of(Deactivate, site.done["n1"])
+    site.submit("n1", Deactivated("web", 1, True))
     assert site.run(0.5).asks("accept") == "group web will accept a new identity for pool tank at its next start"
     assert site.known() == {}
 
 
-def test_what_a_zone_needs_of_a_host_is_known_as_it_was_told_last() -> None:
+def test_zone_requirements_follow_the_latest_report() -> None:
     zone = Group("web", NODES, (Resource("zone", "zone", (), (ZoneName("web1"),)),))
     site = type("Zoned", (Site,), {"cluster": replace(CLUSTER, groups={"web": zone})})().settled()
     for release in ("11.4.42", "11.4.57 /export/x"):
-        site.happen("n1", IdentitiesFound("web", {"zone web1": release}))
+        site.submit("n1", IdentitiesFound("web", {"zone web1": release}))
         assert site.run(0.5).known() == {"zone web1": release}
 
 
-def test_where_a_program_is_that_a_group_runs_is_known_as_it_was_told_last() -> None:
+def test_program_location_follows_the_latest_report() -> None:
     site = Site().settled()
-    site.happen("n1", IdentitiesFound("web", TANK))
+    site.submit("n1", IdentitiesFound("web", TANK))
     for place in ("host", "pool"):
-        site.happen("n1", IdentitiesFound("web", {"program /opt/shop/run": place}))
+        site.submit("n1", IdentitiesFound("web", {"program /opt/shop/run": place}))
         assert site.run(0.5).known() == {**TANK, "program /opt/shop/run": place}
     site.asks("offline")
-    site.happen("n1", Deactivated("web", 1, True))
+    site.submit("n1", Deactivated("web", 1, True))
     assert site.run(0.5).asks("accept") == "group web will accept a new identity for pool tank at its next start"
 
 
-def test_a_pool_that_goes_to_another_group_is_known_there() -> None:
+def test_identity_follows_a_pool_to_another_group() -> None:
     groups: dict[str, Group] = {"old": replace(WEB, name="old", resources=()), "web": WEB}
     cluster = replace(CLUSTER, groups=groups)
     before = Ledger(

@@ -34,7 +34,7 @@ def after_loss():
         "look at it and move it away: ls -la /{0}",
     ],
 )
-def test_it_fits_after_every_group_has_failed_once_and_15_hosts_are_lost(after_loss, detail, tmp_path):
+def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(after_loss, detail, tmp_path):
     cluster, ledger = after_loss
     ledger = replace(
         ledger,

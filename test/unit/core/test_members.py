@@ -15,11 +15,11 @@ from sundog.core.member.membership import Membership
 from sundog.core.vote.electorate import VoterPresence
 from unit.core.core_cell import CLUSTER, NODES
 
-LIVES = {"n1": "a", "n2": "a"}
+STORE_IDS = {"n1": "a", "n2": "a"}
 ALL = (*NODES, "n4")
 
 
-def told(
+def leader_reply(
     ask: RequestEnvelope,
     nodes: tuple[str, ...] = NODES,
     now: float = 20.0,
@@ -33,7 +33,7 @@ def told(
         1,
         CLUSTER.digest,
         {node: Member("b1", 4096, f"h{node}", node != away) for node in NODES},
-        voters=LIVES,
+        voters=STORE_IDS,
         format=newest,
     )
     peers = Membership(nodes, CLUSTER.timing.timeout_s)
@@ -44,12 +44,12 @@ def told(
             peers.record_heartbeat(
                 node, "b1", 4096, Heartbeat(1, 19.9, 1, f"h{node}", reports, formats.SHOWN, CLUSTER.digest)
             )
-    cluster = replace(CLUSTER, nodes={node: NodeSpec(node, (), int(node in LIVES)) for node in nodes})
+    cluster = replace(CLUSTER, nodes={node: NodeSpec(node, (), int(node in STORE_IDS)) for node in nodes})
     view = LeaderView(now, "n1", cluster, peers, 10.0, 10.0)
-    return plan.make_plan(view, ledger, {ask.id: ("n1", ask)}, {}, VoterPresence(answering=LIVES)).replies[0][1]
+    return plan.make_plan(view, ledger, {ask.id: ("n1", ask)}, {}, VoterPresence(answering=STORE_IDS)).replies[0][1]
 
 
-def asks(*nodes: str, names: tuple[str, ...] = ("n1", "n2")) -> RequestEnvelope:
+def apply_request(*nodes: str, names: tuple[str, ...] = ("n1", "n2")) -> RequestEnvelope:
     """Return a request to apply a configuration. `nodes` lists its nodes if they change."""
     request = ApplyConfiguration("new", nodes=nodes, voters=names, changes_members=bool(nodes))
     return RequestEnvelope("n1:1", request, CLUSTER.digest)
@@ -59,23 +59,26 @@ def asks(*nodes: str, names: tuple[str, ...] = ("n1", "n2")) -> RequestEnvelope:
     "nodes, names, ok",
     [(ALL, ("disk1",), False), (ALL, ("disk1", "n1"), True), (ALL, (), True), (NODES, ("disk1",), True)],
 )
-def test_not_all_who_vote_are_replaced_while_a_node_has_yet_to_start_for_the_first_time(
+def test_voters_are_not_all_replaced_while_a_node_has_never_started(
     nodes: tuple[str, ...], names: tuple[str, ...], ok: bool
 ) -> None:
     """The new node would find no voter that has a ledger, and would form a second cluster with the old voters."""
-    answer = told(asks(names=names), nodes)
+    answer = leader_reply(apply_request(names=names), nodes)
     assert (answer.ok, "second cluster" in answer.text) == (ok, not ok)
 
 
-def test_a_node_that_has_something_active_without_right_is_not_taken_out_while_it_is_heard() -> None:
-    answer = told(asks("n1", "n2"), state="online")
+def test_node_with_an_unassigned_active_group_is_not_removed_while_it_is_in_contact() -> None:
+    answer = leader_reply(apply_request("n1", "n2"), state="online")
     assert not answer.ok and "n3 cannot leave the cluster yet: web active there" in answer.text
-    assert told(asks("n1", "n2")).ok and told(asks("n1", "n2"), now=22.0, state="online").ok
+    assert (
+        leader_reply(apply_request("n1", "n2")).ok
+        and leader_reply(apply_request("n1", "n2"), now=22.0, state="online").ok
+    )
 
 
-def test_no_node_comes_while_one_is_away_that_may_be_of_the_first_release_but_that_one_can_be_taken_out() -> None:
-    answer = told(asks(*ALL), away="n3", newest=formats.FIRST)
+def test_absent_node_of_unknown_version_blocks_additions_but_can_be_removed() -> None:
+    answer = leader_reply(apply_request(*ALL), away="n3", newest=formats.FIRST)
     assert not answer.ok and answer.text.startswith("n3: not heard yet")
-    assert told(asks("n1", "n2"), away="n3", newest=formats.FIRST).ok
-    assert told(asks("n1", "n2", "n4"), away="n3", newest=formats.FIRST).ok
-    assert told(asks(*ALL), away="n3").ok
+    assert leader_reply(apply_request("n1", "n2"), away="n3", newest=formats.FIRST).ok
+    assert leader_reply(apply_request("n1", "n2", "n4"), away="n3", newest=formats.FIRST).ok
+    assert leader_reply(apply_request(*ALL), away="n3").ok

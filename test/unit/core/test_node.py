@@ -14,108 +14,108 @@ from sundog.core.ledger.frames import Heartbeat
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.ledger.request_codec import parse_command
 from sundog.core.node import Node
-from unit.core.core_cell import CLUSTER, NODES, Cell, of
+from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
 
 
 def test_one_node_of_three_leads_and_all_know_it() -> None:
-    cell = Cell().run(3.0)
+    cell = InstantCluster().run(3.0)
     assert len({node.leader for node in cell.nodes.values()}) == 1
     assert sum(node.leads_until > cell.now for node in cell.nodes.values()) == 1
     assert all(node.lease_until is not None and node.lease_until > cell.now for node in cell.nodes.values())
 
 
 def test_the_deadline_is_set_before_the_start_is_ordered_and_what_is_stored_comes_first() -> None:
-    cell = Cell().run(3.0)
+    cell = InstantCluster().run(3.0)
     kinds = [type(one) for one in cell.done["n1"]]
     assert kinds.index(effects.Activate) > kinds.index(effects.SetDeadline)
     step = cell.nodes["n1"].step(cell.now, events.Requested("n1:1", parse_command("offline", "web")))
-    assert isinstance(step[0], effects.Store) or not of(effects.Store, step)
+    assert isinstance(step[0], effects.Store) or not effects_of(effects.Store, step)
 
 
 def test_a_permit_is_given_to_the_owner_alone_and_ends_with_the_lease() -> None:
-    cell = Cell().settled()
-    given = of(effects.AnswerPermit, cell.happen("n1", events.PermitRequested(1, "web", "ip")))
-    refused = of(effects.AnswerPermit, cell.happen("n2", events.PermitRequested(1, "web", "ip")))
+    cell = InstantCluster().settled()
+    given = effects_of(effects.AnswerPermit, cell.submit("n1", events.PermitRequested(1, "web", "ip")))
+    refused = effects_of(effects.AnswerPermit, cell.submit("n2", events.PermitRequested(1, "web", "ip")))
     assert given[0].permit is not None and refused[0].permit is None and "n1" in refused[0].refusal
     alone = cell.nodes.pop("n1")
     asleep = alone.step(cell.now + 2.0, events.PermitRequested(2, "web", "ip"))
-    assert of(effects.AnswerPermit, asleep)[0].permit is None
+    assert effects_of(effects.AnswerPermit, asleep)[0].permit is None
 
 
-def test_a_method_that_asks_a_daemon_just_started_is_answered_when_the_first_lease_is_there() -> None:
-    cell = Cell().settled()
+def test_permit_request_to_a_new_coordinator_waits_for_the_first_lease() -> None:
+    cell = InstantCluster().settled()
     cell.restart_daemon("n1", {"web": "partial"})
     cell.done["n1"].clear()
-    assert not of(effects.AnswerPermit, cell.happen("n1", events.PermitRequested(1, "web", "ip")))
-    answered = of(effects.AnswerPermit, cell.run(1.0).done["n1"])
+    assert not effects_of(effects.AnswerPermit, cell.submit("n1", events.PermitRequested(1, "web", "ip")))
+    answered = effects_of(effects.AnswerPermit, cell.run(1.0).done["n1"])
     assert [one.request_id for one in answered if one.permit is not None] == [1]
 
 
 def test_a_method_is_refused_when_no_lease_comes() -> None:
-    cell = Cell().settled()
+    cell = InstantCluster().settled()
     cell.restart_daemon("n1", {"web": "partial"})
-    cell.happen("n1", events.PermitRequested(1, "web", "ip"))
+    cell.submit("n1", events.PermitRequested(1, "web", "ip"))
     cell.nodes = {"n1": cell.nodes["n1"]}
     cell.done["n1"].clear()
-    assert not of(effects.AnswerPermit, cell.run(1.5).done["n1"])
-    answered = of(effects.AnswerPermit, cell.run(1.0).done["n1"])
+    assert not effects_of(effects.AnswerPermit, cell.run(1.5).done["n1"])
+    answered = effects_of(effects.AnswerPermit, cell.run(1.0).done["n1"])
     assert [one.permit for one in answered] == [None] and "no lease" in answered[0].refusal
 
 
 def test_a_stop_disarms_failfast_only_when_it_is_confirmed() -> None:
-    cell = Cell().settled()
+    cell = InstantCluster().settled()
     cell.done["n1"].clear()
-    cell.happen("n2", events.Requested("n2:1", parse_command("offline", "web")))
-    assert of(effects.Deactivate, cell.done["n1"])
-    assert all(one.at is not None for one in of(effects.SetDeadline, cell.done["n1"]))
-    cell.happen("n1", events.Deactivated("web", 1, True))
-    assert of(effects.SetDeadline, cell.done["n1"])[-1].at is None
-    assert of(effects.AnswerRequest, cell.done["n2"])[0].ok
+    cell.submit("n2", events.Requested("n2:1", parse_command("offline", "web")))
+    assert effects_of(effects.Deactivate, cell.done["n1"])
+    assert all(one.at is not None for one in effects_of(effects.SetDeadline, cell.done["n1"]))
+    cell.submit("n1", events.Deactivated("web", 1, True))
+    assert effects_of(effects.SetDeadline, cell.done["n1"])[-1].at is None
+    assert effects_of(effects.AnswerRequest, cell.done["n2"])[0].ok
 
 
-def test_a_daemon_that_comes_back_adopts_what_runs_and_starts_or_stops_nothing() -> None:
-    cell = Cell().settled()
-    stored = of(effects.Store, cell.done["n1"])[-1].stored
+def test_restarted_coordinator_adopts_running_groups_without_a_start_or_stop() -> None:
+    cell = InstantCluster().settled()
+    stored = effects_of(effects.Store, cell.done["n1"])[-1].stored
     cell.nodes["n1"] = Node(CLUSTER, "n1", Boot("boot-n1", 2, "host-n1"), stored)
     cell.done["n1"].clear()
-    first = cell.happen("n1", events.Adopted({"web": "online"}))
-    assert not [one for one in of(effects.SetDeadline, first) if one.at is None]
+    first = cell.submit("n1", events.Adopted({"web": "online"}))
+    assert not [one for one in effects_of(effects.SetDeadline, first) if one.at is None]
     cell.run(3.0)
-    assert not of(effects.Activate, cell.done["n1"]) and not of(effects.Deactivate, cell.done["n1"])
+    assert not effects_of(effects.Activate, cell.done["n1"]) and not effects_of(effects.Deactivate, cell.done["n1"])
     assert cell.nodes["n2"].ledger.groups["web"].epoch == 1
 
 
-def test_the_dead_owners_group_starts_elsewhere_by_force_with_what_proves_it() -> None:
-    cell = Cell().settled()
+def test_group_of_a_failed_node_fails_over_with_force_and_a_reason() -> None:
+    cell = InstantCluster().settled()
     del cell.nodes["n1"]
     cell.run(3.0)
-    started = of(effects.Activate, cell.done["n2"])
+    started = effects_of(effects.Activate, cell.done["n2"])
     assert started and started[-1].permit.force and "no heartbeat from n1" in started[-1].permit.reason
-    assert "NODE-DOWN" in {one.code for name in NODES for one in of(effects.JournalMessage, cell.done[name])}
+    assert "NODE-DOWN" in {one.code for name in NODES for one in effects_of(effects.JournalMessage, cell.done[name])}
 
 
 def test_explain_gives_every_node_a_verdict_on_a_leader_and_on_a_follower() -> None:
-    cell = Cell().settled()
+    cell = InstantCluster().settled()
     for node in cell.nodes.values():
         found = node.explain(cell.now, "web")
         assert [one.node for one in found.candidates] == list(NODES) and all(one.verdict for one in found.candidates)
 
 
 def test_a_frame_from_an_unknown_node_is_counted_and_dropped() -> None:
-    cell = Cell()
+    cell = InstantCluster()
     asked = frames.Ask("n9:1", "offline", "web")
-    assert not of(effects.Send, cell.nodes["n1"].step(0.01, FrameReceived("lan", "n9", "b", 1, asked)))
+    assert not effects_of(effects.Send, cell.nodes["n1"].step(0.01, FrameReceived("lan", "n9", "b", 1, asked)))
     assert cell.nodes["n1"].counters == {"unknown sender": 1}
     assert cell.nodes["n1"].leader is None
 
 
-def test_a_request_that_no_leader_answers_is_given_up_with_a_reason() -> None:
-    cell = Cell()
+def test_request_without_a_leader_times_out_with_a_remedy() -> None:
+    cell = InstantCluster()
     node = cell.nodes["n1"]
     cell.nodes = {"n1": node}
-    cell.happen("n1", events.Requested("n1:1", parse_command("offline", "web")))
+    cell.submit("n1", events.Requested("n1:1", parse_command("offline", "web")))
     cell.run(16.0)
-    answer = of(effects.AnswerRequest, cell.done["n1"])
+    answer = effects_of(effects.AnswerRequest, cell.done["n1"])
     assert len(answer) == 1 and not answer[0].ok and answer[0].remedy
 
 
@@ -176,8 +176,8 @@ bodies = st.one_of(
 
 @settings(max_examples=80)
 @given(st.lists(st.tuples(names, texts, bodies), max_size=25))
-def test_nothing_that_a_peer_says_makes_the_machine_raise(said: list[tuple[str, str, frames.Body]]) -> None:
-    cell = Cell().run(1.5)
+def test_no_frame_from_a_peer_raises_an_exception(said: list[tuple[str, str, frames.Body]]) -> None:
+    cell = InstantCluster().run(1.5)
     for sender, boot_id, body in said:
         for name, node in cell.nodes.items():
             node.step(cell.now, FrameReceived("lan", sender, boot_id or f"boot-{sender}", 1, body))
@@ -200,24 +200,24 @@ def test_nothing_that_a_peer_says_makes_the_machine_raise(said: list[tuple[str, 
         events.Requested("n1:9", parse_command("odd", "odd")),
     ],
 )
-def test_an_event_about_something_unknown_is_taken_calmly(event: events.Event) -> None:
-    cell = Cell().settled()
+def test_event_about_an_unknown_object_stops_no_group(event: events.Event) -> None:
+    cell = InstantCluster().settled()
     for name in NODES:
-        cell.happen(name, event)
-    assert not [one for name in NODES for one in of(effects.Deactivate, cell.done[name])]
+        cell.submit(name, event)
+    assert not [one for name in NODES for one in effects_of(effects.Deactivate, cell.done[name])]
 
 
-def test_the_copy_of_a_frame_over_another_link_only_shows_that_the_link_carries() -> None:
-    cell = Cell().run(3.01)
+def test_duplicate_frame_on_another_link_only_marks_the_link_as_up() -> None:
+    cell = InstantCluster().run(3.01)
     assert cell.nodes["n1"].wake_at(cell.now) > cell.now
-    assert cell.happen("n1", FrameReceived("other", "n2", "boot-n2", 1, None)) == []
+    assert cell.submit("n1", FrameReceived("other", "n2", "boot-n2", 1, None)) == []
     assert cell.nodes["n1"].last_heard_by_link("n2")["other"] == cell.now
 
 
-def test_the_copy_of_a_frame_does_not_hold_up_what_is_due() -> None:
-    cell = Cell().run(3.0)
+def test_duplicate_frame_does_not_delay_due_work() -> None:
+    cell = InstantCluster().run(3.0)
     cell.now = cell.nodes["n2"].wake_at(cell.now)
-    assert of(effects.Send, cell.happen("n2", FrameReceived("other", "n1", "boot-n1", 1, None)))
+    assert effects_of(effects.Send, cell.submit("n2", FrameReceived("other", "n1", "boot-n1", 1, None)))
 
 
 @pytest.mark.parametrize(
@@ -228,7 +228,7 @@ def test_the_copy_of_a_frame_does_not_hold_up_what_is_due() -> None:
         (7, 9, {}, {f"n{number}" for number in range(1, 8)}),
     ],
 )
-def test_without_a_leader_a_node_beats_to_those_who_may_lead_three_at_a_time(
+def test_without_a_leader_a_node_sends_heartbeats_to_three_candidates_at_a_time(
     voting: int, count: int, holders: dict[str, DiskHolder], told: set[str]
 ) -> None:
     nodes = {f"n{number}": NodeSpec(f"n{number}", (), int(number <= voting)) for number in range(1, count + 1)}
@@ -237,29 +237,33 @@ def test_without_a_leader_a_node_beats_to_those_who_may_lead_three_at_a_time(
     turns: list[list[str]] = []
     now = node.wake_at(0.0)
     while len(turns) < 3:
-        beats = [one.to for one in of(effects.Send, node.step(now, events.Tick())) if isinstance(one.body, Heartbeat)]
+        beats = [
+            one.to for one in effects_of(effects.Send, node.step(now, events.Tick())) if isinstance(one.body, Heartbeat)
+        ]
         turns += [beats] if beats else []
         now = node.wake_at(now)
     assert set().union(*turns) == told and max(map(len, turns)) <= 3
 
 
-def stands_after_s(name: str, voting: int, count: int) -> float:
+def election_delay_s(name: str, voting: int, count: int) -> float:
     """Return the seconds from the expiry of a leaderless node's own promise until it stands for election."""
     nodes = {f"n{number}": NodeSpec(f"n{number}", (), int(number <= voting)) for number in range(1, count + 1)}
     node = Node(replace(CLUSTER, nodes=nodes), name, Boot("boot", 1, "host"), VoteState(store_id="x"))
     now = 0.0
     other = FrameReceived("lan", next(one for one in nodes if one != name), "its boot", 1, None)
-    while not any(isinstance(one.body, frames.Write) for one in of(effects.Send, node.step(now, other))):
+    while not any(isinstance(one.body, frames.Write) for one in effects_of(effects.Send, node.step(now, other))):
         now = node.wake_at(now)
     return now - CLUSTER.timing.promise_s
 
 
-def test_nodes_stand_one_after_the_other_and_those_without_a_vote_once_leases_are_over() -> None:
-    assert [stands_after_s(f"n{number}", 3, 5) for number in range(1, 6)] == pytest.approx([0.05, 0.1, 0.15, 2.15, 2.2])
-    assert stands_after_s("n9", 32, 32) == pytest.approx(0.5)  # the last by name
+def test_nodes_stand_for_election_in_turn_and_non_voters_only_after_leases_expire() -> None:
+    assert [election_delay_s(f"n{number}", 3, 5) for number in range(1, 6)] == pytest.approx(
+        [0.05, 0.1, 0.15, 2.15, 2.2]
+    )
+    assert election_delay_s("n9", 32, 32) == pytest.approx(0.5)  # the last by name
 
 
-def test_a_boot_that_another_has_replaced_is_known_by_the_ledger_that_was_stored_too() -> None:
+def test_replaced_boot_is_recognised_from_the_stored_ledger() -> None:
     before = Ledger(version=1, members={"n3": Member("first", 1, "host-n3")})
     node = Node(CLUSTER, "n1", Boot("boot-n1", 2, "host-n1"), VoteState(ledger=before, store_id="n1.1"))
     after = replace(before, version=2, members={"n3": Member("second", 2, "host-n3")})
@@ -269,7 +273,7 @@ def test_a_boot_that_another_has_replaced_is_known_by_the_ledger_that_was_stored
 
 
 @pytest.mark.parametrize("alone_s", [0.0, 5.0])
-def test_a_node_without_a_vote_that_led_last_waits_its_turn_after_a_restart_too(alone_s: float) -> None:
+def test_non_voting_former_leader_waits_its_turn_after_a_restart(alone_s: float) -> None:
     """Otherwise it would compete with the first candidate that it hears, and neither would be elected in time."""
     ballot = (5, "n3/n3.1")
     ledger = Ledger(version=7, voters={"n1": "n1.1", "n2": "n2.1"})
@@ -286,6 +290,9 @@ def test_a_node_without_a_vote_that_led_last_waits_its_turn_after_a_restart_too(
     for tick in range(1, 160):
         now = tick / 20
         heard = node.step(now, FrameReceived("lan", "n1", "boot-n1", 1, None)) if now > alone_s else []
-        if any(isinstance(one.body, frames.Write) for one in of(effects.Send, heard + node.step(now, events.Tick()))):
+        if any(
+            isinstance(one.body, frames.Write)
+            for one in effects_of(effects.Send, heard + node.step(now, events.Tick()))
+        ):
             asked_at.append(now)
     assert alone_s + 2.0 < asked_at[0] < alone_s + 2.3

@@ -189,7 +189,7 @@ def test_no_interleaving_chooses_two_values_for_a_version(seed: int, disks: int,
 
 @settings(max_examples=25)
 @given(st.integers(0, 2**32), st.integers(0, 2), st.sampled_from([0.0, 0.1, 0.4]), st.sampled_from([3, 12, 40]))
-def test_no_interleaving_with_changing_and_forgetting_voters_forks_or_makes_two_leaders(
+def test_no_interleaving_with_voter_changes_and_lost_stores_chooses_two_values_or_leaders(
     seed: int, disks: int, loss: float, haste: int
 ) -> None:
     """Any legal change may happen at any time, and any loss of a store that leaves every proposed set a majority."""
@@ -209,7 +209,7 @@ def test_no_interleaving_with_changing_and_forgetting_voters_forks_or_makes_two_
         del voters.under_way[:-100]
 
 
-def test_a_node_that_has_forgotten_its_ballots_begins_none_of_them_again() -> None:
+def test_node_with_a_lost_store_never_reuses_a_ballot() -> None:
     """Neither store knows any ballot, so both begin with the first number."""
     begun = []
     for life in ("n1.1", "n1.2+"):
@@ -222,7 +222,7 @@ def test_a_node_that_has_forgotten_its_ballots_begins_none_of_them_again() -> No
     assert begun[0][0] == begun[1][0] == 1 and begun[0] != begun[1]
 
 
-def lead(voters: Voters) -> str:
+def elect_leader(voters: Voters) -> str:
     """Advance time and deliver all frames until there is a leader, and return its name."""
     for _ in range(100):
         voters.now += 0.05
@@ -237,16 +237,16 @@ def lead(voters: Voters) -> str:
     raise AssertionError("no leader was elected")
 
 
-def test_somebody_leads_soon_after_the_start() -> None:
+def test_leader_is_elected_soon_after_the_start() -> None:
     voters = Voters(3, 0)
-    lead(voters)
+    elect_leader(voters)
     assert voters.now < TIMING.timeout_s
 
 
-def test_a_leader_that_begins_another_ballot_changes_nothing_until_it_knows_who_answers() -> None:
+def test_leader_in_a_new_ballot_proposes_nothing_until_it_knows_which_voters_respond() -> None:
     """The leader has lost n3 to a candidate. Counting only itself, it would name voters that never form a majority."""
     voters = Voters(3, 0)
-    voting = voters.voting[lead(voters)]
+    voting = voters.voting[elect_leader(voters)]
     voting._begin_ballot(voters.now)
     voters.after(voting.name)
     while voting.writer.phase != WRITING:
@@ -261,20 +261,20 @@ def test_a_leader_that_begins_another_ballot_changes_nothing_until_it_knows_who_
     assert len(voting.roll.responding_voters(voters.now)) == 3 and not voting.writer.is_busy
 
 
-def test_a_value_at_one_holder_only_may_be_dropped_or_kept_but_a_chosen_one_is_kept() -> None:
+def test_chosen_value_survives_a_crash_of_the_leader() -> None:
     voters = Voters(3, 0)
-    leader = lead(voters)
+    leader = elect_leader(voters)
     voters.propose(leader)
     while voters.under_way:
         voters.deliver(0, False, False)
     first = voters.chosen[1]
     voters.crash(leader)
     voters.now += 1.0
-    after = lead(voters)
+    after = elect_leader(voters)
     assert voters.voting[after].writer.own.ledger == first
 
 
-def test_a_holder_holds_to_its_leader_for_the_promise_and_then_is_free() -> None:
+def test_voter_refuses_other_ballots_until_its_promise_expires() -> None:
     holder = Acceptor(0.0, {}, TIMING)
     leads = Block("n1", (1, "n1"), (1, "n1"), Ledger(), 0)
     begins = Block("n2", (2, "n2"))
@@ -287,7 +287,7 @@ def test_a_holder_holds_to_its_leader_for_the_promise_and_then_is_free() -> None
     assert abs(answer.leader_age_s - 0.84) < 1e-9 and answer.blocks == (leads,)
 
 
-def test_a_holder_that_restarted_refuses_everybody_but_the_leader_it_had() -> None:
+def test_restarted_voter_accepts_only_its_previous_leader() -> None:
     leads = Block("n1", (1, "n1"), (1, "n1"), Ledger(), 0)
     holder = Acceptor(5.0, {"n1": leads}, TIMING)
     refused = holder.write(5.1, ("n2", "b"), 1, Block("n2", (2, "n2")))
@@ -296,7 +296,7 @@ def test_a_holder_that_restarted_refuses_everybody_but_the_leader_it_had() -> No
     assert goes_on is not None and goes_on.accepted
 
 
-def test_a_holder_asks_for_the_ledger_that_a_write_left_out_and_it_has_not_got() -> None:
+def test_voter_requests_an_omitted_ledger_that_it_lacks() -> None:
     holder = Acceptor(0.0, {}, TIMING)
     answer = holder.write(1.0, ("n1", "b"), 1, Block("n1", (1, "n1"), (1, "n1"), None, 4))
     assert answer is not None and answer.need_ledger and not answer.accepted and not holder.blocks
@@ -310,7 +310,7 @@ def test_an_overtaken_write_does_not_undo_the_later_one() -> None:
     assert holder.blocks["n1"] == newer
 
 
-def test_a_holder_that_refused_before_it_gave_its_promise_is_none_that_a_majority_lacks() -> None:
+def test_voter_that_promises_after_a_refusal_counts_towards_the_majority() -> None:
     voters = Voters(3, 0)
     voters.now += 3.0
     candidate = voters.voting["n1"]

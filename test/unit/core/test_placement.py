@@ -68,7 +68,7 @@ def breaches(cluster, ledger):
 
 @law
 @given(failures())
-def test_no_node_is_over_capacity_and_no_relation_is_broken(failure):
+def test_no_node_is_over_capacity_and_no_constraint_is_violated(failure):
     cluster, dead, ledger = failure
     first = {name: one.entry for name, one in decide.place_groups(cluster, NodeConditions(dead), ledger, {}).items()}
     assert not rules.placement_violations(cluster, ledger, ledger.with_groups(first))
@@ -78,7 +78,7 @@ def test_no_node_is_over_capacity_and_no_relation_is_broken(failure):
 
 @law
 @given(failures())
-def test_placement_comes_to_rest_and_a_second_one_changes_nothing(failure):
+def test_placement_converges_and_is_idempotent(failure):
     cluster, dead, ledger = failure
     after = forecast.stable_ledger(cluster, ledger, dead)
     assert all(entry.state in (ONLINE, OFFLINE) and not entry.waits_for for entry in after.groups.values())
@@ -112,7 +112,7 @@ def test_nodes_that_come_back_move_nothing_while_every_group_runs(failure):
 
 @law
 @given(failures())
-def test_a_group_is_homeless_only_if_it_would_not_fit_without_all_lower_priorities(failure):
+def test_group_is_unplaced_only_if_displacing_all_lower_priorities_would_not_help(failure):
     cluster, dead, ledger = failure
     after, reasons = forecast.run_forecast(cluster, NodeConditions(dead), ledger)
     assert all(reasons[group.name] for group in decide.groups_to_place(cluster, ledger))
@@ -150,7 +150,7 @@ def test_five_groups_on_one_node_are_spread_with_the_fewest_moves():
     assert balance.plan_moves(cluster, NodeConditions({"n4": "drained"}), after)[0] == []
 
 
-def test_a_balance_mends_what_a_new_configuration_has_left_in_the_wrong_place():
+def test_balance_fixes_constraints_that_a_new_configuration_violates():
     ledger = forecast.stable_ledger(with_rules(BARE, dict.fromkeys("abcd", {"nodes": "any"}), {}))
     cluster = with_rules(BARE, {"a": {"nodes": ["n2"]}, "b": {}, "c": {"together": ["d"]}, "d": {}}, {})
     assert breaches(cluster, ledger) and not breaches(cluster, balance.plan_moves(cluster, NodeConditions(), ledger)[1])

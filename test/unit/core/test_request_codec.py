@@ -12,7 +12,7 @@ from sundog.core.ledger.requests import RequestEnvelope
 from sundog.core.ledger.timeouts import TimeoutMultiplier
 from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.link.codec import pack_body, unpack_body
-from unit.core.core_cell import CLUSTER, Cell, of
+from unit.core.core_cell import CLUSTER, InstantCluster, effects_of
 
 RECORD = MaintenanceRecord("patch", "ann", 10, 70, True)
 #: Recorded from the code before requests had classes. Nodes of different versions exchange these: never change one.
@@ -122,7 +122,7 @@ def test_long_texts_are_shortened_on_the_same_side_as_in_earlier_versions():
     assert len(record.reason) <= 100 and len(record.by) <= 50
 
 
-class Leader(Cell):
+class Leader(InstantCluster):
     """A cluster whose leader n1 gets raw requests from n2."""
 
     @property
@@ -132,8 +132,8 @@ class Leader(Cell):
     def reply_to(self, op, **fields):
         ask = Ask(f"n2:{self.now}", op, base=CLUSTER.digest, **fields)
         boot = self.nodes["n2"].boot
-        self.happen("n1", FrameReceived("lan", "n2", boot.boot_id, boot.incarnation, unpack_body(pack_body(ask))))
-        sent = [one.body for one in of(effects.Send, self.run(0.1).done["n1"])]
+        self.submit("n1", FrameReceived("lan", "n2", boot.boot_id, boot.incarnation, unpack_body(pack_body(ask))))
+        sent = [one.body for one in effects_of(effects.Send, self.run(0.1).done["n1"])]
         [reply] = [body for body in sent if isinstance(body, Told) and body.ask == ask.ask]
         return reply
 

@@ -11,7 +11,7 @@ from sundog.config.model import Group, Monitor, NodeSpec, Resource, Steps
 from sundog.core.ledger import effects, events
 from sundog.core.ledger.check_result import failed_check
 from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
-from unit.core.core_cell import CLUSTER, NODES, of
+from unit.core.core_cell import CLUSTER, NODES, effects_of
 from unit.core.test_upkeep import PATCHING, Site
 
 
@@ -45,14 +45,14 @@ class Single(Site):
 
 
 @pytest.mark.parametrize("part", ["web.db", "web.sql"])
-def test_only_what_is_suspended_waits_for_its_recovery(part):
+def test_recovery_waits_only_for_the_suspended_resource_or_monitor(part):
     cell = Shop().run(4.0)
     assert cell.ask(BeginMaintenance(PATCHING, part))[0] and not cell.ask(BeginMaintenance(PATCHING, "web.absent"))[0]
-    cell.happen("n1", events.ResourceUnhealthy("web", "db", failed_check("refused", "move"), "sql"))
-    cell.happen("n1", events.ResourceUnhealthy("web", "log", failed_check("gone", "restart")))
-    cell.happen("n1", events.Restarted("web", cell.entry().epoch, "log", True))
+    cell.submit("n1", events.ResourceUnhealthy("web", "db", failed_check("refused", "move"), "sql"))
+    cell.submit("n1", events.ResourceUnhealthy("web", "log", failed_check("gone", "restart")))
+    cell.submit("n1", events.Restarted("web", cell.entry().epoch, "log", True))
     assert cell.run(3.0).owners == ["web online n1"]
-    assert [one.resource for one in of(effects.Restart, cell.done["n1"])] == ["log"]
+    assert [one.resource for one in effects_of(effects.Restart, cell.done["n1"])] == ["log"]
     cell.ask(EndMaintenance(part))
     assert cell.run(3.0).owners == ["web online n2"]
 
@@ -66,8 +66,11 @@ def test_a_group_with_a_suspended_resource_still_fails_over():
 def test_a_single_host_outlives_a_long_stall_and_resets_only_as_its_final_action():
     cell = Single().run(4.0)
     cell.now += 600
-    cell.happen("n1", events.ClockJumped(600))
+    cell.submit("n1", events.ClockJumped(600))
     cell.run(4.0)
-    assert {one.at for one in of(effects.SetDeadline, cell.done["n1"])} == {None, float("inf")} and not cell.stopped
-    cell.happen("n1", events.ResourceUnhealthy("web", "db", failed_check("hung", "restart")))
-    assert of(effects.SetDeadline, cell.run(1.0).done["n1"])[-1].at <= cell.now
+    assert {one.at for one in effects_of(effects.SetDeadline, cell.done["n1"])} == {
+        None,
+        float("inf"),
+    } and not cell.stopped
+    cell.submit("n1", events.ResourceUnhealthy("web", "db", failed_check("hung", "restart")))
+    assert effects_of(effects.SetDeadline, cell.run(1.0).done["n1"])[-1].at <= cell.now

@@ -102,7 +102,7 @@ def test_a_member_that_zfs_would_prefer_is_refused_only_if_it_has_another_histor
         ([A], {}, [A]),
     ],
 )
-def test_the_owner_records_where_its_writes_are(previous, states, current):
+def test_owner_records_the_devices_that_hold_its_writes(previous, states, current):
     found = [DeviceState(label(guid), **state) for guid, state in states.items()]
     assert staleness.current_devices(tags(previous), found) == tags(current)
 
@@ -180,7 +180,7 @@ def test_the_last_record_and_the_guid_follow_a_pool_out_of_a_group_that_runs_on(
     assert (groups[taker.name].identities, groups[taker.name].devices) == ({thing: "42"}, {thing: RECORD})
 
 
-def test_a_consent_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is_taken_offline():
+def test_accepted_loss_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is_taken_offline():
     group = next(iter(large.cluster().groups.values()))
     ledger = Ledger(groups={group.name: replace(ENTRY, state="offline")})
     ask = AcceptDataLoss(group.name, "n2", 3, {"pool tank": tags([B])})

@@ -15,7 +15,7 @@ from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance, HandOv
 from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.kinds import MOVE, RESTART
 from sundog.link.codec import pack, unpack
-from unit.core.core_cell import CLUSTER, NODES, Cell, of
+from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
 
 PATCHING = MaintenanceRecord("patching", "ann on n1", 1000, 2000)
 
@@ -24,7 +24,7 @@ def group(name: str, size: int) -> Group:
     return Group(name, NODES, tuple(Resource(f"ip{number}", "floating-ip", (), ()) for number in range(size)))
 
 
-class Site(Cell):
+class Site(InstantCluster):
     """Three groups of different sizes, which all start on n1. Starts and stops succeed at once."""
 
     cluster = replace(CLUSTER, groups={one.name: one for one in (group("big", 3), group("web", 1), group("mid", 2))})
@@ -34,21 +34,21 @@ class Site(Cell):
         self.stopped: list[str] = []
         super().__init__()
 
-    def happen(self, name: str, event: events.Event) -> list[Effect]:
-        wanted = super().happen(name, event)
-        for start in of(effects.Activate, wanted):
-            self.happen(name, events.Activated(start.group, start.permit.epoch, True))
-        for stop in of(effects.Deactivate, wanted):
+    def submit(self, name: str, event: events.Event) -> list[Effect]:
+        wanted = super().submit(name, event)
+        for start in effects_of(effects.Activate, wanted):
+            self.submit(name, events.Activated(start.group, start.permit.epoch, True))
+        for stop in effects_of(effects.Deactivate, wanted):
             self.stopped.append(stop.group)
-            self.happen(name, events.Deactivated(stop.group, stop.epoch, True))
+            self.submit(name, events.Deactivated(stop.group, stop.epoch, True))
         return wanted
 
     def ask(self, request: LeaderRequest) -> tuple[bool, str]:
         self.count += 1
         ask = f"n2:{self.count}"
-        self.happen("n2", events.Requested(ask, request))
+        self.submit("n2", events.Requested(ask, request))
         self.run(0.5)
-        answer = next(one for one in of(effects.AnswerRequest, self.done["n2"]) if one.request_id == ask)
+        answer = next(one for one in effects_of(effects.AnswerRequest, self.done["n2"]) if one.request_id == ask)
         return answer.ok, answer.text
 
     def entry(self, group: str = "web") -> GroupEntry:
@@ -64,7 +64,7 @@ class Site(Cell):
         return self
 
     def codes(self) -> list[str]:
-        return [one.code for name in NODES for one in of(effects.JournalMessage, self.done[name])]
+        return [one.code for name in NODES for one in effects_of(effects.JournalMessage, self.done[name])]
 
 
 def site() -> Site:
@@ -91,16 +91,16 @@ def test_a_drained_node_is_emptied_the_largest_group_last_and_stays_so_until_it_
     assert cell.ask(MoveGroup("web", "n1"))[0]
 
 
-def test_what_no_other_node_takes_goes_on_where_it_is_while_its_host_is_drained() -> None:
+def test_group_stays_on_a_drained_node_if_no_other_node_can_run_it() -> None:
     cell = site()
     for name in ("n2", "n3"):
-        cell.happen(name, events.PreflightChecked({"web": "no pool"}))
+        cell.submit(name, events.PreflightChecked({"web": "no pool"}))
     cell.ask(BeginMaintenance(PATCHING, node="n1"))
     cell.run(5.0)
     assert cell.owners == ["big online n2", "mid online n2", "web online n1"]
 
 
-def test_a_suspended_group_whose_owner_dies_stays_down_says_so_and_starts_when_it_is_resumed() -> None:
+def test_suspended_group_stays_down_after_a_node_failure_until_it_is_resumed() -> None:
     cell = site()
     assert cell.ask(BeginMaintenance(PATCHING, "web"))[0]
     cell.dies("n1")
@@ -111,18 +111,18 @@ def test_a_suspended_group_whose_owner_dies_stays_down_says_so_and_starts_when_i
     assert cell.run(1.0) and cell.entry().owner == "n2" and cell.entry().state == ONLINE
 
 
-def test_with_fail_over_a_dead_owner_is_taken_over_all_the_same() -> None:
+def test_suspension_with_fail_over_still_fails_over_after_a_node_failure() -> None:
     cell = site()
     cell.ask(BeginMaintenance(replace(PATCHING, fails_over=True)))
     cell.dies("n1")
     assert cell.owners == ["big online n2", "mid online n2", "web online n2"]
 
 
-def test_nothing_that_is_ill_restarts_or_moves_while_the_cluster_is_suspended() -> None:
+def test_unhealthy_groups_are_not_recovered_while_the_cluster_is_suspended() -> None:
     cell = site()
     cell.ask(BeginMaintenance(PATCHING))
-    cell.happen("n1", events.ResourceUnhealthy("web", "ip0", failed_check("no answer", RESTART)))
-    cell.happen("n1", events.ResourceUnhealthy("mid", "ip0", failed_check("no answer", MOVE)))
+    cell.submit("n1", events.ResourceUnhealthy("web", "ip0", failed_check("no answer", RESTART)))
+    cell.submit("n1", events.ResourceUnhealthy("mid", "ip0", failed_check("no answer", MOVE)))
     cell.run(5.0)
     assert "RESOURCE-ILL" in cell.codes() and "RESTARTING" not in cell.codes() and not cell.stopped
     cell.ask(EndMaintenance())
@@ -130,7 +130,7 @@ def test_nothing_that_is_ill_restarts_or_moves_while_the_cluster_is_suspended() 
     assert "RESTARTING" in cell.codes() and cell.stopped == ["mid"]
 
 
-def test_a_host_that_is_shut_down_meanwhile_stops_its_groups_and_none_starts_elsewhere() -> None:
+def test_shutdown_during_a_suspension_stops_groups_without_starting_them_elsewhere() -> None:
     cell = site()
     cell.ask(BeginMaintenance(PATCHING))
     assert cell.ask(HandOverGroup("web", force=True))[0]
@@ -139,7 +139,7 @@ def test_a_host_that_is_shut_down_meanwhile_stops_its_groups_and_none_starts_els
 
 def test_nothing_is_suspended_in_the_middle_of_a_move() -> None:
     cell = site()
-    cell.happen("n1", events.Requested("n1:9", parse_command("move", "web", "n2")))
+    cell.submit("n1", events.Requested("n1:9", parse_command("move", "web", "n2")))
     moving = replace(cell.entry(), state="stopping", target="n2")
     ledger = cell.nodes["n2"].ledger.with_group("web", moving)
     said = upkeep.begin_or_end(BeginMaintenance(PATCHING), cell.cluster, ledger, NodeConditions())
@@ -155,7 +155,7 @@ def test_the_end_of_one_suspension_does_not_end_the_next() -> None:
     assert cell.ask(EndMaintenance(expired_at=3000)) == (True, "the cluster is in service again")
 
 
-def test_the_ledger_travels_with_it_and_no_host_of_the_first_release_is_asked_to_read_it() -> None:
+def test_maintenance_records_round_trip_and_are_refused_in_format_1() -> None:
     ledger = Ledger(format=formats.SECOND, maintenance={"node n1": PATCHING})
     assert unpack(Ledger, pack(ledger)) == ledger
     said = upkeep.begin_or_end(BeginMaintenance(PATCHING), CLUSTER, Ledger(), NodeConditions())

@@ -21,13 +21,13 @@ def step(ledger: Ledger, wanted: tuple[str, ...], **present: object) -> electora
     return electorate.next_step(ledger, wanted, VoterPresence(**present))  # type: ignore[arg-type]
 
 
-def test_an_answer_of_another_life_is_no_vote() -> None:
+def test_response_with_another_store_id_is_not_a_vote() -> None:
     assert voters.has_quorum((ABC,), {"a": "1", "b": "1"})
     assert not voters.has_quorum((ABC,), {"a": "1", "b": "2"})
     assert not voters.has_quorum(({"a": "1", "b": ""},), {"a": "1", "b": ""})
 
 
-def test_the_configurations_set_counts_any_life_but_one_that_took_the_place_of_another() -> None:
+def test_configured_voters_accept_any_store_id_except_one_created_after_a_loss() -> None:
     new = dict.fromkeys(ABC, voters.ANY_STORE)
     assert voters.has_quorum((new,), {"a": "7", "b": "8"})
     assert not voters.has_quorum((new,), {"a": "7", "b": "8+"})
@@ -52,7 +52,7 @@ def test_a_candidate_needs_the_sets_of_the_newest_ledger_that_it_has_found() -> 
     st.dictionaries(st.sampled_from("abcdefg"), st.integers(0, 9)),
     st.lists(st.sets(st.sampled_from("abcdefg"), min_size=1), min_size=1, max_size=2),
 )
-def test_what_is_reached_is_the_highest_that_a_majority_of_each_set_has(
+def test_reached_value_is_the_highest_that_a_majority_of_each_set_has(
     values: dict[str, int], sets: list[set[str]]
 ) -> None:
     answers = {name: ("1", value) for name, value in values.items()}
@@ -85,7 +85,7 @@ def test_a_change_waits_for_the_configuration_the_newcomer_and_a_majority_and_sa
     assert "silent: b, c" in step(LEDGER, ("a", "b"), answering={"a": "1"}).waits
 
 
-def test_a_holder_with_a_new_life_is_taken_in_again_but_never_one_that_is_not_trusted() -> None:
+def test_voter_with_a_new_store_id_is_readmitted_but_a_distrusted_one_is_not() -> None:
     answering = {**ABC, "c": "2+"}
     assert step(LEDGER, ("a", "b", "c"), answering=answering).ledger.next_voters == answering
     out = step(LEDGER, ("a", "b", "c"), answering={"a": "1", "b": "1"}, suspects={"c": "1"}).ledger
@@ -95,7 +95,7 @@ def test_a_holder_with_a_new_life_is_taken_in_again_but_never_one_that_is_not_tr
     assert step(done, ("a", "b", "c"), answering=answering).ledger.next_voters == answering
 
 
-def test_a_node_that_is_left_alone_does_not_count_on_a_partition_until_another_is_back() -> None:
+def test_last_node_does_not_depend_on_a_quorum_disk_until_another_node_returns() -> None:
     names = ("n1", "n2", "n3", "disk1")
     there = {"n1": "a", "n2": "b", "disk1": "d"}
     kinds = {"passive": frozenset({"disk1"}), "leaving": frozenset({"n2"}), "parting": frozenset({"n2"})}
@@ -106,13 +106,13 @@ def test_a_node_that_is_left_alone_does_not_count_on_a_partition_until_another_i
     assert step(alone, names, answering=there, passive=frozenset({"disk1"})).ledger.next_voters == there
 
 
-def test_a_configuration_whose_holders_do_not_answer_is_refused_unless_they_are_new() -> None:
+def test_configuration_with_silent_voters_is_refused_unless_they_are_new() -> None:
     assert "silent: b" in (electorate.check_configuration(LEDGER, ("a", "b"), {"a": "1", "c": "1"}) or "")
     assert electorate.check_configuration(LEDGER, ("a", "d", "e"), {"a": "1"}) is None
     assert electorate.check_configuration(LEDGER, ("a", "b", "c"), {}) is None
 
 
-def test_a_holder_keeps_the_newer_ledger_and_the_higher_ballot_of_a_writer() -> None:
+def test_voter_keeps_the_newer_ledger_and_the_higher_ballot_of_a_writer() -> None:
     kept = Block("n1", (5, "n1"), (5, "n1"), LEDGER, 4, 10, timeout_s=6.0)
     blank = Block("n1", counter=11)
     assert merge_blocks(kept, blank) == replace(kept, counter=11)
@@ -121,7 +121,7 @@ def test_a_holder_keeps_the_newer_ledger_and_the_higher_ballot_of_a_writer() -> 
     assert merge_blocks(None, blank) is blank
 
 
-def test_another_boot_that_counts_no_further_than_the_admitted_one_is_put_back() -> None:
+def test_new_boot_without_a_higher_start_count_is_a_restored_host() -> None:
     backed_up = incarnation.next_incarnation(0, booted=True)
     admitted = incarnation.next_incarnation(backed_up, booted=False)
     ledger = LEDGER.with_member("n1", Member("boot2", admitted, "host"))
@@ -133,7 +133,7 @@ def test_another_boot_that_counts_no_further_than_the_admitted_one_is_put_back()
     assert not join.is_restored("n1", "boot2", admitted, ledger) and not join.is_restored("n2", "boot", 1, ledger)
 
 
-def test_nodes_are_needed_where_passive_holders_are_no_majority_of_one_of_the_sets() -> None:
+def test_nodes_are_needed_if_quorum_devices_are_not_a_majority_of_every_set() -> None:
     assert voters.is_any_required(({"n1": "1", "d1": "1"},), ("n1",))
     assert not voters.is_any_required(({"n1": "1", "d1": "1", "d2": "1"},), ("n1",))
     assert voters.is_any_required(({"d1": "1"}, {"n1": "1", "n2": "1"}), ("n1", "n2"))

@@ -48,18 +48,18 @@ async def abandon_shielded(make_error):
 
 
 @pytest.mark.parametrize("make_error", EXPECTED)
-def test_an_expected_error_of_abandoned_work_is_only_logged(make_error, monkeypatch):
+def test_expected_error_of_abandoned_work_is_only_logged(make_error, monkeypatch):
     logged = []
     monkeypatch.setattr(main, "log_line", logged.append)
     assert crash_after(partial(abandon_shielded, make_error)) is None
     assert any(type(make_error()).__name__ in line for line in logged)
 
 
-def test_a_defect_in_abandoned_work_ends_the_coordinator():
+def test_bug_in_abandoned_work_ends_the_coordinator():
     assert isinstance(crash_after(partial(abandon_shielded, KeyError)), KeyError)
 
 
-def test_any_error_of_a_task_that_the_coordinator_needs_ends_it():
+def test_any_error_of_a_required_task_ends_the_coordinator():
     async def scene():
         tasks = TaskSet(asyncio.get_running_loop(), "a task of the daemon")
         tasks.start_task(fail(ConnectionResetError))
@@ -68,7 +68,7 @@ def test_any_error_of_a_task_that_the_coordinator_needs_ends_it():
     assert isinstance(crash_after(scene), ConnectionResetError)
 
 
-def test_a_command_may_fail_after_the_stop_that_asked_for_it_was_replaced():
+def test_command_failure_after_its_stop_was_cancelled_is_harmless():
     threads = []
     may_fail = threading.Event()
 

@@ -39,7 +39,7 @@ def texts(found):
     ("code", "fields"),
     [("NOTE", {}), ("DENIED", {}), ("LOGIN-FAILED", {}), ("LOGIN", {}), ("CONSOLE-ACTION", {"refused": True})],
 )
-def test_a_flood_of_users_lines_pushes_out_neither_events_nor_audit_lines(opened, tmp_path, code, fields):
+def test_flood_of_user_entries_displaces_neither_events_nor_audit_entries(opened, tmp_path, code, fields):
     journal = opened()
     journal.add("TAKEOVER", "warning", "event")
     journal.add("ASKED", "notice", "audit")
@@ -76,7 +76,7 @@ def test_text_and_fields_are_cleaned_on_their_way_into_the_journal(opened):
     [b"x" * (3 << 20), b"[" * 100_000, bytes(range(256)) * 9, b'{"code": []}'],
     ids=["endless", "nested", "binary", "types"],
 )
-def test_a_coordinator_starts_on_a_damaged_journal_and_its_next_line_is_whole(opened, tmp_path, damage):
+def test_coordinator_starts_on_a_damaged_journal_and_its_next_entry_is_intact(opened, tmp_path, damage):
     for name in ("journal", "journal.1", "audit"):
         (tmp_path / name).write_bytes(damage)
     opened().add("ASKED", "notice", "after")
@@ -95,7 +95,7 @@ def test_a_follower_misses_no_line_of_a_run_that_reuses_lost_numbers(opened, tmp
     assert journal.add("JOINED", "notice", "new")["seq"] == 2 and journal.seq_at(cursor) == 1
 
 
-def test_each_user_has_an_allowance_that_only_time_refills():
+def test_each_user_has_a_rate_limit_that_refills_with_time():
     now = [0.0]
     allowances = RateLimiter(lambda: now[0])
     ann = Rights(groups=frozenset({"web"}))
@@ -114,7 +114,7 @@ def test_each_user_has_an_allowance_that_only_time_refills():
         allowances.count_request("ann", ann, "note")
 
 
-def line(host, seq, at, set_back_s=0):
+def make_entry(host, seq, at, set_back_s=0):
     return {
         "time": clocks.format_entry_time(START + at - set_back_s),
         "code": "NOTE",
@@ -128,23 +128,28 @@ def line(host, seq, at, set_back_s=0):
     }
 
 
-STEPPED = [line("n1", 1, 100), line("n1", 2, 200), line("n1", 3, 400, HOURS_3), line("n1", 4, 600, HOURS_3)]
+STEPPED = [
+    make_entry("n1", 1, 100),
+    make_entry("n1", 2, 200),
+    make_entry("n1", 3, 400, HOURS_3),
+    make_entry("n1", 4, 600, HOURS_3),
+]
 
 
 @pytest.mark.parametrize(("since_at", "first"), [(200, 1), (300, 2), (500 - HOURS_3, 0), (700, 4)])
-def test_since_is_a_place_in_the_journal_though_the_clock_was_set_back(since_at, first):
+def test_since_filter_works_after_the_clock_was_set_back(since_at, first):
     assert EntryFilter(since=clocks.format_entry_time(START + since_at)).last(STEPPED, 9) == STEPPED[first:]
 
 
-def test_the_drift_of_a_quiet_month_is_no_step_of_the_clock():
-    month = [line("n1", 1, 100), line("n1", 2, 2_600_000, 130)]
+def test_clock_drift_over_a_month_is_not_taken_for_a_step():
+    month = [make_entry("n1", 1, 100), make_entry("n1", 2, 2_600_000, 130)]
     assert EntryFilter(since=clocks.format_entry_time(START + 2_600_000 - 100)).last(month, 9) == []
     assert clocks.adjust_to_current_clock(month, START + 2_600_000, 2_600_130)[0] == START + 100
 
 
 @pytest.mark.parametrize("n2_set_back_s", [0, HOURS_3])
 def test_the_merged_log_is_in_true_order_after_clocks_were_set_back(n2_set_back_s):
-    of_n2 = [line("n2", 1, 150), line("n2", 2, 500, n2_set_back_s)]
+    of_n2 = [make_entry("n2", 1, 150), make_entry("n2", 2, 500, n2_set_back_s)]
     answers = {
         "n1": {"ok": True, "entries": STEPPED, "clock": START + 700 - HOURS_3, "at": 700.0},
         "n2": {"ok": True, "entries": of_n2, "clock": START + 700 - n2_set_back_s, "at": 700.0},
@@ -167,7 +172,7 @@ def test_the_last_lines_of_a_file_are_those_written_last_and_damage_is_reported(
 
 
 def test_a_long_file_is_read_in_constant_memory(tmp_path):
-    (tmp_path / "long").write_text("".join(json.dumps(line("n1", at, at)) + "\n" for at in range(1, 10_001)))
+    (tmp_path / "long").write_text("".join(json.dumps(make_entry("n1", at, at)) + "\n" for at in range(1, 10_001)))
     tracemalloc.start()
     try:
         found = EntryFilter().last_merged([entries.iter_journal_file(str(tmp_path / "long"))], 20)

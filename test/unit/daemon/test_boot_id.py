@@ -9,7 +9,7 @@ from sundog.daemon import boot
 from sundog.errors import ConfigProblem
 
 
-def test_a_start_that_was_cut_short_keeps_no_later_one_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_interrupted_start_does_not_block_later_starts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = str(tmp_path / "boot_id")
     with monkeypatch.context() as killed:
         killed.setattr(os, "link", lambda *_: 1 / 0)
@@ -20,7 +20,7 @@ def test_a_start_that_was_cut_short_keeps_no_later_one_out(tmp_path: Path, monke
     assert os.listdir(tmp_path) == ["boot_id"]
 
 
-def test_what_is_no_boot_id_is_named(tmp_path: Path) -> None:
+def test_invalid_boot_id_is_reported(tmp_path: Path) -> None:
     (tmp_path / "boot_id").write_text("x")
     with pytest.raises(ConfigProblem, match="not a valid boot ID; remove"):
         boot.load_boot_id(str(tmp_path / "boot_id"))

@@ -28,14 +28,14 @@ print(*resource.getrlimit(resource.RLIMIT_NOFILE))
 
 
 @pytest.mark.parametrize("hard", [64, 512])
-def test_a_process_may_open_what_its_hard_limit_allows(hard: int) -> None:
+def test_descriptor_limit_is_raised_to_the_hard_limit(hard: int) -> None:
     done = subprocess.run(
         [sys.executable, "-c", RAISED, str(hard)], stdout=subprocess.PIPE, text=True, check=True, timeout=30
     )
     assert done.stdout.split() == [str(hard), str(hard)]
 
 
-def test_a_door_is_full_of_those_who_have_proven_nothing() -> None:
+def test_unauthenticated_connections_are_limited() -> None:
     async def scene() -> None:
         door = HandshakeLimiter()
         proof = asyncio.get_running_loop().create_future()
@@ -55,7 +55,7 @@ def test_a_door_is_full_of_those_who_have_proven_nothing() -> None:
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
-def test_one_address_cannot_keep_all_others_out() -> None:
+def test_one_address_cannot_use_up_all_connections() -> None:
     async def scene() -> None:
         door = HandshakeLimiter()
         proof = asyncio.get_running_loop().create_future()
@@ -72,7 +72,7 @@ def test_one_address_cannot_keep_all_others_out() -> None:
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
-def test_what_the_event_loop_tells_of_an_accept_without_descriptors_is_known_by_its_look() -> None:
+def test_accept_failure_for_lack_of_descriptors_is_recognised() -> None:
     contexts: list[dict[str, Any]] = []
 
     async def scene() -> None:
@@ -112,5 +112,5 @@ def test_what_the_event_loop_tells_of_an_accept_without_descriptors_is_known_by_
         {"message": "no exception at all"},
     ],
 )
-def test_everything_else_is_a_defect(context: dict[str, Any]) -> None:
+def test_other_errors_are_not_taken_for_accept_failures(context: dict[str, Any]) -> None:
     assert not is_accept_failure(context)

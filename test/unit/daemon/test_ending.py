@@ -4,11 +4,11 @@ import asyncio
 import threading
 
 from sundog.errors import SundogError
-from unit.daemon.test_three import Three, play
+from unit.daemon.test_three import ThreeNodes, run_on_three_nodes
 
 
-def test_a_node_is_stopped_in_an_orderly_way_while_a_pool_hangs_and_smf_is_slow_to_answer(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_node_shuts_down_gracefully_while_a_pool_hangs_and_smf_is_slow(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         node = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         node.smf.pools_answer.clear()
@@ -22,11 +22,11 @@ def test_a_node_is_stopped_in_an_orderly_way_while_a_pool_hangs_and_smf_is_slow_
         assert node.smf.pools_answer.is_set(), "the command that hangs is ended with the daemon"
         await cluster.until(lambda: cluster.owner() in ("n2", "n3"))
 
-    play(tmp_path, 100, scene)
+    run_on_three_nodes(tmp_path, 100, scene)
 
 
-def test_a_coordinator_that_is_only_restarted_leaves_no_deadline_for_a_shutdown(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_restarted_coordinator_leaves_no_shutdown_deadline(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         node = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         node.run._handle_signal()
@@ -34,15 +34,15 @@ def test_a_coordinator_that_is_only_restarted_leaves_no_deadline_for_a_shutdown(
         await cluster.until(lambda: node.deadline.stop.at is None)
         assert node.runs() and node.deadline.lease.at is not None
 
-    play(tmp_path, 110, scene)
+    run_on_three_nodes(tmp_path, 110, scene)
 
 
-def test_a_daemon_that_is_asked_to_end_while_it_begins_learns_first_what_runs_here(tmp_path):
+def test_daemon_that_is_stopped_during_its_start_first_finds_its_active_groups(tmp_path):
     """With `svcadm disable` right after a crash, no group is known to run yet, so failfast could be
     disarmed wrongly.
     """
 
-    async def scene(cluster: Three) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         node = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         await node.kill()
@@ -59,4 +59,4 @@ def test_a_daemon_that_is_asked_to_end_while_it_begins_learns_first_what_runs_he
         await cluster.until(lambda: node.task.done())
         assert not node.runs() and node.deadline.lease.at is None
 
-    play(tmp_path, 140, scene)
+    run_on_three_nodes(tmp_path, 140, scene)

@@ -16,7 +16,7 @@ from sundog.errors import SundogError
 from sundog.fence import agent
 from sundog.fence.manual import Params as Manual
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device
-from unit.fence.fence_world import World, level
+from unit.fence.fence_world import FenceEnvironment, level
 from unit.pauses import run_without_pauses
 
 
@@ -24,9 +24,9 @@ def run(scenario: Callable[[], "Coroutine[Any, Any, None]"]) -> None:
     run_without_pauses(scenario(), 30)
 
 
-def test_levels_are_tried_in_turn_and_the_answer_names_the_boot() -> None:
+def test_levels_are_tried_in_order_and_the_result_names_the_boot() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"), level("10.0.0.2")))
+        world = FenceEnvironment(n1=(level("10.0.0.1"), level("10.0.0.2")))
         world.dead = ["10.0.0.1"]
         fencer = world.fencer()
         fencer.fence(Fence("n1", "boot1", "it is silent"))
@@ -40,9 +40,9 @@ def test_levels_are_tried_in_turn_and_the_answer_names_the_boot() -> None:
     run(scenario)
 
 
-def test_stay_off_stays_off_and_a_node_that_was_off_is_not_switched_on() -> None:
+def test_node_is_not_powered_on_after_stay_off_or_if_it_was_already_off() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1", after="stay-off"),), n2=(level("10.0.0.2"),))
+        world = FenceEnvironment(n1=(level("10.0.0.1", after="stay-off"),), n2=(level("10.0.0.2"),))
         world.power["n2"] = OFF
         fencer = world.fencer()
         for node in ("n1", "n2"):
@@ -55,9 +55,9 @@ def test_stay_off_stays_off_and_a_node_that_was_off_is_not_switched_on() -> None
     run(scenario)
 
 
-def test_all_levels_failing_says_what_each_answered() -> None:
+def test_failure_of_all_levels_reports_each_error() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"), level("10.0.0.2")))
+        world = FenceEnvironment(n1=(level("10.0.0.1"), level("10.0.0.2")))
         world.dead = ["10.0.0.1", "10.0.0.2"]
         fencer = world.fencer()
         fencer.fence(Fence("n1", "b", "x"))
@@ -70,11 +70,11 @@ def test_all_levels_failing_says_what_each_answered() -> None:
     run(scenario)
 
 
-def test_a_device_that_hangs_delays_no_other_and_ends_by_its_deadline(monkeypatch: Any) -> None:
+def test_hanging_device_times_out_and_delays_no_other(monkeypatch: Any) -> None:
     monkeypatch.setattr(fencing, "_GRACE_S", 0.0)
 
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1", timeout_s=1.0),), n2=(level("10.0.0.2"),))
+        world = FenceEnvironment(n1=(level("10.0.0.1", timeout_s=1.0),), n2=(level("10.0.0.2"),))
         world.hung = ["10.0.0.1"]
         fencer = world.fencer()
         fencer.fence(Fence("n1", "b", "x"))
@@ -89,9 +89,9 @@ def test_a_device_that_hangs_delays_no_other_and_ends_by_its_deadline(monkeypatc
     run(scenario)
 
 
-def test_a_need_that_is_over_ends_it_before_the_next_level() -> None:
+def test_fencing_that_is_no_longer_needed_ends_before_the_next_level() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"), level("10.0.0.2")))
+        world = FenceEnvironment(n1=(level("10.0.0.1"), level("10.0.0.2")))
         world.dead = ["10.0.0.1"]
         world.needed = False
         fencer = world.fencer()
@@ -103,11 +103,11 @@ def test_a_need_that_is_over_ends_it_before_the_next_level() -> None:
     run(scenario)
 
 
-def test_a_node_that_came_back_while_its_device_was_read_is_not_switched_off() -> None:
+def test_node_that_returns_while_its_device_is_read_is_not_powered_off() -> None:
     """A management board may take its whole timeout to report the power state."""
 
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"),))
+        world = FenceEnvironment(n1=(level("10.0.0.1"),))
         world.hung = ["10.0.0.1"]
         fencer = world.fencer()
         fencer.fence(Fence("n1", "b", "x"))
@@ -122,9 +122,9 @@ def test_a_node_that_came_back_while_its_device_was_read_is_not_switched_off() -
     run(scenario)
 
 
-def test_a_test_reads_and_changes_nothing_and_remembers() -> None:
+def test_device_test_changes_nothing_and_keeps_its_results() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"),), n2=(level("10.0.0.2"),), n9=(level("10.0.0.9"),))
+        world = FenceEnvironment(n1=(level("10.0.0.1"),), n2=(level("10.0.0.2"),), n9=(level("10.0.0.9"),))
         world.dead = ["10.0.0.2"]
         fencer = world.fencer()
         states = await fencer.test()
@@ -139,9 +139,9 @@ def test_a_test_reads_and_changes_nothing_and_remembers() -> None:
     run(scenario)
 
 
-def test_a_device_that_does_not_tell_on_from_off_fails_its_test() -> None:
+def test_device_without_a_power_state_fails_its_test() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"), FenceLevel("manual", Manual())))
+        world = FenceEnvironment(n1=(level("10.0.0.1"), FenceLevel("manual", Manual())))
         world.power["n1"] = UNKNOWN
         fencer = world.fencer()
         board, operator = (await fencer.test())["n1"]
@@ -156,7 +156,7 @@ def test_a_device_that_does_not_tell_on_from_off_fails_its_test() -> None:
     run(scenario)
 
 
-def test_an_agent_that_cannot_be_started_is_passed_over(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_agent_that_cannot_be_started_is_skipped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The agent's file exists but its interpreter does not, which shows only when the agent is run."""
     monkeypatch.setattr(agent, "AGENT_DIRECTORIES", (str(tmp_path),))
     (tmp_path / "fence_x").write_text("#!/usr/bin/python9\n")
@@ -164,7 +164,7 @@ def test_an_agent_that_cannot_be_started_is_passed_over(tmp_path: Path, monkeypa
 
     async def scenario() -> None:
         broken = FenceLevel("agent", Agent("fence_x"))
-        world = World(n1=(broken, level("10.0.0.2", after="stay-off")))
+        world = FenceEnvironment(n1=(broken, level("10.0.0.2", after="stay-off")))
         fencer = world.fencer()
         boards = fencer.open_device
         fencer.open_device = lambda fence_level, node: (
@@ -195,9 +195,9 @@ FULL = OSError(errno.EAGAIN, "Resource temporarily unavailable")
         AttributeError("'list' object has no attribute 'get'"),
     ],
 )
-def test_whatever_goes_wrong_with_a_device_the_next_level_acts(error: Exception) -> None:
+def test_next_level_is_tried_after_any_device_error(error: Exception) -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"), level("10.0.0.2")))
+        world = FenceEnvironment(n1=(level("10.0.0.1"), level("10.0.0.2")))
         world.broken = {"10.0.0.1": error}
         fencer = world.fencer()
         fencer.fence(Fence("n1", "b", "x"))
@@ -209,9 +209,9 @@ def test_whatever_goes_wrong_with_a_device_the_next_level_acts(error: Exception)
     run(scenario)
 
 
-def test_a_device_that_cannot_be_opened_or_has_no_thread_fails_with_what_to_do(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failure_to_open_a_device_or_start_a_thread_has_a_remedy(monkeypatch: pytest.MonkeyPatch) -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"),))
+        world = FenceEnvironment(n1=(level("10.0.0.1"),))
         fencer = world.fencer()
 
         def no_thread(thread: threading.Thread) -> None:
@@ -235,9 +235,9 @@ def test_a_device_that_cannot_be_opened_or_has_no_thread_fails_with_what_to_do(m
     run(scenario)
 
 
-def test_a_device_that_refuses_to_switch_on_at_first_is_asked_again() -> None:
+def test_refused_power_on_is_retried() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"),))
+        world = FenceEnvironment(n1=(level("10.0.0.1"),))
         world.slow = {"10.0.0.1": 1}
         fencer = world.fencer()
         fencer.fence(Fence("n1", "b", "x"))
@@ -249,9 +249,9 @@ def test_a_device_that_refuses_to_switch_on_at_first_is_asked_again() -> None:
     run(scenario)
 
 
-def test_a_device_that_cannot_be_used_any_more_leaves_a_node_off_and_says_so() -> None:
+def test_failed_power_on_leaves_the_node_off_and_is_logged() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"),))
+        world = FenceEnvironment(n1=(level("10.0.0.1"),))
         world.stuck = {"10.0.0.1": FULL}
         fencer = world.fencer()
         fencer.fence(Fence("n1", "b", "x"))
@@ -263,9 +263,9 @@ def test_a_device_that_cannot_be_used_any_more_leaves_a_node_off_and_says_so() -
     run(scenario)
 
 
-def test_a_test_that_cannot_be_made_is_told_like_a_device_that_is_silent() -> None:
+def test_device_test_that_cannot_run_is_reported_as_unreachable() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"),), n2=(level("10.0.0.2"),))
+        world = FenceEnvironment(n1=(level("10.0.0.1"),), n2=(level("10.0.0.2"),))
         world.broken = {"10.0.0.1": FULL}
         fencer = world.fencer()
         states = await fencer.test()

@@ -16,7 +16,7 @@ from sundog.journal import writer as journal
 from sundog.journal.writer import JournalWriter
 
 LIBRARY = str(Path(server.__file__).parents[2])
-SAYING = [
+LOG_IMPORTS = [
     "from sundog.daemon.main import log_line as say",
     "from sundog.witness.main import log_line as say",
     "from sundog.method import log_line as say",
@@ -24,20 +24,20 @@ SAYING = [
 ]
 
 
-def on_a_full_log(program: str) -> "subprocess.Popen[bytes]":
+def run_with_full_log(program: str) -> "subprocess.Popen[bytes]":
     """Start Python with its standard error on a full disk, as SMF's log may be."""
     with open("/dev/full", "wb") as full:
         return subprocess.Popen([sys.executable, "-c", program], stderr=full, env={**os.environ, "PYTHONPATH": LIBRARY})
 
 
-@pytest.mark.parametrize("imported", SAYING)
-def test_who_cannot_write_to_the_log_goes_on_and_ends_with_its_own_status(imported):
-    with on_a_full_log(f"{imported}\nsay('x' * 9000)\nsay('y')\nraise SystemExit(96)") as process:
+@pytest.mark.parametrize("imported", LOG_IMPORTS)
+def test_daemon_that_cannot_log_continues_and_keeps_its_exit_status(imported):
+    with run_with_full_log(f"{imported}\nsay('x' * 9000)\nsay('y')\nraise SystemExit(96)") as process:
         assert process.wait(30) == 96
 
 
-@pytest.mark.parametrize("imported", SAYING)
-def test_what_is_said_is_a_line_on_standard_error(imported):
+@pytest.mark.parametrize("imported", LOG_IMPORTS)
+def test_log_message_is_one_line_on_standard_error(imported):
     done = subprocess.run(
         [sys.executable, "-c", f"{imported}\nsay('disk \\xe9 \\udcff')"],
         stderr=subprocess.PIPE,
@@ -47,13 +47,13 @@ def test_what_is_said_is_a_line_on_standard_error(imported):
     assert done.stderr.startswith(b"sundog") and b": disk \xc3\xa9 " in done.stderr and done.stderr.endswith(b"\n")
 
 
-def test_a_failfast_that_cannot_complain_holds_its_deadline_all_the_same(tmp_path):
+def test_failfast_that_cannot_log_still_enforces_its_deadline(tmp_path):
     called = tmp_path / "called"
     uadmin = tmp_path / "uadmin"
     uadmin.write_text(f"#!/bin/sh\n[ $2 = 7 ] && exit\necho $1 $2 > {called}\nkill -9 $PPID\n")
     uadmin.chmod(0o755)
     MappedDeadline(str(tmp_path / "kept")).set(now() + 0.5)
-    with on_a_full_log(
+    with run_with_full_log(
         f"from sundog.failfast import server as f, ending, main\n"
         f"ending.UADMIN={str(uadmin)!r}\n"
         f"f.listen.__defaults__=({str(tmp_path / 'failfast')!r},)\n"
@@ -67,7 +67,7 @@ def test_a_failfast_that_cannot_complain_holds_its_deadline_all_the_same(tmp_pat
     assert called.read_text() == "5 1\n"
 
 
-class Kept:
+class SmallJournal:
     """A journal with small files, and its log messages."""
 
     def __init__(self, place: Path) -> None:
@@ -89,7 +89,7 @@ class Kept:
 
 @pytest.fixture
 def kept(tmp_path):
-    kept = Kept(tmp_path)
+    kept = SmallJournal(tmp_path)
     yield kept
     kept.journal.close()
 
@@ -98,7 +98,7 @@ def refuse(*_args, **_more):
     raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
 
-def test_a_journal_that_cannot_be_turned_grows_on_and_says_so_once(kept, monkeypatch):
+def test_journal_that_cannot_be_rotated_grows_and_reports_it_once(kept, monkeypatch):
     with monkeypatch.context() as full:
         full.setattr(journal.os, "replace", refuse)
         for number in range(12):
@@ -110,7 +110,7 @@ def test_a_journal_that_cannot_be_turned_grows_on_and_says_so_once(kept, monkeyp
     assert kept.texts()[-1] == "012"
 
 
-def test_a_journal_that_cannot_be_opened_anew_is_tried_again_at_the_next_line(kept, monkeypatch):
+def test_journal_that_cannot_be_reopened_is_retried_at_the_next_entry(kept, monkeypatch):
     for number in range(2):
         kept.add(f"{number:03}" + "t" * 100)
     with monkeypatch.context() as full:
@@ -122,10 +122,10 @@ def test_a_journal_that_cannot_be_opened_anew_is_tried_again_at_the_next_line(ke
     assert kept.texts() == ["000", "001", "002", "004"]
 
 
-def test_a_daemon_begins_without_a_journal_that_cannot_be_opened(tmp_path, monkeypatch):
+def test_daemon_starts_although_its_journal_cannot_be_opened(tmp_path, monkeypatch):
     with monkeypatch.context() as full:
         full.setattr(journal, "open", refuse, raising=False)
-        kept = Kept(tmp_path)
+        kept = SmallJournal(tmp_path)
         kept.add("001")
     kept.add("002")
     assert (
@@ -136,11 +136,11 @@ def test_a_daemon_begins_without_a_journal_that_cannot_be_opened(tmp_path, monke
     kept.journal.close()
 
 
-def test_a_line_that_was_cut_short_costs_no_other_line(tmp_path, monkeypatch):
-    kept = Kept(tmp_path)
+def test_partial_write_damages_no_other_entry(tmp_path, monkeypatch):
+    kept = SmallJournal(tmp_path)
     kept.add("001")
     kept.journal._file.close()
-    kept.journal._file = Half(kept.path)
+    kept.journal._file = NearlyFullFile(kept.path)
     kept.add("002")
     kept.journal._file.room = 1 << 20
     kept.add("003")
@@ -151,7 +151,7 @@ def test_a_line_that_was_cut_short_costs_no_other_line(tmp_path, monkeypatch):
     again.close()
 
 
-class Half:
+class NearlyFullFile:
     """An open file on a disk that has space for 20 more bytes."""
 
     def __init__(self, path: Path) -> None:

@@ -18,12 +18,12 @@ from sundog.daemon.loop import Daemon
 from sundog.errors import SundogError
 from unit.core.earlier_leader import forget_requests
 from unit.daemon import test_three as test_daemon_three
-from unit.daemon.test_three import Machine, Three, play
+from unit.daemon.test_three import Machine, ThreeNodes, run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
 
-class Parts:
+class FakeComponents:
     """Stands in for the components that the daemon stops and disarms: group execution and failfast."""
 
     def __init__(self) -> None:
@@ -53,9 +53,9 @@ class Parts:
         """Return at once."""
 
 
-def left(unsure: bool) -> Parts:
+def shut_down_with_late_lease(unsure: bool) -> FakeComponents:
     """Shut down a daemon whose lease ends at 5, grant it another lease, and return what failfast has received."""
-    parts: Any = Parts()
+    parts: Any = FakeComponents()
     daemon = Daemon.__new__(Daemon)
     daemon.execution = daemon.deadline = daemon.failfast_settings = parts
     daemon.is_shutting_down, daemon._effects = False, EffectRunner(daemon, parts, parts)
@@ -68,28 +68,28 @@ def left(unsure: bool) -> Parts:
     return parts
 
 
-def test_a_lease_that_comes_when_all_has_stopped_arms_nothing_again() -> None:
-    parts = left(unsure=False)
+def test_lease_after_all_groups_have_stopped_does_not_arm_failfast() -> None:
+    parts = shut_down_with_late_lease(unsure=False)
     assert (parts.leases, parts.stops) == ([5.0, None], [None])
 
 
-def test_failfast_is_not_disarmed_while_nobody_has_told_what_may_be_here() -> None:
+def test_failfast_stays_armed_while_unknown_groups_may_be_active() -> None:
     """The vote file was lost, so a pool may be imported although all instances are disabled."""
-    parts = left(unsure=True)
+    parts = shut_down_with_late_lease(unsure=True)
     assert (parts.leases, parts.stops) == ([5.0], [None])
 
 
-async def settled(cluster: Three, name: str) -> Machine:
+async def wait_until_online(cluster: ThreeNodes, name: str) -> Machine:
     """Wait until the group runs on n1 and the node `name` knows it. Return that node."""
     await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry(name).state == "online")
     return cluster[name]
 
 
-def test_a_node_whose_vote_file_is_lost_ends_with_its_lease_though_all_is_disabled_there(tmp_path: Any) -> None:
+def test_node_with_a_lost_vote_file_keeps_its_lease_deadline_at_shutdown(tmp_path: Any) -> None:
     """A failed start has left its pool imported, and there is no leader from which the node could learn that."""
 
-    async def scene(cluster: Three) -> None:
-        node = await settled(cluster, "n1")
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
         for machine in cluster.machines:
             await machine.kill()
         node.smf.now = dict.fromkeys(node.smf.now, InstanceStatus("disabled", False))
@@ -103,16 +103,16 @@ def test_a_node_whose_vote_file_is_lost_ends_with_its_lease_though_all_is_disabl
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert standing is not None and node.deadline.lease.at == standing
 
-    play(tmp_path, 150, scene)
+    run_on_three_nodes(tmp_path, 150, scene)
 
 
-def test_a_daemon_that_cannot_begin_leaves_no_deadline_for_its_end(tmp_path: Any) -> None:
+def test_daemon_that_fails_to_start_leaves_no_shutdown_deadline(tmp_path: Any) -> None:
     """SMF starts no other daemon that would clear the deadline, so the host would be reset although nothing
     runs on it.
     """
 
-    async def scene(cluster: Three) -> None:
-        node = await settled(cluster, "n3")
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n3")
         await node.kill()
         go = asyncio.Event()
         loop = asyncio.get_running_loop()
@@ -132,14 +132,14 @@ def test_a_daemon_that_cannot_begin_leaves_no_deadline_for_its_end(tmp_path: Any
         assert node.task is not None and isinstance(node.task.exception(), SundogError)
         assert node.deadline.lease.at is None and node.deadline.stop.at is None
 
-    play(tmp_path, 160, scene)
+    run_on_three_nodes(tmp_path, 160, scene)
 
 
-def test_a_restart_takes_its_deadline_back_though_failfast_was_away_for_a_moment(tmp_path: Any) -> None:
+def test_restart_clears_its_deadline_although_failfast_was_briefly_unavailable(tmp_path: Any) -> None:
     """pkg update restarts both daemons. If the next coordinator cannot start, nothing else clears the deadline."""
 
-    async def scene(cluster: Three) -> None:
-        node = await settled(cluster, "n3")
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n3")
         lost = []
 
         def answer() -> None:
@@ -154,7 +154,7 @@ def test_a_restart_takes_its_deadline_back_though_failfast_was_away_for_a_moment
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert lost and node.deadline.stop.at is None
 
-    play(tmp_path, 170, scene)
+    run_on_three_nodes(tmp_path, 170, scene)
 
 
 _FENCE = "fence:\n" + "".join(f"  n{number}: [{{{{type: manual}}}}]\n" for number in (1, 2, 3))
@@ -165,7 +165,7 @@ _MORE = "".join(
 )
 
 
-async def leaves(cluster: Three, node: Machine, by: str = "") -> None:
+async def disable_coordinator(cluster: ThreeNodes, node: Machine, by: str = "") -> None:
     """Run `svcadm disable coordinator`, and check that the node leaves nothing for which it would have to be fenced."""
     node.smf.disabled = [True]
     node.run._handle_signal()
@@ -176,27 +176,27 @@ async def leaves(cluster: Three, node: Machine, by: str = "") -> None:
     assert not other.node.ledger.groups_assigned_to(node.name, node.run.boot.boot_id)
 
 
-def test_a_node_whose_group_no_other_takes_stops_it_with_the_clusters_knowledge(
+def test_group_without_a_standby_is_stopped_and_recorded_at_shutdown(
     tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(
         test_daemon_three, "SOURCE", test_daemon_three.SOURCE.replace("nodes: [n1, n2, n3]", "nodes: [n1]") + _FENCE
     )
 
-    async def scene(cluster: Three) -> None:
-        await leaves(cluster, await settled(cluster, "n1"))
+    async def scene(cluster: ThreeNodes) -> None:
+        await disable_coordinator(cluster, await wait_until_online(cluster, "n1"))
 
-    play(tmp_path, 200, scene)
+    run_on_three_nodes(tmp_path, 200, scene)
 
 
 @pytest.mark.parametrize("net", [210, 220])
-def test_a_leader_ends_when_the_ledger_knows_that_all_its_groups_have_stopped(
+def test_leader_ends_once_the_ledger_shows_all_its_groups_stopped(
     tmp_path: Any, net: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(test_daemon_three, "SOURCE", test_daemon_three.SOURCE + _MORE + _FENCE)
 
-    async def scene(cluster: Three) -> None:
-        await settled(cluster, "n1")
+    async def scene(cluster: ThreeNodes) -> None:
+        await wait_until_online(cluster, "n1")
         leader = cluster["n1"].run.node.leader or ""
         node = cluster[leader]
         for name in _GROUPS:
@@ -214,16 +214,16 @@ def test_a_leader_ends_when_the_ledger_knows_that_all_its_groups_have_stopped(
                     and node.run.node.ledger.groups[name].state == "online"
                 )
             )
-        await leaves(cluster, node)
+        await disable_coordinator(cluster, node)
 
-    play(tmp_path, net, scene)
+    run_on_three_nodes(tmp_path, net, scene)
 
 
-def test_who_has_nothing_left_votes_on_until_the_last_has_stopped_its_groups(tmp_path: Any) -> None:
+def test_idle_nodes_keep_voting_until_the_last_owner_has_stopped_its_groups(tmp_path: Any) -> None:
     """All hosts are shut down, and one needs longer than its lease to stop its group."""
 
-    async def scene(cluster: Three) -> None:
-        node = await settled(cluster, "n1")
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
         stop = node.smf.disable
         slow = 3 * cluster["n1"].run.cluster.timing.timeout_s
 
@@ -242,29 +242,31 @@ def test_who_has_nothing_left_votes_on_until_the_last_has_stopped_its_groups(tmp
         )
         assert not resets and not cluster.owner()
 
-    play(tmp_path, 230, scene)
+    run_on_three_nodes(tmp_path, 230, scene)
 
 
-def test_a_leader_of_an_earlier_version_lets_a_node_go_too(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_node_can_shut_down_under_a_leader_of_an_earlier_version(
+    tmp_path: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     forget_requests(monkeypatch, "leave-gently", "retire")
 
-    async def scene(cluster: Three) -> None:
-        await leaves(cluster, await settled(cluster, "n1"))
+    async def scene(cluster: ThreeNodes) -> None:
+        await disable_coordinator(cluster, await wait_until_online(cluster, "n1"))
         await cluster.until(lambda: cluster.owner() == "n2")
 
-    play(tmp_path, 252, scene)
+    run_on_three_nodes(tmp_path, 252, scene)
 
 
-def test_the_last_host_serves_on_when_the_others_are_disabled_one_after_the_other_and_ends_in_order(
+def test_last_node_keeps_its_group_when_the_others_are_disabled_in_turn(
     tmp_path: Any,
 ) -> None:
-    async def scene(cluster: Three) -> None:
-        node = await settled(cluster, "n1")
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
         resets: list[str] = []
         for machine in cluster.machines:
             machine.run.daemon.deadline.expire = lambda name=machine.name: resets.append(name)
         for name in ("n2", "n3"):
-            await leaves(cluster, cluster[name], "n1")
+            await disable_coordinator(cluster, cluster[name], "n1")
         await asyncio.sleep(2.5)  # longer than a lease
         assert cluster.owner() == "n1" and node.deadline.lease.at is not None and node.run.node.leader == "n1"
         node.smf.disabled = [True]
@@ -272,14 +274,14 @@ def test_the_last_host_serves_on_when_the_others_are_disabled_one_after_the_othe
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert not cluster.owner() and node.deadline.lease.at is None and not resets
 
-    play(tmp_path, 240, scene)
+    run_on_three_nodes(tmp_path, 240, scene)
 
 
-def test_a_coordinator_goes_on_for_a_group_that_somebody_uses(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_shutdown_waits_for_a_group_with_blocking_processes(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(handover, "_FIRST_RETRY_S", 0.3)
 
-    async def scene(cluster: Three) -> None:
-        node = await settled(cluster, "n1")
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
         users = ["process 312 (sh) of ann sits in /tank"]
         node.smf.holders = lambda group, name: users  # type: ignore[method-assign]
         await cluster.until(lambda: node.run.node.ledger.format > 1)
@@ -294,12 +296,12 @@ def test_a_coordinator_goes_on_for_a_group_that_somebody_uses(tmp_path: Any, mon
         await cluster.until(lambda: cluster.owner() == "n2")
         assert node.deadline.stop.at is None and node.deadline.lease.at is None
 
-    play(tmp_path, 246, scene)
+    run_on_three_nodes(tmp_path, 246, scene)
 
 
-def test_an_end_that_waits_for_who_uses_a_group_is_called_off_by_svcadm_enable(tmp_path: Any) -> None:
-    async def scene(cluster: Three) -> None:
-        node = await settled(cluster, "n1")
+def test_svcadm_enable_cancels_a_shutdown_that_waits_for_blocking_processes(tmp_path: Any) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
         node.smf.holders = lambda group, name: ["process 312 (sh) of ann sits in /tank"]  # type: ignore[method-assign]
         await cluster.until(lambda: node.run.node.ledger.format > 1)
         node.smf.disabled = [True]
@@ -312,10 +314,10 @@ def test_an_end_that_waits_for_who_uses_a_group_is_called_off_by_svcadm_enable(t
         await cluster.until(lambda: cluster.entry("n1").state == "online" and cluster["n2"].run.node.leader is not None)
         assert cluster.owner() == "n1" and "END-CALLED-OFF" in {entry["code"] for entry in node.run.journal.last(100)}
 
-    play(tmp_path, 248, scene)
+    run_on_three_nodes(tmp_path, 248, scene)
 
 
-async def goes_down(node: Machine) -> None:
+async def begin_host_shutdown(node: Machine) -> None:
     """Stop the group as svc.startd does at a host shutdown: dependents stop first, while the coordinator still runs."""
     group = "svc:/system/sundog/group:web"
     node.smf.disabled = [True]
@@ -323,10 +325,10 @@ async def goes_down(node: Machine) -> None:
     await node.ask(op="outcome", fmri=group, group="web", resource="", method="stop", ok=True)
 
 
-def test_a_host_that_goes_down_hands_its_groups_over_before_its_coordinator_is_told_to_end(tmp_path: Any) -> None:
-    async def scene(cluster: Three) -> None:
-        node = await settled(cluster, "n1")
-        await goes_down(node)
+def test_host_shutdown_switches_groups_over_before_the_coordinator_gets_sigterm(tmp_path: Any) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
+        await begin_host_shutdown(node)
         await cluster.until(lambda: node.deadline.stop.at is not None)
         await cluster.until(lambda: cluster.owner() == "n2")
         assert node.task is not None and not node.task.done()
@@ -339,16 +341,16 @@ def test_a_host_that_goes_down_hands_its_groups_over_before_its_coordinator_is_t
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert node.deadline.stop.at is None
 
-    play(tmp_path, 180, scene)
+    run_on_three_nodes(tmp_path, 180, scene)
 
 
-def test_a_host_that_stays_up_after_all_gets_a_coordinator_that_takes_groups(tmp_path: Any) -> None:
-    async def scene(cluster: Three) -> None:
-        node = await settled(cluster, "n1")
-        await goes_down(node)
+def test_aborted_host_shutdown_restarts_the_coordinator(tmp_path: Any) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
+        await begin_host_shutdown(node)
         await cluster.until(lambda: cluster.owner() == "n2")
         node.smf.disabled = [False]
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert node.task is not None and node.task.result() == 0
 
-    play(tmp_path, 190, scene)
+    run_on_three_nodes(tmp_path, 190, scene)

@@ -13,7 +13,7 @@ from sundog.daemon.methods.permits import Permits
 
 
 @pytest.mark.parametrize("leads_until", [9.0, 11.0])
-def test_a_fence_that_was_held_up_until_the_node_leads_no_longer_is_not_begun(leads_until: float) -> None:
+def test_delayed_fence_is_dropped_if_the_node_is_no_longer_the_leader(leads_until: float) -> None:
     """The step hung in a disk write. Another node is the leader by now, and may have readmitted the target."""
     order, happened, fenced = effects.Fence("n3", "b1", "silent"), [], []  # type: ignore[var-annotated]
     stub: Any = SimpleNamespace(
@@ -29,7 +29,7 @@ def test_a_fence_that_was_held_up_until_the_node_leads_no_longer_is_not_begun(le
     assert happened == ([] if fenced else [events.FenceDone("n3", "b1", False, "n1 is no longer the leader")])
 
 
-def test_a_permit_is_asked_for_again_when_the_host_was_paused_while_failfast_answered() -> None:
+def test_permit_is_requested_again_if_the_host_was_paused_during_failfast_confirmation() -> None:
     answers: list[Permit] = [Permit("web", "n1", epoch, False, "x") for epoch in (3, 4)]
 
     async def ready(group: str) -> bool:

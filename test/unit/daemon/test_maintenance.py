@@ -10,20 +10,20 @@ import pytest
 from sundog.core.ledger.frames import LedgerIs
 from sundog.daemon.leaving import handover
 from sundog.link.lan import HeartbeatLinks
-from unit.daemon.test_leave import settled
-from unit.daemon.test_three import Three, play
+from unit.daemon.test_leave import wait_until_online
+from unit.daemon.test_three import ThreeNodes, run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
-WHY = {"reason": "patching", "by": "ann"}
+AUTHOR_FIELDS = {"reason": "patching", "by": "ann"}
 
 
-def test_a_node_is_drained_until_the_time_that_was_said_is_over(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def scene(cluster: Three) -> None:
-        await settled(cluster, "n1")
+def test_drain_ends_when_its_time_expires(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
+        await wait_until_online(cluster, "n1")
         three = cluster["n3"]
         await cluster.until(lambda: three.run.node.ledger.format > 1)
-        assert (await three.ask(op="maintain", request="suspend", node="n1", for_s=300, **WHY))["ok"]
+        assert (await three.ask(op="maintain", request="suspend", node="n1", for_s=300, **AUTHOR_FIELDS))["ok"]
         await cluster.until(lambda: cluster.owner() == "n2")
         rows = (await cluster["n1"].ask(op="status"))["status"]["maintenance"]
         assert [(row["what"], row["done"], row["by"]) for row in rows] == [("node n1", "drained", "ann")]
@@ -31,18 +31,20 @@ def test_a_node_is_drained_until_the_time_that_was_said_is_over(tmp_path: Any, m
         await cluster.until(lambda: not three.run.node.ledger.maintenance)
         assert cluster.owner() == "n2"
 
-    play(tmp_path, 60, scene)
+    run_on_three_nodes(tmp_path, 60, scene)
 
 
-def test_a_coordinator_that_is_disabled_goes_on_for_a_suspended_group_that_is_to_fail_over(
+def test_disabled_coordinator_keeps_running_for_a_suspended_group_that_may_fail_over(
     tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(handover, "_FIRST_RETRY_S", 0.3)
 
-    async def scene(cluster: Three) -> None:
-        one = await settled(cluster, "n1")
+    async def scene(cluster: ThreeNodes) -> None:
+        one = await wait_until_online(cluster, "n1")
         await cluster.until(lambda: cluster["n3"].run.node.ledger.format > 1)
-        assert (await cluster["n3"].ask(op="maintain", request="suspend", for_s=300, fail_over=True, **WHY))["ok"]
+        assert (await cluster["n3"].ask(op="maintain", request="suspend", for_s=300, fail_over=True, **AUTHOR_FIELDS))[
+            "ok"
+        ]
         await cluster.until(lambda: bool(one.run.node.ledger.maintenance))
         one.smf.disabled = [True]
         one.run._handle_signal()
@@ -53,16 +55,16 @@ def test_a_coordinator_that_is_disabled_goes_on_for_a_suspended_group_that_is_to
         await cluster.until(lambda: one.task is not None and one.task.done())
         await cluster.until(lambda: cluster.owner() == "n2")
 
-    play(tmp_path, 64, scene)
+    run_on_three_nodes(tmp_path, 64, scene)
 
 
-def test_a_coordinator_that_has_not_yet_heard_of_a_suspension_does_not_stop_the_group(
+def test_coordinator_that_has_not_yet_received_a_suspension_does_not_stop_the_group(
     tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As in a script that runs `sundog suspend` on one node, and at once `svcadm disable` on another."""
 
-    async def scene(cluster: Three) -> None:
-        await settled(cluster, "n1")
+    async def scene(cluster: ThreeNodes) -> None:
+        await wait_until_online(cluster, "n1")
         await cluster.until(lambda: cluster["n3"].run.node.ledger.format > 1)
         leader = cluster[cluster["n3"].run.node.leader]
         owner = cluster["n2" if leader.name == "n1" else "n1"]
@@ -83,7 +85,7 @@ def test_a_coordinator_that_has_not_yet_heard_of_a_suspension_does_not_stop_the_
         monkeypatch.setattr(HeartbeatLinks, "send", lose_ledgers)
         # as if the wait for the owner had timed out
         monkeypatch.setattr("sundog.daemon.operations.suspending._MAX_HEARTBEATS", 0)
-        assert (await leader.ask(op="maintain", request="suspend", for_s=300, **WHY))["ok"]
+        assert (await leader.ask(op="maintain", request="suspend", for_s=300, **AUTHOR_FIELDS))["ok"]
         assert not owner.run.node.ledger.maintenance
         delivers.set()
         owner.smf.disabled = [True]
@@ -91,4 +93,4 @@ def test_a_coordinator_that_has_not_yet_heard_of_a_suspension_does_not_stop_the_
         await cluster.until(lambda: owner.task is not None and owner.task.done())
         assert owner.runs() and owner.name in leader.run.node.ledger.detached
 
-    play(tmp_path, 66, scene)
+    run_on_three_nodes(tmp_path, 66, scene)

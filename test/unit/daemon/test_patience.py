@@ -10,7 +10,7 @@ import pytest
 from sundog.daemon.settings import settle
 from sundog.errors import SundogError
 from unit.daemon import test_three as test_daemon_three
-from unit.daemon.test_three import Three, play
+from unit.daemon.test_three import ThreeNodes, run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -35,7 +35,7 @@ def away(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 
 
 def test_a_group_that_starts_while_failfast_is_restarted_comes_online(tmp_path: Any, away: list[str]) -> None:
-    async def scene(cluster: Three) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n2").state == "online")
         enable = one.smf.enable
@@ -55,10 +55,10 @@ def test_a_group_that_starts_while_failfast_is_restarted_comes_online(tmp_path: 
         assert (await one.ask(op="apply", source=new, files={}))["ok"]
         await cluster.until(lambda: cluster.owner("solo") == "n1", 10)
 
-    play(tmp_path, 170, scene)
+    run_on_three_nodes(tmp_path, 170, scene)
 
 
-def test_a_group_whose_instances_cannot_be_made_goes_elsewhere(
+def test_group_whose_instances_cannot_be_created_fails_over_to_another_node(
     tmp_path: Any, away: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The coordinator restarts in the middle of an apply while another group runs, and svccfg keeps failing."""
@@ -67,7 +67,7 @@ def test_a_group_whose_instances_cannot_be_made_goes_elsewhere(
     def fails(_: Any) -> None:
         raise SundogError("svccfg: repository server unavailable")
 
-    async def scene(cluster: Three) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         one, two, three = cluster.machines
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n2").state == "online")
         new = cluster.text() + GROUP.format(name="db", nodes="n3, n1, n2")
@@ -82,4 +82,4 @@ def test_a_group_whose_instances_cannot_be_made_goes_elsewhere(
         await cluster.until(lambda: cluster.owner("db") == "n2", 15)
         assert cluster.owner() == "n1"
 
-    play(tmp_path, 180, scene)
+    run_on_three_nodes(tmp_path, 180, scene)

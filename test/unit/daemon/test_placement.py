@@ -13,15 +13,15 @@ from sundog.cli.main import run
 from sundog.core.lead import failback
 from sundog.daemon import windows
 from unit.config.test_docs import TOP
-from unit.daemon.test_leave import settled
-from unit.daemon.test_three import play
+from unit.daemon.test_leave import wait_until_online
+from unit.daemon.test_three import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
 GROUPS = ("web", "a", "b", "c", "d")
 
 
-async def typed(cluster, heading):
+async def run_documented_task(cluster, heading):
     """Run the commands under a heading of docs/tasks.md, and return their exit statuses."""
     block = re.search(f"## {heading}\n.*?```\n(.*?)```", (TOP / "docs/tasks.md").read_text(encoding="utf-8"), re.DOTALL)
     return [
@@ -30,8 +30,8 @@ async def typed(cluster, heading):
     ]
 
 
-async def applied(cluster, text):
-    await settled(cluster, "n1")
+async def apply_and_wait(cluster, text):
+    await wait_until_online(cluster, "n1")
     await cluster.until(lambda: cluster["n3"].run.node.ledger.format > 1)
     answer = await cluster["n3"].ask(op="apply", source=text)
     assert answer["ok"], answer
@@ -43,22 +43,22 @@ def test_five_groups_on_one_host_are_balanced_and_failures_are_forecast(tmp_path
         more = "".join(
             f"  {name}: {{nodes: [n1, n2, n3], resources: {{app: {{type: task, start: x}}}}}}\n" for name in GROUPS[1:]
         )
-        await applied(cluster, cluster.text().replace("[n1, n2, n3]", "[n2, n3]") + more)
+        await apply_and_wait(cluster, cluster.text().replace("[n1, n2, n3]", "[n2, n3]") + more)
         await cluster.until(
             lambda: [one.state for one in cluster["n3"].run.node.ledger.groups.values()] == ["online"] * len(GROUPS), 30
         )
         assert "n1 is no longer among" in (await cluster["n3"].ask(op="status"))["status"]["groups"]["web"]["misplaced"]
-        assert await typed(cluster, "Balance the load") == [0, 0], capsys.readouterr()
+        assert await run_documented_task(cluster, "Balance the load") == [0, 0], capsys.readouterr()
         assert sorted(Counter(map(cluster.owner, GROUPS)).values()) == [1, 2, 2] and cluster.owner() != "n1"
-        assert await typed(cluster, "Predict the effect of a failure") == [0, 1], capsys.readouterr()
+        assert await run_documented_task(cluster, "Predict the effect of a failure") == [0, 1], capsys.readouterr()
         output = capsys.readouterr().out
         assert "Nothing was moved" in output and "Votes: 1 of 3, 2 needed" in output
         assert not (await cluster["n3"].ask(op="simulate", fail="n9"))["ok"]
 
-    play(tmp_path, 250, scene)
+    run_on_three_nodes(tmp_path, 250, scene)
 
 
-def test_a_group_goes_home_when_the_clock_reaches_its_window(tmp_path, monkeypatch):
+def test_group_fails_back_when_its_window_opens(tmp_path, monkeypatch):
     hours = [1]
     checks = []
 
@@ -70,7 +70,7 @@ def test_a_group_goes_home_when_the_clock_reaches_its_window(tmp_path, monkeypat
     monkeypatch.setattr(failback, "_STABLE_TIMEOUTS", 0)
 
     async def scene(cluster):
-        await applied(cluster, cluster.text() + "    failback: 02:00-04:00\n")
+        await apply_and_wait(cluster, cluster.text() + "    failback: 02:00-04:00\n")
         await cluster["n3"].ask(op="maintain", request="suspend", node="n1", reason="patching")
         await cluster.until(lambda: cluster.owner() in ("n2", "n3"))
         await cluster["n3"].ask(op="maintain", request="resume", node="n1")
@@ -80,4 +80,4 @@ def test_a_group_goes_home_when_the_clock_reaches_its_window(tmp_path, monkeypat
         hours.append(2)
         await cluster.until(lambda: cluster.owner() == "n1")
 
-    play(tmp_path, 252, scene)
+    run_on_three_nodes(tmp_path, 252, scene)

@@ -23,18 +23,18 @@ from sundog.link.key import load_key
 from sundog.link.partition.disk import QuorumDiskClient
 from sundog.resource import parameters
 
-KEPT = Path(__file__).parents[2] / "data/released/686187b.tar.gz"
+ARCHIVE = Path(__file__).parents[2] / "data/released/686187b.tar.gz"
 
 
 @pytest.fixture
 def host(tmp_path: Path) -> Path:
-    with tarfile.open(KEPT) as kept:
+    with tarfile.open(ARCHIVE) as kept:
         for member in kept:
             kept.extract(member, tmp_path)
     return tmp_path
 
 
-def test_the_vote_file_gives_back_the_ledger_and_goes_on_counting_starts(host: Path) -> None:
+def test_vote_file_returns_the_ledger_and_continues_the_incarnations(host: Path) -> None:
     var = host / "var/sundog"
     store = VoteStore(str(var / "ledger"))
     stored = load_stored_state(store, str(var / "incarnation"), str(host / "incarnation"))
@@ -49,7 +49,7 @@ def test_the_vote_file_gives_back_the_ledger_and_goes_on_counting_starts(host: P
     assert VoteStore(str(var / "ledger")).load() == stored
 
 
-def test_the_configuration_that_was_in_force_is_found_and_read(host: Path) -> None:
+def test_active_configuration_is_found_and_read(host: Path) -> None:
     cluster = load(str(host / "etc/sundog/cluster.yaml"), parameters())
     stored = VoteStore(str(host / "var/sundog/ledger")).load()
     assert cluster.digest == stored.ledger.config_digest
@@ -57,7 +57,7 @@ def test_the_configuration_that_was_in_force_is_found_and_read(host: Path) -> No
     assert bundle is not None and bundle.source == cluster.source
 
 
-def test_the_vote_disk_keeps_its_life_and_all_votes(host: Path) -> None:
+def test_quorum_disk_keeps_its_store_id_and_all_votes(host: Path) -> None:
     stored = VoteStore(str(host / "var/sundog/ledger")).load()
     disk = QuorumDiskClient(str(host / "disk"), "site", ("n1", "n2"), "n1", load_key(str(host / "etc/sundog/key")))
     blocks = {block.writer: block for block in disk.exchange(None)}
@@ -68,13 +68,13 @@ def test_the_vote_disk_keeps_its_life_and_all_votes(host: Path) -> None:
     disk.close()
 
 
-def test_the_places_of_vote_holders_are_known(host: Path) -> None:
+def test_quorum_device_locations_are_read(host: Path) -> None:
     assert QuorumDeviceRegistry(str(host / "var/sundog/holders")).devices == {
         "disk1": DiskHolder("disk1", "/dev/rdsk/c0t5d0s6")
     }
 
 
-def test_the_journal_goes_on(host: Path) -> None:
+def test_journal_is_continued(host: Path) -> None:
     journal = JournalWriter(str(host / "var/sundog/journal"), print)
     assert {"LEADER-ELECTED", "JOINED", "MOVE"} <= {entry["code"] for entry in journal.last(100)}
     journal.add("TEST", "notice", "one more")

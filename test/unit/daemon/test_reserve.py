@@ -22,7 +22,7 @@ def filled(tmp_path):
     return space
 
 
-def test_a_running_coordinator_writes_every_piece_again(tmp_path, filled, monkeypatch):
+def test_running_coordinator_rewrites_every_piece(tmp_path, filled, monkeypatch):
     snapshot = contents(tmp_path)
     rounds = []
 
@@ -39,7 +39,7 @@ def test_a_running_coordinator_writes_every_piece_again(tmp_path, filled, monkey
     assert not set(present.values()) & set(snapshot.values())
 
 
-def test_the_newest_piece_is_given_up_first(tmp_path, filled, monkeypatch):
+def test_newest_piece_is_released_first(tmp_path, filled, monkeypatch):
     def attempt():
         if (tmp_path / "reserve.4").exists():
             raise OSError(errno.ENOSPC, "No space left on device")

@@ -35,11 +35,11 @@ def test_help_has_examples_and_the_exit_statuses(word: str) -> None:
     assert all(text in result.stdout for text in ("usage: sundogd", "examples:", "exit status:", "  96  ", "--witness"))
 
 
-def test_help_of_a_witness_is_its_own() -> None:
+def test_witness_has_its_own_help() -> None:
     assert "usage: sundogd --witness" in sundogd("--witness", "--help").stdout
 
 
-def test_other_arguments_are_refused_with_where_to_read() -> None:
+def test_other_arguments_are_refused_with_a_pointer_to_the_help() -> None:
     result = sundogd("/etc/sundog/other.yaml")
     assert (result.returncode, result.stdout) == (2, "") and "sundogd --help" in result.stderr
 
@@ -56,7 +56,7 @@ def run_with_hanging_thread() -> None:
     main.main()
 
 
-def test_a_command_that_hangs_in_a_thread_does_not_keep_the_daemon_from_ending() -> None:
+def test_hanging_thread_does_not_keep_the_daemon_from_ending() -> None:
     """SMF starts the next daemon only when this one is gone, and failfast resets the host when the lease expires."""
     done = subprocess.run([sys.executable, __file__], env={"PYTHONPATH": LIB}, timeout=60, check=False)
     assert done.returncode == HANGING_STATUS
@@ -71,7 +71,7 @@ start.main(["refused"])
 """
 
 
-def test_a_coordinator_that_restarts_is_urgent_before_it_imports_the_rest() -> None:
+def test_restarting_coordinator_enters_the_real_time_class_before_its_imports() -> None:
     result = subprocess.run([sys.executable, "-c", RESTARTS], capture_output=True, text=True, timeout=60, check=True)
     assert result.stdout == "False\n"
 

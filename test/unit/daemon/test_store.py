@@ -18,27 +18,27 @@ from sundog.journal.writer import JournalWriter
 from sundog.link.codec import pack
 
 
-def test_a_record_that_cannot_be_written_is_told_with_what_to_look_at(tmp_path, monkeypatch):
+def test_write_failure_is_reported_with_a_remedy(tmp_path, monkeypatch):
     with pytest.raises(StoreFailed) as failed:
         VoteStore(str(tmp_path / "gone" / "ledger"))
     assert str(failed.value) == (
         f"{tmp_path}/gone/ledger: No such file or directory; check 'df -h {tmp_path}/gone' and 'ls -ld {tmp_path}/gone'"
     )
     store = VoteStore(str(tmp_path / "ledger"))
-    monkeypatch.setattr("sundog.daemon.store.os.pwrite", full)
+    monkeypatch.setattr("sundog.daemon.store.os.pwrite", raise_disk_full)
     with pytest.raises(StoreFailed, match=f"ledger: No space left on device; check 'df -h {tmp_path}'"):
-        store.save(stored(1))
+        store.save(make_record(1))
     store.close()
     monkeypatch.setattr("sundog.daemon.store.SLOT_BYTES", 100)
     with pytest.raises(StoreFailed, match="fewer groups in one cluster"):
-        VoteStore(str(tmp_path / "ledger")).save(stored(1))
+        VoteStore(str(tmp_path / "ledger")).save(make_record(1))
 
 
-def full(*_):
+def raise_disk_full(*_):
     raise OSError(errno.ENOSPC, "No space left on device")
 
 
-def stored(number: int) -> VoteState:
+def make_record(number: int) -> VoteState:
     return VoteState({"n1": Block("n1", (number, "n1"))}, (number, "n1"), Ledger(version=number))
 
 
@@ -47,7 +47,7 @@ def path(tmp_path):
     return tmp_path / "ledger"
 
 
-def kept(path) -> VoteState:
+def load_record(path) -> VoteState:
     store = VoteStore(str(path))
     try:
         return store.load()
@@ -55,59 +55,59 @@ def kept(path) -> VoteState:
         store.close()
 
 
-def write(path, *numbers: int) -> None:
+def save_records(path, *numbers: int) -> None:
     store = VoteStore(str(path))
     store.load()
     for number in numbers:
-        store.save(stored(number))
+        store.save(make_record(number))
     store.close()
 
 
 def test_a_new_node_has_an_empty_record(path):
-    assert kept(path) == VoteState()
+    assert load_record(path) == VoteState()
 
 
-def test_the_last_record_saved_is_the_one_found(path):
-    write(path, 1, 2, 3)
-    assert kept(path) == stored(3)
-    write(path, 4)
-    assert kept(path) == stored(4)
+def test_last_saved_record_is_loaded(path):
+    save_records(path, 1, 2, 3)
+    assert load_record(path) == make_record(3)
+    save_records(path, 4)
+    assert load_record(path) == make_record(4)
 
 
 @pytest.mark.parametrize("cut", [0, 5, 20, 60])
-def test_a_torn_write_leaves_the_record_before(path, cut):
-    write(path, 1, 2)
+def test_torn_write_leaves_the_previous_record(path, cut):
+    save_records(path, 1, 2)
     raw = bytearray(path.read_bytes())
     raw[SLOT_BYTES * 0 + cut] ^= 0x55
     path.write_bytes(bytes(raw))
-    assert kept(path) == stored(1)
+    assert load_record(path) == make_record(1)
 
 
 def test_two_damaged_copies_are_refused_and_not_taken_for_a_new_node(path):
-    write(path, 1, 2)
+    save_records(path, 1, 2)
     raw = bytearray(path.read_bytes())
     raw[30] ^= 1
     raw[SLOT_BYTES + 30] ^= 1
     path.write_bytes(bytes(raw))
     with pytest.raises(ConfigProblem, match="damaged"):
-        kept(path)
+        load_record(path)
 
 
 def test_a_record_of_another_version_is_refused_and_not_overwritten(path):
-    write(path, 1, 2)
+    save_records(path, 1, 2)
     raw = bytearray(path.read_bytes())
     raw[SLOT_BYTES + 7] = ord("9")
     path.write_bytes(bytes(raw))
     with pytest.raises(ConfigProblem, match="another version"):
-        kept(path)
+        load_record(path)
     assert path.read_bytes() == bytes(raw)
 
 
-def test_a_whole_record_that_cannot_be_read_is_of_another_version(path):
+def test_intact_record_that_cannot_be_decoded_is_from_another_version(path):
     text = pack(Block("n1"))
     path.write_bytes(_HEADER.pack(_MAGIC, 7, len(text), _digest(7, text)) + text)
     with pytest.raises(ConfigProblem, match="another version"):
-        kept(path)
+        load_record(path)
 
 
 @pytest.fixture
@@ -119,21 +119,21 @@ def room():
 
 
 @pytest.mark.parametrize("left", [0, 1, 100])
-def test_a_record_that_does_not_get_onto_a_full_disk_whole_is_not_acknowledged(path, room, left):
-    write(path, 1, 2)
+def test_partly_written_record_is_not_acknowledged(path, room, left):
+    save_records(path, 1, 2)
     store = VoteStore(str(path))
     store.load()
     room(SLOT_BYTES + left)
     with pytest.raises(StoreFailed, match="ledger: "):
-        store.save(stored(3))
-    assert kept(path) == stored(2)
+        store.save(make_record(3))
+    assert load_record(path) == make_record(2)
     room(resource.RLIM_INFINITY)
-    store.save(stored(4))
+    store.save(make_record(4))
     store.close()
-    assert kept(path) == stored(4)
+    assert load_record(path) == make_record(4)
 
 
-class Host:
+class IncarnationFiles:
     """The three files in which a host counts the starts of its daemon."""
 
     def __init__(self, place):
@@ -149,10 +149,10 @@ class Host:
 
 @pytest.fixture
 def host(tmp_path):
-    return Host(tmp_path)
+    return IncarnationFiles(tmp_path)
 
 
-def test_each_start_has_a_higher_incarnation_and_the_same_life(host):
+def test_each_start_has_a_higher_incarnation_and_the_same_store_id(host):
     starts = [host.start() for _ in range(3)]
     host.this_boot.unlink()  # as at a boot
     starts += [host.start() for _ in range(2)]
@@ -163,7 +163,7 @@ def test_each_start_has_a_higher_incarnation_and_the_same_life(host):
     assert not starts[-1].distrust
 
 
-def test_a_vote_file_that_was_lost_comes_back_with_another_life_that_says_so(host):
+def test_lost_vote_file_gets_a_new_store_id_that_marks_the_loss(host):
     first = host.start()
     host.ledger.unlink()
     second = host.start()
@@ -175,7 +175,7 @@ def test_a_vote_file_that_was_lost_comes_back_with_another_life_that_says_so(hos
     assert host.start().store_id == second.store_id
 
 
-def test_an_older_vote_file_is_not_trusted_however_often_it_is_started(host):
+def test_older_vote_file_stays_distrusted_across_restarts(host):
     host.start()
     copy = host.ledger.read_bytes()
     host.start()
@@ -204,7 +204,7 @@ def test_a_copy_of_the_vote_file_made_during_the_same_start_is_not_trusted(host)
     assert not host.start().distrust
 
 
-def test_everything_put_back_within_one_boot_is_found_out_by_what_run_still_has(host):
+def test_restore_of_all_persistent_files_within_one_boot_is_detected(host):
     host.start()
     copies = host.ledger.read_bytes(), host.lasting.read_bytes()
     host.start()
@@ -213,7 +213,7 @@ def test_everything_put_back_within_one_boot_is_found_out_by_what_run_still_has(
     assert "older" in host.start().distrust
 
 
-def test_a_crash_between_vote_file_and_incarnation_costs_nothing(host):
+def test_crash_between_vote_file_and_incarnation_is_harmless(host):
     host.start()
     before = host.lasting.read_bytes(), host.this_boot.read_bytes()
     host.start()
@@ -230,7 +230,7 @@ def test_the_boot_id_stays_until_the_next_boot(tmp_path):
     assert load_boot_id(str(path)) != first
 
 
-def test_the_journal_is_there_again_after_a_restart_even_with_a_torn_last_line(tmp_path):
+def test_journal_is_readable_after_a_restart_despite_a_torn_last_line(tmp_path):
     path = tmp_path / "journal"
     journal = JournalWriter(str(path), lambda text: None)
     journal.add("JOINED", "info", "n1 joined", node="n1")
@@ -244,7 +244,7 @@ def test_the_journal_is_there_again_after_a_restart_even_with_a_torn_last_line(t
     assert [entry["code"] for entry in JournalWriter(str(path), lambda text: None).last(10)] == ["JOINED", "LEFT"]
 
 
-def test_the_journal_takes_a_bounded_space(tmp_path):
+def test_journal_size_is_limited(tmp_path):
     path = tmp_path / "journal"
     journal = JournalWriter(str(path), lambda text: None, largest=2000)
     for number in range(100):
@@ -279,7 +279,7 @@ def test_a_vote_file_whose_file_system_is_a_clone_is_set_aside_once(tmp_path):
     assert set_aside_cloned_vote_file(str(tmp_path), "1800000000") == "" and ledger.exists()
 
 
-def test_a_start_on_a_full_disk_gives_up_reserved_space_and_counts_itself(tmp_path, monkeypatch):
+def test_start_on_a_full_disk_releases_reserved_space_and_is_counted(tmp_path, monkeypatch):
     """The disk accepts the record once two pieces of the reserve are gone, but accepts no new file."""
     counts = [str(tmp_path / name) for name in ("incarnation", "this_boot")]
     first = VoteStore(str(tmp_path / "ledger"))
@@ -288,13 +288,13 @@ def test_a_start_on_a_full_disk_gives_up_reserved_space_and_counts_itself(tmp_pa
     first.close()
     pwrite = os.pwrite
     monkeypatch.setattr(
-        os, "pwrite", lambda *what: full() if len(list(tmp_path.glob("reserve.*"))) > 2 else pwrite(*what)
+        os, "pwrite", lambda *what: raise_disk_full() if len(list(tmp_path.glob("reserve.*"))) > 2 else pwrite(*what)
     )
-    monkeypatch.setattr("sundog.daemon.boot.write_atomically", full)
+    monkeypatch.setattr("sundog.daemon.boot.write_atomically", raise_disk_full)
     monkeypatch.setattr("sundog.daemon.reserve._PAUSE_S", 0)
     store = VoteStore(str(tmp_path / "ledger"))
     after = load_stored_state(store, *counts)
-    assert after.incarnation > before and not after.distrust and kept(tmp_path / "ledger") == after
+    assert after.incarnation > before and not after.distrust and load_record(tmp_path / "ledger") == after
     assert int((tmp_path / "incarnation").read_text()) == after.incarnation
     assert len(list(tmp_path.glob("reserve.*"))) == 2
     store.reserve.fill()

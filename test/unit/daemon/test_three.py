@@ -50,7 +50,7 @@ class Task(NamedTuple):
     start: str
 
 
-class Obedient(HostOperations):
+class InMemoryHost(HostOperations):
     """A host whose methods request their permit from the daemon and report to it, as sundog.method does."""
 
     def __init__(self, control: str, hostid: str) -> None:
@@ -128,7 +128,7 @@ class Machine:
         self.paths.create_directories()
         with open(os.path.join(self.paths.etc, "cluster.yaml"), "w") as file:
             file.write(text)
-        self.smf = Obedient(os.path.join(self.paths.run, "control"), hostid or f"0000000{name[1:]}")
+        self.smf = InMemoryHost(os.path.join(self.paths.run, "control"), hostid or f"0000000{name[1:]}")
         self.task: "Optional[asyncio.Task[int]]" = None
 
     def boot(self) -> None:
@@ -182,7 +182,7 @@ class Machine:
             writer.close()
 
 
-class Three:
+class ThreeNodes:
     def __init__(self, tmp_path: Any, machines: list[Machine], text: Callable[..., str]) -> None:
         self.tmp_path = tmp_path
         self.machines = machines
@@ -209,7 +209,7 @@ class Three:
 
 
 @asynccontextmanager
-async def three(tmp_path: Any, net: int, timeout: str = "2s") -> AsyncIterator[Three]:
+async def three(tmp_path: Any, net: int, timeout: str = "2s") -> AsyncIterator[ThreeNodes]:
     key = tmp_path / "key"
     key.write_text("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n")
     key.chmod(0o600)
@@ -224,14 +224,14 @@ async def three(tmp_path: Any, net: int, timeout: str = "2s") -> AsyncIterator[T
         try:
             for machine in machines:
                 machine.boot()
-            yield Three(tmp_path, machines, text)
+            yield ThreeNodes(tmp_path, machines, text)
         finally:
             for machine in machines:
                 if machine.task is not None and not machine.task.done():
                     await machine.kill()
 
 
-def play(tmp_path: Any, net: int, scene: Callable[[Three], Any], timeout: str = "2s") -> None:
+def run_on_three_nodes(tmp_path: Any, net: int, scene: Callable[[ThreeNodes], Any], timeout: str = "2s") -> None:
     """Run a scene on three nodes. A scene that keeps this process busy delays all three, and needs a longer timeout."""
 
     async def run() -> None:
@@ -241,8 +241,8 @@ def play(tmp_path: Any, net: int, scene: Callable[[Three], Any], timeout: str = 
     asyncio.run(run())
 
 
-def test_the_group_comes_up_on_the_preferred_node_and_every_node_says_so(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_group_starts_on_its_preferred_node_and_every_node_reports_it(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         await cluster.until(lambda: cluster.owner() == "n1")
         for machine in cluster.machines:
             await cluster.until(lambda machine=machine: cluster.entry(machine.name).state == "online")
@@ -253,11 +253,11 @@ def test_the_group_comes_up_on_the_preferred_node_and_every_node_says_so(tmp_pat
         assert cluster["n1"].deadline.at is not None
         assert cluster["n2"].deadline.at is None
 
-    play(tmp_path, 20, scene)
+    run_on_three_nodes(tmp_path, 20, scene)
 
 
-def test_every_node_explains_what_only_the_leader_has_heard(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_every_node_explains_placement_with_the_leaders_knowledge(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         cluster["n2"].smf.problems = {"web": "data: no such\n pool"}
         await cluster.until(lambda: cluster.owner() == "n1" and cluster["n3"].run.node.leader is not None)
         leader = cluster["n3"].run.node.leader
@@ -269,13 +269,13 @@ def test_every_node_explains_what_only_the_leader_has_heard(tmp_path):
             explanation = (await machine.ask(op="explain", group="web"))["explain"]
             assert (explanation["seen_by"], explanation["candidates"][:2]) == (leader, wanted)
 
-    play(tmp_path, 80, scene)
+    run_on_three_nodes(tmp_path, 80, scene)
 
 
-def test_a_link_that_is_lost_is_known_before_the_next_preflight(tmp_path):
+def test_lost_datalink_is_reported_before_the_next_preflight(tmp_path):
     """The preflight may be busy reading all disks of the host."""
 
-    async def scene(cluster: Three) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         two = cluster["n2"]
         await cluster.until(lambda: cluster.owner() == "n1")
         two.smf.pools_answer.clear()
@@ -289,14 +289,14 @@ def test_a_link_that_is_lost_is_known_before_the_next_preflight(tmp_path):
         two.run.readiness.start_preflight()
         await cluster.until(lambda: "web" not in two.run.node._heartbeats.unfit)
 
-    play(tmp_path, 110, scene)
+    run_on_three_nodes(tmp_path, 110, scene)
 
 
-def test_a_link_that_is_back_is_known_before_the_next_preflight(tmp_path, monkeypatch):
+def test_restored_datalink_is_reported_before_the_next_preflight(tmp_path, monkeypatch):
     monkeypatch.setattr("sundog.daemon.readiness.PREFLIGHT_INTERVAL_S", 3600.0)
     monkeypatch.setattr("sundog.daemon.readiness._FIRST_PREFLIGHT_DELAY_S", 3600.0)
 
-    async def scene(cluster: Three) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         two = cluster["n2"]
         await cluster.until(lambda: cluster.owner() == "n1")
         for network in ({"web": "ip: interface net1 is failed"}, {}):
@@ -304,32 +304,32 @@ def test_a_link_that_is_back_is_known_before_the_next_preflight(tmp_path, monkey
             await two.ask(op="network")
             await cluster.until(lambda wanted=network: two.run.readiness.not_ready == wanted)
 
-    play(tmp_path, 114, scene)
+    run_on_three_nodes(tmp_path, 114, scene)
 
 
-def test_a_move_asked_of_any_node_is_carried_out(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_switchover_can_be_requested_on_any_node(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         await cluster.until(lambda: cluster.owner() == "n1")
         await cluster.until(lambda: cluster.entry("n3").state == "online")
         assert (await cluster["n3"].ask(op="request", request="move", group="web", node="n2"))["ok"]
         await cluster.until(lambda: cluster.owner() == "n2")
 
-    play(tmp_path, 30, scene)
+    run_on_three_nodes(tmp_path, 30, scene)
 
 
-def test_of_a_group_that_is_offline_every_node_says_that_all_is_disabled(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_every_node_reports_the_resources_of_an_offline_group_as_disabled(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         await cluster.until(lambda: cluster.owner() == "n1")
         assert (await cluster["n1"].ask(op="request", request="offline", group="web"))["ok"]
         for machine in cluster.machines:
             await cluster.until(lambda machine=machine: cluster.entry(machine.name).state == "offline")
             assert (await machine.ask(op="status"))["status"]["groups"]["web"]["resources"] == {"app": "disabled"}
 
-    play(tmp_path, 170, scene)
+    run_on_three_nodes(tmp_path, 170, scene)
 
 
-def test_after_a_power_cut_the_group_comes_up_elsewhere_and_the_dead_node_comes_back_clean(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_group_fails_over_after_a_power_cut_and_the_node_rejoins_without_it(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         await cluster.until(lambda: cluster.owner() == "n1")
         await cluster.until(lambda: cluster.entry("n2").state == "online")
         await cluster["n1"].power_off()
@@ -344,15 +344,15 @@ def test_after_a_power_cut_the_group_comes_up_elsewhere_and_the_dead_node_comes_
         )
         assert cluster.owner() in ("n2", "n3")
 
-    play(tmp_path, 40, scene)
+    run_on_three_nodes(tmp_path, 40, scene)
 
 
-def test_wall_clocks_that_are_set_on_all_nodes_move_nothing(tmp_path, monkeypatch):
+def test_wall_clock_steps_on_all_nodes_move_no_group(tmp_path, monkeypatch):
     step_s = [0.0]
     real = time.time
     monkeypatch.setattr("sundog.daemon.loop.time.time", lambda: real() + step_s[0])
 
-    async def scene(cluster: Three) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         await cluster.until(lambda: cluster.owner() == "n1")
         await cluster.until(lambda: cluster.entry("n1").state == "online")
         for _ in range(3):
@@ -369,13 +369,13 @@ def test_wall_clocks_that_are_set_on_all_nodes_move_nothing(tmp_path, monkeypatc
         assert cluster.owner() == "n1"
         assert cluster.entry("n1").epoch == 1
 
-    play(tmp_path, 90, scene)
+    run_on_three_nodes(tmp_path, 90, scene)
 
 
-def test_a_pause_of_the_test_process_costs_no_lease(tmp_path):
+def test_pause_of_the_test_process_does_not_expire_a_lease(tmp_path):
     """All scenes rely on this on a loaded machine."""
 
-    async def scene(cluster: Three) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"].run
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         time.sleep(2.1)
@@ -384,11 +384,11 @@ def test_a_pause_of_the_test_process_costs_no_lease(tmp_path):
         assert (cluster.owner(), cluster.entry("n1").epoch) == ("n1", 1)
         assert "CLOCK-JUMPED" not in [entry["code"] for entry in one.journal.last(1000)]
 
-    play(tmp_path, 94, scene)
+    run_on_three_nodes(tmp_path, 94, scene)
 
 
-def test_a_daemon_that_dies_and_comes_back_adopts_what_runs(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_restarted_daemon_adopts_its_running_groups(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         await cluster.until(lambda: cluster.owner() == "n1")
         await cluster.until(lambda: cluster.entry("n1").state == "online")
         await cluster["n1"].kill()
@@ -401,11 +401,11 @@ def test_a_daemon_that_dies_and_comes_back_adopts_what_runs(tmp_path):
         assert cluster.owner() == "n1"
         assert cluster.entry("n1").epoch == 1
 
-    play(tmp_path, 50, scene)
+    run_on_three_nodes(tmp_path, 50, scene)
 
 
-def test_a_new_configuration_is_in_force_on_every_node(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_new_configuration_becomes_active_on_every_node(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         await cluster.until(
             lambda: (
                 cluster["n2"].run.node.ledger.groups.get("web") is not None and cluster.entry("n2").state == "online"
@@ -423,20 +423,20 @@ def test_a_new_configuration_is_in_force_on_every_node(tmp_path):
                 assert file.read() == new
         assert cluster.owner() == "n1"
 
-    play(tmp_path, 60, scene)
+    run_on_three_nodes(tmp_path, 60, scene)
 
 
-def test_nonsense_in_an_applied_configuration_is_refused_with_its_place(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_invalid_configuration_is_refused_with_its_location(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         reply = await cluster["n2"].ask(op="apply", source=cluster.text().replace("groups:", "gruops:"), files={})
         assert not reply["ok"]
         assert "cluster.yaml:" in reply["error"]
 
-    play(tmp_path, 70, scene)
+    run_on_three_nodes(tmp_path, 70, scene)
 
 
-def test_connections_that_cannot_be_accepted_are_told_of_and_end_nothing(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_accept_failures_are_logged_once_and_do_not_end_the_daemon(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         loop = asyncio.get_running_loop()
         await cluster.until(lambda: cluster.owner() == "n1")
@@ -456,4 +456,4 @@ def test_connections_that_cannot_be_accepted_are_told_of_and_end_nothing(tmp_pat
         )
         await cluster.until(lambda: one.task.done())
 
-    play(tmp_path, 120, scene)
+    run_on_three_nodes(tmp_path, 120, scene)

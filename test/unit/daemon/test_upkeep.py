@@ -12,8 +12,8 @@ import pytest
 
 from sundog.core.ledger import formats
 from sundog.resource.parts import instances
-from unit.daemon.test_leave import settled
-from unit.daemon.test_three import Task, play
+from unit.daemon.test_leave import wait_until_online
+from unit.daemon.test_three import Task, run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -21,18 +21,18 @@ TASKS = Path(__file__).parents[3] / "docs/tasks.md"
 WITHIN_S = 30
 
 
-def task(heading):
+def documented_commands(heading):
     block = TASKS.read_text().split(f"## {heading}\n")[1].split("```")[1]
     return [shlex.split(line, comments=True) for line in block.strip().splitlines()]
 
 
-async def typed(machine, words, cwd=None):
+async def run_command(machine, words, cwd=None):
     argv = [sys.executable, "-c", "from sundog.cli.main import main; main()", "--control", machine.smf.control]
     return await asyncio.to_thread(subprocess.run, [*argv, *words[1:]], capture_output=True, text=True, cwd=cwd)
 
 
-async def ready(cluster):
-    one = await settled(cluster, "n1")
+async def wait_until_ready(cluster):
+    one = await wait_until_online(cluster, "n1")
     await cluster.until(lambda: all(len(machine.run.node.ledger.releases) == 3 for machine in cluster.machines))
     return one
 
@@ -41,11 +41,11 @@ def within_s(machine):
     return machine.run.daemon.health_tracker.check_list()["groups"]["web"]["resources"]["app"]["within_s"]
 
 
-def test_the_stretch_of_a_group_reaches_its_monitors_and_methods_and_ends_by_itself(tmp_path, monkeypatch):
+def test_timeout_multiplier_of_a_group_applies_to_checks_and_methods_and_expires(tmp_path, monkeypatch):
     monkeypatch.setattr(instances, "param_names", lambda kind: Task._fields)
 
     async def scene(cluster):
-        one = await ready(cluster)
+        one = await wait_until_ready(cluster)
         limits = []
         one.smf.stretch, plain_s = lambda _, factors: limits.append(factors), within_s(one)
         for wrong in ({"factor": 0.5}, {"factor": 101}, {"factor": float("nan")}, {"for_s": 0}, {"group": "mail"}):
@@ -57,12 +57,12 @@ def test_the_stretch_of_a_group_reaches_its_monitors_and_methods_and_ends_by_its
         await cluster.until(lambda: limits[-1] == {} and not Path(one.paths.run, "stretch").exists())
         assert within_s(one) == plain_s
 
-    play(tmp_path, 170, scene)
+    run_on_three_nodes(tmp_path, 170, scene)
 
 
 def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_off(tmp_path):
     async def scene(cluster):
-        one = await ready(cluster)
+        one = await wait_until_ready(cluster)
         three = cluster["n3"]
         moved = cluster.text().replace("127.0.173.", "127.0.174.").replace("public", "other").replace("2s", "3s")
         refused = await one.ask(op="apply", source=moved.replace("127.0.172.", "127.0.175."))
@@ -87,20 +87,20 @@ def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_
         assert (await one.ask(op="status"))["status"]["nodes"]["n3"]["links"] == {"other": "up"}
         assert (cluster.owner(), cluster.entry("n1").epoch) == ("n1", 1)
 
-    play(tmp_path, 172, scene)
+    run_on_three_nodes(tmp_path, 172, scene)
 
 
 def test_an_upgrade_waits_for_each_new_coordinator_and_stops_at_the_first_failure(tmp_path, monkeypatch):
     """n3 gets a new package, n1 has it already, and pkg fails on n2."""
     (tmp_path / "via").write_text('echo "$2" > "$1.ran"; case $1 in n1) exit 4;; n2) exit 1;; esac\n')
-    dry, real = task("Upgrade Sundog")
+    dry, real = documented_commands("Upgrade Sundog")
 
     async def scene(cluster):
-        await ready(cluster)
+        await wait_until_ready(cluster)
         here = cluster["n2"]
-        plan = (await typed(here, dry)).stdout
+        plan = (await run_command(here, dry)).stdout
         assert re.findall(r"^(n.) .*: (\S+)", plan, re.MULTILINE) == [("n3", "ssh"), ("n1", "ssh"), ("n2", "/bin/sh")]
-        upgrade = asyncio.ensure_future(typed(here, [*real, "--via", "sh via {node}", "--json"], tmp_path))
+        upgrade = asyncio.ensure_future(run_command(here, [*real, "--via", "sh via {node}", "--json"], tmp_path))
         await cluster.until((tmp_path / "n3.ran").exists, WITHIN_S)
         assert here.run.node.ledger.timeouts.lease_s == 10
         await cluster["n3"].kill()
@@ -114,4 +114,4 @@ def test_an_upgrade_waits_for_each_new_coordinator_and_stops_at_the_first_failur
         assert reply["hosts"][0]["version"] == "9.9" and (tmp_path / "n3.ran").read_text().startswith("pkg install")
         await cluster.until(lambda: not here.run.node.ledger.stretches)
 
-    play(tmp_path, 176, scene)
+    run_on_three_nodes(tmp_path, 176, scene)

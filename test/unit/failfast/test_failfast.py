@@ -28,7 +28,7 @@ def test_arm_and_disarm_are_acknowledged_by_their_id(kept):
     assert keeper.at is None
 
 
-def test_the_end_of_a_host_has_a_deadline_of_its_own_and_the_first_counts(kept):
+def test_shutdown_has_its_own_deadline_and_the_earliest_counts(kept):
     keeper = FailfastState(kept)
     assert keeper.handle_request(b"stop x1 2000.000000") == b"ok x1"
     assert keeper.handle_request(b"arm 2 1234.500000") == b"ok 2"
@@ -39,7 +39,7 @@ def test_the_end_of_a_host_has_a_deadline_of_its_own_and_the_first_counts(kept):
     assert keeper.at is None and FailfastState(kept).at is None
 
 
-def test_how_it_ends_is_told_and_asked_for(kept):
+def test_expiry_action_can_be_set_and_queried(kept):
     keeper = FailfastState(kept)
     assert keeper.handle_request(b"expiry x1 panic") == b"ok x1"
     assert keeper.handle_request(b"state x2") == b"ok x2 pid=%d expiry=panic watchdog=off" % os.getpid()
@@ -72,7 +72,7 @@ def test_how_it_ends_is_told_and_asked_for(kept):
         b"state 1 2",
     ],
 )
-def test_nonsense_is_not_acknowledged_and_changes_nothing(kept, nonsense):
+def test_invalid_request_is_not_acknowledged_and_changes_nothing(kept, nonsense):
     keeper = FailfastState(kept)
     keeper.lease.set(99.0)
     assert keeper.handle_request(nonsense).startswith(b"bad")
@@ -80,14 +80,14 @@ def test_nonsense_is_not_acknowledged_and_changes_nothing(kept, nonsense):
     assert keeper.watchdog.argv == []
 
 
-def test_a_restarted_failfast_holds_the_deadline_again(kept):
+def test_restarted_failfast_restores_the_deadline(kept):
     MappedDeadline(kept).set(1234.5)
     assert MappedDeadline(kept).at == 1234.5
     MappedDeadline(kept).set(None)
     assert MappedDeadline(kept).at is None
 
 
-def test_a_record_cut_short_is_read_as_a_short_deadline(kept):
+def test_torn_record_is_read_as_a_short_deadline(kept):
     MappedDeadline(kept).set(now() + 3600)
     with open(kept, "r+b") as file:
         file.write(b"\x41")
@@ -151,7 +151,7 @@ class Programs:
         )
         return self.started[-1]
 
-    def ends(self, *arguments: str) -> "tuple[int, str, str]":
+    def run_to_exit(self, *arguments: str) -> "tuple[int, str, str]":
         """Run the program until it exits. Return its exit status, output and error output."""
         process = self.start(*arguments)
         out, err = process.communicate(timeout=20)
@@ -193,16 +193,16 @@ def test_the_process_resets_the_host_when_its_deadline_passes_and_not_before(pro
     assert programs.called.read_text().splitlines()[:2] == ["5 7", wanted]
 
 
-def test_a_second_one_says_so_and_leaves_the_first_its_socket_and_its_deadline(programs):
+def test_second_instance_exits_and_leaves_socket_and_deadline_alone(programs):
     first = programs.start()
     assert programs.ask(b"arm 1 %.6f" % (now() + 3600)) == b"ok 1"
-    status, out, err = programs.ends()
+    status, out, err = programs.run_to_exit()
     assert (status, out) == (1, "") and "another sundog-failfast is already running on this host" in err and FMRI in err
     assert programs.ask(b"state 2").startswith(b"ok 2 pid=%d " % first.pid)
     assert programs.ask(b"disarm 3") == b"ok 3"
 
 
-def test_one_that_was_killed_stops_no_other_from_holding_its_deadline_again(programs):
+def test_new_instance_restores_the_deadline_of_a_killed_one(programs):
     for number in range(3):
         process = programs.start()
         assert programs.ask(b"state %d" % number).startswith(b"ok %d pid=%d " % (number, process.pid))
@@ -215,31 +215,31 @@ def test_one_that_was_killed_stops_no_other_from_holding_its_deadline_again(prog
 
 @pytest.mark.parametrize("arguments", [("--help",), ("-h",), ("--verbose", "--help")])
 def test_help_touches_nothing(programs, arguments):
-    status, out, err = programs.ends(*arguments)
+    status, out, err = programs.run_to_exit(*arguments)
     assert (status, err) == (0, "") and not programs.run.exists()
     assert all(word in out for word in ("usage: sundog-failfast", "Resets this host", "examples:", "exit status:"))
 
 
 @pytest.mark.parametrize("arguments", [("--version",), ("start",), ("",), ("-x", "y")])
 def test_any_other_argument_is_refused_and_touches_nothing(programs, arguments):
-    status, out, err = programs.ends(*arguments)
+    status, out, err = programs.run_to_exit(*arguments)
     assert (status, out) == (2, "") and not programs.run.exists()
     assert err.startswith("usage: sundog-failfast [-h]\n") and "--help" in err
 
 
-def test_a_place_that_cannot_be_written_is_told(programs):
+def test_unwritable_directory_is_reported(programs):
     programs.run.write_text("a file")
-    status, _, err = programs.ends()
+    status, _, err = programs.run_to_exit()
     assert status == 1 and f"{programs.run}: File exists" in err and "Traceback" not in err
 
 
-def test_one_whose_first_uadmin_call_fails_complains_and_acknowledges_nothing(programs, tmp_path):
+def test_failed_first_uadmin_call_is_logged_and_nothing_is_acknowledged(programs, tmp_path):
     (tmp_path / "uadmin").write_text("#!/bin/sh\nexit 1\n")
-    status, _, err = programs.ends()
+    status, _, err = programs.run_to_exit()
     assert status == 96 and "cannot reset this host" in err and not os.path.lexists(programs.run / "failfast")
 
 
-def test_a_refusal_of_the_system_call_is_told_with_its_reason(monkeypatch):
+def test_refused_system_call_is_reported_with_its_reason(monkeypatch):
     def refuses(*arguments):
         ctypes.set_errno(errno.EPERM)
         return -1
@@ -248,7 +248,7 @@ def test_a_refusal_of_the_system_call_is_told_with_its_reason(monkeypatch):
     assert os.strerror(errno.EPERM) in ending.disable_sync_on_panic()
 
 
-def test_it_is_made_of_the_standard_library_and_a_few_files(tmp_path):
+def test_failfast_imports_only_the_standard_library_and_a_few_modules(tmp_path):
     """With -S, only the standard library and Sundog's own modules can be imported."""
     code = (
         "import sys\nimport sundog.failfast.main\n"
@@ -295,7 +295,7 @@ def test_a_reset_that_waits_for_a_device_becomes_a_panic_at_once(monkeypatch):
     os.waitpid(ready.pid, 0)
 
 
-def test_who_comes_second_leaves_a_reset_to_failfast(monkeypatch):
+def test_second_caller_lets_failfast_reset_first(monkeypatch):
     host = Host(monkeypatch)
     waited = []
     monkeypatch.setattr(ending.time, "sleep", waited.append)
@@ -305,7 +305,7 @@ def test_who_comes_second_leaves_a_reset_to_failfast(monkeypatch):
     assert waited == [0.1]
 
 
-def test_while_the_host_is_rebooted_past_smf_sigterm_is_the_deadline(kept, tmp_path, monkeypatch):
+def test_sigterm_during_a_reboot_that_bypasses_smf_resets_the_host(kept, tmp_path, monkeypatch):
     """reboot(8) and halt(8) kill failfast itself a few seconds later, before they unmount."""
     resetting = tmp_path / "resetting"
     expired = []
@@ -335,7 +335,7 @@ os.kill(watchdog._pid, 9)
 """
 
 
-def test_what_it_starts_is_in_process_groups_of_their_own():
+def test_children_run_in_their_own_process_groups():
     """SMF kills the whole process group if one member dumps core or is killed."""
     told = subprocess.run(
         [sys.executable, "-c", GROUPS],

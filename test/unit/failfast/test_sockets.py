@@ -21,7 +21,7 @@ def run():
         yield folder
 
 
-def bound_as_before(path):
+def bind_like_earlier_release(path):
     earlier = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     earlier.bind(path)
     earlier.settimeout(20)
@@ -42,15 +42,15 @@ def test_a_new_coordinator_hides_an_earlier_failfast_and_has_its_deadline_acknow
             assert await keeper.wait_for_acknowledgement(20)
             assert is_hidden(sender) and is_hidden(f"{run}/failfast") and not os.path.lexists(f"{run}/coordinator")
 
-    with bound_as_before(f"{run}/failfast") as failfast, bound_as_before(f"{run}/coordinator"):
+    with bind_like_earlier_release(f"{run}/failfast") as failfast, bind_like_earlier_release(f"{run}/coordinator"):
         for _ in range(2):  # the coordinator is restarted once more before failfast is
             asyncio.run(scene(failfast))
 
 
 def test_a_new_failfast_hides_an_earlier_coordinator_and_answers_it(run):
     with (
-        bound_as_before(f"{run}/failfast"),
-        bound_as_before(f"{run}/coordinator") as coordinator,
+        bind_like_earlier_release(f"{run}/failfast"),
+        bind_like_earlier_release(f"{run}/coordinator") as coordinator,
         closing(listen(f"{run}/failfast")) as failfast,
     ):
         coordinator.sendto(b"arm 1 10", f"{run}/failfast")
@@ -69,7 +69,7 @@ def test_a_failfast_that_starts_while_the_coordinator_hides_the_earlier_one_is_r
         started.append(listen(f"{run}/failfast"))
         call(*paths)
 
-    with bound_as_before(f"{run}/failfast") as earlier:
+    with bind_like_earlier_release(f"{run}/failfast") as earlier:
         monkeypatch.setattr(os, before, interrupted)
         sockets.hide_legacy_socket(f"{run}/failfast")
         with closing(started[0]) as failfast:

@@ -15,7 +15,7 @@ from unit.failfast.test_failfast import Clock, kept
 __all__ = ["kept"]  # fixtures
 
 
-class Controller:
+class FakeIpmitool:
     """A fake ipmitool that logs one line per call, and fails while the file `down` exists."""
 
     def __init__(self, folder: Path) -> None:
@@ -43,8 +43,8 @@ NONE = "raw 0x06 0x24 0x04 0 0 0x10 44 1"
 STROKE = "raw 0x06 0x22"
 
 
-def test_the_watchdog_counts_while_a_deadline_is_held_and_is_stroked_four_times_in_its_period(tmp_path):
-    controller = Controller(tmp_path)
+def test_watchdog_counts_while_a_deadline_is_armed_and_gets_four_keepalives_per_period(tmp_path):
+    controller = FakeIpmitool(tmp_path)
     watchdog = BmcWatchdog()
     watchdog.configure(30.0, 0, [str(controller.program)])
     assert controller.run(watchdog, 90.0, False) == [NONE]
@@ -58,8 +58,8 @@ def test_the_watchdog_counts_while_a_deadline_is_held_and_is_stroked_four_times_
     assert controller.run(watchdog, 200.0, False) == []
 
 
-def test_a_controller_that_does_not_answer_is_set_anew_when_it_does(tmp_path):
-    controller = Controller(tmp_path)
+def test_timer_is_set_again_when_the_bmc_responds_again(tmp_path):
+    controller = FakeIpmitool(tmp_path)
     watchdog = BmcWatchdog()
     watchdog.configure(30.0, 0, [str(controller.program)])
     controller.run(watchdog, 100.0, True)
@@ -72,8 +72,8 @@ def test_a_controller_that_does_not_answer_is_set_anew_when_it_does(tmp_path):
     assert watchdog.state == "counting"
 
 
-def test_a_watchdog_that_is_taken_out_of_the_configuration_is_stopped_however_often_it_takes(tmp_path):
-    controller = Controller(tmp_path)
+def test_stop_of_a_removed_watchdog_is_retried_until_it_succeeds(tmp_path):
+    controller = FakeIpmitool(tmp_path)
     watchdog = BmcWatchdog()
     watchdog.configure(30.0, 0, [str(controller.program)])
     controller.run(watchdog, 100.0, True)
@@ -85,8 +85,8 @@ def test_a_watchdog_that_is_taken_out_of_the_configuration_is_stopped_however_of
     assert controller.run(watchdog, 200.0, True) == [] and watchdog.state == "off"
 
 
-def test_an_interrupt_of_the_last_second_is_set_with_the_countdown(tmp_path):
-    controller = Controller(tmp_path)
+def test_pretimeout_interrupt_is_set_with_the_countdown(tmp_path):
+    controller = FakeIpmitool(tmp_path)
     keeper = FailfastState(str(tmp_path / "kept"))
     assert keeper.handle_request(b"watchdog x1 30.0\0" + b"3\0" + str(controller.program).encode()) == b"ok x1"
     assert controller.run(keeper.watchdog, 101.0, True) == ["raw 0x06 0x24 0x04 49 1 0x10 44 1", STROKE]
@@ -96,21 +96,21 @@ def test_an_interrupt_of_the_last_second_is_set_with_the_countdown(tmp_path):
     ("left_s", "busy", "wait_ms"),
     [(0.05, True, 51), (0.05, False, 51), (5.0, True, 101), (5.0, False, 1001), (-0.02, True, 1), (-0.02, False, 1)],
 )
-def test_it_waits_until_the_deadline_and_no_longer_than_until_a_child_is_looked_at(kept, left_s, busy, wait_ms):
+def test_wait_ends_at_the_deadline_or_at_the_next_child_poll(kept, left_s, busy, wait_ms):
     keeper = FailfastState(kept)
     keeper.lease.set(4096.0)
     keeper.watchdog._pending = ["stroke"] if busy else []
     assert _wait_ms(keeper, 4096.0 - left_s) in (wait_ms - 1, wait_ms)
 
 
-def test_it_waits_for_a_request_alone_when_nothing_is_held_and_no_child_runs(kept):
+def test_wait_is_unlimited_without_a_deadline_or_a_child(kept):
     keeper = FailfastState(kept)
     assert _wait_ms(keeper, 100.0) is None
     keeper.watchdog._pending = ["stop"]
     assert _wait_ms(keeper, 100.0) == 100
 
 
-def test_the_time_that_starting_a_child_takes_is_not_waited_again(tmp_path, kept, monkeypatch):
+def test_time_spent_starting_a_child_is_deducted_from_the_wait(tmp_path, kept, monkeypatch):
     sock = listen(str(tmp_path / "failfast"))
     keeper = FailfastState(kept)
     waits = []
@@ -122,7 +122,7 @@ def test_the_time_that_starting_a_child_takes_is_not_waited_again(tmp_path, kept
     sock.close()
 
 
-def test_a_host_is_reset_in_time_while_the_controller_keeps_ipmitool_waiting(tmp_path, kept):
+def test_host_is_reset_in_time_while_ipmitool_hangs(tmp_path, kept):
     sock = listen(str(tmp_path / "failfast"))
     keeper = FailfastState(kept)
     late_s = []

@@ -14,7 +14,7 @@ ATTENTION = 6
 NO_DEVICE = 56
 
 
-class Array:
+class FakeDiskArray:
     """`disks` maps path -> host -> key. `held` maps each path to the owner and type of its reservation."""
 
     def __init__(self, *paths: str) -> None:

@@ -11,7 +11,7 @@ from sundog.fence.ipmi import Params as Ipmi
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer
 
 
-class Board(Device):
+class FakeBmc(Device):
     """A fake device. The devices of a node share `power`.
 
     A device in `dead` does not respond, one in `hung` waits for `go`, and one in `broken` raises an unexpected error. A
@@ -20,7 +20,7 @@ class Board(Device):
 
     power: dict[str, str] = {}
 
-    def __init__(self, level: FenceLevel, node: str, world: "World") -> None:
+    def __init__(self, level: FenceLevel, node: str, world: "FenceEnvironment") -> None:
         super().__init__(level, node)
         self.world = world
 
@@ -51,7 +51,7 @@ class Board(Device):
         self.world.power[self.node] = ON
 
 
-class World:
+class FenceEnvironment:
     def __init__(self, **levels: tuple[FenceLevel, ...]) -> None:
         self.cluster = Cluster("c", "k", {}, {}, {}, fence=levels)
         self.power: dict[str, str] = {}
@@ -79,7 +79,7 @@ class World:
             self.done.put_nowait,
             self._tell,
             self._begin,
-            lambda level, node: Board(level, node, self),
+            lambda level, node: FakeBmc(level, node, self),
         )
 
     def _tell(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:

@@ -29,7 +29,7 @@ from sundog.fence.redfish import RedfishDevice
 from sundog.solaris.run import CommandResult
 
 
-class Tool:
+class FakeTool:
     """Returns the same result for every call, and records the calls."""
 
     def __init__(self, rc: int, out: str = "", err: str = "", timed_out: bool = False) -> None:
@@ -53,7 +53,7 @@ def password(tmp_path: Path) -> str:
 
 
 @pytest.fixture
-def ipmi(password: str, monkeypatch: pytest.MonkeyPatch) -> Callable[[Tool], IpmiDevice]:
+def ipmi(password: str, monkeypatch: pytest.MonkeyPatch) -> Callable[[FakeTool], IpmiDevice]:
     monkeypatch.setattr("sundog.solaris.watchdog._IPMITOOL_PATHS", ("/bin/sh",))
     return lambda tool: IpmiDevice(FenceLevel("ipmi", Ipmi("10.9.0.1", "sundog", password, 3)), "n1", tool)
 
@@ -62,12 +62,12 @@ def ipmi(password: str, monkeypatch: pytest.MonkeyPatch) -> Callable[[Tool], Ipm
     ("out", "state"),
     [("Chassis Power is on\n", ON), ("Chassis Power is off\n", OFF), ("Chassis Power is unknown\n", UNKNOWN)],
 )
-def test_ipmitool_says_the_power(ipmi: Any, out: str, state: str) -> None:
-    assert ipmi(Tool(0, out)).status(5) == state
+def test_ipmi_reads_the_power_state(ipmi: Any, out: str, state: str) -> None:
+    assert ipmi(FakeTool(0, out)).status(5) == state
 
 
-def test_the_password_is_in_no_command_line(ipmi: Any, password: str) -> None:
-    tool = Tool(0)
+def test_password_is_not_on_the_command_line(ipmi: Any, password: str) -> None:
+    tool = FakeTool(0)
     ipmi(tool).off(5)
     assert "s3cret" not in " ".join(tool.asked[0])
     words = list(tool.asked[0])
@@ -83,9 +83,9 @@ def test_the_password_is_in_no_command_line(ipmi: Any, password: str) -> None:
         ("Set Chassis Power Control to Down/Off failed: Command not supported in present state\n", FenceFailed),
     ],
 )
-def test_what_ipmitool_says_becomes_an_error_with_what_to_do(ipmi: Any, err: str, kind: type) -> None:
+def test_ipmitool_failure_becomes_an_error_with_a_remedy(ipmi: Any, err: str, kind: type) -> None:
     with pytest.raises(kind) as raised:
-        ipmi(Tool(1, "", err)).off(5)
+        ipmi(FakeTool(1, "", err)).off(5)
     assert "10.9.0.1" in raised.value.what and raised.value.remedy and raised.value.said
 
 
@@ -101,9 +101,9 @@ def test_what_ipmitool_says_becomes_an_error_with_what_to_do(ipmi: Any, err: str
         ),
     ],
 )
-def test_a_login_that_is_refused_is_told_from_silence(ipmi: Any, err: str, what: str) -> None:
+def test_refused_login_is_distinguished_from_no_response(ipmi: Any, err: str, what: str) -> None:
     """ipmitool 1.8.19 with -v, against ipmi_sim."""
-    tool = Tool(1, "", "Loading IANA PEN Registry...\n" + err)
+    tool = FakeTool(1, "", "Loading IANA PEN Registry...\n" + err)
     with pytest.raises(FenceFailed, match=what):
         ipmi(tool).status(5)
     words = list(tool.asked[0])
@@ -118,9 +118,9 @@ def test_a_login_that_is_refused_is_told_from_silence(ipmi: Any, err: str, what:
         (b"s3\tcret\n", "has a tab"),
     ],
 )
-def test_a_password_that_ipmitool_would_read_otherwise_is_said(ipmi: Any, password: str, text: bytes, why: str) -> None:
+def test_password_that_ipmitool_would_misread_is_reported(ipmi: Any, password: str, text: bytes, why: str) -> None:
     Path(password).write_bytes(text)
-    tool = Tool(0, "Chassis Power is on\n")
+    tool = FakeTool(0, "Chassis Power is on\n")
     with pytest.raises(FenceFailed, match=why) as raised:
         ipmi(tool).ready()
     assert "cret" not in str(raised.value) and not tool.asked
@@ -128,25 +128,27 @@ def test_a_password_that_ipmitool_would_read_otherwise_is_said(ipmi: Any, passwo
     assert ipmi(tool).status(5) == ON
 
 
-def test_a_tool_that_hangs_is_no_answer(ipmi: Any) -> None:
+def test_hung_tool_counts_as_no_answer(ipmi: Any) -> None:
     with pytest.raises(NoAnswer, match="within 5 s"):
-        ipmi(Tool(-9, timed_out=True)).status(5)
+        ipmi(FakeTool(-9, timed_out=True)).status(5)
 
 
-def test_an_agent_is_told_by_its_standard_input(password: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_agent_gets_its_options_on_standard_input(
+    password: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     (tmp_path / "fence_x").touch(0o755)
     monkeypatch.setattr(agents, "AGENT_DIRECTORIES", (str(tmp_path),))
     level = FenceLevel("agent", Agent("fence_x", (("ip", "10.9.0.1"),), password))
-    tool = Tool(2, "Status: OFF\n")
+    tool = FakeTool(2, "Status: OFF\n")
     assert AgentDevice(level, "n1", tool).status(5) == OFF
     assert list(tool.asked[0]) == [str(tmp_path / "fence_x")]
     assert tool.inputs[0] == "action=status\nip=10.9.0.1\npassword=s3cret\n"
-    assert AgentDevice(level, "n1", Tool(0)).status(5) == ON
+    assert AgentDevice(level, "n1", FakeTool(0)).status(5) == ON
     with pytest.raises(FenceFailed, match="status 1"):
-        AgentDevice(level, "n1", Tool(1, "", "Failed: no route")).status(5)
+        AgentDevice(level, "n1", FakeTool(1, "", "Failed: no route")).status(5)
     # Exit status 2 means "off" only for the action status. For other actions it is a failure.
     with pytest.raises(FenceFailed):
-        AgentDevice(level, "n1", Tool(2)).off(5)
+        AgentDevice(level, "n1", FakeTool(2)).off(5)
 
 
 @pytest.mark.parametrize(
@@ -157,13 +159,13 @@ def test_an_agent_is_told_by_its_standard_input(password: str, tmp_path: Path, m
         ("Status: ON\n", ""),
     ],
 )
-def test_an_agent_that_fails_with_the_status_of_off_does_not_say_off(
+def test_agent_that_fails_with_status_2_does_not_count_as_off(
     out: str, err: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "fence_x").touch(0o755)
     monkeypatch.setattr(agents, "AGENT_DIRECTORIES", (str(tmp_path),))
     with pytest.raises(FenceFailed, match="status 2 without 'Status: OFF'") as raised:
-        switch_off(AgentDevice(FenceLevel("agent", Agent("fence_x")), "n1", Tool(2, out, err)))
+        switch_off(AgentDevice(FenceLevel("agent", Agent("fence_x")), "n1", FakeTool(2, out, err)))
     assert raised.value.said == (err or out).strip()
 
 
@@ -175,10 +177,8 @@ def agent_with(
     return AgentDevice(FenceLevel("agent", agent, timeout_s), "n1", tool)
 
 
-def test_an_agent_is_told_its_secrets_and_the_time_that_it_has(
-    password: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    tool = Tool(0)
+def test_agent_gets_its_secrets_and_its_timeout(password: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    tool = FakeTool(0)
     named = Agent("fence_apc_snmp", (("ip", "10.9.0.9"),), secrets=(("community", password),))
     agent_with(tmp_path, monkeypatch, tool, named, 45.0).status(5)
     Path(password).write_text(" s3cret \n")
@@ -192,11 +192,9 @@ def test_an_agent_is_told_its_secrets_and_the_time_that_it_has(
 
 
 @pytest.mark.parametrize("agent", [Agent("fence_crosslink"), Agent("fence_azure_arm", (("network-fencing", "1"),))])
-def test_an_agent_whose_off_proves_nothing_is_not_asked(
-    agent: Agent, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_unreliable_agent_is_not_run(agent: Agent, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An earlier version accepted the agent, so it may still be in a cluster's configuration."""
-    tool = Tool(2, "Status: OFF\n")
+    tool = FakeTool(2, "Status: OFF\n")
     device = agent_with(tmp_path, monkeypatch, tool, agent)
     for call in (device.ready, lambda: switch_off(device), lambda: read_power_state(device)):
         with pytest.raises(FenceFailed, match="replace it with a fence device that cuts the power"):
@@ -204,12 +202,12 @@ def test_an_agent_whose_off_proves_nothing_is_not_asked(
     assert not tool.asked
 
 
-def test_an_agent_that_is_not_there_says_where_it_was_looked_for() -> None:
+def test_missing_agent_error_lists_the_searched_directories() -> None:
     with pytest.raises(FenceFailed, match="/usr/sbin"):
         AgentDevice(FenceLevel("agent", Agent("fence_nowhere")), "n1").status(5)
 
 
-def test_a_redfish_service_that_is_not_there_is_no_answer(password: str) -> None:
+def test_unreachable_redfish_service_counts_as_no_answer(password: str) -> None:
     level = FenceLevel("redfish", Redfish("127.0.0.1", "sundog", password, "unchecked", port=1))
     with pytest.raises(NoAnswer, match="127.0.0.1"):
         RedfishDevice(level, "n1").status(2)
@@ -224,7 +222,9 @@ def test_a_redfish_service_that_is_not_there_is_no_answer(password: str) -> None
         (200, b"[1]", FenceFailed, "not a JSON object"),
     ],
 )
-def test_what_redfish_answers_becomes_an_error(password: str, status: int, text: bytes, kind: type, word: str) -> None:
+def test_redfish_error_response_becomes_an_error(
+    password: str, status: int, text: bytes, kind: type, word: str
+) -> None:
     device = RedfishDevice(FenceLevel("redfish", Redfish("10.9.0.1", "sundog", password, "unchecked")), "n1")
     with pytest.raises(kind) as raised:
         device._parse_response("GET", "/redfish/v1/Systems/1", status, text)
@@ -243,7 +243,7 @@ def test_what_redfish_answers_becomes_an_error(password: str, status: int, text:
         ({}, UNKNOWN),
     ],
 )
-def test_a_host_is_off_only_when_redfish_says_just_that(
+def test_only_the_redfish_state_off_counts_as_off(
     password: str, monkeypatch: pytest.MonkeyPatch, said: dict[str, Any], state: str
 ) -> None:
     level = FenceLevel("redfish", Redfish("10.9.0.1", "sundog", password, "unchecked", "/redfish/v1/Systems/1"))
@@ -262,13 +262,13 @@ def test_a_password_may_be_saved_with_a_byte_order_mark(password: str) -> None:
     assert read_password(password) == "s3cret"
 
 
-def test_a_password_that_cannot_be_used_is_a_failure_of_the_device(password: str) -> None:
+def test_unusable_password_is_a_device_failure(password: str) -> None:
     assert read_password(password) == "s3cret"
     with pytest.raises(FenceFailed, match="No such file or directory; write the password into it"):
         read_password(password + ".not")
 
 
-def test_manual_asks_for_an_operator_and_never_says_off() -> None:
+def test_manual_fencing_needs_an_operator_and_never_reports_off() -> None:
     device = create_device(FenceLevel("manual", Manual()), "n1")
     assert isinstance(device, ManualDevice)
     with pytest.raises(OperatorNeeded, match="sundog fence confirm n1"):

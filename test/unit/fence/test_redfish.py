@@ -65,7 +65,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         if self.path == "/redfish/v1/":
             self.answer(200, {"Links": {"Sessions": {"@odata.id": "/redfish/v1/Sessions"}}})
-        elif self.may():
+        elif self.is_authorised():
             self.answer(
                 200,
                 {
@@ -85,18 +85,18 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 return
             self.server.sessions["/redfish/v1/Sessions/7"] = "t0ken"
             self.answer(201, {}, {"X-Auth-Token": "t0ken", "Location": "https://bmc.example.com/redfish/v1/Sessions/7"})
-        elif self.may():
+        elif self.is_authorised():
             self.server.done.append(body["ResetType"])
             self.server.power = {"On": "On", "ForceOff": "Off"}[body["ResetType"]]
             self.answer(204, {})
 
     def do_DELETE(self) -> None:
-        if self.may():
+        if self.is_authorised():
             del self.server.sessions[self.path]
             self.answer(200, {})
             self.server.ended.set()
 
-    def may(self) -> bool:
+    def is_authorised(self) -> bool:
         basic = "Basic " + base64.b64encode(b"sundog:s3cret").decode()
         if self.headers.get("X-Auth-Token") not in self.server.sessions.values() and not (
             self.server.basic and self.headers.get("Authorization") == basic
@@ -215,29 +215,27 @@ def device(service: Service, tmp_path: Path) -> Callable[..., RedfishDevice]:
 
 
 @pytest.mark.parametrize("trusted", ["bmc.pem", "ca.pem", "unchecked"])
-def test_a_certificate_that_a_ca_issued_is_known_by_itself_or_by_its_ca(
+def test_ca_issued_certificate_is_trusted_directly_or_through_its_ca(
     device: Any, certificates: Path, trusted: str
 ) -> None:
     """Dates are ignored, because many BMCs have an expired certificate or a stopped clock."""
     assert device(trusted if trusted == "unchecked" else certificates / trusted).status(5) == ON
 
 
-def test_another_certificate_is_no_silence(device: Any, certificates: Path) -> None:
+def test_wrong_certificate_is_not_reported_as_no_answer(device: Any, certificates: Path) -> None:
     with pytest.raises(FenceFailed, match="presents a certificate that does not match .*other.pem .*openssl s_client"):
         device(certificates / "other.pem").status(5)
 
 
 @pytest.mark.parametrize("trusted", ["bmc.pem", "unchecked"])
-def test_a_controller_that_knows_tls_1_0_only_is_reached(
-    device: Any, service: Service, certificates: Path, trusted: str
-) -> None:
+def test_bmc_with_only_tls_1_0_is_reached(device: Any, service: Service, certificates: Path, trusted: str) -> None:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)
         service.context.minimum_version = service.context.maximum_version = ssl.TLSVersion.TLSv1
     assert device(trusted if trusted == "unchecked" else certificates / trusted).status(5) == ON
 
 
-def test_a_session_is_used_where_basic_authentication_is_off_and_is_ended(device: Any, service: Service) -> None:
+def test_session_is_used_and_closed_if_basic_authentication_is_off(device: Any, service: Service) -> None:
     service.basic = False
     board = device()
     assert switch_off(board).acted and service.done == ["ForceOff"]
@@ -248,7 +246,7 @@ def test_a_session_is_used_where_basic_authentication_is_off_and_is_ended(device
         device(secret="wrong").status(5)
 
 
-def test_a_controller_says_itself_why_it_refuses(device: Any, service: Service) -> None:
+def test_refusal_includes_the_message_of_the_bmc(device: Any, service: Service) -> None:
     service.refuses = (
         403,
         {

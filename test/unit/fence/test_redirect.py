@@ -81,14 +81,14 @@ def test_a_redirect_to_another_path_is_followed(controller: Controller, device: 
 
 
 @pytest.mark.parametrize("to", ["https://10.9.0.2{}/", "//10.9.0.2{}/", "//[{}"])
-def test_a_redirect_to_another_host_is_not(controller: Controller, device: RedfishDevice, to: str) -> None:
+def test_redirect_to_another_host_is_refused(controller: Controller, device: RedfishDevice, to: str) -> None:
     controller.to = to
     with pytest.raises(FenceFailed, match="redfish 127.0.0.1 redirects GET /redfish/v1/Systems to another host"):
         device.status(5)
     assert len(controller.asked) == 1
 
 
-def test_a_redirect_that_leads_to_another_one_is_a_refusal(controller: Controller, device: RedfishDevice) -> None:
+def test_second_redirect_is_refused(controller: Controller, device: RedfishDevice) -> None:
     controller.to = "{}"
     with pytest.raises(FenceFailed, match="refused GET /redfish/v1/Systems .output: status 308"):
         device.status(5)

@@ -13,12 +13,12 @@ from sundog.daemon import fencing
 from sundog.daemon.fencing import FIRST_TEST_DELAY_S, TEST_INTERVAL_S
 from sundog.fence.manual import Params as Manual
 from sundog.fence.parts.device import OFF, ON
-from unit.fence.fence_world import World, level
+from unit.fence.fence_world import FenceEnvironment, level
 
 SOON, LATE = FIRST_TEST_DELAY_S
 
 
-class Skip(selectors.SelectSelector):
+class SkippingSelector(selectors.SelectSelector):
     """Advances the clock to the end of the timeout instead of waiting."""
 
     now = 0.0
@@ -30,7 +30,7 @@ class Skip(selectors.SelectSelector):
 
 class SkippingLoop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
-        self.skip = Skip()
+        self.skip = SkippingSelector()
         super().__init__(self.skip)
 
     def time(self) -> float:
@@ -64,9 +64,9 @@ async def until(at: float) -> None:
     await asyncio.sleep(at - asyncio.get_running_loop().time())
 
 
-def test_the_others_are_tested_soon_after_the_start_and_then_every_hour() -> None:
+def test_devices_of_other_nodes_are_tested_soon_after_start_and_then_hourly() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"), FenceLevel("manual", Manual())), n9=(level("10.0.0.9"),))
+        world = FenceEnvironment(n1=(level("10.0.0.1"), FenceLevel("manual", Manual())), n9=(level("10.0.0.9"),))
         fencer = world.fencer()
         await until(LATE + 1)
         assert world.asked == ["10.0.0.1"], "not its own device, and not the operator"
@@ -84,7 +84,7 @@ def test_the_others_are_tested_soon_after_the_start_and_then_every_hour() -> Non
 
 def test_the_first_tests_of_nodes_that_start_together_are_spread() -> None:
     async def scenario() -> None:
-        worlds = [World(n1=(level("10.0.0.1"),)) for _ in range(20)]
+        worlds = [FenceEnvironment(n1=(level("10.0.0.1"),)) for _ in range(20)]
         fencers = [world.fencer() for world in worlds]
         await until(LATE + 1)
         assert len({world.asked_at[0] for world in worlds}) > 10
@@ -94,9 +94,9 @@ def test_the_first_tests_of_nodes_that_start_together_are_spread() -> None:
     run(scenario)
 
 
-def test_a_device_that_fails_is_told_each_hour_and_once_when_it_works_again() -> None:
+def test_failing_device_is_reported_hourly_and_once_on_recovery() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"),), n2=(level("10.0.0.2"),))
+        world = FenceEnvironment(n1=(level("10.0.0.1"),), n2=(level("10.0.0.2"),))
         world.dead = ["10.0.0.1"]
         fencer = world.fencer()
         await until(LATE + 1)
@@ -116,9 +116,9 @@ def test_a_device_that_fails_is_told_each_hour_and_once_when_it_works_again() ->
     run(scenario)
 
 
-def test_what_changes_is_tested_soon_and_the_hour_counts_from_then() -> None:
+def test_changed_device_is_tested_soon_and_restarts_the_hourly_schedule() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1"),))
+        world = FenceEnvironment(n1=(level("10.0.0.1"),))
         fencer = world.fencer()
         await until(1000.0)
         fencer.test_soon()
@@ -131,9 +131,9 @@ def test_what_changes_is_tested_soon_and_the_hour_counts_from_then() -> None:
     run(scenario)
 
 
-def test_a_delay_is_waited_for_before_its_level_is_asked() -> None:
+def test_level_is_used_only_after_its_delay() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1", delay_s=30.0), level("10.0.0.2", delay_s=5.0)))
+        world = FenceEnvironment(n1=(level("10.0.0.1", delay_s=30.0), level("10.0.0.2", delay_s=5.0)))
         world.dead = ["10.0.0.1"]
         fencer = world.fencer()
         fencer.close()  # stop the periodic tests, which would call the device too
@@ -145,9 +145,9 @@ def test_a_delay_is_waited_for_before_its_level_is_asked() -> None:
     run(scenario)
 
 
-def test_a_need_that_ends_within_the_delay_has_no_device_asked() -> None:
+def test_fencing_cancelled_during_the_delay_calls_no_device() -> None:
     async def scenario() -> None:
-        world = World(n1=(level("10.0.0.1", delay_s=30.0), level("10.0.0.2")))
+        world = FenceEnvironment(n1=(level("10.0.0.1", delay_s=30.0), level("10.0.0.2")))
         fencer = world.fencer()
         fencer.close()
         fencer.fence(Fence("n1", "b", "x"))
@@ -167,11 +167,9 @@ Either = namedtuple("Either", "address disks")
 @pytest.mark.parametrize(
     ("kind", "last_word_at", "wrong"), [("ipmi", 100.0, True), ("ipmi", 1.1, False), ("scsi", 100.0, False)]
 )
-def test_a_device_that_says_off_of_a_node_that_speaks_on_fails_its_test(
-    kind: str, last_word_at: float, wrong: bool
-) -> None:
+def test_device_that_reports_a_running_node_as_off_fails_its_test(kind: str, last_word_at: float, wrong: bool) -> None:
     async def scenario() -> None:
-        world = World(n1=(FenceLevel(kind, Either("10.0.0.1", ("/dev/rdsk/c0t3d0s2",))),))
+        world = FenceEnvironment(n1=(FenceLevel(kind, Either("10.0.0.1", ("/dev/rdsk/c0t3d0s2",))),))
         world.power["n1"] = OFF
         fencer = world.fencer()
         fencer.close()

@@ -20,7 +20,7 @@ from sundog.fence.scsi import ScsiDevice
 from sundog.solaris import sgpersist, unended
 from sundog.solaris.run import CommandNotRun, CommandResult
 from sundog.solaris.sgpersist import Reservation, ReservationsNotSupported, ScsiDisk
-from unit.fence.array import Array
+from unit.fence.array import FakeDiskArray
 
 A = "/dev/rdsk/c0t3d0s2"
 B = "/dev/rdsk/c0t4d0s2"
@@ -33,9 +33,9 @@ def tool(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def array() -> Array:
+def array() -> FakeDiskArray:
     """Return two disks with the keys of n1, n2 and n3, reserved by n1."""
-    made = Array(A, B)
+    made = FakeDiskArray(A, B)
     for node in ("n1", "n2", "n3"):
         made.disks[A][node] = made.disks[B][node] = reservation_key("shop", node)
     made.held = {A: "n1", B: "n1"}
@@ -43,12 +43,12 @@ def array() -> Array:
     return made
 
 
-def device(array: Array, me: str = "n2", **more: Any) -> ScsiDevice:
+def device(array: FakeDiskArray, me: str = "n2", **more: Any) -> ScsiDevice:
     return ScsiDevice(FenceLevel("scsi", Scsi((A, B), "shop", **more), 5.0), "n1", me, array.run_on(me))
 
 
-def claimed(
-    array: Array, me: str, may: bool = True, members: Any = ("n1", "n2", "n3"), known: Any = ()
+def register_keys(
+    array: FakeDiskArray, me: str, may: bool = True, members: Any = ("n1", "n2", "n3"), known: Any = ()
 ) -> dict[str, Any]:
     by = Registrant(
         "shop",
@@ -63,7 +63,7 @@ def claimed(
 # ---- keys and sg_persist output
 
 
-def test_a_key_names_cluster_and_node_and_stays() -> None:
+def test_key_is_stable_and_identifies_cluster_and_node() -> None:
     assert reservation_key("shop", "n1") == 0xAC6A4CA2EB7954EC
     assert len({reservation_key(cluster, node) for cluster in ("shop", "bank") for node in ("n1", "n2")}) == 4
     assert 0 < reservation_key("shop", "n1") < 1 << 64
@@ -85,7 +85,7 @@ def test_all_slices_of_a_disk_have_one_reservation(path: str, disk: str) -> None
     assert whole_disk(path) == disk
 
 
-def said(name: str, rc: int = 0) -> Any:
+def replay_capture(name: str, rc: int = 0) -> Any:
     """Answer every command with captured output of a real disk."""
     text = (CAPTURES / name).read_text()
     return lambda argv, timeout_s: CommandResult(
@@ -93,17 +93,20 @@ def said(name: str, rc: int = 0) -> Any:
     )
 
 
-def test_what_a_real_disk_says_is_understood() -> None:
-    assert ScsiDisk(A, said("no-keys")).keys(5) == frozenset()
-    assert ScsiDisk(A, said("one-key")).keys(5) == {reservation_key("shop", "n1")}
-    assert ScsiDisk(A, said("two-keys")).keys(5) == {reservation_key("shop", "n1"), reservation_key("shop", "n2")}
-    assert ScsiDisk(A, said("no-reservation")).read_reservation(5) is None
-    assert ScsiDisk(A, said("reservation")).read_reservation(5) == Reservation(
+def test_output_of_a_real_disk_is_parsed() -> None:
+    assert ScsiDisk(A, replay_capture("no-keys")).keys(5) == frozenset()
+    assert ScsiDisk(A, replay_capture("one-key")).keys(5) == {reservation_key("shop", "n1")}
+    assert ScsiDisk(A, replay_capture("two-keys")).keys(5) == {
+        reservation_key("shop", "n1"),
+        reservation_key("shop", "n2"),
+    }
+    assert ScsiDisk(A, replay_capture("no-reservation")).read_reservation(5) is None
+    assert ScsiDisk(A, replay_capture("reservation")).read_reservation(5) == Reservation(
         reservation_key("shop", "n1"), sgpersist.REGISTRANTS_ONLY
     )
-    held = ScsiDisk(A, said("other-reservation")).read_reservation(5)
+    held = ScsiDisk(A, replay_capture("other-reservation")).read_reservation(5)
     assert held == Reservation(reservation_key("shop", "n1"), "Write Exclusive")
-    able = ScsiDisk(A, said("capabilities")).read_capabilities(5)
+    able = ScsiDisk(A, replay_capture("capabilities")).read_capabilities(5)
     assert able.registrants_only and not able.persists_through_power_loss
 
 
@@ -115,14 +118,14 @@ def test_what_a_real_disk_says_is_understood() -> None:
         ("no-device", 52, sgpersist.DiskNotResponding, "cannot be opened"),
     ],
 )
-def test_what_a_real_disk_refuses_becomes_an_error_with_what_to_do(name: str, rc: int, kind: type, word: str) -> None:
+def test_refusal_of_a_real_disk_becomes_an_error_with_a_remedy(name: str, rc: int, kind: type, word: str) -> None:
     with pytest.raises(kind) as raised:
-        ScsiDisk(A, said(name, rc)).preempt(1, 2, True, 5)
+        ScsiDisk(A, replay_capture(name, rc)).preempt(1, 2, True, 5)
     assert A in raised.value.what and word in raised.value.what  # type: ignore[attr-defined]
     assert raised.value.remedy and raised.value.said  # type: ignore[attr-defined]
 
 
-def test_a_reservation_conflict_is_one_on_illumos_too() -> None:
+def test_reservation_conflict_is_recognised_on_illumos() -> None:
     """The driver returns EACCES, and sg_persist adds 50. A disk that may not be opened gives the same status."""
     text = "Persistent reservation out: pass-through os error: Permission denied\nPR out (Reserve): Permission denied\n"
     with pytest.raises(sgpersist.ReservationConflict):
@@ -132,7 +135,7 @@ def test_a_reservation_conflict_is_one_on_illumos_too() -> None:
         ScsiDisk(A, lambda argv, timeout_s: CommandResult(tuple(argv), 63, "", refused, False, 0.1)).reserve(1, 5)
 
 
-def test_a_unit_attention_is_no_answer(array: Array) -> None:
+def test_command_is_repeated_after_a_unit_attention(array: FakeDiskArray) -> None:
     array.attentions = 2
     assert len(ScsiDisk(A, array.run_on("n1")).keys(5)) == 3
     array.attentions = 9
@@ -140,14 +143,14 @@ def test_a_unit_attention_is_no_answer(array: Array) -> None:
         ScsiDisk(A, array.run_on("n1")).keys(5)
 
 
-def test_words_that_are_no_answer_are_an_error() -> None:
+def test_unparsable_output_is_an_error() -> None:
     blank = ScsiDisk(A, lambda argv, timeout_s: CommandResult(tuple(argv), 0, "what?\n", "", False, timeout_s))
     for ask in (blank.keys, blank.read_reservation):
         with pytest.raises(SundogError):
             ask(5)
 
 
-def test_a_host_without_the_tool_says_what_to_install(array: Array, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_sg_persist_error_names_the_package(array: FakeDiskArray, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sgpersist, "PATHS", ())
     with pytest.raises(FenceFailed, match="no sg_persist; pkg install sg3_utils"):
         device(array).ready()
@@ -158,7 +161,7 @@ def test_a_host_without_the_tool_says_what_to_install(array: Array, monkeypatch:
 # ---- fencing
 
 
-def test_a_fenced_node_writes_to_no_disk_and_the_others_go_on(array: Array) -> None:
+def test_fenced_node_cannot_write_and_the_others_can(array: FakeDiskArray) -> None:
     off = switch_off(device(array))
     assert (off.acted, off.barred) == (
         True,
@@ -172,7 +175,7 @@ def test_a_fenced_node_writes_to_no_disk_and_the_others_go_on(array: Array) -> N
     assert not again.acted and again.barred
 
 
-def test_a_disk_that_knows_no_abort_fails_unless_it_is_said(array: Array) -> None:
+def test_disk_without_preempt_abort_fails_unless_preempt_is_configured(array: FakeDiskArray) -> None:
     array.knows_abort = False
     with pytest.raises(FenceFailed, match="does not support preempt-abort"):
         switch_off(device(array))
@@ -181,26 +184,26 @@ def test_a_disk_that_knows_no_abort_fails_unless_it_is_said(array: Array) -> Non
     assert not array.may_write("n1", A)
 
 
-def test_one_disk_that_is_away_makes_the_fence_fail(array: Array) -> None:
+def test_one_unreachable_disk_makes_fencing_fail(array: FakeDiskArray) -> None:
     array.silent = [B]
     with pytest.raises(NoAnswer, match=f"{B} cannot be opened"):
         switch_off(device(array))
     assert array.may_write("n1", A)
 
 
-def test_who_has_no_key_itself_proves_nothing(array: Array) -> None:
+def test_node_without_its_own_key_cannot_prove_fencing(array: FakeDiskArray) -> None:
     del array.disks[B]["n2"]
     with pytest.raises(FenceFailed, match=f"{B} has no key of this node, n2"):
         switch_off(device(array))
 
 
-def test_a_key_that_is_gone_proves_nothing_where_the_disk_is_not_reserved(array: Array) -> None:
+def test_missing_key_proves_nothing_on_an_unreserved_disk(array: FakeDiskArray) -> None:
     del array.disks[A]["n1"], array.disks[B]["n1"], array.held[B]
     with pytest.raises(FenceFailed, match=f"{B} is not reserved"):
         switch_off(device(array))
 
 
-def test_reservations_of_another_type_and_strange_keys_are_told(array: Array) -> None:
+def test_foreign_keys_and_other_reservation_types_are_reported(array: FakeDiskArray) -> None:
     array.types[A] = "1"
     with pytest.raises(FenceFailed, match="of another type: Write Exclusive; if no other host uses the disk"):
         device(array).status(5)
@@ -210,7 +213,7 @@ def test_reservations_of_another_type_and_strange_keys_are_told(array: Array) ->
         device(array).status(5)
 
 
-def test_a_test_reads_and_changes_nothing(array: Array) -> None:
+def test_device_test_only_reads(array: FakeDiskArray) -> None:
     assert device(array).status(5) == ON
     del array.disks[A]["n1"]
     assert device(array).status(5) == ON, "on one disk it is still there"
@@ -220,7 +223,7 @@ def test_a_test_reads_and_changes_nothing(array: Array) -> None:
     assert not [words for words in array.asked if "--out" in words]
 
 
-def test_every_disk_that_fails_is_named(array: Array) -> None:
+def test_every_disk_that_fails_is_named(array: FakeDiskArray) -> None:
     array.silent = [A, B]
     with pytest.raises(NoAnswer) as raised:
         device(array).status(5)
@@ -234,75 +237,77 @@ def test_a_level_of_type_scsi_has_this_device() -> None:
 # ---- key registration
 
 
-def test_the_last_of_the_nodes_reserves_the_disks() -> None:
-    array = Array(A, B)
-    first = claimed(array, "n1")
+def test_last_node_to_register_reserves_the_disks() -> None:
+    array = FakeDiskArray(A, B)
+    first = register_keys(array, "n1")
     assert first[A].state == OPEN and "waits for the key of n2, n3" in first[A].text
-    claimed(array, "n2")
+    register_keys(array, "n2")
     assert not array.held
-    assert claimed(array, "n3")[A].state == claimed(array, "n1")[B].state == HELD
+    assert register_keys(array, "n3")[A].state == register_keys(array, "n1")[B].state == HELD
     assert array.held == {A: "n3", B: "n3"} and array.types[A] == "5"
 
 
-def test_a_node_that_has_its_key_changes_nothing(array: Array) -> None:
-    assert claimed(array, "n2", known=(A, B))[A] == DiskRegistration(HELD)
-    assert claimed(array, "n2", may=False)[A] == DiskRegistration(HELD)
+def test_a_node_that_has_its_key_changes_nothing(array: FakeDiskArray) -> None:
+    assert register_keys(array, "n2", known=(A, B))[A] == DiskRegistration(HELD)
+    assert register_keys(array, "n2", may=False)[A] == DiskRegistration(HELD)
     assert not [words for words in array.asked if "--out" in words]
 
 
-def test_a_key_from_before_is_put_there_again_as_it_may_be_of_another_port(array: Array) -> None:
+def test_existing_key_is_registered_again_because_it_may_belong_to_another_port(array: FakeDiskArray) -> None:
     array.disks[A] = {
         "n1, before": reservation_key("shop", "n1"),
         "n2": reservation_key("shop", "n2"),
         "n3": reservation_key("shop", "n3"),
     }
     assert not array.may_write("n1", A)
-    assert claimed(array, "n1")[A] == DiskRegistration(HELD, "", True)
+    assert register_keys(array, "n1")[A] == DiskRegistration(HELD, "", True)
     assert array.may_write("n1", A)
 
 
-def test_a_node_that_boots_again_gets_its_key_back(array: Array) -> None:
+def test_a_node_that_boots_again_gets_its_key_back(array: FakeDiskArray) -> None:
     switch_off(device(array))
-    assert claimed(array, "n1")[A].state == HELD
+    assert register_keys(array, "n1")[A].state == HELD
     assert array.may_write("n1", A) and array.may_write("n1", B)
 
 
-def test_who_may_not_gets_no_key_back_and_learns_that_it_was_barred(array: Array) -> None:
+def test_node_that_may_not_register_gets_no_key_and_detects_that_it_was_fenced(array: FakeDiskArray) -> None:
     switch_off(device(array))
-    assert claimed(array, "n1", may=False)[A].state == BARRED
+    assert register_keys(array, "n1", may=False)[A].state == BARRED
     assert not array.may_write("n1", A)
 
 
-def test_a_disk_that_has_forgotten_everything_bars_nobody() -> None:
-    assert claimed(Array(A, B), "n1", may=False)[A].state == KEYLESS
+def test_disk_that_lost_all_keys_fences_no_node() -> None:
+    assert register_keys(FakeDiskArray(A, B), "n1", may=False)[A].state == KEYLESS
 
 
-def test_keys_outlast_the_disks_power_where_it_can_keep_them() -> None:
-    array = Array(A, B)
-    claimed(array, "n1")
+def test_keys_survive_a_power_loss_if_the_disk_supports_it() -> None:
+    array = FakeDiskArray(A, B)
+    register_keys(array, "n1")
     assert not any("--param-aptpl" in words for words in array.asked)
-    array = Array(A, B)
+    array = FakeDiskArray(A, B)
     array.lasting = True
-    claimed(array, "n1")
+    register_keys(array, "n1")
     assert any("--param-aptpl" in words for words in array.asked)
 
 
-def test_a_disk_that_another_cluster_uses_is_left_alone(array: Array) -> None:
+def test_a_disk_that_another_cluster_uses_is_left_alone(array: FakeDiskArray) -> None:
     array.disks[A] = {"x": reservation_key("bank", "n1")}
-    found = claimed(array, "n2")
+    found = register_keys(array, "n2")
     assert isinstance(found[A], FenceFailed) and "does not belong to this cluster" in str(found[A])
     assert found[B].state == HELD
     assert array.disks[A] == {"x": reservation_key("bank", "n1")}
 
 
-def test_one_disk_that_is_away_says_so_and_the_others_are_claimed() -> None:
-    array = Array(A, B)
+def test_unreachable_disk_is_reported_and_the_others_are_registered() -> None:
+    array = FakeDiskArray(A, B)
     array.silent = [A]
-    found = claimed(array, "n1", members=("n1",))
+    found = register_keys(array, "n1", members=("n1",))
     assert "cannot be opened" in str(found[A]) and found[B].state == HELD
 
 
-def test_a_tool_that_cannot_be_run_fails_and_is_no_silent_disk(array: Array, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_tool_that_cannot_start_is_not_reported_as_a_disk_timeout(
+    array: FakeDiskArray, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A disk that does not respond does not block a start, but a disk that was never queried does."""
 
     def run(argv: Any, **_: Any) -> Any:
@@ -333,7 +338,7 @@ def wait_until_it_hangs(disk: str, begun: Path, count: int) -> None:
         time.sleep(0.01)
 
 
-def end_what_asks(disk: str, pid: str) -> None:
+def kill_stuck_commands(disk: str, pid: str) -> None:
     """Leave no process blocked on the disk for the next test."""
     os.kill(int(pid), signal.SIGKILL)
     end = time.monotonic() + 10
@@ -341,7 +346,7 @@ def end_what_asks(disk: str, pid: str) -> None:
         assert time.monotonic() < end
 
 
-def test_a_disk_that_still_hangs_is_not_asked_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_hung_disk_gets_no_further_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     begun = tmp_path / "begun"
     begun.touch()
     monkeypatch.setattr("sundog.fence.parts.claim.seconds_until", lambda until: 0.3)
@@ -357,15 +362,15 @@ def test_a_disk_that_still_hangs_is_not_asked_again(tmp_path: Path, monkeypatch:
     assert isinstance(first, NoAnswer) and isinstance(again, NoAnswer)
     pids = begun.read_text().split()
     assert len(pids) == 1 and f"ps -fp {pids[0]}" in str(again)
-    end_what_asks(A, pids[0])
+    kill_stuck_commands(A, pids[0])
     register_on_disks((A,), by, 0.3)
     wait_until_it_hangs(A, begun, 2)
     later = begun.read_text().split()[1:]
     assert len(later) == 1, "it is asked again when that has ended"
-    end_what_asks(A, later[0])
+    kill_stuck_commands(A, later[0])
 
 
-def test_what_goes_wrong_here_is_not_called_the_disks_silence() -> None:
+def test_local_error_is_not_reported_as_a_disk_timeout() -> None:
     def broken(argv: Any, timeout_s: float) -> CommandResult:
         raise OSError(24, "Too many open files")
 

@@ -18,10 +18,10 @@ from sundog.fence.parts.device import (
 )
 from sundog.fence.parts.sequence import switch_off, switch_on
 from sundog.solaris.run import CommandNotRun, CommandResult
-from unit.fence.test_devices import Tool, agent_with
+from unit.fence.test_devices import FakeTool, agent_with
 
 
-class Board(Device):
+class ScriptedDevice(Device):
     """A node whose power goes off some readings after the request."""
 
     def __init__(self, states: list[Any], timeout_s: float = 20.0) -> None:
@@ -47,20 +47,20 @@ class Board(Device):
 
 
 def test_a_node_that_is_off_is_left_alone() -> None:
-    board = Board([OFF])
+    board = ScriptedDevice([OFF])
     assert not board.switch_off().acted and board.offs == 0
 
 
-def test_a_device_that_said_off_of_a_node_that_was_heard_proves_nothing_by_it() -> None:
+def test_off_proves_nothing_from_a_device_that_reported_a_running_node_as_off() -> None:
     """An agent reports "off" for an outlet that its PDU does not have (fence_apc_snmp)."""
-    board = Board([OFF])
+    board = ScriptedDevice([OFF])
     with pytest.raises(FenceFailed, match="n1 as 'off', but also did so while n1 was sending heartbeats; check that"):
         switch_off(board, doubted=True)
     assert board.offs == 0
-    assert switch_off(Board([ON, OFF]), doubted=True).acted
+    assert switch_off(ScriptedDevice([ON, OFF]), doubted=True).acted
 
 
-class Machine(Tool):
+class Machine(FakeTool):
     """A virtual machine behind an agent that knows only on and off."""
 
     def __init__(self, state: str, wakes: bool = True) -> None:
@@ -97,22 +97,22 @@ def test_a_machine_that_may_be_suspended_is_switched_on_first_and_left_off(
         switch_off(asleep, clock=lambda: sum(pauses), sleep=pauses.append)
 
 
-def test_power_off_is_believed_when_it_is_read_back() -> None:
-    board = Board([ON, ON, UNKNOWN, NoAnswer("busy"), ON, OFF])
+def test_power_off_succeeds_when_it_is_read_back() -> None:
+    board = ScriptedDevice([ON, ON, UNKNOWN, NoAnswer("busy"), ON, OFF])
     assert board.switch_off().acted and board.offs == 1 and board.now > 0.5
 
 
-def test_an_order_whose_answer_was_lost_may_have_been_carried_out() -> None:
-    board = Board([ON, ON, OFF])
+def test_power_off_with_a_lost_reply_may_still_succeed() -> None:
+    board = ScriptedDevice([ON, ON, OFF])
     board.off = lambda patience_s: (_ for _ in ()).throw(NoAnswer("reset by peer"))  # type: ignore[method-assign]
     assert board.switch_off().acted
     with pytest.raises(NoAnswer, match="reset by peer"):
-        board = Board([ON])
+        board = ScriptedDevice([ON])
         board.off = lambda patience_s: (_ for _ in ()).throw(NoAnswer("reset by peer"))  # type: ignore[method-assign]
         board.switch_off()
 
 
-class Cloud(Board):
+class Cloud(ScriptedDevice):
     """A device that needs most of the timeout for each action."""
 
     resumes = True
@@ -133,31 +133,31 @@ class Cloud(Board):
         self.wanted, self.ready_at = OFF, self.now + 15
 
 
-def test_a_machine_that_is_switched_on_first_has_the_time_for_both() -> None:
+def test_power_on_before_power_off_gets_its_own_timeout() -> None:
     cloud = Cloud()
     assert not cloud.switch_off().acted and cloud.status(1) == OFF and cloud.now > 30
 
 
-def test_a_reading_that_this_host_cannot_make_is_made_again() -> None:
-    board = Board([ON, CommandNotRun("ipmitool cannot be run: Resource temporarily unavailable"), OFF])
+def test_reading_that_fails_locally_is_repeated() -> None:
+    board = ScriptedDevice([ON, CommandNotRun("ipmitool cannot be run: Resource temporarily unavailable"), OFF])
     assert board.switch_off().acted and board.offs == 1
 
 
 @pytest.mark.parametrize("states", [[ON], [UNKNOWN], [ON, ON, UNKNOWN]])
-def test_power_off_that_is_never_read_back_is_not_believed(states: list[Any]) -> None:
-    board = Board(states, 5.0)
+def test_power_off_fails_if_it_is_never_read_back(states: list[Any]) -> None:
+    board = ScriptedDevice(states, 5.0)
     with pytest.raises(NoAnswer, match="'off' within 5 s"):
         board.switch_off()
 
 
-def test_a_device_that_cannot_be_read_is_not_asked() -> None:
-    board = Board([NoAnswer("no route")])
+def test_unreadable_device_gets_no_power_off_request() -> None:
+    board = ScriptedDevice([NoAnswer("no route")])
     with pytest.raises(NoAnswer):
         board.switch_off()
     assert board.offs == 0
 
 
-class Sulking(Board):
+class ReluctantDevice(ScriptedDevice):
     """A node that is off, and whose BMC refuses or ignores the first power-on requests."""
 
     def __init__(self, answers: list[Any]) -> None:
@@ -177,8 +177,8 @@ class Sulking(Board):
         switch_on(self, lambda: self.now, sleep)
 
 
-def test_power_is_asked_for_until_it_is_read_back() -> None:
-    board = Sulking([FenceFailed("not in this state"), "taken", ON])
+def test_power_on_is_repeated_until_it_is_read_back() -> None:
+    board = ReluctantDevice([FenceFailed("not in this state"), "taken", ON])
     board.switch_on()
     assert board.states == [ON] and 0 < board.now < 5
 
@@ -186,15 +186,15 @@ def test_power_is_asked_for_until_it_is_read_back() -> None:
 @pytest.mark.parametrize(
     ("answer", "said"), [(FenceFailed("not in this state"), "not in this state"), ("taken", "'on' within 5 s")]
 )
-def test_power_that_does_not_come_within_the_timeout_is_said_with_the_reason(answer: Any, said: str) -> None:
-    board = Sulking([answer])
+def test_power_on_timeout_is_reported_with_the_reason(answer: Any, said: str) -> None:
+    board = ReluctantDevice([answer])
     with pytest.raises(FenceFailed, match=said):
         board.switch_on()
     assert 5 <= board.now < 7
 
 
-def test_a_refusal_because_it_is_on_already_is_none() -> None:
-    board = Sulking([FenceFailed("it is on")])
+def test_refusal_is_ignored_if_the_power_is_already_on() -> None:
+    board = ReluctantDevice([FenceFailed("it is on")])
     board.status = lambda patience_s: ON  # type: ignore[method-assign]
     board.switch_on()
     assert board.now == 0

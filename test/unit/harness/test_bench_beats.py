@@ -8,7 +8,7 @@ sys.path.append(str(Path(__file__).parents[2] / "bench"))
 import beats  # noqa: E402
 
 
-def test_four_nodes_beat_and_each_role_is_counted() -> None:
+def test_four_nodes_exchange_heartbeats_and_each_role_is_measured() -> None:
     roles = beats.measure(4, 2.0)["roles"]
     assert set(roles) == {"leader", "vote holder", "follower"}
     # Two links carry ten heartbeats in each timeout of 2 s. A follower receives a reply to each of its heartbeats, and

@@ -19,7 +19,9 @@ import protection  # noqa: E402
 
 
 @pytest.mark.parametrize("bench", [failover, idle, protection, demo], ids=lambda bench: bench.__name__)
-def test_the_folder_of_a_lab_is_gone_after_it(bench: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_directory_is_removed_when_the_lab_fails_to_start(
+    bench: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def up(file: Path) -> Lab:
         assert (file.parent / "key").exists()
         raise LabError("there is no lab here")

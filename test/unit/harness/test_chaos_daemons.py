@@ -29,7 +29,7 @@ def daemon() -> Iterator["subprocess.Popen[bytes]"]:
     process.wait()
 
 
-def storm(monkeypatch: pytest.MonkeyPatch, found: list[int]) -> tuple[dict[str, int], list[str]]:
+def inject_daemon_fault(monkeypatch: pytest.MonkeyPatch, found: list[int]) -> tuple[dict[str, int], list[str]]:
     """Inject a daemon fault when the daemon has the pids `found`. Return the fault counts and the log lines."""
     monkeypatch.setattr(chaos_site, "pids", lambda lab, node, word: found)
     count: dict[str, int] = {}
@@ -40,16 +40,16 @@ def storm(monkeypatch: pytest.MonkeyPatch, found: list[int]) -> tuple[dict[str, 
 
 
 @pytest.mark.parametrize(("name", "command"), [("sundogd", "sundogd"), ("failfast", "sundog-failfast")])
-def test_a_daemon_is_known_by_the_module_that_its_command_runs(name: str, command: str) -> None:
+def test_daemon_is_identified_by_the_module_that_its_command_runs(name: str, command: str) -> None:
     assert f"-m {DAEMONS[name]} " in (TOP / "pkg/bin" / command).read_text()
 
 
 def test_a_daemon_that_was_killed_is_counted(
     monkeypatch: pytest.MonkeyPatch, daemon: "subprocess.Popen[bytes]"
 ) -> None:
-    count, log_lines = storm(monkeypatch, [daemon.pid])
+    count, log_lines = inject_daemon_fault(monkeypatch, [daemon.pid])
     assert daemon.wait(20) == -9 and count == {"daemon": 1} and len(log_lines) == 1
 
 
 def test_a_daemon_that_was_not_found_is_not_counted(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert storm(monkeypatch, []) == ({}, [])
+    assert inject_daemon_fault(monkeypatch, []) == ({}, [])

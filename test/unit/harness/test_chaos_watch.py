@@ -39,14 +39,14 @@ def test_any_sign_of_a_group_on_two_nodes_is_a_double_activation(one: str, other
     assert [(fact["group"], fact["nodes"]) for fact in scene.noted("double")] == [("db", ["n1", "n3"])]
 
 
-def test_different_groups_on_different_nodes_are_none() -> None:
+def test_different_groups_on_different_nodes_are_no_double_activation() -> None:
     scene = Scene()
     scene.nodes = {f"n{n}": (group.signs, "on") for n, group in enumerate(GROUPS[:3], 1)}
     scene.look()
     assert not scene.noted("double")
 
 
-def test_what_moved_between_two_looks_at_the_nodes_is_none() -> None:
+def test_move_between_two_samples_is_no_double_activation() -> None:
     class Moving(Scene):
         looked = 0
 
@@ -61,7 +61,7 @@ def test_what_moved_between_two_looks_at_the_nodes_is_none() -> None:
     assert not scene.noted("double")
 
 
-def test_a_frozen_node_may_hold_it_beside_another_and_its_thaw_is_noted_until_it_is_reset() -> None:
+def test_frozen_node_is_no_double_activation_and_its_thaw_is_recorded() -> None:
     scene = Scene()
     scene.nodes = {"n1": (DB.signs, "frozen"), "n2": (DB.signs, "on")}
     scene.look()

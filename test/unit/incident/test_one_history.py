@@ -181,7 +181,7 @@ def test_the_loss_of_quorum_ends_although_the_node_that_reported_it_has_died(clu
     assert [one["lasted_s"] for one in cluster.incidents() if one["id"].endswith("quorum")] == [30.0]
 
 
-def test_a_new_coordinator_closes_what_the_last_one_left_open(cluster):
+def test_new_coordinator_closes_the_incidents_that_its_predecessor_left_open(cluster):
     cluster["n2"].looks("n1")
     for monitor in ("disk", "swap"):
         cluster["n2"].says("HOST-MONITOR-BAD", monitor=monitor)
@@ -214,7 +214,7 @@ def test_the_removal_of_a_node_closes_its_incidents(cluster):
         lambda cluster: cluster.group("web", "offline", Cause(codes.CLUSTER_STOPPED), wanted="stopped"),
     ],
 )
-def test_a_group_that_nobody_wants_any_more_ends_its_incident(cluster, end):
+def test_incident_ends_when_its_group_is_no_longer_wanted(cluster, end):
     cluster.group("db", "offline", NO_NODE)
     (opened,) = cluster.incidents()
     end(cluster)

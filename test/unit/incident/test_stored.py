@@ -122,7 +122,7 @@ def test_a_damaged_file_is_skipped_and_named(tmp_path, capsys, name, damage):
         assert len(json.loads(capsys.readouterr().out)["skipped"]) == 1
 
 
-def test_a_damaged_history_is_written_anew_from_the_other_nodes(tmp_path):
+def test_damaged_history_is_rebuilt_from_the_other_nodes(tmp_path):
     one, two, _ = upgraded(tmp_path)
     fetch(one, two)
     whole = queries.incidents(str(tmp_path / "n1"), 20)

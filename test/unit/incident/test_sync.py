@@ -6,8 +6,8 @@ import os
 import pytest
 
 from sundog.incident import queries
-from unit.control.test_history import settled
-from unit.daemon.test_three import play
+from unit.control.test_history import wait_until_settled
+from unit.daemon.test_three import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -26,9 +26,9 @@ async def agreed(cluster, claim, **words):
     raise AssertionError([first, *others])
 
 
-def test_the_leader_that_lost_its_power_and_its_history_gets_it_back_and_all_learn_what_one_alone_saw(tmp_path):
+def test_leader_regains_its_lost_history_and_all_nodes_learn_node_local_entries(tmp_path):
     async def scene(cluster):
-        await settled(cluster)
+        await wait_until_settled(cluster)
         dead = cluster[cluster["n1"].run.node.leader]
         one, other = (machine for machine in cluster.machines if machine is not dead)
         await dead.power_off()
@@ -43,12 +43,12 @@ def test_the_leader_that_lost_its_power_and_its_history_gets_it_back_and_all_lea
         _, bad = await agreed(cluster, lambda found: len(found) == 2)
         assert (await dead.ask(op="incidents", id=bad["id"]))["incidents"] == [bad]
 
-    play(tmp_path, 186, scene)
+    run_on_three_nodes(tmp_path, 186, scene)
 
 
-def test_the_orderly_end_of_a_leader_without_groups_is_no_incident(tmp_path):
+def test_clean_shutdown_of_a_leader_without_groups_is_no_incident(tmp_path):
     async def scene(cluster):
-        await settled(cluster)
+        await wait_until_settled(cluster)
         leader = cluster[cluster["n1"].run.node.leader]
         other = next(one for one in cluster.machines if one is not leader)
         if cluster.owner() == leader.name:
@@ -62,4 +62,4 @@ def test_the_orderly_end_of_a_leader_without_groups_is_no_incident(tmp_path):
         planned = (await other.ask(op="incidents", planned=True))["incidents"]
         assert planned[-1]["nodes"][0]["node"] == leader.name
 
-    play(tmp_path, 188, scene)
+    run_on_three_nodes(tmp_path, 188, scene)

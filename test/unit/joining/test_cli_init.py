@@ -38,20 +38,20 @@ def places(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> NodePaths:
     return found
 
 
-def begin(tmp_path: Path, *words: str) -> int:
+def run_init(tmp_path: Path, *words: str) -> int:
     return run(["--control", str(tmp_path / "control"), "init", *words])
 
 
-def said(capsys: pytest.CaptureFixture[str]) -> tuple[str, str]:
+def read_output(capsys: pytest.CaptureFixture[str]) -> tuple[str, str]:
     out, err = capsys.readouterr()
     return out, err
 
 
-def test_a_cluster_begins_with_a_key_and_a_file_that_check_takes(
+def test_init_writes_a_key_and_a_valid_configuration(
     tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert begin(tmp_path, "--name", "shop") == 0
-    out, _ = said(capsys)
+    assert run_init(tmp_path, "--name", "shop") == 0
+    out, _ = read_output(capsys)
     assert f"{places.file}: cluster shop, node n1 at 10.0.0.1, 192.168.7.1" in out
     assert START_COMMAND in out and "sundog invite" in out
     reading = validate_file(places.file, parameters())
@@ -60,7 +60,7 @@ def test_a_cluster_begins_with_a_key_and_a_file_that_check_takes(
     assert stat.S_IMODE(Path(places.key).stat().st_mode) == 0o600
 
 
-def test_what_it_offers_as_comments_can_be_used_as_well(tmp_path: Path) -> None:
+def test_commented_examples_are_valid_too(tmp_path: Path) -> None:
     text = InitialConfig("shop", "n1", tuple(SEATS), controller="10.9.0.1").text()
     file = tmp_path / "cluster.yaml"
     lines = []
@@ -74,17 +74,17 @@ def test_what_it_offers_as_comments_can_be_used_as_well(tmp_path: Path) -> None:
     assert cluster.fence["n1"][0].params.address == "10.9.0.1"
 
 
-def test_ipv6_alone(tmp_path: Path) -> None:
+def test_ipv6_only_host_is_supported(tmp_path: Path) -> None:
     file = tmp_path / "cluster.yaml"
     file.write_text(InitialConfig("shop", "n1", (HostAddress("net0", "fd00::1", "fd00::/64", True),)).text())
     cluster = validate_file(str(file), parameters()).cluster
     assert cluster is not None and cluster.nodes["n1"].addresses == ("fd00::1",)
 
 
-def test_as_json(tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]) -> None:
+def test_result_is_printed_as_json(tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]) -> None:
     disk = str(tmp_path / "disk")
-    assert begin(tmp_path, "--name", "shop", "--link", "10.0.0.0/24", "--vote-disk", disk, "--json") == 0
-    answer = json.loads(said(capsys)[0])
+    assert run_init(tmp_path, "--name", "shop", "--link", "10.0.0.0/24", "--vote-disk", disk, "--json") == 0
+    answer = json.loads(read_output(capsys)[0])
     assert {**answer, "problems": []} == {
         "changed": True,
         "ok": True,
@@ -103,7 +103,7 @@ def test_as_json(tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixtur
     assert cluster is not None and list(cluster.holders) == ["disk1"]
 
 
-def test_at_a_terminal_it_asks(tmp_path: Path, places: NodePaths, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_init_prompts_at_a_terminal(tmp_path: Path, places: NodePaths, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(init, "is_terminal", lambda: True)
     done = CliRunner().invoke(
         sundog,
@@ -117,49 +117,49 @@ def test_at_a_terminal_it_asks(tmp_path: Path, places: NodePaths, monkeypatch: p
     assert cluster.nodes["n1"].addresses == ("10.0.0.1",) and list(cluster.holders) == ["disk1"]
 
 
-def test_a_script_is_asked_nothing_and_told_what_it_lacks(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_init_without_a_terminal_names_the_missing_options(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert sys.stdin is None or not sys.stdin.isatty()
-    assert begin(tmp_path) == 2
-    assert "--name NAME" in said(capsys)[1]
-    assert begin(tmp_path, "--name", "shop", "--link", "10.1.0.0/24") == 2
-    assert "it is in 10.0.0.0/24, 192.168.7.0/24" in said(capsys)[1]
+    assert run_init(tmp_path) == 2
+    assert "--name NAME" in read_output(capsys)[1]
+    assert run_init(tmp_path, "--name", "shop", "--link", "10.1.0.0/24") == 2
+    assert "it is in 10.0.0.0/24, 192.168.7.0/24" in read_output(capsys)[1]
     assert not (tmp_path / "etc").exists()
 
 
-def test_a_key_that_is_there_stays(tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]) -> None:
+def test_existing_key_is_kept(tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]) -> None:
     Path(places.etc).mkdir()
     key = "c3Vu" * 10 + "c3U=\n"
     Path(places.key).write_text(key)
     Path(places.key).chmod(0o644)
-    assert begin(tmp_path, "--name", "shop") == 2
-    assert "chmod 600" in said(capsys)[1] and not Path(places.file).exists()
+    assert run_init(tmp_path, "--name", "shop") == 2
+    assert "chmod 600" in read_output(capsys)[1] and not Path(places.file).exists()
     Path(places.key).chmod(0o600)
-    assert begin(tmp_path, "--name", "shop") == 0
-    assert "already exists" in said(capsys)[0] and Path(places.key).read_text() == key
+    assert run_init(tmp_path, "--name", "shop") == 0
+    assert "already exists" in read_output(capsys)[0] and Path(places.key).read_text() == key
 
 
-def test_a_host_that_is_in_a_cluster_or_was_is_refused(
+def test_current_or_former_cluster_member_is_refused(
     tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]
 ) -> None:
     Path(places.var).mkdir()
     (Path(places.var) / "ledger").write_text("votes")
-    assert begin(tmp_path, "--name", "shop") == 1
-    assert "was in a cluster, and still has its ledger" in said(capsys)[1] and not Path(places.etc).exists()
+    assert run_init(tmp_path, "--name", "shop") == 1
+    assert "was in a cluster, and still has its ledger" in read_output(capsys)[1] and not Path(places.etc).exists()
     (Path(places.var) / "ledger").unlink()
-    assert begin(tmp_path, "--name", "shop") == 0
+    assert run_init(tmp_path, "--name", "shop") == 0
     before = Path(places.file).read_text(), Path(places.key).read_text()
-    said(capsys)
-    assert begin(tmp_path, "--name", "other") == 1
-    assert f"this host is in cluster shop already: {places.file}" in said(capsys)[1]
+    read_output(capsys)
+    assert run_init(tmp_path, "--name", "other") == 1
+    assert f"this host is in cluster shop already: {places.file}" in read_output(capsys)[1]
     assert before == (Path(places.file).read_text(), Path(places.key).read_text())
 
 
-def test_a_partition_that_holds_something_is_no_vote_disk_and_nothing_is_written(
+def test_used_partition_is_refused_as_quorum_disk_and_nothing_is_written(
     tmp_path: Path, places: NodePaths, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "disk").write_bytes(b"precious" * 100000)
-    assert begin(tmp_path, "--name", "shop", "--vote-disk", str(tmp_path / "disk")) != 0
-    assert "holds data with no known signature" in said(capsys)[1]
+    assert run_init(tmp_path, "--name", "shop", "--vote-disk", str(tmp_path / "disk")) != 0
+    assert "holds data with no known signature" in read_output(capsys)[1]
     assert not Path(places.etc).exists()
 
 
@@ -176,23 +176,32 @@ tun0/v4:static:ok:10.8.0.1->10.8.0.2
 """
 
 
-def look(table: str) -> Script:
+def fake_ipadm(table: str) -> Script:
     return Script({"ipadm show-addr": (0, table, "")})
 
 
-def test_of_each_interface_one_address_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_one_address_per_interface_is_chosen(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
-    assert here.find_primary_addresses(look(ADDRESSES)) == [*SEATS, HostAddress("net4", "fd00::1", "fd00::/64", True)]
-    assert here.find_all_addresses(look(ADDRESSES)) == ("10.0.0.1", "192.168.7.1", "fd00::1", "10.0.0.7", "10.0.0.9")
+    assert here.find_primary_addresses(fake_ipadm(ADDRESSES)) == [
+        *SEATS,
+        HostAddress("net4", "fd00::1", "fd00::/64", True),
+    ]
+    assert here.find_all_addresses(fake_ipadm(ADDRESSES)) == (
+        "10.0.0.1",
+        "192.168.7.1",
+        "fd00::1",
+        "10.0.0.7",
+        "10.0.0.9",
+    )
 
 
-def test_an_address_that_another_machine_has_as_well_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_duplicate_address_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
     with pytest.raises(Exception, match="address 10.0.0.1 of net0 is taken"):
-        here.find_primary_addresses(look("net0/v4:static:duplicate:10.0.0.1/24\n"))
+        here.find_primary_addresses(fake_ipadm("net0/v4:static:duplicate:10.0.0.1/24\n"))
 
 
-def test_the_controller_is_asked_for_its_address(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_bmc_address_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
     monkeypatch.setattr(here.watchdog, "find_ipmitool", lambda: "/usr/sbin/ipmitool")
     told = (
@@ -214,7 +223,9 @@ def test_a_coordinator_that_was_enabled_too_early_is_cleared(monkeypatch: pytest
         assert init.start_command() == starts
 
 
-def test_blank_partitions_of_disks_without_a_pool_may_vote(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_blank_partitions_of_disks_without_a_pool_are_quorum_disk_candidates(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.undo()
     folder = tmp_path / "rdsk"
     folder.mkdir()

@@ -47,7 +47,7 @@ class Hostid:
         self.hostid = lambda: hostid
 
 
-def test_a_host_joins_by_what_the_other_shows(
+def test_host_joins_with_the_code_that_invite_prints(
     hosts: tuple[NodePaths, NodePaths],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -107,7 +107,7 @@ def on_any_port(open_: Any) -> Any:
     return opened
 
 
-def test_a_host_that_is_in_a_cluster_is_refused_before_anybody_is_asked(
+def test_cluster_member_is_refused_before_any_prompt_or_connection(
     hosts: tuple[NodePaths, NodePaths],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -134,7 +134,7 @@ def test_a_host_that_is_in_a_cluster_is_refused_before_anybody_is_asked(
     assert "left that cluster permanently: svcadm disable sundog " in said
 
 
-def test_what_is_no_code_is_said_at_once_and_asked_for_again(
+def test_invalid_code_is_reported_at_once_and_prompted_for_again(
     hosts: tuple[NodePaths, NodePaths], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(join, "is_terminal", lambda: True)
@@ -152,7 +152,7 @@ def test_what_is_no_code_is_said_at_once_and_asked_for_again(
     assert "a code has 6 words, not 2" in done.output and knocked == [good]
 
 
-def test_the_code_is_no_argument_and_a_script_says_where_it_is(
+def test_code_is_not_an_argument_and_a_script_names_its_source(
     hosts: tuple[NodePaths, NodePaths], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["join", "n1", "acorn", "bridge"]) == 2
@@ -160,7 +160,7 @@ def test_the_code_is_no_argument_and_a_script_says_where_it_is(
     assert "use --code-file FILE and --yes" in capsys.readouterr()[1]
 
 
-def test_who_is_in_no_cluster_invites_nobody(
+def test_host_without_a_cluster_cannot_invite(
     hosts: tuple[NodePaths, NodePaths],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -171,7 +171,7 @@ def test_who_is_in_no_cluster_invites_nobody(
     assert "'sundog init' creates a cluster" in capsys.readouterr()[1]
 
 
-def test_nobody_comes(
+def test_invitation_expires_if_no_host_joins(
     hosts: tuple[NodePaths, NodePaths],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,

@@ -111,7 +111,7 @@ def coordinator(site: Site) -> Iterator[Coordinator]:
     thread.join()
 
 
-def test_a_host_that_has_the_code_gets_key_and_configuration_and_is_in_it(site: Site) -> None:
+def test_host_with_the_code_gets_key_and_configuration_and_becomes_a_node(site: Site) -> None:
     offers: list[JoinOffer] = []
     cluster = site.join(agrees=lambda offer: not offers.append(offer))  # type: ignore[func-returns-value]
     assert offers == [JoinOffer("shop", ("n1",), "n2", ("10.0.0.2", "192.168.7.2"))]
@@ -127,7 +127,7 @@ def test_a_host_that_has_the_code_gets_key_and_configuration_and_is_in_it(site: 
         site.join(replace(N2, name="n3", hostid="3"))
 
 
-def test_files_that_the_configuration_names_come_too(site: Site) -> None:
+def test_files_named_in_the_configuration_are_copied_too(site: Site) -> None:
     (site.etc / "zones").mkdir()
     (site.etc / "zones/web1.cfg").write_text("create -b\nset zonepath=/shop/web1\nset autoboot=false\n")
     file = site.etc / "cluster.yaml"
@@ -147,7 +147,7 @@ def test_files_that_the_configuration_names_come_too(site: Site) -> None:
     assert stat.S_IMODE(Path(site.guest.file).stat().st_mode) == 0o600
 
 
-def test_a_running_coordinator_makes_it_the_clusters(site: Site, coordinator: Coordinator) -> None:
+def test_running_coordinator_applies_the_new_configuration(site: Site, coordinator: Coordinator) -> None:
     before = (site.etc / "cluster.yaml").read_text()
     site.join()
     asked = [one for one in coordinator.asked if one["op"] == "apply"]
@@ -155,13 +155,13 @@ def test_a_running_coordinator_makes_it_the_clusters(site: Site, coordinator: Co
     assert (site.etc / "cluster.yaml").read_text() == before, "the coordinator lays it down itself"
 
 
-def test_what_the_cluster_refuses_leaves_nothing_on_the_host(
+def test_join_refused_by_the_cluster_leaves_nothing_on_the_host(
     site: Site, coordinator: Coordinator, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from unit.coordinator import Conversation
+    from unit.coordinator import RequestHandler
 
     monkeypatch.setattr(
-        Conversation,
+        RequestHandler,
         "on_apply",
         lambda self, request: self.say({"ok": False, "error": "nobody leads", "remedy": "wait"}),
     )
@@ -170,7 +170,7 @@ def test_what_the_cluster_refuses_leaves_nothing_on_the_host(
     assert site.left == [] and not site.reception.finished.is_set()
 
 
-def test_a_wrong_code_is_refused_and_the_right_one_counts_on(site: Site) -> None:
+def test_wrong_code_is_refused_and_the_right_one_stays_valid(site: Site) -> None:
     for _ in range(5):
         with pytest.raises(JoinHandshakeFailed, match="the code does not match the current invitation"):
             site.join(typed=code.generate_code())
@@ -178,7 +178,7 @@ def test_a_wrong_code_is_refused_and_the_right_one_counts_on(site: Site) -> None
     site.join()
 
 
-def test_who_has_not_got_the_code_is_told_nothing_and_gives_nothing(
+def test_peer_without_the_code_neither_receives_nor_supplies_anything(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(door.proof, "is_valid_proof", lambda given, key, role, *seen: role == proof.JOINER_ROLE)
@@ -211,7 +211,7 @@ def test_who_has_not_got_the_code_is_told_nothing_and_gives_nothing(
         ({"addresses": ("10.0.0.2; rm",)}, 0.0, r"is not an address"),
     ],
 )
-def test_a_host_that_does_not_fit_is_refused_with_the_reason_and_nothing_is_written(
+def test_unsuitable_host_is_refused_with_the_reason_and_nothing_is_written(
     site: Site, change: Any, ahead_s: float, why: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sundog.joining.entering.time", Clock(ahead_s))
@@ -222,7 +222,7 @@ def test_a_host_that_does_not_fit_is_refused_with_the_reason_and_nothing_is_writ
     assert "is refused" in site.told[0] and not site.reception.finished.is_set()
 
 
-def test_of_a_running_cluster_every_node_is_known_by_its_hostid(site: Site, coordinator: Coordinator) -> None:
+def test_hostid_is_compared_with_every_node_of_a_running_cluster(site: Site, coordinator: Coordinator) -> None:
     file = site.etc / "cluster.yaml"
     file.write_text(file.read_text().replace("links:", "  n3: {addresses: [10.0.0.3, 192.168.7.3]}\nlinks:"))
     cluster = validate_file(str(file), parameters()).cluster
@@ -246,14 +246,14 @@ class Clock:
         return time.time() + self.ahead_s
 
 
-def test_who_does_not_want_that_cluster_writes_nothing(site: Site) -> None:
+def test_declining_the_offer_writes_nothing(site: Site) -> None:
     with pytest.raises(NotJoined, match="has not joined cluster shop, and nothing was written"):
         site.join(agrees=lambda offer: False)
     assert site.left == []
     site.join()
 
 
-def test_one_code_lets_one_host_in(site: Site) -> None:
+def test_one_code_admits_one_host(site: Site) -> None:
     refused: list[str] = []
 
     def agrees(offer: JoinOffer) -> bool:
@@ -289,7 +289,9 @@ def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, 
     assert (site.etc / "cluster.yaml").read_text() == cluster.source and host_.finished.wait(5)
 
 
-def test_who_waits_for_others_and_goes_away_can_come_again(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_host_that_disconnects_while_waiting_for_others_can_join_again(
+    site: Site, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("sundog.joining.meeting._POLL_INTERVAL_S", 0.01)
     site.reception.__init__(site.home, site.told.append, 2)  # type: ignore[misc]
     line = connect_to_inviter("127.0.0.1", site.port, site.code)
@@ -314,7 +316,7 @@ def wait_for(claim: Callable[[], bool]) -> None:
         time.sleep(0.01)
 
 
-def test_a_key_of_another_cluster_is_never_written_over(site: Site) -> None:
+def test_key_of_another_cluster_is_never_overwritten(site: Site) -> None:
     Path(site.guest.key).write_text("another\n")
     before = (site.etc / "cluster.yaml").read_text()
     with pytest.raises(
@@ -325,7 +327,9 @@ def test_a_key_of_another_cluster_is_never_written_over(site: Site) -> None:
     assert (site.etc / "cluster.yaml").read_text() == before
 
 
-def test_a_host_whose_line_broke_at_the_end_joins_again(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_host_can_join_again_after_losing_the_connection_at_the_end(
+    site: Site, monkeypatch: pytest.MonkeyPatch
+) -> None:
     broken: list[Optional[bool]] = [True]
     apply = site.home.apply
 
@@ -344,7 +348,7 @@ def test_a_host_whose_line_broke_at_the_end_joins_again(site: Site, monkeypatch:
     assert site.left == ["cluster.yaml", "key"]
 
 
-def test_while_the_cluster_does_not_run_the_third_host_has_to_wait(site: Site) -> None:
+def test_third_host_is_refused_while_the_cluster_is_not_running(site: Site) -> None:
     file = site.etc / "cluster.yaml"
     file.write_text(file.read_text().replace("links:", "  n3: {addresses: [10.0.0.3, 192.168.7.3]}\nlinks:"))
     with pytest.raises(NotJoined, match="no coordinator runs .* n3 would not learn of n2; start the coordinator there"):
@@ -362,6 +366,6 @@ def test_while_the_cluster_does_not_run_the_third_host_has_to_wait(site: Site) -
         {"name": "n2", "addresses": ["10.0.0.2"], "hostid": "x", "clock": 1},
     ],
 )
-def test_words_that_are_no_host_are_refused(plain: Any) -> None:
+def test_malformed_host_description_is_refused(plain: Any) -> None:
     with pytest.raises(NotAdmitted):
         parse_joining_host(plain)

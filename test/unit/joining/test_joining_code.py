@@ -8,14 +8,14 @@ from sundog.joining.code import BadCode, encode_code, generate_code, parse_code
 from sundog.joining.words import WORDS
 
 
-def test_the_words_are_told_by_their_first_letters() -> None:
+def test_first_letters_identify_each_word() -> None:
     assert len(WORDS) == 2048 and list(WORDS) == sorted(set(WORDS))
     assert len({word[:4] for word in WORDS}) == 2048
     assert all(word.isascii() and word.isalpha() and word.islower() and 3 <= len(word) <= 8 for word in WORDS)
 
 
 @given(st.integers(0, 2**60 - 1))
-def test_a_code_is_read_as_it_is_said(number: int) -> None:
+def test_code_is_parsed_in_any_case_and_with_any_separators(number: int) -> None:
     code = encode_code(number)
     assert len(code.split()) == 6
     for typed in (
@@ -41,14 +41,14 @@ def test_two_codes_differ() -> None:
         ("about above absent qwertz accord acid", "word 4 is not a valid"),
     ],
 )
-def test_what_is_no_code_is_refused_without_repeating_it(typed: str, told: str) -> None:
+def test_invalid_code_is_refused_without_being_repeated(typed: str, told: str) -> None:
     with pytest.raises(BadCode) as refused:
         parse_code(typed)
     assert told in str(refused.value)
     assert not any(word in str(refused.value) for word in ("above", "qwertz"))
 
 
-def test_two_words_that_have_changed_places_are_told_before_anything_is_sent() -> None:
+def test_swapped_words_are_detected_before_anything_is_sent() -> None:
     refused = 0
     for number in range(100):
         words = encode_code(number << 40 | number + 7).split()

@@ -41,12 +41,12 @@ def test_the_catalogue_has_every_text_of_the_console():
     assert texts and texts - JAPANESE.keys() == set()
 
 
-def test_a_translation_has_the_places_of_its_key():
+def test_translation_has_the_placeholders_of_its_key():
     for key, text in JAPANESE.items():
         assert sorted(re.findall(r"\{\w+\}", key)) == sorted(set(re.findall(r"\{\w+\}", text))), key
 
 
-def test_reasons_are_translated_in_turn_but_no_name_and_no_users_text():
+def test_nested_reasons_are_translated_but_names_and_user_text_are_not():
     assert translate_line("group down stops on up: an operator drained up: {why} down; unheard of", "ja") == (
         "グループ down を up で停止します: オペレータが up を退避しました: {why} down; unheard of"
     )

@@ -6,7 +6,7 @@ from sundog.core.ledger.ledger import GroupEntry
 from sundog.link.codec import FrameError, pack, unpack
 
 
-def test_an_entry_that_is_remembered_does_not_pass_for_one_of_other_types():
+def test_cached_entry_is_not_returned_for_equal_values_of_other_types():
     packed = pack(GroupEntry(epoch=1))
     assert unpack(GroupEntry, packed) is unpack(GroupEntry, packed)
     for wrong in (b"true", b"1.0"):
@@ -14,5 +14,5 @@ def test_an_entry_that_is_remembered_does_not_pass_for_one_of_other_types():
             unpack(GroupEntry, packed.replace(b"1", wrong))
 
 
-def test_an_entry_is_not_taken_for_one_that_had_its_address():
+def test_cache_is_not_confused_by_a_reused_object_id():
     assert all(unpack(GroupEntry, pack(GroupEntry(epoch=epoch))).epoch == epoch for epoch in range(2500))

@@ -52,7 +52,7 @@ def test_each_node_reads_what_every_node_wrote_last(partition):
     assert two.exchange(block("n2", 2)) == (block("n1", 2), block("n2", 2))
 
 
-def test_a_torn_slot_leaves_the_older_one(partition):
+def test_older_slot_is_used_when_the_newer_is_torn(partition):
     one = disk(partition)
     two = disk(partition, "n2")
     for counter in (1, 2, 3):
@@ -64,7 +64,7 @@ def test_a_torn_slot_leaves_the_older_one(partition):
     assert two.exchange(block("n2", 1))[0] == block("n1", 2)
 
 
-def test_what_was_acknowledged_is_seen_though_two_writes_pass_during_the_read(partition, monkeypatch):
+def test_acknowledged_block_is_seen_despite_two_writes_during_the_read(partition, monkeypatch):
     """One slot is read before both writes, and the other while the second write is in progress."""
     leader = disk(partition, "n2")
     candidate = disk(partition)
@@ -116,7 +116,7 @@ def test_garbage_in_a_slot_never_shows_as_a_block(partition, noise, at):
     assert all(found in (block("n1", 1), block("n1", 2), block("n2", 1)) for found in seen)
 
 
-def test_a_label_of_another_key_is_refused_with_what_to_do_and_nothing_is_written(partition):
+def test_label_of_another_key_is_refused_with_a_remedy_and_nothing_is_written(partition):
     """With two keys, neither side would see the other's blocks, and the disk would give its vote to both."""
     disk(partition).exchange(block("n1", 1))
     raw = partition.read_bytes()
@@ -127,7 +127,7 @@ def test_a_label_of_another_key_is_refused_with_what_to_do_and_nothing_is_writte
     assert partition.read_bytes() == raw
 
 
-def test_a_node_whose_key_is_another_adds_no_slots_of_its_own(partition):
+def test_node_with_another_key_adds_no_slots(partition):
     disk(partition).exchange(block("n1", 1))
     raw = partition.read_bytes()
     with pytest.raises(QuorumDeviceRefused, match="another key"):
@@ -135,7 +135,7 @@ def test_a_node_whose_key_is_another_adds_no_slots_of_its_own(partition):
     assert partition.read_bytes() == raw
 
 
-def test_a_slot_of_another_key_under_our_label_is_not_believed(partition):
+def test_slot_signed_with_another_key_is_ignored(partition):
     one = disk(partition)
     one.exchange(block("n1", 1))
     forged = partition.with_name("forged")
@@ -148,7 +148,7 @@ def test_a_slot_of_another_key_under_our_label_is_not_believed(partition):
     assert one.exchange(block("n1", 2)) == (block("n1", 2),)
 
 
-def test_a_disk_labelled_anew_with_another_key_is_refused_to_who_used_it(partition):
+def test_disk_relabelled_with_another_key_is_refused_by_its_open_client(partition):
     one = disk(partition)
     one.exchange(block("n1", 1))
     partition.write_bytes(bytes(SIZE))
@@ -157,7 +157,7 @@ def test_a_disk_labelled_anew_with_another_key_is_refused_to_who_used_it(partiti
         one.exchange(block("n1", 2))
 
 
-def meanwhile(monkeypatch, method, callback):
+def before_next_call(monkeypatch, method, callback):
     """Run a callback once, before the next call of the named method on any disk client."""
     original = getattr(QuorumDiskClient, method)
 
@@ -180,7 +180,7 @@ def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, mo
         partition.write_bytes(bytes(SIZE))
         two.exchange(block("n2", 1))
 
-    meanwhile(monkeypatch, "_newest", anew)
+    before_next_call(monkeypatch, "_newest", anew)
     with pytest.raises(DiskFailed, match="relabelled during the exchange"):
         one.exchange(block("n1", 2))
     one.exchange(block("n1", 3))
@@ -188,11 +188,11 @@ def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, mo
 
 
 @pytest.mark.parametrize("key", [KEY, OTHER_KEY])
-def test_of_two_nodes_that_label_a_blank_disk_at_once_both_go_by_what_stands_there(partition, monkeypatch, key):
+def test_two_nodes_that_label_a_blank_disk_at_once_both_use_the_last_label(partition, monkeypatch, key):
     """n2 saw a blank disk and is slower, so its label replaces that of n1, whatever n1 has written since."""
     one = disk(partition)
     two = disk(partition, "n2", key=key)
-    meanwhile(monkeypatch, "_write_label", lambda: one.exchange(block("n1", 1)))
+    before_next_call(monkeypatch, "_write_label", lambda: one.exchange(block("n1", 1)))
     two.exchange(block("n2", 1))
     if key == KEY:
         assert one.exchange(block("n1", 2)) == two.exchange(None) == (block("n1", 2), block("n2", 1))
@@ -211,7 +211,7 @@ def test_a_label_that_is_replaced_before_it_is_read_back_is_not_taken_for_ones_o
         partition.write_bytes(bytes(SIZE))
         two.exchange(block("n2", 1))
 
-    meanwhile(monkeypatch, "_read_back", anew)
+    before_next_call(monkeypatch, "_read_back", anew)
     if key == KEY:
         assert one.exchange(block("n1", 1)) == (block("n1", 1), block("n2", 1))
         assert one.store_id == two.store_id
@@ -220,7 +220,7 @@ def test_a_label_that_is_replaced_before_it_is_read_back_is_not_taken_for_ones_o
             one.exchange(block("n1", 1))
 
 
-def test_a_label_torn_in_writing_is_written_again_with_another_life(partition):
+def test_torn_label_is_rewritten_with_a_new_store_id(partition):
     one = disk(partition)
     one.exchange(block("n1", 1))
     life = one.store_id
@@ -231,7 +231,7 @@ def test_a_label_torn_in_writing_is_written_again_with_another_life(partition):
     assert one.store_id != life
 
 
-def test_a_label_of_the_format_before_is_refused_with_what_to_do(partition):
+def test_label_of_the_previous_format_is_refused_with_a_remedy(partition):
     text = json.dumps({"cluster": "shop", "slots": NODES, "life": "0123456789abcdef"}).encode()
     head = struct.pack(">8s8sI32s", b"SUNDOGL1", cluster_id("shop"), len(text), hashlib.sha256(text).digest())
     raw = (head + text).ljust(SIZE, b"\0")
@@ -243,7 +243,7 @@ def test_a_label_of_the_format_before_is_refused_with_what_to_do(partition):
     assert partition.read_bytes() == raw
 
 
-def test_a_slot_copied_over_anothers_does_not_count(partition):
+def test_slot_copied_over_another_nodes_slot_is_ignored(partition):
     disk(partition).exchange(block("n1", 1))
     raw = bytearray(partition.read_bytes())
     raw[IO_UNIT_BYTES + 2 * SLOT_BYTES : IO_UNIT_BYTES + 4 * SLOT_BYTES] = raw[
@@ -272,10 +272,10 @@ def test_a_partition_with_only_the_last_labels_of_a_pool_left_is_refused_and_lef
     assert partition.read_bytes() == bytes(raw)
 
 
-def test_a_label_that_another_node_writes_during_the_look_is_not_taken_for_something_foreign(partition, monkeypatch):
+def test_label_written_during_the_blank_check_is_not_taken_for_foreign_data(partition, monkeypatch):
     one = disk(partition)
     two = disk(partition, "n2")
-    meanwhile(monkeypatch, "_must_be_blank", lambda: one.exchange(block("n1", 1)))
+    before_next_call(monkeypatch, "_must_be_blank", lambda: one.exchange(block("n1", 1)))
     with pytest.raises(DiskFailed, match="several nodes are labelling it at the same time"):
         two.exchange(block("n2", 1))
     assert two.exchange(block("n2", 1)) == (block("n1", 1), block("n2", 1))
@@ -298,7 +298,7 @@ def test_a_slot_of_a_newer_format_is_refused_and_never_overwritten(partition):
     )
 
 
-def test_every_exchange_tells_the_life_of_the_label_and_all_nodes_the_same(partition):
+def test_all_nodes_read_the_same_store_id(partition):
     one = disk(partition)
     two = disk(partition, "n2")
     one.exchange(block("n1", 1))
@@ -307,13 +307,13 @@ def test_every_exchange_tells_the_life_of_the_label_and_all_nodes_the_same(parti
     assert one.store_id == two.store_id != ""
 
 
-def test_a_writer_that_has_forgotten_does_not_make_the_disk_forget(partition):
+def test_writer_that_lost_its_state_does_not_erase_the_stored_ledger(partition):
     disk(partition).exchange(block("n1", 1, version=7))
     seen = disk(partition).exchange(Block("n1", (2, "n1")))
     assert seen[0].version == 7 and seen[0].mbal == (2, "n1") and seen[0].bal == (1, "n1")
 
 
-def test_an_older_copy_put_back_under_a_running_node_gets_another_life(partition):
+def test_older_copy_restored_under_a_running_node_gets_a_new_store_id(partition):
     one = disk(partition)
     one.exchange(block("n1", 1))
     copy = partition.read_bytes()
@@ -336,7 +336,7 @@ def flushes(monkeypatch):
     return done
 
 
-def test_what_a_leader_counts_on_is_flushed_from_the_disks_cache_and_pulses_now_and_then(partition, flushes):
+def test_leader_writes_and_new_ballots_are_always_flushed_and_heartbeats_periodically(partition, flushes):
     one = disk(partition)
     one.exchange(block("n1", 1))
     assert len(flushes) == 2  # the label, and the first block
@@ -351,7 +351,7 @@ def test_what_a_leader_counts_on_is_flushed_from_the_disks_cache_and_pulses_now_
     assert len(flushes) == 9
 
 
-def test_a_disk_that_has_lost_its_power_forgets_pulses_and_keeps_its_life(partition):
+def test_power_loss_that_drops_only_heartbeats_keeps_the_store_id(partition):
     one = disk(partition)
     for counter in range(1, 4):
         one.exchange(replace(block("n1", counter), leads=True))
@@ -371,7 +371,7 @@ def test_another_clusters_partition_is_refused_by_name(partition):
         disk(partition, cluster="bank").exchange(block("n1", 1))
 
 
-def test_a_node_that_is_new_gets_slots_behind_the_others(partition):
+def test_new_node_gets_slots_after_the_existing_ones(partition):
     disk(partition).exchange(block("n1", 1))
     assert disk(partition, "n0", nodes=("n0", *NODES)).exchange(block("n0", 1)) == (block("n1", 1), block("n0", 1))
 

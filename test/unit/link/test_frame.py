@@ -96,12 +96,12 @@ def reason(datagram: bytes, key: bytes = KEY, cluster: bytes = SHOP) -> str:
 
 
 @given(sealed)
-def test_a_frame_comes_out_as_it_went_in(sent):
+def test_frame_round_trip(sent):
     assert decode_frame(encode_frame(sent, SHOP, KEY), SHOP, KEY) == sent
 
 
 @given(bodies)
-def test_a_body_comes_out_as_it_went_in(body):
+def test_body_round_trip(body):
     assert unpack_body(pack_body(body)) == body
 
 
@@ -126,7 +126,7 @@ def test_a_frame_cut_short_is_dropped(sent, data):
     assert reason(datagram[: data.draw(st.integers(0, len(datagram) - 1))]) in ("garbage", "key")
 
 
-def test_another_key_is_told_from_another_cluster():
+def test_wrong_key_is_distinguished_from_wrong_cluster():
     assert reason(encode_frame(frame(), SHOP, bytes(32))) == "key"
     assert reason(encode_frame(frame(), cluster_id("bank"), KEY)) == "unknown"
 
@@ -142,7 +142,7 @@ body_names = st.sampled_from(
 
 
 @given(body_names, json_values)
-def test_authentic_nonsense_is_a_frame_error_too(name, value):
+def test_authenticated_malformed_body_is_a_frame_error(name, value):
     for packed in (b"j" + json.dumps([name, value]).encode(), b"z" + zlib.compress(json.dumps([name, value]).encode())):
         try:
             body = unpack_body(packed)
@@ -152,7 +152,7 @@ def test_authentic_nonsense_is_a_frame_error_too(name, value):
 
 
 @given(beats, st.none() | st.integers(0, 10), json_values)
-def test_a_beat_is_taken_or_refused_like_any_other_body(beat, spoilt, junk):
+def test_heartbeat_fast_path_agrees_with_the_general_decoder(beat, spoilt, junk):
     """The fields after the first two numbers are cached. Spaces between the fields make the text bypass that cache."""
     packed = pack_body(beat)
     assume(packed[:1] == b"j")
@@ -191,12 +191,12 @@ def test_an_authentic_body_of_any_bytes_is_a_frame_error(packed):
         '["Told"]',
     ],
 )
-def test_what_does_not_fit_its_class_exactly_is_refused(text):
+def test_body_that_does_not_match_its_class_exactly_is_refused(text):
     with pytest.raises(FrameError):
         unpack_body(b"j" + text.encode())
 
 
-def test_a_text_that_unpacks_to_more_than_bearable_is_refused():
+def test_body_that_decompresses_beyond_the_limit_is_refused():
     with pytest.raises(FrameError):
         unpack_body(b"z" + zlib.compress(b" " * (MAX_DECOMPRESSED_BYTES + 1)))
 
@@ -207,6 +207,6 @@ def test_a_block_packs_and_unpacks(block):
     assert unpack(frames.Block, pack(block)) == block
 
 
-def test_a_heartbeat_costs_little():
+def test_heartbeat_is_under_100_bytes():
     beat = frames.Heartbeat(1234, 98765.4321, 12, "00bab10c", (frames.GroupReport("web", 3, "online"),))
     assert len(pack_body(beat)) < 100

@@ -44,7 +44,7 @@ def test_a_lower_incarnation_of_the_same_boot_is_stale(gate):
     assert caught.value.reason == "stale"
 
 
-def test_a_frame_that_was_sent_to_an_earlier_run_of_ours_is_not_delivered(gate):
+def test_frame_sent_to_an_earlier_run_of_the_receiver_is_not_delivered(gate):
     assert gate.admit(0, "private", "a", frame(1, echo=b"ourolder")) == GREET
     assert gate.admit(0, "private", "a", frame(1, echo=NO_SESSION)) == GREET
     assert gate.live_runs("n2") == []
@@ -76,7 +76,7 @@ def test_a_host_of_the_same_name_that_fell_silent_is_forgotten(gate):
     assert [run.boot_id for run in gate.live_runs("n2")] == ["boot1"]
 
 
-def test_what_the_gate_remembers_is_bounded(gate):
+def test_stored_sequence_numbers_are_bounded(gate):
     for seq in range(1, 5 * WINDOW):
         gate.admit(0, "private", "a", frame(seq))
     assert len(gate.live_runs("n2")[0].seen) <= 2 * WINDOW + 1

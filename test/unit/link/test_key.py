@@ -10,7 +10,7 @@ from sundog.errors import ConfigProblem
 from sundog.link.key import load_key, read_password, require_trusted_owner
 
 
-def kept(folder: Path, text: bytes, mode: int = 0o600) -> str:
+def write_secret(folder: Path, text: bytes, mode: int = 0o600) -> str:
     file = folder / "secret"
     file.write_bytes(text)
     file.chmod(mode)
@@ -18,9 +18,9 @@ def kept(folder: Path, text: bytes, mode: int = 0o600) -> str:
 
 
 @pytest.mark.parametrize("text", [b" pass word ", b" pass word \n", b" pass word \r\nmore\n"])
-def test_a_password_is_the_first_line_with_its_blanks(tmp_path: Path, text: bytes) -> None:
+def test_password_is_the_first_line_including_spaces(tmp_path: Path, text: bytes) -> None:
     """ipmitool reads the same file in the same way."""
-    assert read_password(kept(tmp_path, text)) == " pass word "
+    assert read_password(write_secret(tmp_path, text)) == " pass word "
 
 
 @pytest.mark.parametrize(
@@ -32,9 +32,9 @@ def test_a_password_is_the_first_line_with_its_blanks(tmp_path: Path, text: byte
         (b"\xff\n", 0o600, "it is not UTF-8"),
     ],
 )
-def test_a_password_file_that_is_of_no_use_is_refused(tmp_path: Path, text: bytes, mode: int, said: str) -> None:
+def test_unusable_password_file_is_refused(tmp_path: Path, text: bytes, mode: int, said: str) -> None:
     with pytest.raises(ConfigProblem, match=f"password file {tmp_path}/secret: {said}"):
-        read_password(kept(tmp_path, text, mode))
+        read_password(write_secret(tmp_path, text, mode))
 
 
 @pytest.mark.parametrize(
@@ -45,21 +45,21 @@ def test_a_password_file_that_is_of_no_use_is_refused(tmp_path: Path, text: byte
         (b"?", 0o600, "not base64; create one"),
     ],
 )
-def test_a_key_file_that_is_of_no_use_is_refused(tmp_path: Path, text: bytes, mode: int, said: str) -> None:
+def test_unusable_key_file_is_refused(tmp_path: Path, text: bytes, mode: int, said: str) -> None:
     with pytest.raises(ConfigProblem, match=f"key file {tmp_path}/secret: {said}"):
-        load_key(kept(tmp_path, text, mode))
-    assert load_key(kept(tmp_path, base64.b64encode(bytes(32)) + b"\n")) == bytes(32)
+        load_key(write_secret(tmp_path, text, mode))
+    assert load_key(write_secret(tmp_path, base64.b64encode(bytes(32)) + b"\n")) == bytes(32)
 
 
-def test_a_secret_that_is_not_there_is_said_with_how_to_make_it(tmp_path: Path) -> None:
+def test_missing_secret_is_reported_with_how_to_create_it(tmp_path: Path) -> None:
     with pytest.raises(ConfigProblem, match="No such file or directory; create one with: .*openssl rand"):
         load_key(str(tmp_path / "key"))
     with pytest.raises(ConfigProblem, match="No such file or directory; write the password into it"):
         read_password(str(tmp_path / "password"))
 
 
-def test_a_key_file_of_another_user_is_told_from_our_own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    path = kept(tmp_path, base64.b64encode(bytes(32)))
+def test_key_file_owned_by_another_user_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    path = write_secret(tmp_path, base64.b64encode(bytes(32)))
     os.chown(path, 4711, -1) if os.geteuid() == 0 else monkeypatch.setattr(os, "geteuid", lambda: 4711)
     with pytest.raises(ConfigProblem, match=f"key file {path} belongs to user .*, who can read it; chown root {path}"):
         require_trusted_owner(path)

@@ -42,12 +42,12 @@ def efi(raw: bytearray) -> None:
     raw[510:512] = b"\x55\xaa"
 
 
-def both(raw: bytearray) -> None:
+def vtoc_and_ufs(raw: bytearray) -> None:
     vtoc(raw)
     ufs(raw)
 
 
-def behind(raw: bytearray) -> None:
+def trailing_zfs_label(raw: bytearray) -> None:
     zfs(raw, label=3)
 
 
@@ -55,12 +55,12 @@ CASES = [
     (zfs, "zfs"),
     (lambda raw: zfs(raw, ">"), "zfs"),
     (lambda raw: zfs(raw, label=1), "zfs"),
-    (behind, "zfs"),
+    (trailing_zfs_label, "zfs"),
     (ufs, "ufs"),
     (lambda raw: ufs(raw, "<"), "ufs"),
     (vtoc, "vtoc"),
     (efi, "efi"),
-    (both, "ufs"),
+    (vtoc_and_ufs, "ufs"),
     (lambda raw: raw.__setitem__(slice(32769, 32774), b"CD001"), "hsfs"),
     (lambda raw: raw.__setitem__(slice(510, 512), b"\x55\xaa"), "fdisk"),
     (lambda raw: raw.__setitem__(slice(300, 302), b"\1\2"), "unknown"),
@@ -73,7 +73,7 @@ def device(tmp_path):
 
 
 @pytest.mark.parametrize(("make", "kind"), CASES)
-def test_what_is_there_is_told_and_given_up_only_by_its_name(device, make, kind):
+def test_contents_are_identified_and_overwritten_only_when_named(device, make, kind):
     raw = bytearray(SIZE)
     make(raw)
     device.write_bytes(bytes(raw))
@@ -102,7 +102,7 @@ def test_a_pools_name_is_read_from_its_label(device):
     assert "tank" in detect_contents(str(device)).text
 
 
-def test_a_blank_partition_is_labelled_and_each_label_has_its_own_life(device):
+def test_blank_partition_is_labelled_and_each_label_has_a_new_store_id(device):
     device.write_bytes(bytes(SIZE))
     assert identify_contents(str(device), "shop", KEY) is None
     first = initialise(str(device), "shop", NODES, KEY, "")
@@ -118,7 +118,7 @@ def labelled(device, cluster: str = "shop", key: bytes = KEY) -> QuorumDiskClien
     return disk
 
 
-def test_the_votes_of_our_cluster_are_given_up_only_by_name_and_then_they_are_gone(device):
+def test_own_clusters_votes_are_erased_only_with_force(device):
     disk = labelled(device)
     life = disk.store_id
     with pytest.raises(DiskUnusable, match="the votes of the Sundog cluster shop"):
@@ -128,7 +128,7 @@ def test_the_votes_of_our_cluster_are_given_up_only_by_name_and_then_they_are_go
     assert disk.store_id != life
 
 
-def test_the_votes_of_another_cluster_are_given_up_only_by_that_clusters_name(device):
+def test_another_clusters_votes_are_erased_only_with_its_name(device):
     disk = labelled(device)
     for force in ("", "sundog", "sundog:other"):
         with pytest.raises(DiskUnusable, match="the votes of the Sundog cluster shop.* --force sundog:shop$"):
@@ -140,7 +140,7 @@ def test_the_votes_of_another_cluster_are_given_up_only_by_that_clusters_name(de
         disk.exchange(Block("n1", (6, "n1")))
 
 
-def test_a_damaged_label_of_another_cluster_is_not_given_up_as_ours(device):
+def test_damaged_label_of_another_cluster_is_not_erased_as_our_own(device):
     labelled(device)
     raw = bytearray(device.read_bytes())
     raw[60] ^= 1
@@ -155,7 +155,7 @@ def test_a_damaged_label_of_another_cluster_is_not_given_up_as_ours(device):
 @pytest.mark.parametrize(
     ("cluster", "key", "force"), [("shop", bytes([1] * 32), "sundog"), ("other", KEY, "sundog:shop")]
 )
-def test_votes_that_another_cluster_or_key_writes_now_are_not_given_up(device, monkeypatch, cluster, key, force):
+def test_votes_in_use_by_another_cluster_or_key_are_not_erased(device, monkeypatch, cluster, key, force):
     """A host with the wrong key must not take the disk from nodes that have the right key and rely on its vote."""
     disk = labelled(device)
     monkeypatch.setattr("time.sleep", lambda for_s: disk.exchange(Block("n1", (7, "n1"))))
@@ -167,7 +167,7 @@ def test_votes_that_another_cluster_or_key_writes_now_are_not_given_up(device, m
     assert initialise(str(device), cluster, NODES, key, force)
 
 
-def test_a_coordinator_that_labels_it_while_it_is_cleared_does_not_keep_that_life(device, monkeypatch):
+def test_store_id_that_a_coordinator_writes_during_clearing_is_replaced(device, monkeypatch):
     """The blocks that the coordinator wrote until then may have been cleared."""
     disk = labelled(device)
     fsync = os.fsync
@@ -184,13 +184,13 @@ def test_a_coordinator_that_labels_it_while_it_is_cleared_does_not_keep_that_lif
     assert disk.store_id == life
 
 
-def test_a_label_of_another_key_is_told_as_such(device):
+def test_label_of_another_key_is_reported_as_such(device):
     labelled(device)
     assert "another key" in identify_contents(str(device), "shop", bytes([1] * 32)).text
     assert "another key" not in identify_contents(str(device), "shop", KEY).text
 
 
-def test_a_name_of_what_is_not_there_is_refused(device):
+def test_force_on_a_blank_partition_is_refused(device):
     device.write_bytes(bytes(SIZE))
     with pytest.raises(DiskUnusable, match="is blank"):
         initialise(str(device), "shop", NODES, KEY, "zfs")
@@ -220,7 +220,7 @@ def pool(path, whole: bool, state: int = 0) -> None:
         (3, True, 0, SIZE, False),
     ],
 )
-def test_no_votes_go_beside_a_pool_that_has_the_whole_disk(tmp_path, slice_, whole, state, votes, refused):
+def test_slice_of_a_disk_that_a_pool_owns_is_refused(tmp_path, slice_, whole, state, votes, refused):
     pool(tmp_path / f"c0t5000C5000A1Bd0s{slice_}", whole, state)
     votes_at = tmp_path / "c0t5000C5000A1Bd0s6"
     votes_at.write_bytes(bytes(votes))
@@ -238,7 +238,7 @@ def test_no_votes_go_beside_a_pool_that_has_the_whole_disk(tmp_path, slice_, who
             call()
 
 
-def test_votes_that_are_there_stay_though_an_old_label_says_that_a_pool_has_the_disk(tmp_path):
+def test_existing_quorum_disk_stays_usable_despite_a_stale_whole_disk_pool_label(tmp_path):
     votes_at = tmp_path / "c0t5d0s6"
     votes_at.write_bytes(bytes(SIZE))
     initialise(str(votes_at), "shop", NODES, KEY, "")

@@ -51,7 +51,7 @@ def cluster(family: Family) -> Cluster:
     return Cluster("shop", "", nodes, links, {}, Timing(1.0))
 
 
-class Ear:
+class LinkEndpoint:
     """A node's links, with the events and journal entries that they produce."""
 
     def __init__(self, cluster: Cluster, name: str, boot: tuple[str, int] = ("boot", 1), key: bytes = KEY) -> None:
@@ -82,7 +82,7 @@ class Ear:
 
 
 @contextmanager
-def opened(*ears: Ear) -> Iterator[None]:
+def opened(*ears: LinkEndpoint) -> Iterator[None]:
     try:
         for ear in ears:
             ear.lan.open()
@@ -92,7 +92,7 @@ def opened(*ears: Ear) -> Iterator[None]:
             ear.lan.close()
 
 
-async def acquainted(*ears: Ear) -> None:
+async def wait_for_sessions(*ears: LinkEndpoint) -> None:
     """Wait until every node knows the session of every other."""
     while not all(
         one.lan.replay_filter.live_runs(other.lan.name) for one in ears for other in ears if one is not other
@@ -102,10 +102,10 @@ async def acquainted(*ears: Ear) -> None:
 
 def test_a_body_arrives_once_and_counts_for_every_link(cluster):
     async def scene() -> None:
-        one = Ear(cluster, "n1")
-        two = Ear(cluster, "n2")
+        one = LinkEndpoint(cluster, "n1")
+        two = LinkEndpoint(cluster, "n2")
         with opened(one, two):
-            await acquainted(one, two)
+            await wait_for_sessions(one, two)
             two.forget()
             one.lan.send("n2", Ask("n1:1", "online", "web"))
             got = [await asyncio.wait_for(two.heard.get(), 5) for _ in range(2)]
@@ -116,7 +116,7 @@ def test_a_body_arrives_once_and_counts_for_every_link(cluster):
     asyncio.run(scene())
 
 
-def lose(monkeypatch: pytest.MonkeyPatch, lost: Callable[[bytes, str], bool]) -> None:
+def drop_datagrams(monkeypatch: pytest.MonkeyPatch, lost: Callable[[bytes, str], bool]) -> None:
     """Make new sockets drop each datagram for which `lost(data, destination)` is true."""
 
     class Path(socket.socket):
@@ -133,10 +133,10 @@ def test_a_large_body_arrives_where_the_network_loses_every_large_datagram(clust
     """This happens with jumbo frames on the hosts but not on the switch, or with a filter that drops IP fragments."""
 
     async def scene() -> None:
-        one = Ear(cluster, "n1")
-        two = Ear(cluster, "n2")
+        one = LinkEndpoint(cluster, "n1")
+        two = LinkEndpoint(cluster, "n2")
         with opened(one, two):
-            await acquainted(one, two)
+            await wait_for_sessions(one, two)
             two.forget()
             before = one.lan.sent
             one.lan.send("n2", LARGE)
@@ -145,16 +145,16 @@ def test_a_large_body_arrives_where_the_network_loses_every_large_datagram(clust
             links = Counter(heard.link for heard in got)
             assert links["private"] == links["public"] == len(got) / 2, "each part counts for the link it came over"
 
-    lose(monkeypatch, lambda datagram, to: len(datagram) > 1472)
+    drop_datagrams(monkeypatch, lambda datagram, to: len(datagram) > 1472)
     asyncio.run(scene())
 
 
-def test_a_body_is_whole_when_each_of_its_parts_has_come_over_any_link(cluster, monkeypatch):
+def test_body_is_reassembled_from_fragments_on_different_links(cluster, monkeypatch):
     async def scene() -> None:
-        one = Ear(cluster, "n1")
-        two = Ear(cluster, "n2")
+        one = LinkEndpoint(cluster, "n1")
+        two = LinkEndpoint(cluster, "n2")
         with opened(one, two):
-            await acquainted(one, two)
+            await wait_for_sessions(one, two)
             one.lan.send("n2", LARGE)
             assert (await two.body()).body == LARGE
             assert min(parts.values()) > 2
@@ -166,11 +166,11 @@ def test_a_body_is_whole_when_each_of_its_parts_has_come_over_any_link(cluster, 
         return parts[to] % 2 == to.endswith("127.0.1.2")
 
     parts: "Counter[str]" = Counter()
-    lose(monkeypatch, every_other)
+    drop_datagrams(monkeypatch, every_other)
     asyncio.run(scene())
 
 
-async def ignored(one: Ear, two: Ear, reason: str) -> None:
+async def wait_for_drops(one: LinkEndpoint, two: LinkEndpoint, reason: str) -> None:
     """Wait until each node has dropped more than ten frames of the other for this reason."""
     while not (one.lan.dropped[reason] > 10 and two.lan.dropped[reason] > 10):
         for ear in (one, two):
@@ -179,12 +179,12 @@ async def ignored(one: Ear, two: Ear, reason: str) -> None:
         await asyncio.sleep(0)
 
 
-def test_a_frame_of_another_key_is_counted_and_dropped_and_its_sender_is_told_of_once(cluster):
+def test_frame_with_another_key_is_counted_and_dropped_and_its_sender_logged_once(cluster):
     async def scene() -> None:
-        one = Ear(cluster, "n1")
-        two = Ear(cluster, "n2", key=bytes(32))
+        one = LinkEndpoint(cluster, "n1")
+        two = LinkEndpoint(cluster, "n2", key=bytes(32))
         with opened(one, two):
-            await ignored(one, two, "key")
+            await wait_for_drops(one, two, "key")
             assert one.told == two.told == ["WRONG-KEY", "WRONG-KEY"], "once of each address"
             assert one.heard.empty()
             assert two.heard.empty()
@@ -192,14 +192,14 @@ def test_a_frame_of_another_key_is_counted_and_dropped_and_its_sender_is_told_of
     asyncio.run(asyncio.wait_for(scene(), 5))
 
 
-def test_a_node_with_another_timeout_is_as_good_as_dead_and_told_of_once(cluster):
+def test_node_with_another_timeout_is_ignored_and_logged_once(cluster):
     """The node missed a configuration change, so its leases would last longer than the others wait."""
 
     async def scene() -> None:
-        one = Ear(cluster, "n1")
-        two = Ear(replace(cluster, timing=Timing(3.0)), "n2")
+        one = LinkEndpoint(cluster, "n1")
+        two = LinkEndpoint(replace(cluster, timing=Timing(3.0)), "n2")
         with opened(one, two):
-            await ignored(one, two, "unknown")
+            await wait_for_drops(one, two, "unknown")
             assert one.told == two.told == ["WRONG-CLUSTER", "WRONG-CLUSTER"], "once of each address"
             assert one.heard.empty() and two.heard.empty()
 
@@ -208,10 +208,10 @@ def test_a_node_with_another_timeout_is_as_good_as_dead_and_told_of_once(cluster
 
 def test_garbage_and_frames_of_another_cluster_are_counted_and_dropped(cluster):
     async def scene() -> None:
-        one = Ear(cluster, "n1")
+        one = LinkEndpoint(cluster, "n1")
         port = cluster.links["private"].port
         with opened(one), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as noise:
-            stranger = Ear(cluster, "n2")
+            stranger = LinkEndpoint(cluster, "n2")
             stranger.lan.name = "n1"
             noise.sendto(b"hello", ("127.0.1.1", port))
             noise.sendto(
@@ -227,13 +227,13 @@ def test_garbage_and_frames_of_another_cluster_are_counted_and_dropped(cluster):
     asyncio.run(asyncio.wait_for(scene(), 5))
 
 
-def test_a_node_that_only_one_side_has_is_heard_and_answered_and_greeted_once_both_have_it(cluster):
+def test_unconfigured_node_is_answered_and_becomes_a_peer_once_configured(cluster):
     """The node has been added or removed, and not every node knows yet."""
 
     async def scene() -> None:
         alone = replace(cluster, nodes={"n1": cluster.nodes["n1"]})
-        one = Ear(alone, "n1")
-        two = Ear(cluster, "n2")
+        one = LinkEndpoint(alone, "n1")
+        two = LinkEndpoint(cluster, "n2")
         with opened(one, two):
             two.lan.greet("private")
             two.lan.send("n1", Elected((1, "n2"), 7))
@@ -251,18 +251,18 @@ def test_a_node_that_only_one_side_has_is_heard_and_answered_and_greeted_once_bo
     asyncio.run(asyncio.wait_for(scene(), 5))
 
 
-def test_what_was_recorded_before_a_restart_is_not_let_in_after_it(cluster):
+def test_frame_recorded_before_a_restart_cannot_be_replayed(cluster):
     async def scene() -> None:
         port = cluster.links["private"].port
-        one = Ear(cluster, "n1")
-        two = Ear(cluster, "n2")
+        one = LinkEndpoint(cluster, "n1")
+        two = LinkEndpoint(cluster, "n2")
         with opened(one, two):
-            await acquainted(one, two)
+            await wait_for_sessions(one, two)
             frame = one.lan._next_frame(two.lan.replay_filter.session, pack_body(Ask("n1:1", "offline", "web")))
             recorded = encode_frame(frame, one.lan.ids.own, KEY)
             one.lan.send("n2", Ask("n1:2", "online", "web"))
             assert (await two.body()).body.ask == "n1:2"
-        again = Ear(cluster, "n2", boot=("boot", 2))
+        again = LinkEndpoint(cluster, "n2", boot=("boot", 2))
         with opened(again), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as player:
             player.sendto(recorded, ("127.0.1.2", port))
             while again.lan.received < 1:
@@ -274,14 +274,14 @@ def test_what_was_recorded_before_a_restart_is_not_let_in_after_it(cluster):
 
 def test_a_restarted_node_is_heard_again_at_once(cluster):
     async def scene() -> None:
-        one = Ear(cluster, "n1")
-        two = Ear(cluster, "n2")
+        one = LinkEndpoint(cluster, "n1")
+        two = LinkEndpoint(cluster, "n2")
         with opened(one):
             with opened(two):
-                await acquainted(one, two)
-            again = Ear(cluster, "n2", boot=("boot", 2))
+                await wait_for_sessions(one, two)
+            again = LinkEndpoint(cluster, "n2", boot=("boot", 2))
             with opened(again):
-                await acquainted(again, one)
+                await wait_for_sessions(again, one)
                 one.lan.send("n2", Ask("n1:1", "online"))
                 assert (await again.body()).body.ask == "n1:1"
                 again.lan.send("n1", Ask("n2:1", "online"))
@@ -291,15 +291,15 @@ def test_a_restarted_node_is_heard_again_at_once(cluster):
     asyncio.run(scene())
 
 
-def test_a_refusal_reaches_the_boot_that_is_meant_and_not_the_rightful_bearer_of_the_name(cluster, family):
+def test_refusal_reaches_only_the_refused_boot_of_a_duplicate_name(cluster, family):
     async def scene() -> None:
         elsewhere = {**cluster.nodes, "n2": NodeSpec("n2", family.seats(9))}
         moved = Cluster("shop", "", elsewhere, cluster.links, {}, cluster.timing)
-        leader = Ear(cluster, "n1")
-        rightful = Ear(cluster, "n2")
-        impostor = Ear(moved, "n2", boot=("other", 1))
+        leader = LinkEndpoint(cluster, "n1")
+        rightful = LinkEndpoint(cluster, "n2")
+        impostor = LinkEndpoint(moved, "n2", boot=("other", 1))
         with opened(leader, rightful, impostor):
-            await acquainted(leader, rightful)
+            await wait_for_sessions(leader, rightful)
             while len(leader.lan.replay_filter.live_runs("n2")) < 2:
                 await leader.heard.get()
             leader.lan.send("n2", Refused("two hosts are called n2", "rename one", True, "other"))
@@ -310,16 +310,16 @@ def test_a_refusal_reaches_the_boot_that_is_meant_and_not_the_rightful_bearer_of
     asyncio.run(asyncio.wait_for(scene(), 10))
 
 
-def test_an_address_that_is_not_there_is_told_once_and_the_other_link_serves(cluster, family):
+def test_missing_address_is_logged_once_and_the_other_link_works(cluster, family):
     async def scene() -> None:
         absent = NodeSpec("n1", (f"{family.elsewhere}1", family.seats(1)[1]))
         nodes: dict[str, NodeSpec] = {**cluster.nodes, "n1": absent}
         network = f"{family.elsewhere}0/{family.bits}"
         links = {**cluster.links, "private": LanLink("private", network, cluster.links["private"].port)}
-        one = Ear(replace(cluster, nodes=nodes, links=links), "n1")
-        two = Ear(cluster, "n2")
+        one = LinkEndpoint(replace(cluster, nodes=nodes, links=links), "n1")
+        two = LinkEndpoint(cluster, "n2")
         with opened(one, two):
-            await acquainted(one, two)
+            await wait_for_sessions(one, two)
             assert one.told == ["LINK-NO-ADDRESS"]
             assert one.texts[0].endswith(
                 ": Cannot assign requested address; 'ipadm show-addr' lists the addresses of "
@@ -329,10 +329,10 @@ def test_an_address_that_is_not_there_is_told_once_and_the_other_link_serves(clu
     asyncio.run(scene())
 
 
-def test_a_port_that_another_program_has_is_told_with_what_to_do(cluster):
+def test_port_in_use_is_logged_with_a_remedy(cluster):
     async def scene() -> None:
-        one = Ear(cluster, "n1")
-        again = Ear(cluster, "n1")
+        one = LinkEndpoint(cluster, "n1")
+        again = LinkEndpoint(cluster, "n1")
         with opened(one, again):
             assert again.told == ["LINK-NO-ADDRESS"] * 2
             assert "Address already in use; 'netstat -an' shows that port in use" in again.texts[0]
@@ -342,7 +342,7 @@ def test_a_port_that_another_program_has_is_told_with_what_to_do(cluster):
 
 def test_the_same_datagram_counts_once_for_each_link_however_often_it_comes(cluster):
     async def scene() -> None:
-        ear = Ear(cluster, "n1")
+        ear = LinkEndpoint(cluster, "n1")
         packed = pack_body(Ask("n2:1", "online", "web"))
         frame = Frame("n2", "boot", 1, bytes(range(8)), ear.lan.replay_filter.session, 7, packed)
         datagram = encode_frame(frame, ear.lan.ids.own, KEY)
@@ -357,15 +357,15 @@ def test_the_same_datagram_counts_once_for_each_link_however_often_it_comes(clus
     asyncio.run(scene())
 
 
-def test_a_frame_over_ipv6_is_taken_and_answered_where_it_came_from():
+def test_ipv6_frame_is_accepted_and_answered_at_its_source_address():
     async def scene() -> None:
         nodes = {f"n{n}": NodeSpec(f"n{n}", (f"::{n}",)) for n in (1, 2)}
         with socket.socket(socket.AF_INET6, socket.SOCK_DGRAM) as far:
             far.bind(("::1", 0))
             far.settimeout(5)
             cluster = Cluster("shop", "", nodes, {"six": LanLink("six", "::/64", free_port())}, {}, Timing(1.0))
-            one = Ear(cluster, "n1")
-            two = Ear(cluster, "n2")
+            one = LinkEndpoint(cluster, "n1")
+            two = LinkEndpoint(cluster, "n2")
             with opened(one):
                 hello = encode_frame(two.lan._next_frame(NO_SESSION, b""), one.lan.ids.own, KEY)
                 far.sendto(hello, ("::1", cluster.links["six"].port))

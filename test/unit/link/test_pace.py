@@ -17,7 +17,7 @@ def leader() -> ReceivePacer:
     return pace
 
 
-def looks(pace: ReceivePacer, begin: float, beats: int) -> list[float]:
+def poll_times(pace: ReceivePacer, begin: float, beats: int) -> list[float]:
     """Return the poll times of a leader that writes to the voters in every heartbeat interval."""
     found = []
     for beat in range(beats):
@@ -34,13 +34,13 @@ def test_a_follower_is_woken_for_every_datagram() -> None:
     assert not wake(ReceivePacer(BEAT_S), rate=60, seconds=10)
 
 
-def test_the_leader_of_many_looks_instead_and_goes_on_while_it_finds_some() -> None:
+def test_leader_of_a_large_cluster_polls_while_traffic_is_high() -> None:
     pace = leader()
     assert all(pace.record_poll(0.2 + look / 15, 370 // 15) for look in range(1000))
 
 
-def test_it_looks_soon_after_a_write_and_just_before_the_next() -> None:
-    times = looks(leader(), 1.0, 10)
+def test_polls_come_soon_after_a_write_and_just_before_the_next() -> None:
+    times = poll_times(leader(), 1.0, 10)
     assert len(times) == 30
     for beat in range(10):
         first, _, last = (at - 1.0 - beat * BEAT_S for at in times[3 * beat : 3 * beat + 3])
@@ -53,13 +53,13 @@ def test_a_long_timeout_does_not_make_a_change_of_the_ledger_wait_long() -> None
     assert wake(pace, rate=370, seconds=1, begin=10.0) and pace.next_poll_at(11.0) <= 11.2
 
 
-def test_it_is_woken_again_once_it_finds_little_for_a_while_but_not_for_one_empty_look() -> None:
+def test_polling_stops_after_sustained_low_traffic_but_not_after_one_empty_poll() -> None:
     pace = leader()
     assert pace.record_poll(0.27, 0) and pace.record_poll(0.34, 5)
     assert not all(pace.record_poll(0.4 + look / 15, 0) for look in range(20)) and not pace.is_polling
     assert not wake(pace, rate=20, seconds=1, begin=10.0)
 
 
-def test_a_follower_that_was_flooded_once_is_woken_again_though_its_few_datagrams_come_in_pairs() -> None:
+def test_polling_stops_after_a_burst_although_datagrams_arrive_in_pairs() -> None:
     pace = leader()
     assert not all(pace.record_poll(0.2 + look / 15, 0 if look % 3 else 2) for look in range(30))

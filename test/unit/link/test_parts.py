@@ -23,7 +23,7 @@ def numbered(*bodies: bytes) -> list[tuple[int, bytes]]:
 
 
 @given(st.lists(larges, min_size=1, max_size=3, unique=True), st.randoms(use_true_random=False))
-def test_parts_make_each_body_whole_once_in_whatever_order_they_come(bodies, chance):
+def test_each_body_is_reassembled_once_in_any_order(bodies, chance):
     parts = Reassembler()
     sent = numbered(*bodies)
     chance.shuffle(sent)
@@ -32,12 +32,12 @@ def test_parts_make_each_body_whole_once_in_whatever_order_they_come(bodies, cha
     assert not parts.waiting
 
 
-def test_a_body_that_has_room_in_a_datagram_is_not_cut():
+def test_body_that_fits_one_datagram_is_not_split():
     assert list(split_body(bytes(MAX_PAYLOAD_BYTES))) == [bytes(MAX_PAYLOAD_BYTES)]
     assert list(split_body(b"")) == [b""], "a hello"
 
 
-def test_no_part_makes_a_datagram_that_a_path_may_lose_for_its_size():
+def test_no_fragment_exceeds_the_safe_datagram_size():
     """The limit is 1200 bytes, even with the longest node name and boot ID."""
     sizes = [
         len(encode_frame(Frame("n" * 32, "b" * 32, 1, NO_SESSION, NO_SESSION, 1, part), bytes(8), bytes(32)))
@@ -46,7 +46,7 @@ def test_no_part_makes_a_datagram_that_a_path_may_lose_for_its_size():
     assert 1100 < max(sizes) <= 1200
 
 
-def test_parts_that_never_become_whole_are_bounded_and_do_not_keep_later_ones_out():
+def test_incomplete_bodies_are_bounded_and_do_not_block_later_ones():
     parts = Reassembler()
     sent = numbered(*[bytes(MAX_BODY_BYTES)] * 10)
     missing = len(split_body(bytes(MAX_BODY_BYTES)))
@@ -58,14 +58,14 @@ def test_parts_that_never_become_whole_are_bounded_and_do_not_keep_later_ones_ou
 
 
 @given(st.binary(max_size=8) | st.just(bytes(MAX_PAYLOAD_BYTES)), st.integers(0, 3))
-def test_any_authentic_bytes_for_a_part_are_a_frame_error_or_wait(noise, seq):
+def test_arbitrary_fragment_is_buffered_or_raises_frame_error(noise, seq):
     try:
         assert Reassembler().join(seq, FRAGMENT_MARK + noise) in (b"", noise[2:])
     except FrameError as error:
         assert error.reason == "garbage"
 
 
-def test_a_ledger_of_a_hundred_groups_is_sent_in_a_few_parts():
+def test_ledger_of_100_groups_needs_few_fragments():
     entry = GroupEntry(
         "online", "n1", 12, "b" * 32, True, "n2 was silent for 2.1 s on all links", failures=(Failure("n2", 1, "x"),)
     )
@@ -74,6 +74,6 @@ def test_a_ledger_of_a_hundred_groups_is_sent_in_a_few_parts():
     assert 1 < len(split_body(pack_body(frames.LedgerIs(ledger, (4, "n1"))))) < 5
 
 
-def test_a_body_too_large_to_be_sent_is_refused_loudly():
+def test_oversized_body_raises_an_error():
     with pytest.raises(FrameTooLarge, match="larger than 60000 bytes"):
         split_body(bytes(MAX_BODY_BYTES + 1))

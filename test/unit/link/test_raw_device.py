@@ -44,7 +44,7 @@ def test_a_raw_device_is_read_and_written_in_whole_sectors_only(raw_partition):
     assert len(one.exchange(block("n1", 10))) == 3
 
 
-def test_an_older_copy_put_back_on_a_raw_device_is_noticed(raw_partition):
+def test_older_copy_restored_on_a_raw_device_is_detected(raw_partition):
     one = disk(raw_partition)
     one.exchange(block("n1", 1))
     copy = raw_partition.read_bytes()
@@ -55,7 +55,7 @@ def test_an_older_copy_put_back_on_a_raw_device_is_noticed(raw_partition):
         one.exchange(block("n1", 5))
 
 
-def test_a_raw_device_is_looked_at_and_labelled_in_whole_sectors_only(raw_partition):
+def test_raw_device_is_inspected_and_labelled_in_whole_sectors_only(raw_partition):
     assert identify_contents(str(raw_partition), "shop", KEY) is None
     initialise(str(raw_partition), "shop", NODES, KEY, "")
     one = disk(raw_partition)

@@ -27,7 +27,7 @@ from sundog.link.serial import (
 
 
 @given(st.lists(st.binary(max_size=3 * PACKET_PAYLOAD_BYTES), max_size=5), st.integers(1, 97))
-def test_datagrams_come_out_as_they_went_in_however_the_bytes_are_cut(datagrams: list[bytes], step: int) -> None:
+def test_datagrams_survive_any_split_of_the_byte_stream(datagrams: list[bytes], step: int) -> None:
     line = b"".join(packet for number, one in enumerate(datagrams) for packet in split_into_packets(number, one))
     receiver = SerialReceiver()
     came = [one for at in range(0, len(line), step) for one in receiver.feed(line[at : at + step])]
@@ -51,7 +51,7 @@ def test_noise_before_a_datagram_costs_at_most_that_noise(noise: bytes, more: by
 
 
 @given(st.binary(min_size=1, max_size=PACKET_PAYLOAD_BYTES), st.data())
-def test_a_byte_that_was_changed_on_the_way_is_noticed(datagram: bytes, data: st.DataObject) -> None:
+def test_corrupted_byte_is_detected(datagram: bytes, data: st.DataObject) -> None:
     line = bytearray(split_into_packets(1, datagram)[0])
     at = data.draw(st.integers(1, len(line) - 2))
     line[at] ^= data.draw(st.integers(1, 255))
@@ -59,14 +59,14 @@ def test_a_byte_that_was_changed_on_the_way_is_noticed(datagram: bytes, data: st
     assert datagram not in came and len(came) == 0
 
 
-def test_a_long_datagram_with_a_lost_piece_never_comes_out() -> None:
+def test_datagram_with_a_lost_packet_is_never_delivered() -> None:
     packets = split_into_packets(1, os.urandom(5 * PACKET_PAYLOAD_BYTES))
     receiver = SerialReceiver()
     assert receiver.feed(b"".join(packets[:2] + packets[3:])) == []
     assert receiver.feed(b"".join(split_into_packets(2, b"next"))) == [b"next"]
 
 
-def test_the_newest_of_a_kind_goes_and_short_ones_overtake_a_long_one() -> None:
+def test_newest_message_of_a_kind_is_sent_and_short_ones_overtake_a_long_one() -> None:
     outbox = SerialOutbox()
     receiver = SerialReceiver()
     came = []
@@ -84,7 +84,7 @@ def test_the_newest_of_a_kind_goes_and_short_ones_overtake_a_long_one() -> None:
     assert came == [b"new", bytes(3 * PACKET_PAYLOAD_BYTES)]
 
 
-def test_a_message_of_several_datagrams_goes_whole_though_newer_ones_come_meanwhile() -> None:
+def test_message_in_progress_is_completed_although_newer_ones_arrive() -> None:
     outbox = SerialOutbox()
     receiver = SerialReceiver()
     came = []
@@ -94,7 +94,7 @@ def test_a_message_of_several_datagrams_goes_whole_though_newer_ones_come_meanwh
     assert [datagram[:2] for datagram in came[:6]] == [b"\1\0", b"\1\1", b"\1\2", b"\7\0", b"\7\1", b"\7\2"]
 
 
-class End:
+class LineEndpoint:
     """One end of a serial link, on the slave side of a pseudo-terminal."""
 
     def __init__(self, path: str) -> None:
@@ -119,11 +119,11 @@ def terminal() -> tuple[int, int, str]:
     return outer, inner, os.ttyname(inner)
 
 
-def test_a_line_carries_datagrams_over_a_terminal_and_says_once_when_it_is_not_there(tmp_path) -> None:
+def test_line_carries_datagrams_and_logs_a_missing_device_once(tmp_path) -> None:
     async def scene() -> None:
         outer, inner, name = terminal()
         place = tmp_path / "a"
-        end = End(str(place))
+        end = LineEndpoint(str(place))
         end.line.open()
         try:
             assert await asyncio.wait_for(end.told.get(), 5) == "LINK-NO-DEVICE"
@@ -156,7 +156,7 @@ def test_a_missing_pyserial_is_logged_as_a_link_failure(monkeypatch) -> None:
     monkeypatch.setitem(sys.modules, "serial", None)
 
     async def scene() -> None:
-        end = End("/nowhere")
+        end = LineEndpoint("/nowhere")
         end.line.open()
         end.line.close()
         assert end.told.get_nowait() == "LINK-NO-DEVICE" and "import of serial" in end.texts[0]
@@ -164,11 +164,11 @@ def test_a_missing_pyserial_is_logged_as_a_link_failure(monkeypatch) -> None:
     asyncio.run(scene())
 
 
-def test_a_line_is_raw_and_its_owners_alone() -> None:
+def test_line_is_raw_and_locked() -> None:
     async def scene() -> None:
         outer, inner = pty.openpty()  # with echo and line editing, as a login leaves it
-        end = End(os.ttyname(inner))
-        other = End(os.ttyname(inner))
+        end = LineEndpoint(os.ttyname(inner))
+        other = LineEndpoint(os.ttyname(inner))
         end.line.open()
         other.line.open()
         try:
@@ -187,10 +187,10 @@ def test_a_line_is_raw_and_its_owners_alone() -> None:
     asyncio.run(scene())
 
 
-def test_a_line_that_is_opened_again_and_again_keeps_no_descriptor() -> None:
+def test_reopening_a_line_leaks_no_descriptor() -> None:
     async def scene() -> None:
         outer, inner, name = terminal()
-        end = End(name)
+        end = LineEndpoint(name)
         before = len(os.listdir("/dev/fd"))
         try:
             for _ in range(10):
@@ -212,7 +212,7 @@ def test_a_device_that_cannot_be_set_up_is_tried_again(monkeypatch, call: str, e
 
     async def scene() -> None:
         outer, inner, name = terminal()
-        end = End(name)
+        end = LineEndpoint(name)
         before = len(os.listdir("/dev/fd"))
         try:
             with monkeypatch.context() as broken:
@@ -231,10 +231,10 @@ def test_a_device_that_cannot_be_set_up_is_tried_again(monkeypatch, call: str, e
     asyncio.run(scene())
 
 
-def test_a_line_that_nobody_reads_stalls_nothing_and_keeps_the_newest() -> None:
+def test_unread_line_does_not_block_and_keeps_the_newest_message() -> None:
     async def scene() -> None:
         outer, inner, name = terminal()
-        end = End(name)
+        end = LineEndpoint(name)
         end.line.open()
         try:
             for number in range(500):

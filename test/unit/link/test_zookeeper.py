@@ -60,7 +60,7 @@ def block(writer: str, counter: int) -> Block:
     return Block(writer, (counter, writer), (counter, writer), Ledger(version=counter), counter, counter)
 
 
-def persistent(node: ZooKeeperClient, one: Block) -> tuple[Block, ...]:
+def exchange_with_retries(node: ZooKeeperClient, one: Block) -> tuple[Block, ...]:
     end = time.monotonic() + 60
     while True:
         try:
@@ -93,7 +93,7 @@ def test_two_writers_at_once_lose_nothing(nodes: Nodes) -> None:
 
     def write(name: str) -> None:
         for counter in range(1, 21):
-            seen[name] = persistent(made[name], block(name, counter))
+            seen[name] = exchange_with_retries(made[name], block(name, counter))
 
     threads = [threading.Thread(target=write, args=(name,)) for name in made]
     for thread in threads:
@@ -123,14 +123,14 @@ def test_a_killed_server_costs_an_exchange_and_no_block(nodes: Nodes, ensemble: 
     dead = ensemble.leader()
     try:
         ensemble.kill(dead)
-        assert persistent(one, block("n1", 2)) == (block("n1", 2),)
-        assert persistent(nodes.node(), block("n2", 3))[0].counter == 2
+        assert exchange_with_retries(one, block("n1", 2)) == (block("n1", 2),)
+        assert exchange_with_retries(nodes.node(), block("n2", 3))[0].counter == 2
     finally:
         ensemble.start(dead)
         ensemble.until_serving()
 
 
-def test_a_silent_server_is_left_for_another_before_a_lease_ends(nodes: Nodes, ensemble: Servers) -> None:
+def test_client_switches_from_a_silent_server_before_a_lease_expires(nodes: Nodes, ensemble: Servers) -> None:
     """A lease lasts two exchanges. On its own, kazoo would wait for the session timeout of 4 s or more."""
     silent = Relay(ensemble.names[0])
     try:
@@ -165,12 +165,10 @@ def test_a_login_that_was_refused_is_tried_again(nodes: Nodes, tmp_path: Path, m
         patch.setattr("sundog.link.ensemble.SCHEME", "unheard-of")
         with pytest.raises(QuorumDeviceFailed, match="user and password_file"):
             one.exchange(block("n1", 1))
-    assert persistent(one, block("n1", 2)) == (block("n1", 2),)
+    assert exchange_with_retries(one, block("n1", 2)) == (block("n1", 2),)
 
 
-def test_a_server_is_reached_by_tls_and_known_by_its_certificate(
-    nodes: Nodes, ensemble: Servers, tmp_path: Path
-) -> None:
+def test_tls_server_is_verified_by_its_pinned_certificate(nodes: Nodes, ensemble: Servers, tmp_path: Path) -> None:
     """Each side requires the other's certificate, which is ZooKeeper's default."""
     for name in ("server", "client"):
         pem = tmp_path / f"{name}.pem"
@@ -228,7 +226,7 @@ def test_an_expired_session_is_a_failed_exchange_or_a_new_session(nodes: Nodes) 
     other.start(30)
     other.stop()
     other.close()
-    assert persistent(one, block("n1", 2)) == (block("n1", 2),)
+    assert exchange_with_retries(one, block("n1", 2)) == (block("n1", 2),)
     assert one._client.client_id != session
 
 
@@ -246,7 +244,7 @@ def test_another_key_is_refused_and_overwrites_nothing(nodes: Nodes) -> None:
     assert one.exchange(None) == (block("n1", 1),)
 
 
-def test_a_path_of_somebody_else_is_refused_and_left_alone(nodes: Nodes) -> None:
+def test_foreign_path_is_refused_and_left_unchanged(nodes: Nodes) -> None:
     from kazoo.client import KazooClient
 
     client = KazooClient(",".join(nodes.holder.servers))
@@ -261,7 +259,7 @@ def test_a_path_of_somebody_else_is_refused_and_left_alone(nodes: Nodes) -> None
         client.close()
 
 
-def test_with_a_password_nobody_else_reads_or_writes(nodes: Nodes, tmp_path: Path) -> None:
+def test_password_keeps_other_clients_out(nodes: Nodes, tmp_path: Path) -> None:
     secret = tmp_path / "password"
     secret.touch(0o600)
     secret.write_text("sesame\n")
@@ -272,7 +270,7 @@ def test_with_a_password_nobody_else_reads_or_writes(nodes: Nodes, tmp_path: Pat
     assert nodes.node(**known).exchange(None) == (block("n1", 1),)
 
 
-def test_a_path_that_is_gone_is_made_again_by_nobody_who_knew_it(nodes: Nodes) -> None:
+def test_deleted_path_is_not_recreated_by_a_node_that_used_it(nodes: Nodes) -> None:
     from kazoo.client import KazooClient
 
     one = nodes.node()
@@ -296,14 +294,14 @@ def test_a_path_that_is_gone_is_made_again_by_nobody_who_knew_it(nodes: Nodes) -
     assert two.store_id not in ("", life)
 
 
-def test_no_server_is_a_failure_that_says_what_to_look_at() -> None:
+def test_unreachable_ensemble_fails_with_a_remedy() -> None:
     node = ZooKeeperClient(ZooKeeperHolder("zookeeper", ("127.0.0.1:1",)), "shop", KEY, 0.5)
     with pytest.raises(QuorumDeviceFailed, match="no connection to any server; .*srvr"):
         node.exchange(block("n1", 1))
     node.close()
 
 
-def test_only_the_ledger_that_the_next_ballot_carries_on_is_kept() -> None:
+def test_only_the_ledger_for_the_next_ballot_is_kept() -> None:
     ledger = Ledger(version=2, groups={"web": GroupEntry()})
     blocks = {"n1": block("n1", 1), "n2": replace(block("n2", 2), ledger=ledger), "n3": Block("n3", (9, "n3"))}
     kept = drop_old_ledgers(blocks)
@@ -323,12 +321,12 @@ def test_a_restore_deletes_the_old_ledger_unless_it_is_written_to(nodes: Nodes) 
     old = nodes.node()
     with ExitStack() as cleanup:
         assert stale(cleanup) == []
-        persistent(old, block("n1", 1))
+        exchange_with_retries(old, block("n1", 1))
         (found,) = stale(cleanup)
-        persistent(old, block("n1", 2))
+        exchange_with_retries(old, block("n1", 2))
         with pytest.raises(QuorumDeviceFailed):
             found.clear()
         stale(cleanup)[0].clear()
         assert stale(cleanup) == []
     new = nodes.node()
-    assert [one.writer for one in persistent(new, block("n2", 1))] == ["n2"] and new.store_id != old.store_id
+    assert [one.writer for one in exchange_with_retries(new, block("n2", 1))] == ["n2"] and new.store_id != old.store_id

@@ -29,7 +29,7 @@ JAVA = (
 Popen = Callable[[Sequence[str]], "subprocess.Popen[bytes]"]
 
 
-def here(argv: Sequence[str]) -> "subprocess.Popen[bytes]":
+def start_locally(argv: Sequence[str]) -> "subprocess.Popen[bytes]":
     return subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
@@ -42,7 +42,7 @@ class Servers:
         count: int,
         address: str = "127.0.0.1",
         ports: Optional[list[int]] = None,
-        popen: Popen = here,
+        popen: Popen = start_locally,
     ) -> None:
         self.folder = folder
         self.address = address

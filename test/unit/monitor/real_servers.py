@@ -23,7 +23,7 @@ CLONE_NEWNET = 0x40000000
 SECRET = "right"
 
 
-class Real(NamedTuple):
+class ServerSpec(NamedTuple):
     """A server and the monitor that checks it.
 
     `type` is the monitor type. `lay_out` writes the server's files and returns its command line. `wrong` holds
@@ -298,44 +298,44 @@ WRONG = {"user": "shop", "password_file": "wrong"}
 SHARE = {"share": "/export/files", "level": "write"}
 STRANGER = {"share": "/export/files/private", "uid": "1234"}
 SOURCE = "Driver=PostgreSQL Unicode;Server=@HOST@;Port=@PORT@;Database=postgres;CommLog=0"
-SERVERS: dict[str, Real] = {
-    "postgresql": Real(
+SERVERS: dict[str, ServerSpec] = {
+    "postgresql": ServerSpec(
         "postgresql", f"{POSTGRES}/postgres", postgres, {**LOGIN, "database": "postgres", "level": "write"}, WRONG
     ),
-    "odbc": Real("odbc", f"{POSTGRES}/postgres", postgres, {**LOGIN, "source": SOURCE, "level": "write"}, WRONG),
-    "mysql": Real("mysql", "/usr/sbin/mariadbd", mariadb, {**LOGIN, "database": "shop", "level": "write"}, WRONG),
-    "smb": Real(
+    "odbc": ServerSpec("odbc", f"{POSTGRES}/postgres", postgres, {**LOGIN, "source": SOURCE, "level": "write"}, WRONG),
+    "mysql": ServerSpec("mysql", "/usr/sbin/mariadbd", mariadb, {**LOGIN, "database": "shop", "level": "write"}, WRONG),
+    "smb": ServerSpec(
         "smb",
         "/usr/sbin/smbd",
         smbd,
         {**LOGIN, "user": "daemon", "share": "files", "level": "write"},
         {"password_file": "wrong"},
     ),
-    "nfs3": Real("nfs", "/usr/bin/ganesha.nfsd", ganesha, {**SHARE, "version": "3"}, STRANGER),
-    "nfs4": Real("nfs", "/usr/bin/ganesha.nfsd", ganesha, SHARE, STRANGER),
-    "ftp": Real("ftp", "/usr/sbin/vsftpd", vsftpd, {"user": "anonymous", "directory": "/"}, WRONG),
-    "http": Real("http", "/usr/sbin/nginx", nginx, {**LOGIN, "expect": "Welcome"}, WRONG),
-    "smtp": Real("smtp", "/usr/sbin/postfix", postfix, {}, {"host": "127.0.0.2"}),
-    "imap": Real("imap", "/usr/sbin/dovecot", dovecot("imap"), LOGIN, WRONG),
-    "pop3": Real("pop3", "/usr/sbin/dovecot", dovecot("pop3"), LOGIN, WRONG),
-    "ldap": Real(
+    "nfs3": ServerSpec("nfs", "/usr/bin/ganesha.nfsd", ganesha, {**SHARE, "version": "3"}, STRANGER),
+    "nfs4": ServerSpec("nfs", "/usr/bin/ganesha.nfsd", ganesha, SHARE, STRANGER),
+    "ftp": ServerSpec("ftp", "/usr/sbin/vsftpd", vsftpd, {"user": "anonymous", "directory": "/"}, WRONG),
+    "http": ServerSpec("http", "/usr/sbin/nginx", nginx, {**LOGIN, "expect": "Welcome"}, WRONG),
+    "smtp": ServerSpec("smtp", "/usr/sbin/postfix", postfix, {}, {"host": "127.0.0.2"}),
+    "imap": ServerSpec("imap", "/usr/sbin/dovecot", dovecot("imap"), LOGIN, WRONG),
+    "pop3": ServerSpec("pop3", "/usr/sbin/dovecot", dovecot("pop3"), LOGIN, WRONG),
+    "ldap": ServerSpec(
         "ldap",
         "/usr/sbin/slapd",
         slapd,
         {"user": "cn=shop,dc=example,dc=com", "password_file": SECRET, "entry": "dc=example,dc=com"},
         {"password_file": "wrong"},
     ),
-    "dns": Real(
+    "dns": ServerSpec(
         "dns", "/usr/sbin/named", named, {"name": "www.example.com", "expect": "10.0.0.80"}, {"name": "www.example.net"}
     ),
-    "tomcat": Real("tomcat", f"{TOMCAT}-admin/manager", tomcat, {**LOGIN, "application": "/shop"}, WRONG),
+    "tomcat": ServerSpec("tomcat", f"{TOMCAT}-admin/manager", tomcat, {**LOGIN, "application": "/shop"}, WRONG),
 }
 
 
-class Running:
+class RunningServer:
     """A started server."""
 
-    def __init__(self, real: Real, top: Path) -> None:
+    def __init__(self, real: ServerSpec, top: Path) -> None:
         self.real = real
         self.port = free_port()
         self.top = top
@@ -427,11 +427,11 @@ def zlogin(folder: Path) -> str:
 
 
 @contextmanager
-def running(real: Real) -> Iterator[Running]:
+def running(real: ServerSpec) -> Iterator[RunningServer]:
     top = Path(tempfile.mkdtemp(prefix="server-"))
     top.chmod(0o755)
     try:
-        server = Running(real, top)
+        server = RunningServer(real, top)
         try:
             yield server
         finally:

@@ -10,14 +10,14 @@ from sundog.kinds import MONITORS, Condition, State
 from sundog.monitor import ask
 from sundog.words import build_params
 from unit.ports import free_port
-from unit.talkers import Act, goes_on_for_ever, keeps_silent, says, server
+from unit.talkers import Handler, fake_server, sends_forever, sends_lines, stays_silent
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
 UNKNOWN = Condition.UNKNOWN
 
 
-def look(type_name: str, port: int, within_s: float = 30.0) -> State:
+def run_check(type_name: str, port: int, within_s: float = 30.0) -> State:
     for name in MONITORS.module(type_name).NEEDS:
         pytest.importorskip(name)
     return ask(
@@ -25,7 +25,7 @@ def look(type_name: str, port: int, within_s: float = 30.0) -> State:
     )
 
 
-def fails(state: str, said: str) -> Act:
+def postgresql_error(state: str, said: str) -> Handler:
     """Return a handler that answers a login with a PostgreSQL error."""
     text = f"SFATAL\0C{state}\0M{said}\0\0".encode()
 
@@ -36,7 +36,7 @@ def fails(state: str, said: str) -> Act:
     return act
 
 
-def greets(number: int, said: str) -> Act:
+def mysql_error(number: int, said: str) -> Handler:
     """Return a handler that greets with a MariaDB error packet."""
     text = b"\xff" + number.to_bytes(2, "little") + said.encode()
     return lambda line: line.sendall(len(text).to_bytes(3, "little") + b"\0" + text)
@@ -47,80 +47,106 @@ def greets(number: int, said: str) -> Act:
     [
         (
             "postgresql",
-            fails("57P03", "the database system is starting up"),
+            postgresql_error("57P03", "the database system is starting up"),
             UNKNOWN,
             "the database reports 'the database",
             False,
         ),
-        ("postgresql", fails("53300", "sorry, too many clients already"), UNKNOWN, "too many clients", False),
         (
             "postgresql",
-            fails("28P01", "password authentication failed"),
+            postgresql_error("53300", "sorry, too many clients already"),
+            UNKNOWN,
+            "too many clients",
+            False,
+        ),
+        (
+            "postgresql",
+            postgresql_error("28P01", "password authentication failed"),
             UNKNOWN,
             "the database refuses: 'password auth",
             True,
         ),
-        ("postgresql", fails("08P01", "no such user: shop"), UNKNOWN, "the database refuses: 'no such user", True),
         (
             "postgresql",
-            fails("XX001", "could not read block 0"),
+            postgresql_error("08P01", "no such user: shop"),
+            UNKNOWN,
+            "the database refuses: 'no such user",
+            True,
+        ),
+        (
+            "postgresql",
+            postgresql_error("XX001", "could not read block 0"),
             BAD,
             "database failure: 'could not read block 0' (XX001)",
             False,
         ),
-        ("mysql", greets(1040, "Too many connections"), UNKNOWN, "the database reports 'Too many connections'", False),
         (
             "mysql",
-            greets(1130, "Host is not allowed to connect"),
+            mysql_error(1040, "Too many connections"),
+            UNKNOWN,
+            "the database reports 'Too many connections'",
+            False,
+        ),
+        (
+            "mysql",
+            mysql_error(1130, "Host is not allowed to connect"),
             UNKNOWN,
             "the database refuses: 'Host is not allowed",
             True,
         ),
         (
             "postgresql",
-            fails("08P01", "no more connections allowed (max_client_conn)"),
+            postgresql_error("08P01", "no more connections allowed (max_client_conn)"),
             UNKNOWN,
             "the database reports 'no more",
             False,
         ),
         (
             "postgresql",
-            fails("08P01", "server login has been failing, cached error: connect failed (server_login_retry)"),
+            postgresql_error(
+                "08P01", "server login has been failing, cached error: connect failed (server_login_retry)"
+            ),
             BAD,
             "database failure: 'server login",
             False,
         ),
         (
             "postgresql",
-            fails("08P01", "server login has been failing, cached error: password authentication failed"),
+            postgresql_error("08P01", "server login has been failing, cached error: password authentication failed"),
             UNKNOWN,
             "the database refuses: 'server login",
             True,
         ),
-        ("postgresql", says(b"ERROR unknown command\r\n"), UNKNOWN, "does not speak PostgreSQL", True),
+        ("postgresql", sends_lines(b"ERROR unknown command\r\n"), UNKNOWN, "does not speak PostgreSQL", True),
         (
             "mysql",
-            greets(1135, "Can't create a new thread (errno 11)"),
+            mysql_error(1135, "Can't create a new thread (errno 11)"),
             UNKNOWN,
             "the database reports 'Can't create",
             False,
         ),
         (
             "mysql",
-            greets(1812, "Tablespace is missing for table shop.orders"),
+            mysql_error(1812, "Tablespace is missing for table shop.orders"),
             BAD,
             "database failure: 'Tablespace",
             False,
         ),
-        ("mysql", greets(1932, "Table 'shop.orders' doesn't exist in engine"), BAD, "database failure: 'Table", False),
-        ("mysql", greets(1030, "Got error 5 from storage engine"), BAD, "database failure: 'Got error 5", False),
+        (
+            "mysql",
+            mysql_error(1932, "Table 'shop.orders' doesn't exist in engine"),
+            BAD,
+            "database failure: 'Table",
+            False,
+        ),
+        ("mysql", mysql_error(1030, "Got error 5 from storage engine"), BAD, "database failure: 'Got error 5", False),
     ],
 )
-def test_what_a_database_refuses_is_told_from_its_failure(
-    type_name: str, act: Act, condition: Condition, said: str, tells: bool
+def test_refusal_is_distinguished_from_database_failure(
+    type_name: str, act: Handler, condition: Condition, said: str, tells: bool
 ) -> None:
-    with server(act) as port:
-        found = look(type_name, port)
+    with fake_server(act) as port:
+        found = run_check(type_name, port)
     assert found.condition is condition and said in found.detail and bool(found.warning) == tells, found
 
 
@@ -128,21 +154,23 @@ def test_what_a_database_refuses_is_told_from_its_failure(
 @pytest.mark.parametrize(
     ("act", "condition"),
     [
-        (goes_on_for_ever, UNKNOWN),
-        (keeps_silent, UNKNOWN),
-        (says(b"SSH-2.0-OpenSSH_9\r\n"), UNKNOWN),
-        (says(b"E"), UNKNOWN),
+        (sends_forever, UNKNOWN),
+        (stays_silent, UNKNOWN),
+        (sends_lines(b"SSH-2.0-OpenSSH_9\r\n"), UNKNOWN),
+        (sends_lines(b"E"), UNKNOWN),
         (lambda line: None, BAD),
     ],
 )
-def test_what_is_no_database_is_no_failure_of_one(type_name: str, act: Act, condition: Condition) -> None:
-    with server(act) as port:
-        found = look(type_name, port, 10.0 if condition is BAD else 0.3)
+def test_other_protocol_is_unknown_and_closed_connection_is_bad(
+    type_name: str, act: Handler, condition: Condition
+) -> None:
+    with fake_server(act) as port:
+        found = run_check(type_name, port, 10.0 if condition is BAD else 0.3)
     assert found.condition is condition and "defective" not in found.detail, found
-    assert look(type_name, free_port()).condition is BAD
+    assert run_check(type_name, free_port()).condition is BAD
 
 
-def test_a_driver_that_is_absent_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_driver_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(MONITORS.module("mysql"), "NEEDS", ("no_such_driver",))
     found = ask("mysql", build_params(MONITORS.module("mysql").Params, {"user": "shop"}), 1.0)
     assert found.condition is UNKNOWN and f"{sys.executable} -m pip install no_such_driver" in found.warning
@@ -154,10 +182,10 @@ def test_the_platforms_own_package_of_a_driver_is_named(monkeypatch):
     assert f"pkg install library/python/oracledb-3{sys.version_info.minor}" in remedy
 
 
-def test_without_its_password_mysql_is_not_even_called() -> None:
+def test_mysql_is_not_contacted_without_the_password_file() -> None:
     pytest.importorskip("pymysql")
     called: list[Any] = []
-    with server(called.append) as port:
+    with fake_server(called.append) as port:
         params = {"port": str(port), "user": "shop", "password_file": "/no/such/file"}
         found = ask("mysql", build_params(MONITORS.module("mysql").Params, params), 2.0)
     assert found.condition is UNKNOWN and "/no/such/file" in found.warning and not called

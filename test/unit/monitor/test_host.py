@@ -104,14 +104,14 @@ def prints(monkeypatch, tmp_path):
         ),
     ],
 )
-def test_what_a_command_prints_is_judged(prints, kind, keys, outputs, condition, said, warning):
+def test_command_output_determines_the_result(prints, kind, keys, outputs, condition, said, warning):
     prints.update(outputs)
     found = look(kind, **dict(pair.split("=") for pair in keys.split()))
     assert (found.condition, bool(found.warning)) == (condition, bool(warning)), found
     assert said in found.detail and warning in found.warning
 
 
-def test_a_pool_that_grows_is_told_the_day_on_which_it_is_full(prints, monkeypatch):
+def test_growing_pool_warns_of_the_day_it_will_be_full(prints, monkeypatch):
     monday = time.mktime((2027, 1, 4, 6, 0, 0, 0, 0, -1))
     warnings = []
     for hour in range(6):
@@ -136,7 +136,7 @@ def test_a_disk_is_really_written_and_read_and_a_wrong_path_is_no_failure(tmp_pa
 
 
 @pytest.mark.parametrize(("failing", "condition"), [("E3d0s0", GOOD), ("/dev/rdsk", BAD)])
-def test_the_root_disk_is_bad_when_no_half_of_its_mirror_is_left(prints, monkeypatch, failing, condition):
+def test_root_disk_is_bad_only_when_all_mirror_halves_fail(prints, monkeypatch, failing, condition):
     prints.update(pool(), list="data/ROOT/be\n", df="data/ROOT/be/var  900 100 400 20% /var\n")
     monkeypatch.setattr(
         diskio, "PROGRAM", f"import sys; sys.exit('I/O error' if '{failing}' in sys.argv[2] else print(0))"
@@ -166,7 +166,7 @@ CONNECTED = "echo \"[Connected to zone 'web1' console]\"; read line; "
         ("echo 'zlogin: Console is already in use by process ID 7.'", UNKNOWN, "already in use"),
     ],
 )
-def test_a_console_is_judged_by_what_it_answers(tmp_path, monkeypatch, script, condition, said):
+def test_console_output_determines_the_result(tmp_path, monkeypatch, script, condition, said):
     (tmp_path / "zlogin").write_text(f"#!/bin/sh\n{script}\n")
     (tmp_path / "zlogin").chmod(0o755)
     monkeypatch.setattr(console, "ZLOGIN", str(tmp_path / "zlogin"))

@@ -12,16 +12,16 @@ from sundog.monitor.parts import host
 from sundog.solaris.run import CommandResult
 from sundog.words import build_params
 from unit.monitor.real_servers import SERVERS, SOURCE, private_network
-from unit.monitor.test_databases import greets
+from unit.monitor.test_databases import mysql_error
 from unit.monitor.test_servers import LISTED, pages
-from unit.talkers import answers, page, server
+from unit.talkers import fake_server, http_response, sends_http_response
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
 UNKNOWN = Condition.UNKNOWN
 
 
-def look(type_name, verified=False, **params):
+def run_check(type_name, verified=False, **params):
     return ask(type_name, build_params(MONITORS.module(type_name).Params, params), 60.0, verified=verified)
 
 
@@ -38,7 +38,7 @@ def assert_never_bad(look, **params):
 
 
 @pytest.mark.slow
-def test_an_empty_document_root(start):
+def test_empty_document_root_counts_as_missing(start):
     nginx = start(SERVERS["http"])
     (nginx.top / "www/index.html").unlink()
     assert_missing(nginx.look, "status 403")
@@ -47,14 +47,14 @@ def test_an_empty_document_root(start):
 
 
 def test_403_is_a_lost_page_unless_it_may_be_the_answer_to_a_wrong_password():
-    with server(answers(page(b"", "403 Forbidden"))) as port:
+    with fake_server(sends_http_response(http_response(b"", "403 Forbidden"))) as port:
         url = f"http://127.0.0.1:{port}/"
-        assert_missing(lambda **more: look("http", **more), "status 403", url=url)
-        assert_never_bad(lambda **more: look("http", **more), url=url, user="shop")
+        assert_missing(lambda **more: run_check("http", **more), "status 403", url=url)
+        assert_never_bad(lambda **more: run_check("http", **more), url=url, user="shop")
 
 
 @pytest.mark.slow
-def test_a_directory_without_its_entry(start):
+def test_deleted_ldap_entry_counts_as_missing(start):
     slapd = start(SERVERS["ldap"])
     for file in (slapd.top / "data").iterdir():
         file.unlink()
@@ -64,7 +64,7 @@ def test_a_directory_without_its_entry(start):
 
 
 @pytest.mark.slow
-def test_a_name_server_without_its_zone(start):
+def test_removed_dns_zone_counts_as_missing(start):
     named = start(SERVERS["dns"])
     assert_missing(named.look, "no such name", name="gone.example.com")
     conf = named.top / "conf"
@@ -75,7 +75,7 @@ def test_a_name_server_without_its_zone(start):
 
 
 @pytest.mark.slow
-def test_a_samba_share_or_its_folder_is_gone(start):
+def test_removed_samba_share_or_directory_counts_as_missing(start):
     samba = start(SERVERS["smb"])
     assert_missing(samba.look, "no such share", share="gone")
     shutil.rmtree(samba.top / "files")
@@ -85,7 +85,7 @@ def test_a_samba_share_or_its_folder_is_gone(start):
 
 @pytest.mark.slow
 @pytest.mark.skipif(os.geteuid() != 0, reason="a network namespace needs root")
-def test_an_nfs_export_is_gone(start):
+def test_removed_nfs_export_counts_as_missing(start):
     with private_network():
         ganesha = start(SERVERS["nfs3"])
         for version in "34":
@@ -95,14 +95,14 @@ def test_an_nfs_export_is_gone(start):
 
 
 @pytest.mark.slow
-def test_an_ftp_directory_is_gone(start):
+def test_removed_ftp_directory_counts_as_missing(start):
     vsftpd = start(SERVERS["ftp"])
     assert_missing(vsftpd.look, "/pub cannot be entered", directory="/pub")
     assert_never_bad(vsftpd.look, **vsftpd.real.wrong)
 
 
 @pytest.mark.slow
-def test_a_postgresql_database_or_table_is_gone(start):
+def test_dropped_postgresql_database_or_table_counts_as_missing(start):
     postgres = start(SERVERS["postgresql"])
     assert_missing(postgres.look, "does not exist", database="gone")
     assert_missing(postgres.look, "does not exist", table="gone")
@@ -112,10 +112,10 @@ def test_a_postgresql_database_or_table_is_gone(start):
 
 
 @pytest.mark.parametrize(("number", "condition"), [(1049, BAD), (1146, BAD), (1045, UNKNOWN)])
-def test_a_mysql_database_or_table_is_gone(number, condition):
-    with server(greets(number, "no")) as port:
-        assert look("mysql", port=str(port), user="shop").condition is UNKNOWN
-        assert look("mysql", True, port=str(port), user="shop").condition is condition
+def test_dropped_mysql_database_or_table_counts_as_missing(number, condition):
+    with fake_server(mysql_error(number, "no")) as port:
+        assert run_check("mysql", port=str(port), user="shop").condition is UNKNOWN
+        assert run_check("mysql", True, port=str(port), user="shop").condition is condition
 
 
 @pytest.mark.parametrize(
@@ -124,31 +124,31 @@ def test_a_mysql_database_or_table_is_gone(number, condition):
         ("tomcat", [LISTED], {"application": "/wiki"}, "no application /wiki"),
         (
             "wildfly",
-            ["running", page(b'{"failure-description": "WFLYCTL0216"}', "500 Error")],
+            ["running", http_response(b'{"failure-description": "WFLYCTL0216"}', "500 Error")],
             {"application": "a.war"},
             "no deployment a.war",
         ),
-        ("weblogic", [page(b"", "404 Not Found")], {}, "no page /management"),
-        ("websphere", [page(b"", "404 Not Found")], {"edition": "traditional"}, "no page /snoop"),
+        ("weblogic", [http_response(b"", "404 Not Found")], {}, "no page /management"),
+        ("websphere", [http_response(b"", "404 Not Found")], {"edition": "traditional"}, "no page /snoop"),
     ],
 )
-def test_an_application_is_gone(type_name, replies, params, text):
-    with server(pages(*replies, *replies, page(b"", "403 Forbidden"))) as port:
+def test_undeployed_application_counts_as_missing(type_name, replies, params, text):
+    with fake_server(pages(*replies, *replies, http_response(b"", "403 Forbidden"))) as port:
 
         def look_here(**more):
-            return look(type_name, url=f"http://127.0.0.1:{port}", **params, **more)
+            return run_check(type_name, url=f"http://127.0.0.1:{port}", **params, **more)
 
         assert_missing(look_here, text)
         assert_never_bad(look_here)
 
 
-def test_a_link_an_ipmp_group_or_a_directory_is_gone(tmp_path, monkeypatch):
-    assert_missing(lambda **more: look("disk", **more), "No such file", write=str(tmp_path / "gone"))
+def test_removed_datalink_ipmp_group_or_directory_counts_as_missing(tmp_path, monkeypatch):
+    assert_missing(lambda **more: run_check("disk", **more), "No such file", write=str(tmp_path / "gone"))
 
     def run(argv, **_):
         error = "dladm: link net9 is not valid: object not found\n" if "show-link" in argv else ""
         return CommandResult(tuple(argv), int(bool(error)), "", error, False, 0.0)
 
     monkeypatch.setattr(host, "run", run)
-    assert_missing(lambda **more: look("nic", **more), "no link net9", link="net9")
-    assert_missing(lambda **more: look("ipmp", **more), "no IPMP group ipmp9", interface="ipmp9")
+    assert_missing(lambda **more: run_check("nic", **more), "no link net9", link="net9")
+    assert_missing(lambda **more: run_check("ipmp", **more), "no IPMP group ipmp9", interface="ipmp9")

@@ -24,7 +24,7 @@ def warns(text):
     return lambda found: found.condition is GOOD and text in found.warning
 
 
-def test_an_expired_certificate_rights_locks_and_a_full_server_are_no_failure(start, reserve):
+def test_expired_certificate_privileges_locks_and_full_server_are_not_failures(start, reserve):
     def with_tls(top, port):
         file = expired_certificate(top, "mysql")
         return [*mariadb(top, port), f"--ssl-cert={file}", f"--ssl-key={file}"]
@@ -63,7 +63,7 @@ def test_a_replica_that_lags_or_is_disconnected_is_a_warning(start):
         replica.until(warns("this replica is more than 500ms behind"), lag="500ms")
 
 
-def test_the_unix_socket_lets_root_in_without_a_password(start):
+def test_root_logs_in_on_the_unix_socket_without_a_password(start):
     server = start(SERVERS["mysql"])
     found = server.look(real=server.real._replace(params={"user": "root"}), socket=f"{server.top}/socket")
     assert found.detail == "read succeeded", found

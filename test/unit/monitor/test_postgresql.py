@@ -91,7 +91,7 @@ def test_a_mistake_in_the_monitor_is_named_and_never_bad(look, changed, named):
     assert found.condition is UNKNOWN and named in found.warning, found
 
 
-def test_the_reserved_connection_serves_when_none_is_free_until_its_group_stops(look, sql, driver, entered_zone):
+def test_reserved_connection_is_used_when_none_is_free_and_closed_when_its_group_stops(look, sql, driver, entered_zone):
     user = f"only_{driver}"
     reserves = GroupConnectionPools()
     sql(f"create user {user} password '{SECRET}' connection limit 1")
@@ -130,7 +130,7 @@ def test_a_locked_table_is_no_failure_and_no_statement_keeps_waiting(server, loo
         wait_for_sessions(sql, user, 0)
 
 
-def test_the_limits_of_a_statement_end_with_it_as_a_pooler_may_share_the_connection(server):
+def test_statement_timeouts_do_not_outlast_the_statement(server):
     show = "select current_setting('statement_timeout'), current_setting('lock_timeout')"
     with connected(server) as connection:
         assert PostgreSQL(None).execute(connection, CheckContext(50.0, clock=lambda: 0.0), show) == [["45s", "45s"]]
@@ -147,7 +147,7 @@ def test_a_hung_postmaster_is_bad_though_the_reserved_connection_lives(server, l
     assert found.condition is BAD and "did not respond" in found.detail, found
 
 
-def test_a_slow_login_does_not_cost_the_reserved_connection(server, sql, reserve):
+def test_reserved_connection_survives_a_slow_login(server, sql, reserve):
     sql(f"create user slow password '{SECRET}' connection limit 1")
     asked = {"user": "slow", "level": "read", "reserve": reserve}
     assert server.look(**asked).condition is GOOD
@@ -166,7 +166,7 @@ def test_an_expired_certificate_is_a_warning(server, sql):
     assert "not trusted" in warning and "expired on" in warning
 
 
-def test_nobody_listening_is_bad_also_in_a_zone(look, entered_zone):
+def test_refused_connection_is_bad_also_in_a_zone(look, entered_zone):
     assert look(port=str(free_port())).condition is BAD
     found = look(port=str(free_port()), zone=entered_zone)
     assert found.condition is BAD and "in zone web1" in found.detail, found
@@ -304,7 +304,7 @@ def test_synchronous_standbys_are_counted_as_the_server_does(names, connected, c
     assert count_synchronous_standbys(names, connected) == counts
 
 
-def test_a_logical_reader_is_no_replica(start):
+def test_logical_subscriber_is_not_counted_as_a_replica(start):
     real = SERVERS["postgresql"]
     server = start(real._replace(lay_out=lambda top, port: [*real.lay_out(top, port), "-c", "wal_level=logical"]))
     command = [
@@ -355,7 +355,7 @@ def test_a_session_that_an_administrator_ends_is_no_failure(server, sql):
     assert found.condition is UNKNOWN and "57P01" in found.detail, found
 
 
-def test_a_login_that_the_driver_cannot_make_names_its_cause(server, sql):
+def test_login_that_the_driver_cannot_perform_names_its_cause(server, sql):
     without_password = server.real._replace(params={"user": "shop", "database": "postgres"})
     assert "set password_file" in server.look(real=without_password).warning
     sql("create user smiling password 'a😀'")
@@ -368,7 +368,7 @@ def test_a_database_in_an_encoding_that_python_lacks_is_read(server, sql):
     assert server.look(database="taiwan").detail == "read and write succeeded"
 
 
-def test_the_unix_socket_lets_a_peer_in_without_a_password(server, sql):
+def test_peer_authentication_on_the_unix_socket_needs_no_password(server, sql):
     rules = server.top / "db/pg_hba.conf"
     rules.write_text("local all root peer\n" + rules.read_text())
     sql("create user root")

@@ -15,7 +15,7 @@ from sundog.monitor import ask
 from sundog.monitor.parts.certificate import read_expiry
 from sundog.words import build_params
 from unit.ports import free_port
-from unit.talkers import Act, goes_on_for_ever, hangs_up, keeps_silent, says, server
+from unit.talkers import Handler, closes_connection, fake_server, sends_forever, sends_lines, stays_silent
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
@@ -80,10 +80,10 @@ def login(tmp_path: Path) -> dict[str, str]:
         ("imap", [b"* BYE disabled\r\n"], BAD, "the server returns '* BYE disabled'"),
     ],
 )
-def test_a_server_of_lines_is_asked_in_its_own_language(
+def test_line_protocol_replies_determine_the_result(
     type_name: str, replies: list[bytes], condition: Condition, said: str
 ) -> None:
-    with server(says(*replies)) as port:
+    with fake_server(sends_lines(*replies)) as port:
         found = look(type_name, port)
     assert found.condition is condition and said in found.detail, found
 
@@ -92,21 +92,23 @@ def test_a_server_of_lines_is_asked_in_its_own_language(
 @pytest.mark.parametrize(
     ("act", "condition", "said"),
     [
-        (goes_on_for_ever, UNKNOWN, "the server does not speak"),
-        (keeps_silent, UNKNOWN, "did not respond within 0.2 s"),
-        (says(b"SSH-2.0-x\r\n"), UNKNOWN, "the server does not speak"),
+        (sends_forever, UNKNOWN, "the server does not speak"),
+        (stays_silent, UNKNOWN, "did not respond within 0.2 s"),
+        (sends_lines(b"SSH-2.0-x\r\n"), UNKNOWN, "the server does not speak"),
         (lambda line: None, BAD, "closed the connection after sending nothing"),
         (lambda line: line.sendall(b"220 hal"), BAD, "closed the connection after a partial line: '220 hal'"),
     ],
 )
-def test_what_is_no_answer_is_named_and_bounded(type_name: str, act: Act, condition: Condition, said: str) -> None:
-    with server(act) as port:
-        found = look(type_name, port, 0.2 if act is keeps_silent else 10.0)
+def test_invalid_or_missing_reply_is_reported_within_the_limits(
+    type_name: str, act: Handler, condition: Condition, said: str
+) -> None:
+    with fake_server(act) as port:
+        found = look(type_name, port, 0.2 if act is stays_silent else 10.0)
     assert found.condition is condition and said in found.detail, found
 
 
-def test_half_a_line_is_no_answer_yet(timed_from_first_answer: None) -> None:
-    with server(says(b"22")) as port:
+def test_partial_line_is_an_unfinished_response(timed_from_first_answer: None) -> None:
+    with fake_server(sends_lines(b"22")) as port:
         assert "did not finish its response within 1 s" in look("smtp", port, 1.0).detail
 
 
@@ -118,7 +120,7 @@ def test_half_a_line_is_no_answer_yet(timed_from_first_answer: None) -> None:
         ("imap", [b"* OK\r\n", b"a NO wrong\r\n"], b'a LOGIN "shop" "pass \\"word\\""\r\n'),
     ],
 )
-def test_a_login_that_is_refused_makes_nothing_ill_and_is_told(
+def test_refused_login_is_unknown_and_warns(
     type_name: str, replies: list[bytes], heard: bytes, login: dict[str, str]
 ) -> None:
     lines: list[bytes] = []
@@ -129,7 +131,7 @@ def test_a_login_that_is_refused_makes_nothing_ill_and_is_told(
                 line.sendall(reply)
                 lines.append(file.readline())
 
-    with server(act) as port:
+    with fake_server(act) as port:
         found = look(type_name, port, **login)
     assert found.condition is UNKNOWN and "the server refuses the login: " in found.detail
     assert "correct user and password_file" in found.warning and "word" not in found.warning.replace("password", "")
@@ -144,7 +146,7 @@ def test_a_login_that_is_refused_makes_nothing_ill_and_is_told(
         ("pop3", b"+OK\r\n", b"STLS\r\n", b"+OK\r\n", [b"+OK\r\n"]),
     ],
 )
-def test_a_conversation_goes_on_by_tls(
+def test_starttls_upgrades_the_connection(
     type_name: str, greeting: bytes, asks: bytes, goes_on: bytes, rest: list[bytes]
 ) -> None:
     context = create_certificate().context
@@ -161,12 +163,12 @@ def test_a_conversation_goes_on_by_tls(
                 safe.recv(100)
                 safe.sendall(reply)
 
-    with server(act) as port:
+    with fake_server(act) as port:
         found = look(type_name, port, tls="starttls")
     assert found.condition is GOOD and "expires on 20" in found.warning
 
 
-def test_a_server_that_wants_a_client_certificate_has_not_failed() -> None:
+def test_server_that_requires_a_client_certificate_is_not_bad() -> None:
     context = create_certificate().context
     context.verify_mode = ssl.CERT_REQUIRED
 
@@ -174,14 +176,14 @@ def test_a_server_that_wants_a_client_certificate_has_not_failed() -> None:
         try:
             context.wrap_socket(line.dup(), server_side=True)
         except ssl.SSLError:
-            keeps_silent(line)
+            stays_silent(line)
 
-    with server(act) as port:
+    with fake_server(act) as port:
         found = look("imap", port, tls="direct")
     assert found.condition is UNKNOWN and "requires a client certificate" in found.warning, found
 
 
-def says_goodbye(line: socket.socket) -> None:
+def sends_close_notify(line: socket.socket) -> None:
     """Send the TLS alert close_notify."""
     line.recv(4096)
     line.sendall(b"\x15\3\3\0\2\1\0")
@@ -190,13 +192,13 @@ def says_goodbye(line: socket.socket) -> None:
 @pytest.mark.parametrize(
     ("act", "condition", "said"),
     [
-        (hangs_up, BAD, "closed the connection during the TLS handshake"),
-        (says_goodbye, BAD, "closed the connection during the TLS handshake"),
-        (says(b"* OK no TLS here\r\n"), UNKNOWN, "TLS handshake with 127.0.0.1:"),
+        (closes_connection, BAD, "closed the connection during the TLS handshake"),
+        (sends_close_notify, BAD, "closed the connection during the TLS handshake"),
+        (sends_lines(b"* OK no TLS here\r\n"), UNKNOWN, "TLS handshake with 127.0.0.1:"),
     ],
 )
-def test_a_server_that_hangs_up_instead_of_tls_has_failed(act: Act, condition: Condition, said: str) -> None:
-    with server(act) as port:
+def test_disconnect_during_tls_handshake_is_bad(act: Handler, condition: Condition, said: str) -> None:
+    with fake_server(act) as port:
         found = look("imap", port, tls="direct")
     assert found.condition is condition and said in found.detail, found
 
@@ -227,13 +229,13 @@ LDAP_OK = bytes.fromhex("0a0100 0400 0400")
         ([], BAD, "127.0.0.1:"),
     ],
 )
-def test_a_directory_finds_an_entry(replies: list[bytes], condition: Condition, said: str) -> None:
+def test_ldap_reply_determines_the_result(replies: list[bytes], condition: Condition, said: str) -> None:
     def act(line: socket.socket) -> None:
         for reply in replies:
             line.recv(1000)
             line.sendall(reply)
 
-    with server(act) as port:
+    with fake_server(act) as port:
         found = look("ldap", port, entry="dc=x")
     assert found.condition is condition and said in found.detail, found
 
@@ -268,13 +270,15 @@ ADDRESS = b"\3www\xc0\x0c\0\1\0\1\0\0\0\1\0\4\x0a\0\0\x50"
         (b"\x81\x80", ADDRESS, 9, UNKNOWN, "is incomplete"),
     ],
 )
-def test_a_name_server_knows_a_name(flags: bytes, records: bytes, count: int, condition: Condition, said: str) -> None:
+def test_dns_reply_determines_the_result(
+    flags: bytes, records: bytes, count: int, condition: Condition, said: str
+) -> None:
     with name_server(flags, records, count) as line:
         found = look("dns", line.getsockname()[1], name="www.example.com", expect="10.0.0.80")
     assert found.condition is condition and said in found.detail, found
 
 
-def by_tcp(records: bytes) -> Act:
+def by_tcp(records: bytes) -> Handler:
     def act(line: socket.socket) -> None:
         asked = line.recv(1000)[2:]
         reply = asked[:2] + b"\x81\x80\0\1\0\1" + bytes(4) + asked[12:] + records
@@ -288,17 +292,17 @@ def by_tcp(records: bytes) -> Act:
     [
         (by_tcp(ADDRESS), {"expect": "10.0.0.80"}, GOOD, "x has 10.0.0.80"),
         (by_tcp(ADDRESS), {"expect": "10.0.0.81"}, BAD, "and not 10.0.0.81"),
-        (hangs_up, {"expect": "10.0.0.80"}, UNKNOWN, "the answer is truncated"),
+        (closes_connection, {"expect": "10.0.0.80"}, UNKNOWN, "the answer is truncated"),
         (lambda line: line.sendall(b"\0\1?"), {"expect": "10.0.0.80"}, UNKNOWN, "the answer is truncated"),
-        (hangs_up, {}, GOOD, "the server answers for x"),
+        (closes_connection, {}, GOOD, "the server answers for x"),
     ],
 )
-def test_a_truncated_answer_is_asked_for_again_by_tcp(
-    act: Act, params: dict[str, str], condition: Condition, said: str
+def test_truncated_dns_answer_is_retried_over_tcp(
+    act: Handler, params: dict[str, str], condition: Condition, said: str
 ) -> None:
     with ExitStack() as stack:
         while True:
-            port = stack.enter_context(server(act))
+            port = stack.enter_context(fake_server(act))
             try:
                 stack.enter_context(name_server(b"\x83\x80", b"", 0, port=port))
                 break
@@ -308,7 +312,7 @@ def test_a_truncated_answer_is_asked_for_again_by_tcp(
     assert found.condition is condition and said in found.detail, found
 
 
-def test_a_question_that_is_lost_is_asked_again_and_silence_is_no_answer() -> None:
+def test_lost_dns_query_is_resent_and_silence_is_unknown() -> None:
     with name_server(b"\x81\x80", ADDRESS, 1, loses=1) as line:
         assert look("dns", line.getsockname()[1], name="x").condition is GOOD
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:
@@ -318,5 +322,5 @@ def test_a_question_that_is_lost_is_asked_again_and_silence_is_no_answer() -> No
 
 
 @pytest.mark.parametrize("der", [b"", b"\x30", b"\x30\x02\x30\x00", b"\x30\x84\xff\xff\xff\xff", b"x" * 50])
-def test_what_is_no_certificate_has_no_end(der: bytes) -> None:
+def test_invalid_certificate_has_no_expiry_date(der: bytes) -> None:
     assert read_expiry(der) is None

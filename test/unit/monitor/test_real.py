@@ -19,7 +19,7 @@ def warns(found, condition, text):
 
 
 @pytest.mark.parametrize("name", ["http", "ftp", "ldap"])
-def test_a_real_server_is_good_refuses_a_login_and_is_bad_when_it_is_gone(start, name):
+def test_real_server_is_good_then_unknown_on_a_refused_login_then_bad_when_stopped(start, name):
     server = start(SERVERS[name])
     warns(server.look(**server.real.wrong), UNKNOWN, "password_file")
     server.end()
@@ -56,7 +56,7 @@ def test_an_nfs_share_is_read_and_written_in_both_versions(start, entered_zone):
 
 
 @pytest.mark.timeout(300)
-def test_tomcat_tells_a_stopped_application_from_a_refused_login(start):
+def test_tomcat_monitor_distinguishes_a_stopped_application_from_a_refused_login(start):
     """test/bench/servers.py installs Tomcat."""
     server = start(SERVERS["tomcat"])
     assert server.look(application="/broken").detail == "application /broken is stopped"

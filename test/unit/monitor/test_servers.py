@@ -23,7 +23,7 @@ from sundog.monitor.parts.talk import CheckContext
 from sundog.resource import parameters
 from sundog.words import build_params
 from unit.ports import free_port
-from unit.talkers import goes_on_for_ever, hangs_up, keeps_silent, page, server
+from unit.talkers import closes_connection, fake_server, http_response, sends_forever, stays_silent
 from unit.two_nodes import TWO
 
 GOOD = Condition.ONLINE
@@ -68,20 +68,20 @@ def listener_refuses(number):
     def act(line):
         line.recv(4096)
         line.sendall((len(text) + 12).to_bytes(2, "big") + b"\0\0\4\0\0\0\x22\0" + len(text).to_bytes(2, "big") + text)
-        keeps_silent(line)
+        stays_silent(line)
 
     return act
 
 
 @pytest.mark.parametrize(("number", "condition"), [(12514, BAD), (12516, UNKNOWN), (12528, UNKNOWN)])
 def test_oracle_without_its_instance_is_bad_but_not_when_full_or_starting(look, entered_zone, number, condition):
-    with server(listener_refuses(number)) as port:
+    with fake_server(listener_refuses(number)) as port:
         found = look("oracle", port, zone=entered_zone)
     assert found.condition is condition and f"ORA-{number}" in found.detail and not found.warning, found
 
 
 def test_an_oracle_error_names_the_listener_and_not_the_relay(look):
-    with server(listener_refuses(12514)) as port:
+    with fake_server(listener_refuses(12514)) as port:
         found = look("oracle", port, host="localhost")
     assert f'"localhost" port {port}' in found.detail, found
 
@@ -92,7 +92,7 @@ def with_monitor(monitor):
 
 
 @pytest.mark.parametrize("name", ["postgresql", "mysql"])
-def test_the_key_socket_waits_until_every_node_can_read_it(name):
+def test_socket_key_is_refused_until_every_node_supports_it(name):
     cluster = with_monitor(f"{{type: {name}, user: root, socket: /tmp/db}}")
     with pytest.raises(ConfigProblem, match=r"groups\.db\.monitors\.sql\.socket"):
         check_readable_by_all_nodes(cluster, Ledger(format=formats.SECOND))
@@ -109,8 +109,8 @@ def test_oracle_without_a_listener_is_bad(look):
     assert look("oracle", free_port()).condition is BAD
 
 
-def test_oracle_that_hangs_up_on_a_client_it_forbids_is_a_warning(look):
-    with server(hangs_up) as port:
+def test_oracle_disconnecting_a_forbidden_client_is_a_warning(look):
+    with fake_server(closes_connection) as port:
         found = look("oracle", port, again=True)
     assert found.condition is UNKNOWN and "sqlnet.ora" in found.warning, found
 
@@ -149,16 +149,16 @@ def mysql_8(line: socket.socket, tls_works: bool = True) -> None:
             pass
 
 
-def test_mysql_8_is_entered_by_the_tls_that_it_offers(look, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_mysql_8_login_uses_the_offered_tls(look, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pytest.importorskip("pymysql._auth"), "_have_cryptography", False)  # as in the package
-    with server(mysql_8) as port:
+    with fake_server(mysql_8) as port:
         assert look("mysql", port, level="connect").condition is GOOD
         assert look("mysql", port, level="connect", certificate="any").condition is GOOD
 
 
-def test_mysql_whose_tls_fails_is_tried_without_unless_the_monitor_asks_for_tls(look, monkeypatch):
+def test_mysql_login_falls_back_to_plain_unless_tls_is_configured(look, monkeypatch):
     monkeypatch.setattr(pytest.importorskip("pymysql._auth"), "_have_cryptography", False)
-    with server(lambda line: mysql_8(line, tls_works=False)) as port:
+    with fake_server(lambda line: mysql_8(line, tls_works=False)) as port:
         found = look("mysql", port, level="connect")
         assert found.condition is UNKNOWN and "turn on TLS in the server" in found.warning, found
         assert "TLS" in look("mysql", port, level="connect", certificate="any").detail
@@ -171,13 +171,15 @@ def pages(*answers):
     def act(line):
         line.recv(4096)
         answer = left.pop(0)
-        line.sendall(answer if isinstance(answer, bytes) else page(json.dumps(answer).encode()))
+        line.sendall(answer if isinstance(answer, bytes) else http_response(json.dumps(answer).encode()))
 
     return act
 
 
-LISTED = page(b"OK - Listed applications\r\n/shop:stopped:0:shop##1\r\n/shop:running:2:shop##2\r\n/old:stopped:0:old")
-DOWN = page(b'{"status": "DOWN"}', "503 Service Unavailable")
+LISTED = http_response(
+    b"OK - Listed applications\r\n/shop:stopped:0:shop##1\r\n/shop:running:2:shop##2\r\n/old:stopped:0:old"
+)
+DOWN = http_response(b'{"status": "DOWN"}', "503 Service Unavailable")
 
 
 @pytest.mark.parametrize(
@@ -187,7 +189,7 @@ DOWN = page(b'{"status": "DOWN"}', "503 Service Unavailable")
         ("tomcat", [LISTED], {"application": "/old"}, BAD, "/old is stopped"),
         ("tomcat", [LISTED], {"application": "/shpo"}, UNKNOWN, "no application /shpo"),
         ("tomcat", [LISTED], {}, GOOD, "'/old' is stopped"),
-        ("wildfly", [page(b'{"failure-description": "WFLYCTL0379"}', "500 Error")], {}, UNKNOWN, "starting"),
+        ("wildfly", [http_response(b'{"failure-description": "WFLYCTL0379"}', "500 Error")], {}, UNKNOWN, "starting"),
         ("wildfly", ["starting"], {}, UNKNOWN, "starting"),
         ("wildfly", ["reload-required", "OK"], {"application": "shop.war"}, GOOD, "reload-required"),
         ("wildfly", ["running", "FAILED"], {"application": "shop.war"}, BAD, "shop.war is FAILED"),
@@ -204,19 +206,25 @@ DOWN = page(b'{"status": "DOWN"}', "503 Service Unavailable")
         ("websphere", [{"status": "UP"}], {}, GOOD, "UP"),
         ("websphere", [DOWN, {"status": "UP"}], {}, UNKNOWN, "not ready"),
         ("websphere", [DOWN, DOWN], {}, BAD, "DOWN"),
-        ("websphere", [page(b"<h1>Snoop Servlet</h1>")], {"edition": "traditional"}, GOOD, "snoop"),
+        ("websphere", [http_response(b"<h1>Snoop Servlet</h1>")], {"edition": "traditional"}, GOOD, "snoop"),
     ],
 )
-def test_a_status_page_is_understood(look, name, answers, params, condition, text):
-    with server(pages(*answers)) as port:
+def test_status_page_determines_the_result(look, name, answers, params, condition, text):
+    with fake_server(pages(*answers)) as port:
         found = look(name, port, **params)
     assert found.condition is condition and text in str(found), found
 
 
 @pytest.mark.parametrize("name", ["tomcat", "wildfly", "weblogic", "websphere"])
-def test_a_page_that_is_absent_closed_or_another_is_a_warning(look, name):
-    for answer in page(b"", "404 Not Found"), page(b"", "401 Unauthorized"), page(b"[" * 300_000), [1], {"state": 1}:
-        with server(pages(answer, answer)) as port:
+def test_missing_forbidden_or_unexpected_status_page_is_a_warning(look, name):
+    for answer in (
+        http_response(b"", "404 Not Found"),
+        http_response(b"", "401 Unauthorized"),
+        http_response(b"[" * 300_000),
+        [1],
+        {"state": 1},
+    ):
+        with fake_server(pages(answer, answer)) as port:
             found = look(name, port, again=True)
         assert found.condition is UNKNOWN and found.warning, found
 
@@ -227,15 +235,15 @@ def test_a_digest_login_never_sends_the_password(look):
     def act(line):
         heard.append(line.recv(4096).decode())
         line.sendall(
-            page(b'"running"')
+            http_response(b'"running"')
             if len(heard) > 1
-            else page(b"", "401 Unauthorized", 'WWW-Authenticate: Digest realm="R", nonce="N", algorithm=MD5')
+            else http_response(b"", "401 Unauthorized", 'WWW-Authenticate: Digest realm="R", nonce="N", algorithm=MD5')
         )
 
     def digest(text):
         return md5(text.encode()).hexdigest()
 
-    with server(act) as port:
+    with fake_server(act) as port:
         assert look("wildfly", port).condition is GOOD
     expected = digest(f"{digest('shop:R:secret')}:N:{digest('GET:' + heard[0].split()[1])}")
     assert "Authorization" not in heard[0] and re.findall(r'response="(\w+)"', heard[1]) == [expected]
@@ -243,25 +251,25 @@ def test_a_digest_login_never_sends_the_password(look):
 
 def other_protocol(line):
     line.sendall(b"SSH-2.0-OpenSSH_9.2\r\n")
-    keeps_silent(line)
+    stays_silent(line)
 
 
 @pytest.mark.parametrize("name", ["postgresql", "mysql", "oracle", "odbc", "nfs", "smb", "ftp", "tomcat"])
-@pytest.mark.parametrize("act", [goes_on_for_ever, other_protocol])
+@pytest.mark.parametrize("act", [sends_forever, other_protocol])
 def test_another_protocol_or_an_endless_reply_is_named_and_never_bad(look, name, act):
-    with server(act) as port:
+    with fake_server(act) as port:
         found = look(name, port, 10.0, again=True)
     assert found.condition is UNKNOWN and found.warning and len(found.detail) < 300, found
 
 
-def test_an_nfs_file_operation_that_hangs_alone_is_bad(look):
+def test_hung_nfs_file_operation_is_bad_although_null_calls_succeed(look):
     def only_null_calls(line):
         request = line.recv(4096)
         if request[24:28] == pack_words(0):
             line.sendall(pack_words(0x80000018) + request[4:8] + pack_words(1, 0, 0, 0, 0))
-        keeps_silent(line)
+        stays_silent(line)
 
-    with server(only_null_calls) as port:
+    with fake_server(only_null_calls) as port:
         assert look("nfs", port).condition is GOOD
         founds = (look("nfs", port, within_s, again=True, share="/export") for within_s in (0.05, 0.5, 3))
         assert any(found.condition is BAD and found.detail.startswith("/export at") for found in founds)

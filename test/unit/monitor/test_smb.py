@@ -11,7 +11,7 @@ from sundog.kinds import Condition, State
 from sundog.monitor import ask, smb
 from sundog.words import build_params
 from unit.monitor.real_servers import SERVERS, smbd
-from unit.talkers import hangs_up, server
+from unit.talkers import closes_connection, fake_server
 
 pytestmark = pytest.mark.slow
 GOOD = Condition.ONLINE
@@ -80,7 +80,7 @@ def test_a_guest_reads_a_public_share_and_a_wrong_password_is_no_lost_share(star
     assert running.look(verified=True, password_file="wrong", share="home").condition is UNKNOWN
 
 
-def test_a_server_that_stands_still_is_bad_in_the_long_look(start):
+def test_hung_server_is_bad_in_the_extended_check(start):
     running = start(SERVERS["smb"])
     running.signal(signal.SIGSTOP)
     assert running.look(0.1, again=True).condition is BAD
@@ -96,8 +96,8 @@ def test_a_server_that_speaks_only_smb_1_has_not_failed(start):
         assert found.condition is UNKNOWN and "only SMB 1" in found.warning, found
 
 
-def test_a_server_that_was_good_and_hangs_up_on_everything_has_failed():
-    with server(hangs_up) as port:
+def test_verified_server_that_closes_every_connection_is_bad():
+    with fake_server(closes_connection) as port:
         params = build_params(smb.Params, {"port": str(port)})
         assert ask("smb", params, 60.0).condition is UNKNOWN
         assert ask("smb", params, 60.0, verified=True).condition is BAD

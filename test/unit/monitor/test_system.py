@@ -10,7 +10,7 @@ from sundog.monitor import ask
 from sundog.monitor.parts import inside, talk
 from sundog.solaris.run import CommandResult
 from sundog.words import build_params
-from unit.talkers import Act, goes_on_for_ever, says, server
+from unit.talkers import Handler, fake_server, sends_forever, sends_lines
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
@@ -21,7 +21,7 @@ def look(type_name: str, zone: str = "", within_s: float = 10.0, **params: str) 
     return ask(type_name, build_params(MONITORS.module(type_name).Params, params), within_s, zone=zone)
 
 
-def rpc(*words: int) -> Act:
+def rpc(*words: int) -> Handler:
     """Return a handler that replies to an RPC call with its XID and these words."""
 
     def act(line: Any) -> None:
@@ -42,44 +42,56 @@ def rpc(*words: int) -> Act:
         (rpc(1, 0, 0, 0, 4), UNKNOWN, "does not understand the call"),
         (rpc(1, 1, 0, 3, 3), UNKNOWN, "does not support RPC version 2"),
         (rpc(0), UNKNOWN, "the server does not speak RPC"),
-        (says(b"SSH-2.0-x\r\n"), UNKNOWN, "the server does not speak RPC: it sent 'SSH-2.0-x'"),
-        (goes_on_for_ever, UNKNOWN, "the server does not speak RPC"),
+        (sends_lines(b"SSH-2.0-x\r\n"), UNKNOWN, "the server does not speak RPC: it sent 'SSH-2.0-x'"),
+        (sends_forever, UNKNOWN, "the server does not speak RPC"),
     ],
 )
-def test_a_server_of_files_answers_the_call_that_does_nothing(act: Act, condition: Condition, said: str) -> None:
-    with server(act) as port:
+def test_nfs_null_call_reply_determines_the_result(act: Handler, condition: Condition, said: str) -> None:
+    with fake_server(act) as port:
         found = look("nfs", port=str(port))
     assert found.condition is condition and said in found.detail, found
 
 
 @pytest.mark.parametrize(("lowest", "highest", "said"), [(2, 3, "versions 2 to 3, not 4"), (3, 3, "version 3, not 4")])
 def test_a_server_of_another_nfs_version_has_not_failed(lowest: int, highest: int, said: str) -> None:
-    with server(rpc(1, 0, 0, 0, 2, lowest, highest)) as port:
+    with fake_server(rpc(1, 0, 0, 0, 2, lowest, highest)) as port:
         found = look("nfs", port=str(port))
     assert found.condition is UNKNOWN and said in found.detail and "'version'" in found.warning, found
 
 
-AGREES = b"\0\0\0\x80\xfeSMB" + bytes(64) + b"\x02\x03" + bytes(58)
+NEGOTIATE_RESPONSE = b"\0\0\0\x80\xfeSMB" + bytes(64) + b"\x02\x03" + bytes(58)
 
 
 @pytest.mark.parametrize(
     ("reply", "condition", "said"),
     [
-        (AGREES, GOOD, "the server speaks SMB 3.0.2"),
-        (AGREES[:12] + b"\xbb\0\0\xc0" + AGREES[16:], GOOD, "only SMB dialects newer than 3.0.2"),
-        (AGREES[:12] + b"\x0d\0\0\xc0" + AGREES[16:], GOOD, "only SMB dialects newer than 3.0.2"),
-        (AGREES[:12] + b"\x05\2\0\xc0" + AGREES[16:], BAD, "the server returns status 0xc0000205"),
-        (AGREES.replace(b"\xfeSMB", b"\xffSMB"), UNKNOWN, "the server does not speak SMB 2"),
+        (NEGOTIATE_RESPONSE, GOOD, "the server speaks SMB 3.0.2"),
+        (
+            NEGOTIATE_RESPONSE[:12] + b"\xbb\0\0\xc0" + NEGOTIATE_RESPONSE[16:],
+            GOOD,
+            "only SMB dialects newer than 3.0.2",
+        ),
+        (
+            NEGOTIATE_RESPONSE[:12] + b"\x0d\0\0\xc0" + NEGOTIATE_RESPONSE[16:],
+            GOOD,
+            "only SMB dialects newer than 3.0.2",
+        ),
+        (
+            NEGOTIATE_RESPONSE[:12] + b"\x05\2\0\xc0" + NEGOTIATE_RESPONSE[16:],
+            BAD,
+            "the server returns status 0xc0000205",
+        ),
+        (NEGOTIATE_RESPONSE.replace(b"\xfeSMB", b"\xffSMB"), UNKNOWN, "the server does not speak SMB 2"),
         (b"SSH-2.0-x\r\n", UNKNOWN, "the server does not speak SMB"),
-        (AGREES[:50], BAD, "closed the connection after a partial response"),
+        (NEGOTIATE_RESPONSE[:50], BAD, "closed the connection after a partial response"),
     ],
 )
-def test_a_server_of_windows_shares_agrees_on_a_protocol(reply: bytes, condition: Condition, said: str) -> None:
+def test_smb_negotiation_determines_the_result(reply: bytes, condition: Condition, said: str) -> None:
     def act(line: Any) -> None:
         line.recv(1000)
         line.sendall(reply)
 
-    with server(act) as port:
+    with fake_server(act) as port:
         found = look("smb", port=str(port))
     assert found.condition is condition and said in found.detail, found
 
@@ -94,13 +106,13 @@ def test_a_server_of_windows_shares_agrees_on_a_protocol(reply: bytes, condition
         ("exec /no/such/command", UNKNOWN, "exited with status 127"),
     ],
 )
-def test_a_command_of_the_operators_own_tells_by_its_status(command: str, condition: Condition, said: str) -> None:
+def test_exit_status_of_a_custom_command_determines_the_result(command: str, condition: Condition, said: str) -> None:
     found = look("command", within_s=0.5 if "sleep" in command else 20.0, run=command)
     assert found.condition is condition and said in found.detail, found
     assert bool(found.warning) == ("127" in said)
 
 
-class Host:
+class FakeCommands:
     """Answers every command with the same output, and records the commands."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, rc: int, out: str) -> None:
@@ -129,14 +141,14 @@ class Host:
 def test_processes_are_counted_in_one_zone(
     rc: int, out: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    host = Host(monkeypatch, rc, out)
+    host = FakeCommands(monkeypatch, rc, out)
     found = look("process", "web1", name="httpd", least="2")
     assert found.condition is condition and said in found.detail, found
     look("process", name="my.d")
     assert host.asked == ["/usr/bin/pgrep -x -z web1 httpd", "/usr/bin/pgrep -x -z global my[.]d"]
 
 
-ILL = """svc:/network/http:apache24 (Apache 2.4 HTTP server)
+SVCS_MAINTENANCE = """svc:/network/http:apache24 (Apache 2.4 HTTP server)
  State: maintenance since Mon Dec 21 12:00:00 2026
 Reason: Restarting too quickly.
    See: http://support.oracle.com/msg/SMF-8000-L5
@@ -147,8 +159,8 @@ svc:/system/sundog/resource/exec:web,db (?)
 """
 
 
-def test_services_that_smf_has_given_up_are_named_by_the_host_or_the_zone(monkeypatch: pytest.MonkeyPatch) -> None:
-    host = Host(monkeypatch, 0, ILL)
+def test_services_in_maintenance_are_named_on_the_host_or_in_a_zone(monkeypatch: pytest.MonkeyPatch) -> None:
+    host = FakeCommands(monkeypatch, 0, SVCS_MAINTENANCE)
     found = look("services", "web1")
     assert (found.condition, found.detail) == (BAD, "svc:/network/http:apache24 is not online")
     assert look("services", ignore="network/http,").condition is GOOD
@@ -163,40 +175,42 @@ STARTING = "svc:/site/app:default (?)\n State: offline since Monday\nReason: Sta
     ("rc", "out", "condition", "said"),
     [
         (0, STARTING, UNKNOWN, "app:default is starting"),
-        (0, STARTING + ILL, BAD, "apache24 is not online"),
-        (0, ILL.replace("maintenance", "degraded"), GOOD, "apache24 is degraded"),
-        (3, ILL, BAD, "apache24 is not online"),
+        (0, STARTING + SVCS_MAINTENANCE, BAD, "apache24 is not online"),
+        (0, SVCS_MAINTENANCE.replace("maintenance", "degraded"), GOOD, "apache24 is degraded"),
+        (3, SVCS_MAINTENANCE, BAD, "apache24 is not online"),
         (1, "", UNKNOWN, "svcs -x failed"),
     ],
 )
 def test_not_every_service_that_svcs_explains_has_failed(
     rc: int, out: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    Host(monkeypatch, rc, out)
+    FakeCommands(monkeypatch, rc, out)
     found = look("services")
     assert found.condition is condition and said in str(found), found
 
 
-def test_an_smb_server_that_hangs_up_on_the_dialect_of_the_login_still_serves() -> None:
-    with server(lambda line: line.sendall(b"" if line.recv(1000).endswith(b"\2\2") else AGREES)) as port:
+def test_smb_server_that_disconnects_on_the_login_dialect_stays_good() -> None:
+    with fake_server(
+        lambda line: line.sendall(b"" if line.recv(1000).endswith(b"\2\2") else NEGOTIATE_RESPONSE)
+    ) as port:
         found = look("smb", port=str(port), user="shop")
     assert found.condition is GOOD and "cannot log in" in found.warning, found
 
 
-def test_a_command_runs_as_its_user_in_the_zone_as_it_stands(monkeypatch: pytest.MonkeyPatch) -> None:
-    host = Host(monkeypatch, 0, "yes\n")
+def test_command_runs_unaltered_as_its_user_in_the_zone(monkeypatch: pytest.MonkeyPatch) -> None:
+    host = FakeCommands(monkeypatch, 0, "yes\n")
     look("command", "web1", run="/opt/ask 'a b' $HOME", user="app")
     words = shlex.split(*host.asked)
     assert words[:4] == ["/usr/sbin/zlogin", "-l", "app", "web1"]
     assert words[-3:] == ["/bin/sh", "-c", "/opt/ask 'a b' $HOME"]
 
 
-def test_a_command_that_the_zone_ends_first_has_run_out_of_time_too() -> None:
+def test_command_killed_by_the_zones_timer_counts_as_timed_out() -> None:
     assert inside.decode_result(CommandResult(("zlogin",), 0, "", "", False, 5.1), 5.0).timed_out
 
 
 @pytest.mark.parametrize("err", ["zlogin: login allowed only to running zones.\n", "su: Unknown id: app\n"])
-def test_a_zone_that_lets_nobody_in_says_nothing_of_what_runs_there(err: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_zlogin_is_unknown(err: str, monkeypatch: pytest.MonkeyPatch) -> None:
     def run(argv: Any, **_: Any) -> CommandResult:
         return CommandResult(tuple(argv), 1, "", err, False, 0.0)
 

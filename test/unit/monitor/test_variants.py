@@ -17,7 +17,7 @@ from sundog.monitor.parts import talk
 from sundog.resource import parameters
 from unit.monitor import test_pages, test_protocols
 from unit.monitor.real_servers import SERVERS, private_network
-from unit.talkers import page, says, server
+from unit.talkers import fake_server, http_response, sends_lines
 from unit.two_nodes import TWO
 
 GOOD = Condition.ONLINE
@@ -52,7 +52,7 @@ def make_certificate(top):
     )
 
 
-def listens(found):
+def is_listening(found):
     return "nothing is listening" not in found.detail
 
 
@@ -73,7 +73,7 @@ def test_a_server_with_only_tls_1_0_is_checked(start, monkeypatch):
             ":{port} ssl; ssl_protocols TLSv1; ssl_ciphers ALL:@SECLEVEL=0; " + CERTIFICATE,
             make_certificate,
         ),
-        listens,
+        is_listening,
     )
     url = f"https://127.0.0.1:{nginx.port}/"
     assert nginx.look(url=url) == State(GOOD, "status 200 OK")
@@ -83,7 +83,7 @@ def test_a_server_with_only_tls_1_0_is_checked(start, monkeypatch):
 
 
 @pytest.mark.slow
-def test_a_server_that_needs_the_sites_name_says_so_and_gets_it_with_the_port(start):
+def test_server_that_requires_sni_is_reported_and_gets_the_name_with_its_port(start):
     nginx = start(
         variant(
             "http",
@@ -94,7 +94,7 @@ def test_a_server_that_needs_the_sites_name_says_so_and_gets_it_with_the_port(st
             "{ return 404; } " + CERTIFICATE,
             make_certificate,
         ),
-        listens,
+        is_listening,
     )
     url = f"https://127.0.0.1:{nginx.port}/"
     assert_warns(nginx.look(url=url), UNKNOWN, "set 'name'")
@@ -103,7 +103,7 @@ def test_a_server_that_needs_the_sites_name_says_so_and_gets_it_with_the_port(st
 
 @pytest.mark.slow
 def test_a_proxy_that_knows_the_site_only_without_a_port_stays_good(start):
-    nginx = start(variant("http", "conf", ":{port};", ":{port}; if ($http_host != shop) { return 503; }"), listens)
+    nginx = start(variant("http", "conf", ":{port};", ":{port}; if ($http_host != shop) { return 503; }"), is_listening)
     assert nginx.look(name="shop").condition is GOOD
     assert nginx.look(name="wiki").condition is BAD
 
@@ -113,7 +113,7 @@ def test_a_page_that_is_always_compressed_is_searched(start):
     def compress(top):
         (top / "www/index.html.gz").write_bytes(gzip.compress(b"Welcome to the compressed shop" * 10))
 
-    nginx = start(variant("http", "conf", ":{port};", ":{port}; gzip_static always;", compress), listens)
+    nginx = start(variant("http", "conf", ":{port};", ":{port}; gzip_static always;", compress), is_listening)
     assert nginx.look(expect="Welcome to the compressed shop").condition is GOOD
     assert nginx.look(expect="Goodbye").condition is BAD
 
@@ -136,25 +136,29 @@ TEXT = b"Welcome, welcome, " * 20
     ids=range(8),
 )
 def test_unpacking_has_a_limit_and_what_cannot_be_unpacked_is_not_bad(encoding, body, condition, said):
-    found = test_pages.look(page(body, "200 OK", f"Content-Encoding: {encoding}"), expect="Welcome")
+    found = test_pages.look(http_response(body, "200 OK", f"Content-Encoding: {encoding}"), expect="Welcome")
     assert found.condition is condition and said in found.detail, found
 
 
 @pytest.mark.slow
 def test_a_mail_server_with_a_full_queue_is_not_good(start):
     """test/bench/servers.py installs Postfix."""
-    postfix = start(variant("smtp", "conf/main.cf", "alias_maps =", f"queue_minfree = {2**60}\nalias_maps ="), listens)
+    postfix = start(
+        variant("smtp", "conf/main.cf", "alias_maps =", f"queue_minfree = {2**60}\nalias_maps ="), is_listening
+    )
     assert_warns(postfix.look(), UNKNOWN, "the server accepts no mail: '452 4.3.1")
 
 
 @pytest.mark.slow
-def test_a_healthy_mail_server_takes_the_sender(start):
+def test_healthy_mail_server_accepts_the_sender(start):
     found = start(SERVERS["smtp"]).look()
     assert found.detail.startswith("the server accepts mail") and not found.warning
 
 
-def test_a_sender_that_is_put_off_is_not_good():
-    with server(says(b"220 mx\r\n", b"250 mx\r\n", b"452 4.3.1 Insufficient system storage\r\n", b"221 \r\n")) as port:
+def test_deferred_sender_is_not_good():
+    with fake_server(
+        sends_lines(b"220 mx\r\n", b"250 mx\r\n", b"452 4.3.1 Insufficient system storage\r\n", b"221 \r\n")
+    ) as port:
         assert_warns(test_protocols.look("smtp", port), UNKNOWN, "check the space for its queue")
 
 
@@ -163,13 +167,13 @@ def test_a_sender_that_is_put_off_is_not_good():
     [b"530 5.7.0 Authentication required", b"550 no null sender", b"450 4.7.1 too fast", b"451 4.7.1 greylisted"],
 )
 def test_a_mail_server_that_only_refuses_the_monitor_stays_good(reply):
-    with server(says(b"220 mx\r\n", b"250 mx\r\n", reply + b"\r\n", b"221 bye\r\n")) as port:
+    with fake_server(sends_lines(b"220 mx\r\n", b"250 mx\r\n", reply + b"\r\n", b"221 bye\r\n")) as port:
         found = test_protocols.look("smtp", port)
     assert found.condition is GOOD and found.detail.startswith("the server responds, but") and not found.warning, found
 
 
 @pytest.mark.slow
-def test_a_referral_and_an_empty_answer_are_no_address(start):
+def test_referral_or_empty_answer_does_not_count_as_an_address(start):
     named = start(variant("dns", "zone", "www IN", "branch IN NS ns.example.net.\nwww IN"))
     assert_warns(named.look(name="www.branch.example.com", expect=None), UNKNOWN, "refers to another server")
     assert named.look(name="www.branch.example.com", expect=None, verified=True).condition is BAD
@@ -177,7 +181,7 @@ def test_a_referral_and_an_empty_answer_are_no_address(start):
 
 
 @pytest.mark.slow
-def test_a_directory_that_requires_tls_is_entered_by_starttls(start):
+def test_ldap_server_that_requires_tls_is_checked_with_starttls(start):
     slapd = start(
         variant(
             "ldap",
@@ -186,7 +190,7 @@ def test_a_directory_that_requires_tls_is_entered_by_starttls(start):
             "TLSCertificateFile {top}/crt\nTLSCertificateKeyFile {top}/key\nsecurity tls=1\ndatabase ldif",
             make_certificate,
         ),
-        listens,
+        is_listening,
     )
     assert_warns(slapd.look(), UNKNOWN, "set tls to starttls")
     assert slapd.look(tls="starttls") == State(GOOD, "entry 'dc=example,dc=com' exists")
@@ -194,7 +198,7 @@ def test_a_directory_that_requires_tls_is_entered_by_starttls(start):
 
 
 @pytest.mark.slow
-def test_a_directory_without_tls_has_not_failed(start):
+def test_ldap_server_that_refuses_starttls_is_not_bad(start):
     assert_warns(start(SERVERS["ldap"]).look(tls="starttls", verified=True), UNKNOWN, "the server refuses StartTLS")
 
 

@@ -12,7 +12,7 @@ from sundog.monitor import ask
 from sundog.monitor.parts import inside
 from sundog.words import build_params
 from unit.ports import free_port
-from unit.talkers import Act, answers, hangs_up, keeps_silent, page, server
+from unit.talkers import Handler, closes_connection, fake_server, http_response, sends_http_response, stays_silent
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
@@ -28,7 +28,7 @@ def zlogin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return file
 
 
-def look(port: int, zone: str = "web1", within_s: float = 30.0, **params: str) -> State:
+def run_check(port: int, zone: str = "web1", within_s: float = 30.0, **params: str) -> State:
     given = {"url": f"http://127.0.0.1:{port}/", **params}
     return ask("http", build_params(MONITORS.module("http").Params, given), within_s, zone=zone)
 
@@ -41,35 +41,35 @@ def children() -> int:
 @pytest.mark.parametrize(
     ("act", "condition", "said"),
     [
-        (answers(page(b"x" * 200_000 + bytes(range(256)) + b"Welcome")), GOOD, "status 200 OK"),
-        (hangs_up, BAD, "in zone web1 closed the connection without a response"),
-        (keeps_silent, UNKNOWN, "did not respond within 0.5 s"),
+        (sends_http_response(http_response(b"x" * 200_000 + bytes(range(256)) + b"Welcome")), GOOD, "status 200 OK"),
+        (closes_connection, BAD, "in zone web1 closed the connection without a response"),
+        (stays_silent, UNKNOWN, "did not respond within 0.5 s"),
     ],
 )
-def test_a_server_in_a_zone_is_asked_there_and_nothing_stays_behind(
-    timed_from_first_answer: None, act: Act, condition: Condition, said: str
+def test_check_runs_inside_the_zone_and_leaves_no_process(
+    timed_from_first_answer: None, act: Handler, condition: Condition, said: str
 ) -> None:
     before = children()
-    with server(act) as port:
-        found = look(port, within_s=0.5 if act is keeps_silent else 30.0, expect="Welcome")
+    with fake_server(act) as port:
+        found = run_check(port, within_s=0.5 if act is stays_silent else 30.0, expect="Welcome")
         assert children() == before
     assert found.condition is condition and said in found.detail, found
 
 
-def test_a_zone_with_the_bash_of_solaris_10_is_asked_too(zlogin: Path) -> None:
+def test_check_works_with_the_bash_of_solaris_10(zlogin: Path) -> None:
     zlogin.write_text('#!/bin/bash\nwait() { [ "$1" != -n ] && builtin wait "$@"; }\nexport -f wait\nshift\n$*\n')
-    with server(answers(page(b"x" * 200_000 + b"Welcome"))) as port:
-        assert look(port, within_s=30.0, expect="Welcome").condition is GOOD
+    with fake_server(sends_http_response(http_response(b"x" * 200_000 + b"Welcome"))) as port:
+        assert run_check(port, within_s=30.0, expect="Welcome").condition is GOOD
 
 
-def test_where_nobody_listens_in_the_zone_that_is_bad_and_a_zone_that_is_away_is_not() -> None:
-    found = look(free_port())
+def test_refused_connection_in_a_zone_is_bad_and_a_missing_zone_is_unknown() -> None:
+    found = run_check(free_port())
     assert found.condition is BAD and "nothing is listening at 127.0.0.1:" in found.detail
-    found = look(80, "web2")
+    found = run_check(80, "web2")
     assert found.condition is UNKNOWN and "zone 'web2' unknown" in found.detail
 
 
-def test_a_name_server_in_a_zone_is_asked_too() -> None:
+def test_dns_check_works_inside_a_zone() -> None:
     def answer(line: Any) -> None:
         asked, client = line.recvfrom(1000)
         line.sendto(asked[:2] + b"\x81\x80\0\1" + bytes(6) + asked[12:], client)

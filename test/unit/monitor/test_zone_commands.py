@@ -49,7 +49,7 @@ def shell(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr(inside, "PLAIN_SHELL", path)
 
 
-def look(type_name: str, within_s: float, **params: str) -> State:
+def run_check(type_name: str, within_s: float, **params: str) -> State:
     return ask(type_name, build_params(MONITORS.module(type_name).Params, params), within_s, zone="web1")
 
 
@@ -65,21 +65,21 @@ def look(type_name: str, within_s: float, **params: str) -> State:
         ("kill -9 0", UNKNOWN, "status -9"),
     ],
 )
-def test_only_a_command_that_ends_well_is_good_and_nothing_stays_behind(
+def test_only_exit_status_0_is_good_and_no_process_is_left(
     shell: None, until_empty: Wait, command: str, condition: Condition, said: str
 ) -> None:
-    found = look("command", 300.0, run=command)
+    found = run_check("command", 300.0, run=command)
     assert found.condition is condition and said in found.detail, found
     until_empty()
 
 
-def test_a_command_whose_time_is_over_is_ended_with_its_children(shell: None, until_empty: Wait) -> None:
-    found = look("command", 0.5, run="trap '' TERM; sleep 300 & sleep 300")
+def test_timed_out_command_is_killed_with_its_children(shell: None, until_empty: Wait) -> None:
+    found = run_check("command", 0.5, run="trap '' TERM; sleep 300 & sleep 300")
     assert found.condition is UNKNOWN and "did not finish within 0.5 s" in found.detail, found
     until_empty()
 
 
-def test_a_connection_that_is_never_accepted_is_given_up_in_the_zone_too(until_empty: Wait) -> None:
+def test_unaccepted_connection_is_aborted_in_the_zone_too(until_empty: Wait) -> None:
     with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_connection(full.getsockname()):
-        assert look("tcp", 0.5, port=str(full.getsockname()[1]), expect="hello").condition is UNKNOWN
+        assert run_check("tcp", 0.5, port=str(full.getsockname()[1]), expect="hello").condition is UNKNOWN
         until_empty()

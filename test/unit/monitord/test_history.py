@@ -29,7 +29,7 @@ def stored(folder, since=0):
     return list(history.read(str(folder), "db.sql", since))
 
 
-def test_answers_are_read_back_across_midnight_and_past_a_torn_record(tmp_path):
+def test_results_are_read_back_across_midnight_and_past_a_torn_record(tmp_path):
     samples = [Sample(NOW - 0.5, GOOD, 0.25), Sample(NOW + 9, BAD, 30, 31), Sample(NOW + 19, UNKNOWN, 5)]
     store(tmp_path, *samples[:2])
     with open(tmp_path / "20000/db.sql", "ab") as file:
@@ -47,7 +47,7 @@ def test_old_days_and_those_beyond_the_bound_are_removed(tmp_path):
     assert [one.at for one in stored(tmp_path)] == [NOW - DAY_S, NOW]
 
 
-def test_a_store_that_cannot_be_written_is_told_once(tmp_path):
+def test_unwritable_store_is_logged_once(tmp_path):
     (tmp_path / "file").touch()
     assert len(store(tmp_path / "file", Sample(NOW, GOOD, 1), Sample(NOW, GOOD, 1))) == 1
 
@@ -113,7 +113,7 @@ def test_laxer_settings_are_undecided_where_a_restart_came_first():
     ]
 
 
-def test_failures_climb_the_steps_of_recovery_and_age():
+def test_failures_escalate_through_the_recovery_actions_and_expire():
     failures = [replay.ReplayedFailure(at, "") for at in (0, 10, 20, 30, 5000)]
     assert [one["action"] for one in replay.predict_actions(failures, Steps(), 3600)] == [
         "restart",

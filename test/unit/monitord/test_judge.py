@@ -26,7 +26,7 @@ LOOKS = some.lists(
 quick = settings(max_examples=150, deadline=None)
 
 
-def course(looks: list[ProbeResult]) -> list[tuple[str, ProbeResult, HealthState]]:
+def run_checks(looks: list[ProbeResult]) -> list[tuple[str, ProbeResult, HealthState]]:
     """Run checks as monitord does, giving the kind, the result and the following health state of each."""
     found = []
     now = HealthState()
@@ -39,9 +39,9 @@ def course(looks: list[ProbeResult]) -> list[tuple[str, ProbeResult, HealthState
 
 @quick
 @given(LOOKS)
-def test_nothing_is_called_ill_by_one_look_alone(looks: list[ProbeResult]) -> None:
+def test_one_check_alone_makes_nothing_unhealthy(looks: list[ProbeResult]) -> None:
     before = HealthState()
-    for how, look, now in course(looks):
+    for how, look, now in run_checks(looks):
         if now.state == BAD != before.state:
             assert how in (CONFIRM, SECONDARY) and look.state == BAD
         before = now
@@ -49,9 +49,9 @@ def test_nothing_is_called_ill_by_one_look_alone(looks: list[ProbeResult]) -> No
 
 @quick
 @given(LOOKS)
-def test_what_a_starved_monitor_sees_speaks_against_nobody(looks: list[ProbeResult]) -> None:
+def test_starved_check_never_counts_against_a_resource(looks: list[ProbeResult]) -> None:
     before = HealthState()
-    for _, look, now in course(looks):
+    for _, look, now in run_checks(looks):
         if look.starved and look.state != GOOD:
             assert now._replace(next_check=WAIT) == before._replace(next_check=WAIT)
         before = now
@@ -59,24 +59,24 @@ def test_what_a_starved_monitor_sees_speaks_against_nobody(looks: list[ProbeResu
 
 @quick
 @given(some.lists(some.booleans(), max_size=30))
-def test_load_makes_nothing_ill_however_long_it_lasts(answers: list[bool]) -> None:
+def test_load_makes_nothing_unhealthy_however_long_it_lasts(answers: list[bool]) -> None:
     """Checks time out sometimes or always, and the secondary check never finds a problem."""
-    for how, _, now in course([ProbeResult(GOOD if answer else UNKNOWN) for answer in answers]):
+    for how, _, now in run_checks([ProbeResult(GOOD if answer else UNKNOWN) for answer in answers]):
         assert now.state != BAD
         assert how != SECONDARY or now.unknown_count >= 3
 
 
 @quick
 @given(LOOKS)
-def test_who_answers_is_well_at_once(looks: list[ProbeResult]) -> None:
-    for how, look, now in course(looks):
+def test_good_result_makes_a_resource_healthy_at_once(looks: list[ProbeResult]) -> None:
+    for how, look, now in run_checks(looks):
         assert (
             how == SECONDARY or look.state != GOOD or (now.state, now.next_check, now.unknown_count) == (GOOD, WAIT, 0)
         )
 
 
 def states(*answers: str) -> list[tuple[str, str]]:
-    return [(how, now.state) for how, _, now in course([ProbeResult(answer) for answer in answers])]
+    return [(how, now.state) for how, _, now in run_checks([ProbeResult(answer) for answer in answers])]
 
 
 def test_bad_is_confirmed_at_once() -> None:
@@ -84,7 +84,7 @@ def test_bad_is_confirmed_at_once() -> None:
     assert states(GOOD, BAD, GOOD, BAD) == [(PROBE, GOOD), (PROBE, GOOD), (CONFIRM, GOOD), (PROBE, GOOD)]
 
 
-def test_three_looks_that_cannot_tell_need_another_that_agrees() -> None:
+def test_three_unknown_results_need_a_bad_secondary_check() -> None:
     assert states(UNKNOWN, UNKNOWN, UNKNOWN, BAD)[-1] == (SECONDARY, BAD)
     assert states(UNKNOWN, UNKNOWN, UNKNOWN, GOOD, UNKNOWN, BAD)[-3:] == [
         (SECONDARY, UNKNOWN),
@@ -94,7 +94,7 @@ def test_three_looks_that_cannot_tell_need_another_that_agrees() -> None:
     assert states(UNKNOWN, UNKNOWN, GOOD, UNKNOWN, UNKNOWN)[-1] == (PROBE, UNKNOWN)
 
 
-def test_the_slowest_look_of_a_day_warns_before_looks_take_too_long() -> None:
+def test_slowest_check_of_the_day_warns_before_checks_time_out() -> None:
     day = SlowestCheck(0.0)
     for now, took_s in ((10.0, 1.0), (20.0, 24.0), (30.0, 2.0)):
         day = update_slowest(day, now, took_s)
@@ -103,7 +103,7 @@ def test_the_slowest_look_of_a_day_warns_before_looks_take_too_long() -> None:
     assert slow_check_warning(update_slowest(day, 90_000.0, 1.0), 30.0) == ""
 
 
-def test_a_monitor_is_starved_when_its_own_timers_are_late() -> None:
+def test_monitord_is_starved_when_its_timers_are_late() -> None:
     lateness = StarvationDetector()
     for second in range(30):
         lateness.record_delay(100.0 + second, 0.01)
@@ -115,7 +115,7 @@ def test_a_monitor_is_starved_when_its_own_timers_are_late() -> None:
     assert not lateness.was_starved(131.5, 160.0)
 
 
-def test_so_many_tries_in_a_row_make_it_ill() -> None:
+def test_configured_number_of_tries_makes_a_resource_unhealthy() -> None:
     bad = ProbeResult(BAD, "refused")
     assert next_health_state(HealthState(GOOD), PROBE, bad, tries=1).state == BAD
     one = next_health_state(HealthState(GOOD), PROBE, bad, tries=3)

@@ -39,7 +39,7 @@ def order(type_name: str = "zpool", how: str = PROBE, within_s: float = 30.0, **
     return CheckOrder("web", "it", CheckSpec(type_name, params, 10.0, within_s, ()), how, 0.0, 0.0, True)
 
 
-def test_all_who_ask_the_same_in_a_round_cost_one_command() -> None:
+def test_identical_commands_in_a_round_run_once() -> None:
     commands = Commands()
     answers = CommandCache(commands)
     began_at = time.monotonic()
@@ -57,7 +57,7 @@ def test_all_who_ask_the_same_in_a_round_cost_one_command() -> None:
     assert commands.asked == 2
 
 
-def test_a_command_that_cannot_be_asked_is_that_for_all() -> None:
+def test_command_that_cannot_run_fails_for_all_callers() -> None:
     def refuse(*_: Any, **__: Any) -> CommandResult:
         raise SundogError("no process")
 
@@ -76,7 +76,9 @@ def test_a_command_that_cannot_be_asked_is_that_for_all() -> None:
         (State(Condition.UNKNOWN, "moving"), UNKNOWN),
     ],
 )
-def test_a_look_is_what_the_type_finds(state: State, answer: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_check_result_is_the_state_that_the_type_reports(
+    state: State, answer: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(zpool, "probe", lambda host, p: state)
     monkeypatch.setattr(zpool, "known", lambda host, p: {f"pool {p.pool}": "17"}, raising=False)
     found = run_check(CommandCache(Commands()), order(pool="tank"))
@@ -84,7 +86,7 @@ def test_a_look_is_what_the_type_finds(state: State, answer: str, monkeypatch: p
     assert found.identity == ({"pool tank": "17"} if answer == GOOD else None)
 
 
-def test_what_the_next_host_needs_is_kept_after_good_looks_and_spoils_none(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_keep_hook_runs_after_good_checks_and_never_fails_them(monkeypatch: pytest.MonkeyPatch) -> None:
     kept: list[str] = []
 
     def keep(host: Any, p: Any) -> None:
@@ -101,7 +103,7 @@ def test_what_the_next_host_needs_is_kept_after_good_looks_and_spoils_none(monke
     assert kept == ["tank", "tank"]
 
 
-def test_a_pool_that_hangs_holds_one_process_and_no_look_at_its_share(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_hung_pool_blocks_one_process_and_no_check_of_its_share(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(nfs_share, "probe", lambda host, p: State(Condition.ONLINE))
     begun = threading.Event()
     back = threading.Event()
@@ -128,7 +130,7 @@ def test_a_pool_that_hangs_holds_one_process_and_no_look_at_its_share(monkeypatc
     assert len(limits) == 2
 
 
-def test_what_a_command_that_was_killed_has_not_said_speaks_against_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_output_of_a_killed_command_is_not_a_failure(monkeypatch: pytest.MonkeyPatch) -> None:
     def hasty(host: Any, p: Any) -> State:
         done = host.run(["/usr/sbin/zpool"], timeout_s=60.0)
         return State(Condition.ONLINE if done.out else Condition.FAILED, "nothing is listed")
@@ -139,14 +141,14 @@ def test_what_a_command_that_was_killed_has_not_said_speaks_against_nobody(monke
     assert commands.limits == [5.0]  # the check's timeout applies, whatever the type asks for
 
 
-def test_a_look_tells_how_long_a_command_may_take_to_come_up() -> None:
+def test_check_reports_the_startup_time_of_a_command() -> None:
     def settles_s(**params: str) -> float:
         return run_check(CommandCache(Commands()), order("exec", start="/opt/run &", **params)).result.settles_s
 
     assert (settles_s(), settles_s(timeout="5m")) == (60.0, 300.0)
 
 
-def test_a_server_that_is_stopped_before_its_first_answer_gets_no_time_to_come_up(
+def test_server_stopped_before_its_first_response_gets_no_startup_time(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(exec_, "stopped_pids", lambda run, fmri: (4711,))
@@ -156,14 +158,14 @@ def test_a_server_that_is_stopped_before_its_first_answer_gets_no_time_to_come_u
     assert (found.state, found.settles_s) == (BAD, 0.0)
 
 
-def test_a_defect_of_a_type_says_nothing_of_the_resource(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_defect_in_a_type_gives_an_unknown_result(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zpool, "probe", lambda host, p: 1 // 0)
     found = run_check(CommandCache(Commands()), order(pool="tank")).result
     assert found.state == UNKNOWN and "ZeroDivisionError" in found.text
     assert "do not fit the type" in run_check(CommandCache(Commands()), order(pol="tank")).result.text
 
 
-def test_where_there_is_no_other_way_to_look_nothing_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_type_without_a_secondary_check_gives_an_unknown_result(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(zpool, "second_look", raising=False)
     assert run_check(CommandCache(Commands()), order(pool="tank", how=SECONDARY)).result.state == UNKNOWN
 
@@ -176,7 +178,7 @@ def test_a_pool_that_has_another_guid_is_identified_at_once(tmp_path: Path, monk
         assert run_check(CommandCache(commands), again).identity == found
 
 
-def test_a_probe_command_has_the_time_of_the_look(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_probe_command_gets_the_timeout_of_the_check(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     began_at = time.monotonic()
     found = run_check(

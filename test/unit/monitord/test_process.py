@@ -125,11 +125,11 @@ def monitor(tmp_path: Path, coordinator: Coordinator) -> "Iterator[subprocess.Po
         process.wait()
 
 
-def looker(monitor: "subprocess.Popen[bytes]") -> int:
+def worker(monitor: "subprocess.Popen[bytes]") -> int:
     return int(Path(f"/proc/{monitor.pid}/task/{monitor.pid}/children").read_text().split()[0])
 
 
-def test_the_monitor_tells_what_it_finds_and_goes_on_whatever_ends(
+def test_monitord_reports_results_and_survives_restarts(
     tmp_path: Path, coordinator: Coordinator, monitor: "subprocess.Popen[bytes]"
 ) -> None:
     until(lambda: coordinator.said("ill") == "bad: refused" and coordinator.said("well") == "good: serves")
@@ -146,20 +146,20 @@ def test_the_monitor_tells_what_it_finds_and_goes_on_whatever_ends(
     coordinator.hang_up()
     until(lambda: coordinator.said("well") and coordinator.said("ill") == "bad: refused")
 
-    first = looker(monitor)
+    first = worker(monitor)
     (tmp_path / "version").write_text("2")  # an upgrade, followed by the new coordinator
     coordinator.hang_up()
     until(lambda: not Path(f"/proc/{first}").exists())
 
     until(lambda: Path(f"/proc/{monitor.pid}/task/{monitor.pid}/children").read_text())
     coordinator.told.clear()
-    first = looker(monitor)
+    first = worker(monitor)
     os.kill(first, signal.SIGKILL)
     until(lambda: not Path(f"/proc/{first}").exists())
     until(lambda: Path(f"/proc/{monitor.pid}/task/{monitor.pid}/children").read_text())
     until(lambda: coordinator.said("well"))
 
-    second = looker(monitor)
+    second = worker(monitor)
     assert second != first
     monitor.terminate()
     monitor.wait(20)

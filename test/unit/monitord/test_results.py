@@ -20,7 +20,7 @@ def told(world, name):
     return world.watch.groups["web"].items[name].reported
 
 
-def test_a_question_is_verified_by_its_own_good_result_or_by_the_coordinator():
+def test_monitor_is_verified_by_its_own_good_result_or_by_the_coordinator():
     new = World(page=page())
     served = World(page=page())
     failed_over = World(page=page())
@@ -45,7 +45,7 @@ def test_a_changed_monitor_is_unverified_until_its_first_good_result():
     assert told(world, "page").unverified is False
 
 
-def test_escape_sequences_and_endless_text_end_here_and_the_remedy_stays():
+def test_escape_sequences_and_excess_text_are_removed_and_the_remedy_is_kept():
     world = World(db=resource("exec"))
     world.answers["db"] = ProbeResult(
         BAD,

@@ -14,7 +14,7 @@ from sundog.monitord.look import run_check
 from sundog.monitord.watch import CheckOrder, CheckSpec
 from sundog.words import build_params
 from unit.monitord.test_watch import WELL, World, resource
-from unit.talkers import keeps_silent, server
+from unit.talkers import fake_server, stays_silent
 
 STALLS = ProbeResult(UNKNOWN, "it has not answered to the end")
 
@@ -39,14 +39,14 @@ def overdue(world: World, *took_s: float) -> list[bool]:
     return found
 
 
-def test_the_fifth_long_look_in_a_row_is_overdue_if_the_monitor_was_ever_good() -> None:
+def test_fifth_consecutive_secondary_check_is_overdue_if_the_monitor_was_ever_good() -> None:
     world = database()
     assert not any(overdue(world, *[31] * 6))
     world.pass_s(10)
     assert overdue(world, *[31] * 5) == [False] * 4 + [True]
 
 
-def test_a_server_that_cancels_a_statement_in_time_begins_the_count_anew() -> None:
+def test_server_that_cancels_a_statement_in_time_resets_the_count() -> None:
     world = database()
     world.pass_s(10)
     assert not any(overdue(world, 31, 31, 31, 27, 31, 31, 31))
@@ -66,7 +66,7 @@ def test_a_hang_behind_tls_or_in_a_command_is_bad_when_overdue(
     is_overdue: bool, answer: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(CheckContext, "left_s", lambda _call, _where, heard: 0.02 if heard else 60.0)
-    with server(keeps_silent, create_certificate().context) as port:
+    with fake_server(stays_silent, create_certificate().context) as port:
         for kind, params in ("http", {"url": f"https://127.0.0.1:{port}/"}), ("command", {"run": "/bin/sleep 60"}):
             spec = CheckSpec(kind, params, 10.0, 60.0, (), start_wait_s=0.0)
             found = run_check(
@@ -75,7 +75,7 @@ def test_a_hang_behind_tls_or_in_a_command_is_bad_when_overdue(
             assert found.state == answer and "within 360 s" in found.text
 
 
-def test_a_lasting_could_not_tell_is_a_warning_until_it_ends() -> None:
+def test_lasting_unknown_result_is_a_warning_until_it_ends() -> None:
     world = database()
     item = world.watch.groups["web"].items["sql"]
     world.pass_s(1000)
@@ -89,17 +89,17 @@ def test_a_lasting_could_not_tell_is_a_warning_until_it_ends() -> None:
     assert not item.reported.warning
 
 
-def test_a_driver_that_says_goodbye_too_late_does_not_hide_the_stall() -> None:
+def test_driver_that_disconnects_too_late_does_not_hide_the_stall() -> None:
     def lets_in(line: socket.socket) -> None:
         line.sendall(b"R\0\0\0\x08\0\0\0\0")  # AuthenticationOk
-        keeps_silent(line)
+        stays_silent(line)
 
     class Hurried(CheckContext):
         def progress(self) -> None:
             instants.append(60.0)
 
     instants = [0.0]
-    with server(lets_in) as port, pytest.raises(ResponseStalled):
+    with fake_server(lets_in) as port, pytest.raises(ResponseStalled):
         postgresql.ask(
             build_params(postgresql.Params, {"user": "shop", "port": str(port)}),
             Hurried(60.0, clock=lambda: instants[-1]),

@@ -57,14 +57,14 @@ class World:
         return next((state, said) for resource, state, said in reversed(self.told) if resource == name)
 
 
-def test_each_is_looked_at_in_every_round_and_told_of_once() -> None:
+def test_each_resource_is_checked_every_round_and_reported_once() -> None:
     world = World(data=resource(), db=resource("exec"))
     world.pass_s(100)
     assert [sum(name == one for _, one, _ in world.looks) for name in ("data", "db")] == [10, 10]
     assert sorted(world.told) == [("data", GOOD, "fine"), ("db", GOOD, "fine")]
 
 
-def test_looks_that_ask_the_same_commands_are_made_together_and_others_spread() -> None:
+def test_checks_that_share_commands_run_together_and_others_are_spread() -> None:
     world = World(
         **{f"ip{n}": resource("floating-ip") for n in range(50)}, **{f"db{n}": resource("exec") for n in range(50)}
     )
@@ -75,7 +75,7 @@ def test_looks_that_ask_the_same_commands_are_made_together_and_others_spread() 
     assert in_a_second < 15
 
 
-def test_what_is_bad_is_told_when_a_second_look_at_once_agrees() -> None:
+def test_bad_result_is_reported_when_an_immediate_second_check_confirms_it() -> None:
     world = World(data=resource())
     world.pass_s(10)
     world.answers["data"] = ProbeResult(BAD, "not imported")
@@ -85,7 +85,7 @@ def test_what_is_bad_is_told_when_a_second_look_at_once_agrees() -> None:
     assert world.last("data") == (BAD, "not imported")
 
 
-def test_what_no_restart_helps_has_five_seconds_to_pass_however_often_the_system_tells_of_it() -> None:
+def test_failure_that_no_restart_fixes_gets_five_seconds_despite_network_events() -> None:
     world = World(ip=resource("floating-ip", every_s=60.0))
     world.pass_s(60)
     world.told.clear()
@@ -101,7 +101,7 @@ def test_what_no_restart_helps_has_five_seconds_to_pass_however_often_the_system
     assert world.told[1:] == [("ip", GOOD, "fine")]
 
 
-def test_what_a_resource_is_known_by_is_asked_again_in_its_own_turn() -> None:
+def test_resource_identity_is_refreshed_at_its_own_time() -> None:
     world = World(**{f"data{n}": resource() for n in range(40)})
     asked: list[float] = []
     found = world.watch.record_result
@@ -117,7 +117,7 @@ def test_what_a_resource_is_known_by_is_asked_again_in_its_own_turn() -> None:
     assert max(later.count(at) for at in later) < 10
 
 
-def test_a_look_that_never_comes_back_is_not_begun_again_and_holds_up_no_other() -> None:
+def test_hung_check_is_not_started_again_and_delays_no_other() -> None:
     world = World(data=resource(), other=resource())
     world.answers["data"] = None
     world.pass_s(300)
@@ -126,7 +126,7 @@ def test_a_look_that_never_comes_back_is_not_begun_again_and_holds_up_no_other()
     assert world.last("data") == (UNKNOWN, "the health check does not return")
 
 
-def test_a_look_that_comes_back_after_all_is_followed_by_others() -> None:
+def test_checks_resume_when_a_hung_check_returns() -> None:
     world = World(data=resource())
     world.answers["data"] = None
     world.pass_s(60)
@@ -137,7 +137,7 @@ def test_a_look_that_comes_back_after_all_is_followed_by_others() -> None:
     assert world.last("data") == (GOOD, "fine")
 
 
-def test_a_server_whose_connections_are_all_taken_for_a_moment_is_left_alone() -> None:
+def test_server_that_is_briefly_out_of_connections_is_left_alone() -> None:
     world = World(db=resource("exec"))
     world.pass_s(20)
     world.answers["db"] = ProbeResult(BAD, "too many clients")
@@ -152,7 +152,7 @@ def test_a_server_whose_connections_are_all_taken_for_a_moment_is_left_alone() -
     assert world.last("db") == (BAD, "too many clients")
 
 
-def test_a_server_has_the_time_of_its_start_to_come_up_and_none_once_it_has_served() -> None:
+def test_server_has_startup_time_only_until_its_first_good_result() -> None:
     world = World(db=resource("exec"))
     world.answers["db"] = ProbeResult(BAD, "refused", settles_s=60.0)
     world.seconds["db"] = ProbeResult(GOOD, "its processes run", settles_s=60.0)
@@ -169,7 +169,7 @@ def test_a_server_has_the_time_of_its_start_to_come_up_and_none_once_it_has_serv
     assert world.last("db") == (BAD, "refused")
 
 
-def test_a_server_that_is_started_again_has_twice_the_time_that_it_took_before_or_what_its_operator_says() -> None:
+def test_restarted_server_gets_twice_its_last_startup_time_or_the_configured_time() -> None:
     for params, found in (({}, BAD), ({"timeout": "1m"}, UNKNOWN)):
         world = World(db=resource("exec", every_s=2.0, params=params))
         world.pass_s(5)
@@ -182,7 +182,7 @@ def test_a_server_that_is_started_again_has_twice_the_time_that_it_took_before_o
         assert world.last("db")[0] == found
 
 
-def test_the_end_of_a_pool_is_no_illness_of_what_lies_on_it() -> None:
+def test_pool_failure_does_not_make_its_dependents_unhealthy() -> None:
     world = World(data=resource("zpool"), zone=resource("zone", "data"), db=resource("exec", "zone"))
     world.pass_s(10)
     world.told.clear()
@@ -197,7 +197,7 @@ def test_the_end_of_a_pool_is_no_illness_of_what_lies_on_it() -> None:
     assert world.last("zone") == (BAD, "down")
 
 
-def test_what_it_needs_is_looked_at_before_a_resource_is_called_ill() -> None:
+def test_dependencies_are_checked_before_a_resource_is_declared_unhealthy() -> None:
     world = World(data=resource("zpool"), db=resource("exec", "data"))
     world.pass_s(10)
     world.answers["db"] = ProbeResult(BAD, "refused")
@@ -214,7 +214,7 @@ def test_what_it_needs_is_looked_at_before_a_resource_is_called_ill() -> None:
 
 
 @pytest.mark.parametrize("type_name", ["floating-ip", "vnic"])
-def test_the_system_itself_hurries_a_look(type_name: str) -> None:
+def test_network_event_triggers_a_check(type_name: str) -> None:
     world = World(ip=resource(type_name), data=resource())
     world.pass_s(10)
     world.answers["ip"] = ProbeResult(BAD, "gone")
@@ -225,7 +225,7 @@ def test_the_system_itself_hurries_a_look(type_name: str) -> None:
     assert world.last("ip") == (BAD, "gone")
 
 
-def test_a_group_that_was_restarted_is_judged_anew() -> None:
+def test_restarted_group_gets_a_fresh_health_state() -> None:
     world = World(data=resource())
     world.answers["data"] = ProbeResult(BAD, "gone")
     world.pass_s(10)
@@ -240,7 +240,7 @@ def test_a_group_that_was_restarted_is_judged_anew() -> None:
     assert world.told == [("data", BAD, "gone")]  # although it was reported before
 
 
-def test_another_coordinator_is_told_all_anew() -> None:
+def test_new_coordinator_receives_all_results_again() -> None:
     world = World(data=resource(), ip=resource("floating-ip"))
     world.answers["ip"] = ProbeResult(BAD, "gone")
     world.pass_s(10)
@@ -253,7 +253,7 @@ def test_another_coordinator_is_told_all_anew() -> None:
     assert world.last("ip") == (GOOD, "fine")
 
 
-def test_a_resource_that_answers_late_is_warned_of_before_it_answers_too_late() -> None:
+def test_slow_resource_causes_a_warning_before_it_times_out() -> None:
     world = World(db=resource("exec"))
     world.answers["db"] = None
     world.pass_s(10)
@@ -262,7 +262,7 @@ def test_a_resource_that_answers_late_is_warned_of_before_it_answers_too_late() 
     assert "took 25.0 s today, and its timeout is 30 s" in world.watch.reports[0]["warning"]
 
 
-def test_a_monitor_counts_its_tries_after_its_time_to_start_and_not_while_its_resource_is_ill() -> None:
+def test_monitor_counts_tries_only_after_its_start_wait_and_while_its_resource_is_healthy() -> None:
     world = World(db=resource("exec"), page=resource("http", "db", tries=3, start_wait_s=30.0, within_s=5.0))
     world.answers["page"] = ProbeResult(BAD, "nobody listens")
     world.pass_s(29)
@@ -277,7 +277,7 @@ def test_a_monitor_counts_its_tries_after_its_time_to_start_and_not_while_its_re
     assert world.last("page") == (UNKNOWN, "nobody listens; db, which it needs, is unhealthy")
 
 
-def test_who_answers_again_while_a_long_look_waits_is_well() -> None:
+def test_good_result_during_a_secondary_check_makes_the_resource_healthy() -> None:
     world = World(page=resource("http", tries=2, start_wait_s=0.0, within_s=5.0))
     world.pass_s(10)
     world.answers["page"] = ProbeResult(UNKNOWN, "says nothing")
@@ -295,7 +295,7 @@ def test_who_answers_again_while_a_long_look_waits_is_well() -> None:
     assert world.last("page")[0] == GOOD
 
 
-def test_a_monitor_that_is_wrong_from_the_beginning_makes_nothing_ill_that_runs() -> None:
+def test_new_monitor_that_is_never_good_makes_no_running_resource_unhealthy() -> None:
     world = World(db=resource("exec"))
     world.pass_s(20)
     world.resources["page"] = resource("http", "db", start_wait_s=30.0, within_s=5.0)
@@ -310,7 +310,7 @@ def test_a_monitor_that_is_wrong_from_the_beginning_makes_nothing_ill_that_runs(
     assert world.last("page")[0] == BAD
 
 
-def test_the_first_answer_after_a_start_does_not_wait_for_the_monitors_turn() -> None:
+def test_first_result_after_a_start_does_not_wait_for_the_regular_check() -> None:
     world = World(page=resource("http", every_s=3600.0, start_wait_s=30.0))
     world.answers["page"] = ProbeResult(BAD, "refused")
     world.pass_s(2)
@@ -324,7 +324,7 @@ def test_the_first_answer_after_a_start_does_not_wait_for_the_monitors_turn() ->
 
 
 @pytest.mark.parametrize("look", [ProbeResult(BAD, "refused"), ProbeResult(UNKNOWN, "no answer in time")])
-def test_a_new_monitor_that_is_never_good_says_that_it_counts_from_the_next_start(look: ProbeResult) -> None:
+def test_unverified_monitor_warns_that_it_counts_from_the_next_start(look: ProbeResult) -> None:
     world = World(data=resource())
     world.resources["page"] = resource("tcp", start_wait_s=1.0)
     world.answers["page"] = look
@@ -359,14 +359,14 @@ def restarted_by_smf(world: World, name: str, times: int) -> None:
             )
 
 
-def test_a_resource_that_smf_starts_again_and_again_excuses_no_other() -> None:
+def test_resource_that_smf_restarts_repeatedly_excuses_no_other() -> None:
     world = World(log=resource("exec"), page=resource("http", start_wait_s=120.0))
     world.answers["page"] = ProbeResult(BAD, "refused")
     restarted_by_smf(world, "log", 2)
     assert world.last("page") == (BAD, "refused")
 
 
-def test_what_smf_starts_again_has_its_time_to_come_up_if_it_serves_in_between() -> None:
+def test_smf_restart_renews_the_startup_time_if_the_resource_was_good_in_between() -> None:
     world = World(page=resource("http", start_wait_s=60.0))
     for _ in range(5):
         world.answers["page"] = WELL
@@ -376,7 +376,7 @@ def test_what_smf_starts_again_has_its_time_to_come_up_if_it_serves_in_between()
         assert world.last("page") == (UNKNOWN, "it is still starting: refused")
 
 
-def test_what_never_comes_up_between_starts_is_not_excused_for_ever() -> None:
+def test_resource_that_never_comes_up_between_restarts_is_not_excused_for_ever() -> None:
     world = World(page=resource("http", start_wait_s=120.0))
     world.answers["page"] = ProbeResult(BAD, "refused")
     restarted_by_smf(world, "page", 4)

@@ -41,7 +41,7 @@ def test_the_commands_run_from_a_checkout_and_import_nothing_of_the_current_fold
     assert "cluster shop is valid" in run(TOP / "bin/sundog", "check", CLUSTER, cwd=tmp_path)
 
 
-def test_the_command_and_the_console_start_with_only_the_carried_versions(
+def test_command_and_console_start_with_only_the_bundled_libraries(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.syspath_prepend(TOP / "pkg")

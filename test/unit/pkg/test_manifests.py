@@ -65,13 +65,13 @@ def test_a_type_has_its_methods_with_every_parameter(type_name: str) -> None:
         ("resource-zpool", "transient"),
     ],
 )
-def test_a_service_is_watched_as_its_processes_need(name: str, duration: str) -> None:
+def test_service_has_the_startd_duration_that_its_processes_need(name: str, duration: str) -> None:
     group = next(one for one in service(name).findall("property_group") if one.attrib["name"] == "startd")
     assert [one.attrib["value"] for one in group] == [duration]
 
 
 @pytest.mark.parametrize("type_name", [*resource.names(), "group"])
-def test_the_coordinator_writes_on_a_service_what_its_manifest_has(type_name: str) -> None:
+def test_service_properties_written_by_the_coordinator_match_the_manifest(type_name: str) -> None:
     """svccfg ignores a changed manifest of a service that has our instances."""
     name = "group" if type_name == "group" else f"resource-{type_name}"
     wanted = {
@@ -95,7 +95,7 @@ def test_only_the_service_that_finishes_upgrades_is_enabled_by_its_manifest() ->
 
 
 @pytest.mark.parametrize("type_name", resource.names())
-def test_the_methods_of_a_type_have_the_time_that_it_says(type_name: str) -> None:
+def test_method_timeouts_match_those_of_the_type(type_name: str) -> None:
     limits = tuple(int(execs(f"resource-{type_name}")[name].attrib["timeout_seconds"]) for name in ("start", "stop"))
     assert limits == resource.trait(type_name, "METHODS_S")
 
@@ -118,21 +118,21 @@ def test_every_method_of_a_manifest_is_delivered() -> None:
 
 
 @pytest.mark.parametrize("name", ["coordinator", "failfast"])
-def test_a_daemon_whose_end_needs_svc_startd_is_not_stopped_by_kill(name: str) -> None:
+def test_daemon_whose_shutdown_needs_svc_startd_is_not_stopped_by_kill(name: str) -> None:
     """svc.startd can block all services while it waits after :kill, and then the groups would never stop."""
     (path,) = (one for one in MANIFESTS if one.stem == name)
     (stop,) = (one.attrib["exec"] for one in ElementTree.parse(path).iter("exec_method") if one.get("name") == "stop")
     assert not stop.startswith(":kill") and "while kill -0 %{restarter/start_pid}" in stop
 
 
-def test_the_package_lists_what_the_tree_holds() -> None:
+def test_generated_files_are_up_to_date() -> None:
     result = subprocess.run(
         [sys.executable, TOP / "pkg/generate", "--check"], capture_output=True, text=True, check=False
     )
     assert result.returncode == 0, result.stderr
 
 
-def test_nobody_but_root_may_change_the_commands_that_run_as_root() -> None:
+def test_only_root_may_change_the_commands_that_run_as_root() -> None:
     for path in [*MANIFESTS, *(TOP / "pkg/rbac").iterdir()]:
         assert "value_authorization" not in path.read_text()
         assert "solaris.smf.value" not in path.read_text()

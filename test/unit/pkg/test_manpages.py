@@ -20,7 +20,7 @@ NAMED = {
 }
 
 
-def shown(roff):
+def render_with_mandoc(roff):
     result = subprocess.run(["mandoc", "-man", "-Tascii", "-Wwarning"], input=roff, capture_output=True, text=True)
     assert (result.returncode, result.stderr) == (0, "")
     return re.sub(".\b", "", result.stdout)
@@ -28,10 +28,10 @@ def shown(roff):
 
 @pytest.mark.parametrize("page", MAN["PAGES"], ids=lambda page: page.name)
 def test_a_page_is_well_formed_and_complete(page):
-    text = shown(MAN["roff"](page, "1.0", "2020-01-01"))
+    text = render_with_mandoc(MAN["roff"](page, "1.0", "2020-01-01"))
     assert [name for name in NAMED[page.name] if name not in text] == []
 
 
 def test_text_that_looks_like_roff_stays_text():
     lines = MAN["convert_markdown"]("# T\n.so /etc/motd and `a\\fIb`\n```\n'br\n```")
-    assert ".so /etc/motd and a\\fIb\n       'br" in shown("\n".join([".TH T 8 2020-01-01", *lines]))
+    assert ".so /etc/motd and a\\fIb\n       'br" in render_with_mandoc("\n".join([".TH T 8 2020-01-01", *lines]))

@@ -51,7 +51,7 @@ def test_every_python_that_the_package_accepts_is_looked_for() -> None:
     assert {f"runtime/python-3{minor}" for minor in looked_for} == set(names)
 
 
-def test_what_the_product_imports_travels_inside_at_one_version() -> None:
+def test_imported_libraries_are_bundled_at_a_pinned_version() -> None:
     carried = {
         re.split("==", line)[0]
         for line in (TOP / "pkg/carried.txt").read_text().splitlines()
@@ -62,7 +62,7 @@ def test_what_the_product_imports_travels_inside_at_one_version() -> None:
     assert carried >= {"starlette", "uvicorn", "jinja2", "prometheus_client"}
 
 
-def test_the_folders_of_the_operator_stay_when_the_package_goes() -> None:
+def test_configuration_and_state_directories_survive_an_uninstall() -> None:
     """pkg removes a directory with its content once no installed package names it. The released package named both."""
     assert ("type=require", [OWN]) in dependencies()
     for folder in ("etc/sundog", "var/sundog"):
@@ -70,7 +70,7 @@ def test_the_folders_of_the_operator_stay_when_the_package_goes() -> None:
         assert f"dir  path={folder} " in (TOP / "pkg/state.p5m").read_text()
 
 
-def test_of_a_wheel_the_python_files_and_the_licence_are_carried(build: dict[str, Any], tmp_path: Path) -> None:
+def test_only_python_files_and_the_licence_of_a_wheel_are_bundled(build: dict[str, Any], tmp_path: Path) -> None:
     wheel = tmp_path / "thing-1.0-cp39-cp39-linux.whl"
     with zipfile.ZipFile(wheel, "w") as made:
         for name in (
@@ -126,9 +126,7 @@ depend type=require-any fmri=pkg:/runtime/python-310 \
     )
 
 
-def test_a_clone_without_its_past_makes_no_package_that_pkg_takes_for_an_old_one(
-    build: dict[str, Any], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_build_refuses_a_shallow_clone(build: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(
         build["main"].__globals__, "run", lambda *argv: "true" if "--is-shallow-repository" in argv else ""
     )
@@ -159,7 +157,7 @@ def test_the_manual_pages_are_delivered(build: dict[str, Any]) -> None:
     assert pages["usr/share/man/man8/sundog.8"].startswith(b".TH SUNDOG 8 ")
 
 
-def test_an_installed_sundog_tells_the_version_of_its_package(build: dict[str, Any], tmp_path: Path) -> None:
+def test_installed_sundog_reports_the_package_version(build: dict[str, Any], tmp_path: Path) -> None:
     layout = build["layout"]
     items = layout.stamped(layout.from_tree(layout.Source(TOP, TOP / "lib")), "0.2.0-0.7")
     actions = layout.write(list(items), tmp_path)

@@ -51,7 +51,7 @@ def test_single_points_of_failure(text, points):
     assert found["groups"][0]["runs"] and not found["untried"] and not found["two_owners"]
 
 
-def test_the_time_away_is_timeout_fencing_and_start():
+def test_downtime_is_timeout_plus_fencing_plus_start():
     assert 31.5 < away(DISK + WEB, "n1 crashes")["web"] < 33.5
     assert 38.5 < away(DISK + IPMI + WEB, "n1 crashes")["web"] < 40.5
     assert away(DISK + WEB, "n2 crashes") == {"web": 0}
@@ -67,6 +67,6 @@ def test_two_of_three_votes_are_too_many_to_lose():
     assert away(DISK + WEB, "n2 crashes", "disk d1 fails") == {"web": None}
 
 
-def test_a_seed_gives_the_same_report_and_a_short_run_says_what_it_left_out():
+def test_same_seed_gives_the_same_report_and_a_short_run_counts_untried_faults():
     assert rehearse(cluster(DISK + WEB), TIMES, 20, 600) == rehearse(cluster(DISK + WEB), TIMES, 20, 600)
     assert rehearse(cluster(DISK + WEB), TIMES, 1000, 0)["untried"] == len(single_faults(cluster(DISK + WEB))) - 1

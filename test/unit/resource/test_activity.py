@@ -16,7 +16,7 @@ PAGE = "svc:/site/page:default"
 TARGET = "iqn.2010-08.org.example:web"
 
 
-def found(kind, raw_params, known=KNOWN, **outputs):
+def detect_activity(kind, raw_params, known=KNOWN, **outputs):
     """Return None if the resource is inactive, or else whether it is adoptable and the command that stops it."""
     module = resource.module(kind)
     scripted, _ = host(**{command: (0, out, "") for command, out in outputs.items()})
@@ -24,7 +24,7 @@ def found(kind, raw_params, known=KNOWN, **outputs):
     return activity and (activity.adoptable, activity.remedy)
 
 
-def test_every_type_that_can_run_twice_has_a_check():
+def test_every_type_that_can_run_on_two_hosts_detects_strays():
     unchecked = {
         kind
         for kind in resource.names()
@@ -45,14 +45,17 @@ def test_every_type_that_can_run_twice_has_a_check():
         ("rescue\tONLINE\t42", "-", "off", (False, "zpool export rescue")),
     ],
 )
-def test_a_pool_is_known_by_its_guid_and_adopted_only_as_sundog_imports_it(listed, altroot, readonly, expected):
-    assert found("zpool", {"pool": "tank"}, zpool_list=listed, zpool_get=OPTIONS.format(altroot, readonly)) == expected
+def test_pool_is_identified_by_guid_and_adoptable_only_if_imported_normally(listed, altroot, readonly, expected):
+    assert (
+        detect_activity("zpool", {"pool": "tank"}, zpool_list=listed, zpool_get=OPTIONS.format(altroot, readonly))
+        == expected
+    )
 
 
 @pytest.mark.parametrize("guid, expected", [("42", (True, "zfs unmount tank/db")), ("7", None)])
-def test_a_dataset_counts_if_its_pool_is_the_groups(guid, expected):
+def test_dataset_is_active_only_if_its_pool_has_the_recorded_guid(guid, expected):
     assert (
-        found(
+        detect_activity(
             "dataset", {"dataset": "tank/db"}, mount="tank/db - /db zfs - no rw\n", zpool_list=f"tank\tONLINE\t{guid}"
         )
         == expected
@@ -67,17 +70,19 @@ def test_a_dataset_counts_if_its_pool_is_the_groups(guid, expected):
         (f"{DISK} - /mnt ufs - no rw\n", (False, "umount /mnt")),
     ],
 )
-def test_a_disk_counts_wherever_it_is_mounted(mounted, expected):
-    assert found("filesystem", {"device": DISK, "mountpoint": "/db"}, mount=mounted) == expected
+def test_disk_is_active_wherever_it_is_mounted(mounted, expected):
+    assert detect_activity("filesystem", {"device": DISK, "mountpoint": "/db"}, mount=mounted) == expected
 
 
 @pytest.mark.parametrize(
     "state, expected",
     [("installed", None), ("running", (True, "zoneadm -z web1 halt")), ("ready", (False, "zoneadm -z web1 halt"))],
 )
-def test_a_zone_counts_unless_it_is_at_rest(state, expected):
+def test_zone_is_active_unless_it_is_halted(state, expected):
     assert (
-        found("zone", {"zone": "web1", "config": "web1.cfg"}, zoneadm=f"1:web1:{state}:/tank/web1::sparse:shared\n")
+        detect_activity(
+            "zone", {"zone": "web1", "config": "web1.cfg"}, zoneadm=f"1:web1:{state}:/tank/web1::sparse:shared\n"
+        )
         == expected
     )
 
@@ -85,8 +90,8 @@ def test_a_zone_counts_unless_it_is_at_rest(state, expected):
 @pytest.mark.parametrize(
     "link, expected", [("", None), ("web0:phys:up:", None), ("web0:vnic:up:net0", (True, "dladm delete-vnic web0"))]
 )
-def test_a_vnic_counts_and_another_link_of_its_name_does_not(link, expected):
-    assert found("vnic", {"vnic": "web0", "over": "net0"}, dladm=link) == expected
+def test_vnic_is_active_but_another_link_of_its_name_is_not(link, expected):
+    assert detect_activity("vnic", {"vnic": "web0", "over": "net0"}, dladm=link) == expected
 
 
 @pytest.mark.parametrize(
@@ -97,15 +102,15 @@ def test_a_vnic_counts_and_another_link_of_its_name_does_not(link, expected):
         ("online", "true", (False, f"svcadm disable {PAGE}")),
     ],
 )
-def test_a_service_is_adopted_unless_it_would_come_back_at_boot(state, lasting, expected):
-    assert found("service", {"fmri": PAGE}, svcs=f"{state} - {PAGE}\n", svcprop=lasting) == expected
+def test_service_is_adoptable_unless_persistently_enabled(state, lasting, expected):
+    assert detect_activity("service", {"fmri": PAGE}, svcs=f"{state} - {PAGE}\n", svcprop=lasting) == expected
 
 
-def test_a_server_that_shares_leave_running_does_not_count():
+def test_servers_that_shares_leave_running_are_not_strays():
     from sundog.resource import iscsi_target, nfs_share, smb_share
 
     for fmri in (nfs_share.SERVER, smb_share.SERVER, *iscsi_target.SERVICES):
-        assert found("service", {"fmri": fmri}) is None
+        assert detect_activity("service", {"fmri": fmri}) is None
 
 
 @pytest.mark.parametrize(
@@ -118,9 +123,9 @@ def test_a_server_that_shares_leave_running_does_not_count():
         ),
     ],
 )
-def test_an_iscsi_target_counts_while_a_volume_is_served(units, expected):
+def test_iscsi_target_is_active_while_a_volume_is_served(units, expected):
     assert (
-        found(
+        detect_activity(
             "iscsi-target",
             {"target": TARGET, "volumes": "tank/lun,"},
             svcs="online - svc:/system/stmf:default\n",
@@ -131,14 +136,14 @@ def test_an_iscsi_target_counts_while_a_volume_is_served(units, expected):
 
 
 @pytest.mark.parametrize("protocol, words", [("nfs", {}), ("smb", {"name": "files"})])
-def test_a_share_counts(protocol, words, tmp_path, monkeypatch):
+def test_share_is_active_while_it_is_in_the_share_table(protocol, words, tmp_path, monkeypatch):
     monkeypatch.setattr(shares, "SHARETAB", str(tmp_path / "sharetab"))
-    assert found(f"{protocol}-share", {"path": "/files", **words}) is None
+    assert detect_activity(f"{protocol}-share", {"path": "/files", **words}) is None
     (tmp_path / "sharetab").write_text(f"/files\t-\t{protocol}\trw\n")
-    assert found(f"{protocol}-share", {"path": "/files", **words}) == (True, f"unshare -F {protocol} /files")
+    assert detect_activity(f"{protocol}-share", {"path": "/files", **words}) == (True, f"unshare -F {protocol} /files")
 
 
-def test_a_check_that_fails_is_no_evidence_that_the_resource_has_stopped():
+def test_failed_check_is_no_evidence_that_the_resource_has_stopped():
     pool = Resource("data", "zpool", (), build_params(resource.module("zpool").Params, {"pool": "tank"}))
     assert check_resources(host(zpool_list=(-9, "", ""))[0], [(pool, KNOWN)]) == {}
     assert check_resources(host(zpool_list=(0, "", ""))[0], [(pool, KNOWN)]) == {0: None}
@@ -147,6 +152,6 @@ def test_a_check_that_fails_is_no_evidence_that_the_resource_has_stopped():
 @pytest.mark.parametrize(
     "more, is_asked", [({}, True), ({"oneshot": "true", "stop": "/opt/app/undo"}, True), ({"oneshot": "true"}, False)]
 )
-def test_the_probe_of_a_oneshot_that_nothing_undoes_neither_fails_its_stop_nor_blocks_its_group(more, is_asked):
+def test_probe_of_oneshot_without_stop_command_is_not_used_to_detect_strays(more, is_asked):
     params = build_params(resource.module("exec").Params, {"start": "/opt/app/do", "probe": "/opt/app/done", **more})
     assert bool(probe_command(Resource("app", "exec", (), params))) is is_asked

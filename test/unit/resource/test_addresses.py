@@ -24,11 +24,11 @@ INSIDE = IP._replace(zone=TargetZoneName("web1"))
 LABEL = floating_ip.address_label("10.0.0.100")
 
 
-def shown(state: str = "ok", interface: str = "net0", name: str = LABEL, address: str = "10.0.0.100") -> str:
+def address_row(state: str = "ok", interface: str = "net0", name: str = LABEL, address: str = "10.0.0.100") -> str:
     return f"{interface}/{name}:static:{state}:{address}/24\n"
 
 
-def zone(state: str = "running", ip: str = "shared") -> "tuple[int, str, str]":
+def zone_listing(state: str = "running", ip: str = "shared") -> "tuple[int, str, str]":
     return (0, f"0:global:running:/::ipkg:shared\n3:web1:{state}:/tank/web1:uuid:ipkg:{ip}\n", "")
 
 
@@ -36,9 +36,13 @@ def changes(script: Script) -> list[str]:
     return [line for line in script.asked if line.split()[1] not in ("show-addr", "list", "-g", "show-addrprop")]
 
 
-def test_an_address_for_a_zone_is_placed_into_it_before_it_is_up() -> None:
+def test_address_is_assigned_to_its_zone_before_it_comes_up() -> None:
     here, script = host()
-    script.answers = {"zoneadm list": zone(), "ipadm": NOTHING, "ipadm show-addr": [(0, OWN, ""), (0, shown(), "")]}
+    script.answers = {
+        "zoneadm list": zone_listing(),
+        "ipadm": NOTHING,
+        "ipadm show-addr": [(0, OWN, ""), (0, address_row(), "")],
+    }
     floating_ip.start(here, INSIDE, PERMIT)
     assert changes(script) == [
         f"ipadm create-addr -t -T static -d -a 10.0.0.100/24 net0/{LABEL}",
@@ -47,10 +51,10 @@ def test_an_address_for_a_zone_is_placed_into_it_before_it_is_up() -> None:
     ]
 
 
-def test_an_address_that_its_zone_does_not_take_is_taken_away_again() -> None:
+def test_address_is_deleted_if_it_cannot_be_assigned_to_its_zone() -> None:
     here, script = host()
     script.answers = {
-        "zoneadm list": zone(),
+        "zoneadm list": zone_listing(),
         "ipadm": NOTHING,
         "ipadm show-addr": (0, OWN, ""),
         "ipadm set-addrprop": (1, "", "ipadm: set-addrprop: zone: Invalid argument provided\n"),
@@ -61,44 +65,47 @@ def test_an_address_that_its_zone_does_not_take_is_taken_away_again() -> None:
 
 
 @pytest.mark.parametrize("state", ["installed", "configured"])
-def test_a_zone_that_does_not_run_takes_no_address(state: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_start_fails_if_the_zone_is_not_running(state: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zoneaddress, "REBOOT_TIMEOUT_S", 0.0)
-    here, script = host(zoneadm_list=zone(state))
+    here, script = host(zoneadm_list=zone_listing(state))
     with pytest.raises(zoneaddress.ZoneNotUp, match=f"zone web1 is {state}"):
         floating_ip.start(here, INSIDE, PERMIT)
     assert script.asked == ["zoneadm list -cp"]
 
 
 @pytest.mark.timeout(20)
-@pytest.mark.parametrize("before", [[], [zone(ip="excl")]])
-def test_nobody_waits_for_a_zone_that_has_died(before: list, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("before", [[], [zone_listing(ip="excl")]])
+def test_start_does_not_wait_for_a_dead_zone(before: list, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zoneaddress, "HALTED_S", 0.0)
     here, script = host()
-    script.answers = {"zoneadm list": [*before, zone("installed")], "zlogin web1": (1, "", "zlogin: no\n")}
+    script.answers = {"zoneadm list": [*before, zone_listing("installed")], "zlogin web1": (1, "", "zlogin: no\n")}
     with pytest.raises(zoneaddress.ZoneNotUp, match="zone web1 is installed"):
         floating_ip.start(here, INSIDE, PERMIT)
 
 
-def test_a_zone_that_reboots_itself_gets_its_address_again(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rebooting_zone_gets_its_address_again(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zoneaddress, "POLL_INTERVAL_S", 0.0)
     here, script = host()
-    script.answers = {"zoneadm list": zone("down"), "ipadm": NOTHING, "ipadm show-addr": (0, OWN, "")}
+    script.answers = {"zoneadm list": zone_listing("down"), "ipadm": NOTHING, "ipadm show-addr": (0, OWN, "")}
     assert floating_ip.probe(here, INSIDE).condition is Condition.UNKNOWN
-    script.answers["zoneadm list"] = zone()
+    script.answers["zoneadm list"] = zone_listing()
     assert floating_ip.probe(here, INSIDE).condition is Condition.OFFLINE
     script.answers.update(
-        {"zoneadm list": [zone("down"), zone("installed"), zone()], "ipadm show-addr": [(0, OWN, ""), (0, shown(), "")]}
+        {
+            "zoneadm list": [zone_listing("down"), zone_listing("installed"), zone_listing()],
+            "ipadm show-addr": [(0, OWN, ""), (0, address_row(), "")],
+        }
     )
     floating_ip.start(here, INSIDE, PERMIT)
     assert changes(script)[-1] == f"ipadm up-addr -t net0/{LABEL}"
 
 
-def test_an_address_beside_its_zone_is_ill_and_placed_anew() -> None:
+def test_address_outside_its_zone_is_unhealthy_and_is_recreated() -> None:
     here, script = host()
     script.answers = {
-        "zoneadm list": zone(),
+        "zoneadm list": zone_listing(),
         "ipadm": NOTHING,
-        "ipadm show-addr": (0, OWN + shown(), ""),
+        "ipadm show-addr": (0, OWN + address_row(), ""),
         "ipadm show-addrprop": (0, f"net0/v4:global\nnet0/{LABEL}:global\n", ""),
     }
     assert floating_ip.probe(here, INSIDE).condition is Condition.FAILED
@@ -108,44 +115,51 @@ def test_an_address_beside_its_zone_is_ill_and_placed_anew() -> None:
     assert floating_ip.probe(here, INSIDE).condition is Condition.ONLINE
 
 
-def test_the_address_of_a_zone_with_its_own_stack_is_only_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_address_of_exclusive_ip_zone_is_only_checked(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zoneaddress, "POLL_INTERVAL_S", 0.0)
     here, script = host()
     script.answers = {
-        "zoneadm list": zone(ip="excl"),
+        "zoneadm list": zone_listing(ip="excl"),
         "ipadm show-addr": (0, OWN, ""),
-        "zlogin web1": [(1, "", "zlogin: no\n"), (0, shown("tentative", name="v4"), ""), (0, shown(name="v4"), "")],
+        "zlogin web1": [
+            (1, "", "zlogin: no\n"),
+            (0, address_row("tentative", name="v4"), ""),
+            (0, address_row(name="v4"), ""),
+        ],
     }
     floating_ip.start(here, INSIDE, PERMIT)
     assert floating_ip.probe(here, INSIDE).condition is Condition.ONLINE
     floating_ip.stop(here, INSIDE)
     assert not [line for line in script.asked if line.startswith("ipadm") and "show-addr" not in line]
-    script.answers["zlogin web1"] = (0, shown("inaccessible", name="v4"), "")
+    script.answers["zlogin web1"] = (0, address_row("inaccessible", name="v4"), "")
     assert floating_ip.probe(here, INSIDE).cure == MOVE
     monkeypatch.setattr(zoneaddress, "BOOT_TIMEOUT_S", 0.0)
     with pytest.raises(zoneaddress.ZoneNotUp, match="exclusive-IP zone"):
         floating_ip.start(here, INSIDE, PERMIT)
 
 
-def test_a_name_that_shows_the_address_of_another_is_not_deleted() -> None:
+def test_address_object_that_shows_another_address_is_not_deleted() -> None:
     """After the zone's reboot, its own address has the kernel number that ours had (ipmgmt_aobjmap_op)."""
     here, script = host()
-    stale = shown(address="10.0.0.55")
-    script.answers = {"ipadm": NOTHING, "ipadm show-addr": [(0, OWN + stale, ""), (0, shown(name=LABEL + "x"), "")]}
+    stale = address_row(address="10.0.0.55")
+    script.answers = {
+        "ipadm": NOTHING,
+        "ipadm show-addr": [(0, OWN + stale, ""), (0, address_row(name=LABEL + "x"), "")],
+    }
     floating_ip.stop(here, IP)
-    script.answers["ipadm show-addr"] = [(0, OWN + stale, ""), (0, shown(name=LABEL + "x"), "")]
+    script.answers["ipadm show-addr"] = [(0, OWN + stale, ""), (0, address_row(name=LABEL + "x"), "")]
     floating_ip.start(here, IP, PERMIT)
     assert changes(script) == [f"ipadm create-addr -t -T static -a 10.0.0.100/24 net0/{LABEL}x"]
-    script.answers["ipadm show-addr"] = (0, OWN + stale + shown(name=LABEL + "x"), "")
+    script.answers["ipadm show-addr"] = (0, OWN + stale + address_row(name=LABEL + "x"), "")
     floating_ip.stop(here, IP)
     assert changes(script)[-1] == f"ipadm delete-addr net0/{LABEL}x"
 
 
-def test_on_a_host_with_ipmp_an_address_is_the_groups_and_no_source() -> None:
+def test_address_goes_on_the_ipmp_group_and_is_deprecated() -> None:
     here, script = host()
     script.answers = {
         "ipadm": NOTHING,
-        "ipadm show-addr": [(0, OWN, ""), (0, shown(interface="ipmp0"), "")],
+        "ipadm show-addr": [(0, OWN, ""), (0, address_row(interface="ipmp0"), "")],
         "ipmpstat": (0, "ipmp0:net2 (net0)\n", ""),
     }
     floating_ip.start(here, IP, PERMIT)
@@ -156,7 +170,7 @@ def test_on_a_host_with_ipmp_an_address_is_the_groups_and_no_source() -> None:
     ]
 
 
-def test_an_ipv6_address_has_its_interface_get_a_link_local_one() -> None:
+def test_ipv6_address_creates_a_missing_link_local_address() -> None:
     here, script = host()
     six = floating_ip.Params(Cidr("fd00::100/64"), floating_ip.InterfaceName("net0"))
     up = f"net0/{floating_ip.address_label('fd00::100')}:static:ok:fd00\\:\\:100/64\n"
@@ -170,19 +184,19 @@ def test_an_ipv6_address_has_its_interface_get_a_link_local_one() -> None:
     assert changes(script)[1] == "ipadm create-addr -t -T addrconf -p stateless=no,stateful=no net0/linklocal"
 
 
-def test_a_last_owner_that_answers_a_moment_longer_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_start_waits_for_previous_owner_to_release_the_address(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(floating_ip, "DUPLICATE_RETRY_INTERVAL_S", 0.0)
     here, script = host()
     script.answers = {
         "ipadm": NOTHING,
-        "ipadm show-addr": [(0, OWN, ""), (0, shown("duplicate"), ""), (0, shown(), "")],
+        "ipadm show-addr": [(0, OWN, ""), (0, address_row("duplicate"), ""), (0, address_row(), "")],
         "ipadm refresh-addr": (1, "", "ipadm: could not refresh address Duplicate address detected\n"),
     }
     floating_ip.start(here, IP, PERMIT)
     assert changes(script)[-1] == f"ipadm refresh-addr net0/{LABEL}"
 
 
-def test_a_host_that_takes_addresses_away_is_unfit(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_host_with_reactive_network_profile_is_not_ready(monkeypatch: pytest.MonkeyPatch) -> None:
     here, script = host()
     script.answers = {
         "ipadm show-addr": (0, OWN, ""),
@@ -198,7 +212,7 @@ def test_a_host_that_takes_addresses_away_is_unfit(monkeypatch: pytest.MonkeyPat
         assert [problem.what.partition(":")[0] for problem in floating_ip.preflight(here, IP)] == said
 
 
-def test_an_address_that_another_machine_has_beside_its_owner_is_found_by_the_standby(
+def test_standby_detects_duplicate_address(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     here, script = host()
@@ -217,17 +231,21 @@ def test_an_address_that_another_machine_has_beside_its_owner_is_found_by_the_st
     assert all(sources)  # without a source address, a host that is just starting the address would give it up
 
 
-def test_a_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytest.MonkeyPatch) -> None:
     here, script = host()
     monkeypatch.setattr(neighbours, "probe_with_cache", lambda *_: "")
-    script.answers = {"zoneadm list": zone("configured"), "ipadm show-addr": (0, OWN, ""), "ipadm show-if": NOTHING}
+    script.answers = {
+        "zoneadm list": zone_listing("configured"),
+        "ipadm show-addr": (0, OWN, ""),
+        "ipadm show-if": NOTHING,
+    }
     assert floating_ip.preflight(here, INSIDE) == []
     bare = INSIDE._replace(interface=floating_ip.InterfaceName("net3"))
     assert "its first address cannot belong to a zone" in str(floating_ip.preflight(here, bare)[0])
 
 
 @pytest.mark.parametrize("others", [[], [7], [7, 8]])
-def test_on_ipmp_an_active_member_asks_who_answers_and_the_other_members_do_not_count(
+def test_duplicate_check_on_ipmp_uses_an_active_member_and_ignores_the_other_members(
     others: list[int], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     asked_on: list[str] = []
@@ -257,7 +275,7 @@ def test_on_ipmp_an_active_member_asks_who_answers_and_the_other_members_do_not_
     monkeypatch.setattr(neighbours, "time", SimpleNamespace(time=time.time, monotonic=lambda: next(clock) / 100))
     here, script = host(ipmpstat=(0, "ipmp0:net1 net2 (net0) [net3]\nipmp1:net5\n", ""))
     own = "ipmp0/v4:static:ok:10.0.0.1/24\n"
-    script.answers.update({"ipadm show-addr": (0, own + shown(interface="ipmp0"), ""), "ipadm show-if": NOTHING})
+    script.answers.update({"ipadm show-addr": (0, own + address_row(interface="ipmp0"), ""), "ipadm show-if": NOTHING})
     assert floating_ip.probe(here, IP).warning == (
         "duplicate address: another machine, 7:7:7:7:7:7, also uses 10.0.0.100" if others else ""
     )

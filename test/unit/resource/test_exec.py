@@ -24,7 +24,7 @@ APP = "svc:/system/sundog/resource/exec:web,app"
 # ---- commands
 
 
-def test_a_command_runs_and_its_failure_is_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_command_runs_and_its_failure_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     mark = tmp_path / "mark"
     here, _ = host()
@@ -48,7 +48,7 @@ def test_a_command_runs_and_its_failure_is_told(tmp_path: Path, monkeypatch: pyt
         ("yes again", Condition.UNKNOWN, "prints too much output: again"),
     ],
 )
-def test_a_probe_command_speaks_by_its_status_and_its_first_line(
+def test_probe_result_comes_from_exit_status_and_first_line(
     command: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
@@ -58,7 +58,7 @@ def test_a_probe_command_speaks_by_its_status_and_its_first_line(
     assert re.search(said, state.detail)
 
 
-def test_a_probe_command_runs_as_its_user_and_at_home(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_probe_command_runs_as_its_user_in_the_home_directory(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     me = pwd.getpwuid(os.getuid())
     command = Command('echo "$(id -un) $LOGNAME $(pwd)"')
@@ -67,7 +67,7 @@ def test_a_probe_command_runs_as_its_user_and_at_home(monkeypatch: pytest.Monkey
 
 
 @pytest.mark.parametrize("ends", ["exit 3", "sleep 20", "kill $$"])
-def test_no_error_repeats_what_a_command_was_given(ends: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_errors_do_not_reveal_command_arguments(ends: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Errors go to the SMF log, to syslog and to every node."""
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     command = Command(f"/bin/true --password sesame; {ends}")
@@ -78,17 +78,17 @@ def test_no_error_repeats_what_a_command_was_given(ends: str, monkeypatch: pytes
     assert "sesame" not in f"{failed.value} {state} {CommandFailed(asked)}"
 
 
-def test_a_start_command_that_fails_leaves_nothing_behind(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_start_command_leaves_no_process(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """svc.startd would leave the process running, and run the command again beside it."""
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     pid = tmp_path / "pid"
     p = exec_.Params(Command(f"sleep 100 & echo $! > {pid}; exit 1"))
     with pytest.raises(exec_.CommandStatus, match="failed with status 1"):
         exec_.start(host()[0], p, PERMIT)
-    ends(int(pid.read_text()))
+    wait_for_exit(int(pid.read_text()))
 
 
-def contracts(tmp_path: Path, *, also: int) -> Any:
+def fake_ctstat(tmp_path: Path, *, also: int) -> Any:
     """Answer ctstat as in a start method: list this process, ctstat itself, and the pids stored in tmp_path."""
 
     def run(argv: Sequence[str], **named: Any) -> CommandResult:
@@ -98,12 +98,14 @@ def contracts(tmp_path: Path, *, also: int) -> Any:
     return run
 
 
-def ends(pid: int) -> None:
+def wait_for_exit(pid: int) -> None:
     while alive(pid):
         time.sleep(0.005)  # a signal takes a moment to arrive
 
 
-def test_nor_does_it_leave_what_has_made_a_session_for_itself(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_start_also_kills_processes_in_their_own_session(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A control program starts a server, and then gives up waiting for it."""
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     monkeypatch.setenv("SMF_FMRI", APP)
@@ -113,11 +115,11 @@ def test_nor_does_it_leave_what_has_made_a_session_for_itself(tmp_path: Path, mo
     server = f"setsid sh -c 'echo $$ > {pid}; exec sleep 20' &"
     p = exec_.Params(Command(f"{server} while ! test -s {pid}; do :; done; exit 1"))
     with pytest.raises(exec_.CommandStatus, match="failed with status 1;"):
-        exec_.start(Host(contracts(tmp_path, also=ended.pid)), p, PERMIT)
-    ends(int(pid.read_text()))
+        exec_.start(Host(fake_ctstat(tmp_path, also=ended.pid)), p, PERMIT)
+    wait_for_exit(int(pid.read_text()))
 
 
-def test_what_may_be_left_of_a_failed_start_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_start_reports_processes_that_may_remain(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     monkeypatch.setenv("SMF_FMRI", APP)
     here, _ = host(ctstat=(1, "", "ctstat: could not open /system/contract/process\n"))
@@ -134,7 +136,7 @@ def test_what_may_be_left_of_a_failed_start_is_said(monkeypatch: pytest.MonkeyPa
         ("kill $$", exec_.CommandStatus),
     ],
 )
-def test_a_command_that_says_that_it_failed_is_told_from_one_that_was_ended(
+def test_failure_status_is_distinguished_from_death_by_signal(
     command: str, kind: type, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
@@ -143,7 +145,7 @@ def test_a_command_that_says_that_it_failed_is_told_from_one_that_was_ended(
     assert failed.type is kind
 
 
-def test_a_command_that_ends_as_its_time_is_over_is_told_as_such(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_command_that_exits_just_at_its_timeout_is_reported_as_timed_out(monkeypatch: pytest.MonkeyPatch) -> None:
     """illumos reports a process group whose processes have all exited as missing."""
 
     def kill_and_report_missing(pid: int, number: int) -> None:
@@ -157,7 +159,7 @@ def test_a_command_that_ends_as_its_time_is_over_is_told_as_such(monkeypatch: py
         exec_.stop(host()[0], p)
 
 
-def test_a_start_command_that_stays_is_ended_in_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_foreground_start_command_is_killed_at_its_timeout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     pid = tmp_path / "pid"
     p = exec_.Params(Command(f"echo $$ > {pid}; exec sleep 100"), timeout=exec_.CommandTimeout("300ms"))
@@ -167,6 +169,6 @@ def test_a_start_command_that_stays_is_ended_in_time(tmp_path: Path, monkeypatch
         os.kill(int(pid.read_text()), 0)
 
 
-def test_an_unknown_user_is_found_before_the_start() -> None:
+def test_preflight_finds_an_unknown_user() -> None:
     p = exec_.Params(Command("/bin/true"), user=exec_.CommandUser("no-such-user"))
     assert "no user no-such-user" in str(exec_.preflight(host()[0], p)[0])

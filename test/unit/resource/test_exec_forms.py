@@ -59,24 +59,26 @@ def with_pidfile(start: str, **more: Any) -> exec_.Params:
     return exec_.Params(Command(start), pidfile=AbsPath(os.path.abspath("pid")), **more)
 
 
-def ended_pid() -> int:
+def exited_pid() -> int:
     with subprocess.Popen(["true"]) as ended:
         return ended.pid
 
 
-def test_a_start_that_leaves_no_process_is_a_mistake_in_the_configuration_unless_it_is_a_one_shot(host: Host) -> None:
+def test_start_that_leaves_no_process_is_a_configuration_error_unless_oneshot(host: Host) -> None:
     with pytest.raises(ConfigProblem, match="oneshot: true"):
         exec_.start(host, exec_.Params(Command("true")), PERMIT)
     exec_.start(host, exec_.Params(Command("true"), oneshot=Boolean("true")), PERMIT)
 
 
-def test_a_server_in_a_session_of_its_own_is_a_process_that_was_left(host: Host) -> None:
+def test_server_in_its_own_session_counts_as_a_running_process(host: Host) -> None:
     start = "setsid sh -c 'echo $$ >> members; exec sleep 100' & until test -s members; do sleep 0.01; done"
     exec_.start(host, exec_.Params(Command(start)), PERMIT)
 
 
 @pytest.mark.parametrize(("probe", "is_failure"), [(None, True), ("true", True), ("false", False)])
-def test_a_failing_stop_of_a_one_shot_is_excused_only_by_its_probe(host: Host, probe: str, is_failure: bool) -> None:
+def test_failed_stop_of_oneshot_is_ignored_only_if_its_probe_reports_offline(
+    host: Host, probe: str, is_failure: bool
+) -> None:
     host.fmri = ""
     p = exec_.Params(Command("true"), Command("false"), probe and Command(probe), oneshot=Boolean("true"))
     with pytest.raises(exec_.CommandRefused) if is_failure else nullcontext():
@@ -84,19 +86,19 @@ def test_a_failing_stop_of_a_one_shot_is_excused_only_by_its_probe(host: Host, p
 
 
 @pytest.mark.parametrize("text", ["", "\n", "abc", "-1", "0", "12 13", "1e3", "9" * 30, "\xff\0", "١٢"])
-def test_garbage_in_a_pid_file_names_no_process_and_the_file_stays(host: Host, text: str) -> None:
+def test_invalid_pid_file_names_no_process_and_is_kept(host: Host, text: str) -> None:
     Path("pid").write_text(text, encoding="utf-8")
     assert pidfile.remove_if_stale("pid").pid == 0 and Path("pid").exists()
     assert exec_.probe(host, with_pidfile("true")).condition is Condition.OFFLINE
 
 
-def test_a_pid_file_that_is_a_pipe_blocks_nothing(host: Host) -> None:
+def test_pid_file_that_is_a_pipe_does_not_block(host: Host) -> None:
     os.mkfifo("pid")
     assert "not a regular file" in exec_.probe(host, with_pidfile("true")).detail
 
 
-def test_only_a_file_with_nothing_but_an_ended_process_is_removed(host: Host) -> None:
-    for text, stays in ((f"{ended_pid()}\n", False), (f"{ended_pid()}\n/data\n", True), (f"{os.getppid()}\n", True)):
+def test_pid_file_is_removed_only_if_it_holds_just_an_exited_pid(host: Host) -> None:
+    for text, stays in ((f"{exited_pid()}\n", False), (f"{exited_pid()}\n/data\n", True), (f"{os.getppid()}\n", True)):
         Path("pid").write_text(text)
         pidfile.remove_if_stale("pid")
         assert Path("pid").exists() == stays
@@ -123,7 +125,7 @@ def stranger(host: Host) -> Iterator["subprocess.Popen[bytes]"]:
         process.kill()
 
 
-def test_a_start_script_does_not_take_a_reused_pid_for_its_server(host: Host, stranger: Any) -> None:
+def test_start_script_does_not_mistake_a_reused_pid_for_its_server(host: Host, stranger: Any) -> None:
     p = with_pidfile("kill -0 `cat pid` && exit 1; sleep 100 & echo $! >> members; echo $! > pid")
     exec_.start(host, p, PERMIT)
     assert exec_.probe(host, p).condition is Condition.ONLINE
@@ -135,7 +137,7 @@ def test_a_stop_script_does_not_kill_the_process_that_has_a_reused_pid(host: Hos
         stranger.wait(0.2)
 
 
-def test_the_pid_file_of_a_server_that_was_started_by_hand_stays(host: Host, stranger: Any) -> None:
+def test_pid_file_of_manually_started_server_is_kept(host: Host, stranger: Any) -> None:
     os.utime("pid")
     pidfile.remove_if_reused(host.run, APP, "pid")
     assert Path("pid").exists()
@@ -151,13 +153,13 @@ def test_a_start_waits_for_a_pid_file_that_appears_late(host: Host) -> None:
     ("start", "timeout", "said"),
     [("true", "1h", "all its processes have exited"), ("sleep 100 & echo $! >> members", "2s", "the start timed out")],
 )
-def test_a_start_without_its_pid_file_fails_and_leaves_nothing(host: Host, start: str, timeout: str, said: str) -> None:
+def test_start_without_pid_file_fails_and_leaves_no_process(host: Host, start: str, timeout: str, said: str) -> None:
     with pytest.raises(exec_.CommandStatus, match=f"does not exist, and {said}"):
         exec_.start(host, with_pidfile(start, timeout=exec_.CommandTimeout(timeout)), PERMIT)
     assert not exec_.list_members(host.run, APP)
 
 
-def test_what_a_stop_command_leaves_is_ended_long_before_the_limit_if_it_takes_sigterm(
+def test_processes_left_by_stop_command_get_sigterm_long_before_the_timeout(
     host: Host, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(exec_, "GRACE_S", 0.05)
@@ -173,7 +175,7 @@ def test_what_a_stop_command_leaves_is_ended_long_before_the_limit_if_it_takes_s
 # ---- the configuration
 
 
-def examined(keys: str, more: str = "") -> Any:
+def examine_config(keys: str, more: str = "") -> Any:
     text = (
         TWO
         + more
@@ -190,7 +192,7 @@ def examined(keys: str, more: str = "") -> Any:
 
 @pytest.mark.parametrize(("word", "duration"), [("true", "transient"), ("Yes", "transient"), ("off", "contract")])
 def test_a_one_shot_is_a_transient_instance(word: str, duration: str) -> None:
-    lines = instances.instance_definitions(examined(f"oneshot: {word}").cluster.groups["web"])[APP].lines
+    lines = instances.instance_definitions(examine_config(f"oneshot: {word}").cluster.groups["web"])[APP].lines
     assert f"setprop startd/duration = astring: {duration}" in lines
 
 
@@ -204,24 +206,24 @@ def test_a_one_shot_is_a_transient_instance(word: str, duration: str) -> None:
     ],
 )
 def test_bad_keys_are_refused_with_the_reason(keys: str, said: str) -> None:
-    found = examined(keys)
+    found = examine_config(keys)
     assert found.cluster is None and said in str(found.problems)
 
 
-def test_every_wait_follows_long_limits() -> None:
-    cluster = examined("stop: /opt/halt, timeout: 1h, stop_timeout: 2h").cluster
+def test_long_timeouts_extend_all_dependent_timeouts() -> None:
+    cluster = examine_config("stop: /opt/halt, timeout: 1h, stop_timeout: 2h").cluster
     lines = instances.instance_definitions(cluster.groups["web"])[APP].lines
     assert {"setprop start/timeout_seconds = count: 3660", "setprop stop/timeout_seconds = count: 7210"} <= set(lines)
     assert "setprop start/timeout_seconds = count: 7320\n" in instances.timeouts_batch(cluster, {"web": 2})
     assert time_limits.ordered_restart_s(cluster, ["web"]) == 3 * 3600 + 2 * 120
     assert time_limits.shutdown_s(cluster) == 300 + 7200 + 120
-    assert time_limits.shutdown_s(examined("timeout: 1h", "protection: {shutdown: 2m}\n").cluster) == 120
+    assert time_limits.shutdown_s(examine_config("timeout: 1h", "protection: {shutdown: 2m}\n").cluster) == 120
 
 
 @pytest.mark.parametrize("keys", ["oneshot: true", "pidfile: /run/pid", "timeout: 10m", "stop_timeout: 1h"])
 def test_new_keys_wait_until_every_node_can_read_them(keys: str) -> None:
-    cluster = examined(keys).cluster
+    cluster = examine_config(keys).cluster
     with pytest.raises(ConfigProblem, match=f"resources.app.{keys.partition(':')[0]}"):
         check_readable_by_all_nodes(cluster, Ledger(format=formats.SECOND))
     check_readable_by_all_nodes(cluster, Ledger(format=formats.THIRD))
-    check_readable_by_all_nodes(examined("timeout: 9m").cluster, Ledger(format=formats.SECOND))
+    check_readable_by_all_nodes(examine_config("timeout: 9m").cluster, Ledger(format=formats.SECOND))

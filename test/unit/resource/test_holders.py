@@ -17,7 +17,7 @@ ZONE = zone.Params(ZoneName("web1"), FileName("web1.cfg"))
 PERMIT = Permit(4, False, "first start")
 
 
-def test_who_does_not_stop_with_the_group_is_named() -> None:
+def test_only_blockers_that_do_not_stop_with_the_group_are_listed() -> None:
     members = (
         contract(1, "svc:/network/ssh:default", 312)
         + contract(2, "svc:/system/sundog/resource/exec:a,app", 400)
@@ -62,7 +62,7 @@ def test_who_does_not_stop_with_the_group_is_named() -> None:
     assert "fuser -cu /tank /tank/home" in script.asked
 
 
-def listed(state: str, path: object, brand: str = "sparse") -> "tuple[int, str, str]":
+def zone_listing(state: str, path: object, brand: str = "sparse") -> "tuple[int, str, str]":
     return (0, f"0:global:running:/::ipkg:shared\n-:web1:{state}:{path}:u:{brand}:shared\n", "")
 
 
@@ -72,8 +72,8 @@ def path(tmp_path: Path) -> Path:
     return tmp_path / "web1"
 
 
-def test_a_zone_on_a_full_pool_is_let_go_without_writing_there(path: Path) -> None:
-    here, script = host(zoneadm_list=listed("running", path), zoneadm=NOTHING)
+def test_zone_on_full_pool_is_released_without_writing_to_the_pool(path: Path) -> None:
+    here, script = host(zoneadm_list=zone_listing("running", path), zoneadm=NOTHING)
     script.answers["zoneadm -z web1 detach"] = (1, "", f"{path}/SUNWdetached.xml: No space left on device\n")
     zone.stop(here, ZONE)
     assert script.asked[-1] == "zoneadm -z web1 mark -F configured"
@@ -82,12 +82,12 @@ def test_a_zone_on_a_full_pool_is_let_go_without_writing_there(path: Path) -> No
     assert script.asked[-1] == "zoneadm -z web1 mark unavailable"
 
 
-def test_a_zone_on_a_full_pool_starts_again_where_it_was(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_zone_on_full_pool_restarts_on_the_same_host(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zone, "CARRIED", str(path))
     monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(path))
     (path / "web1.cfg").write_text("create -b\n")
     here, script = host(
-        zoneadm_list=listed("configured", path),
+        zoneadm_list=zone_listing("configured", path),
         zoneadm=NOTHING,
         zfs=(1, "", "not a ZFS filesystem\n"),
         zonecfg=(0, "autoboot: false\n", ""),
@@ -97,17 +97,19 @@ def test_a_zone_on_a_full_pool_starts_again_where_it_was(path: Path, monkeypatch
     assert script.asked[-2:] == ["zoneadm -z web1 mark -F installed", "zoneadm -z web1 boot"]
 
 
-def test_a_zone_with_nothing_at_its_path_is_stopped(tmp_path: Path) -> None:
-    here, script = host(zoneadm_list=listed("installed", tmp_path / "gone"), zoneadm=NOTHING)
+def test_zone_with_empty_zonepath_is_stopped(tmp_path: Path) -> None:
+    here, script = host(zoneadm_list=zone_listing("installed", tmp_path / "gone"), zoneadm=NOTHING)
     zone.stop(here, ZONE)
     assert script.asked[1:] == ["zoneadm -z web1 mark -F configured"]
 
 
-def test_a_busy_zone_is_waited_for_and_says_who_holds_it(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_busy_zone_is_retried_and_its_blocking_processes_are_reported(
+    path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(zone, "BUSY_RETRY_DELAYS_S", (0.0, 0.0))
     busy = (1, "", f"cannot unmount '{path}/root': Device busy\n")
     here, script = host(
-        zoneadm_list=listed("installed", path),
+        zoneadm_list=zone_listing("installed", path),
         zoneadm=NOTHING,
         ctstat=NOTHING,
         svcprop=NOTHING,
@@ -144,18 +146,20 @@ def carried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         ("/shop/web1", "lipkg", "of brand lipkg; the group's is of brand sparse"),
     ],
 )
-def test_another_zone_of_the_name_makes_a_host_unfit(carried: Path, path: str, brand: str, said: str) -> None:
+def test_host_with_different_zone_of_the_same_name_is_not_ready(
+    carried: Path, path: str, brand: str, said: str
+) -> None:
     here, _ = host(
-        zoneadm=listed("installed", path, brand),
+        zoneadm=zone_listing("installed", path, brand),
         zonecfg=(0, "autoboot: false\n", ""),
         zfs=(1, "", "not a ZFS filesystem\n"),
     )
     assert said in zone.preflight(here, ZONE)[0].what
     for state in ("configured", "installed", "running"):
         with pytest.raises(ConfigProblem, match="was created by hand"):
-            zone.start(host(zoneadm=listed(state, path, brand))[0], ZONE, PERMIT)
+            zone.start(host(zoneadm=zone_listing(state, path, brand))[0], ZONE, PERMIT)
 
 
-def test_the_clusters_own_zone_made_by_hand_is_fit(carried: Path) -> None:
-    here, _ = host(zoneadm=listed("configured", "/shop/web1"), zonecfg=(0, "autoboot: false\n", ""))
+def test_manually_created_zone_that_matches_the_file_passes_preflight(carried: Path) -> None:
+    here, _ = host(zoneadm=zone_listing("configured", "/shop/web1"), zonecfg=(0, "autoboot: false\n", ""))
     assert zone.preflight(here, ZONE) == []

@@ -46,7 +46,7 @@ def section(text: str, fmri: str) -> list[str]:
     return lines[at : lines.index("refresh", at) + 1]
 
 
-def test_a_new_instance_is_disabled_and_has_its_parameters_and_needs() -> None:
+def test_new_instance_is_disabled_and_has_its_parameters_and_dependencies() -> None:
     lines = section(cluster_batch(cluster(), set()), ZONE)
     assert lines[:3] == ["add web,zone", "select web,zone", "addpg general framework"]
     assert lines[-3:] == [
@@ -60,7 +60,7 @@ def test_a_new_instance_is_disabled_and_has_its_parameters_and_needs() -> None:
     assert "setprop needs/restart_on = astring: restart" in lines
 
 
-def test_the_group_needs_all_its_resources_and_a_root_only_the_coordinator() -> None:
+def test_group_depends_on_all_resources_and_first_resource_on_the_coordinator() -> None:
     text = cluster_batch(cluster(), set())
     assert f'setprop needs/entities = fmri: ("{DATA}" "{ZONE}" "{APP}")' in section(text, GROUP)
     root = section(text, DATA)
@@ -68,7 +68,7 @@ def test_the_group_needs_all_its_resources_and_a_root_only_the_coordinator() -> 
     assert "setprop needs/restart_on = astring: none" in root
 
 
-def test_a_service_instance_is_restarted_when_the_service_it_stands_for_fails_and_only_then() -> None:
+def test_service_resource_is_restarted_only_when_its_service_fails() -> None:
     made = parse(
         TEXT.format(start="/bin/true", more="}\n      www: {type: service, fmri: 'svc:/network/http:web'"),
         name="test",
@@ -81,25 +81,25 @@ def test_a_service_instance_is_restarted_when_the_service_it_stands_for_fails_an
     assert 'setprop service/entities = fmri: "svc:/network/http:web"' in lines
 
 
-def test_an_instance_that_is_there_is_only_changed() -> None:
+def test_existing_instance_is_only_modified() -> None:
     text = cluster_batch(cluster(), {DATA, ZONE, APP, GROUP})
     assert not [line for line in text.splitlines() if line.startswith(("add", "delete", "delpg"))]
     assert "enabled" not in text
 
 
-def test_what_is_no_longer_configured_is_deleted_last_and_its_group_first() -> None:
+def test_obsolete_instances_are_deleted_last_and_group_first() -> None:
     gone = {"svc:/system/sundog/group:old", "svc:/system/sundog/resource/zpool:old,data"}
     lines = cluster_batch(cluster(), gone | {DATA, ZONE, APP, GROUP}).splitlines()
     assert lines[-2:] == [f"delete {fmri}" for fmri in sorted(gone)]
 
 
-def test_a_command_without_stop_is_ended_by_smf_itself() -> None:
+def test_exec_without_stop_command_is_killed_by_smf() -> None:
     assert 'setprop stop/exec = astring: ":kill"' in section(cluster_batch(cluster(), set()), APP)
     other = section(cluster_batch(cluster(more=", stop: /opt/app/stop"), {APP}), APP)
     assert f"setprop stop/exec = astring: {quote_value(method_line('exec', 'stop'))}" in other
 
 
-def test_a_command_has_the_time_to_stop_that_it_was_given() -> None:
+def test_stop_method_timeout_follows_stop_timeout() -> None:
     for more, seconds in (("", 600), (", stop_timeout: 90s", 90), (", stop: /opt/app/stop, stop_timeout: 90s", 100)):
         assert f"setprop stop/timeout_seconds = count: {seconds}" in section(
             cluster_batch(cluster(more=more), set()), APP
@@ -112,7 +112,7 @@ def token_quoted(value: str) -> str:
 
 
 @given(st.text(st.characters(blacklist_categories=("Cc", "Cs", "Zl", "Zp")), min_size=1))
-def test_a_value_comes_through_the_token_and_the_shell_as_it_was_written(text: str) -> None:
+def test_value_survives_token_expansion_and_the_shell(text: str) -> None:
     line = f"start={token_quoted(encode_value(text))}"
     assert not set(encode_value(text)) & set("$*?[]{}~#!")
     assert shlex.split(line, posix=True) == [f"start={encode_value(text)}"]
@@ -130,7 +130,7 @@ def test_a_real_shell_leaves_an_encoded_value_alone() -> None:
     assert decode_value(done.stdout.partition("=")[2]) == text
 
 
-def test_what_is_written_for_an_instance_makes_the_same_parameters_again() -> None:
+def test_instance_properties_round_trip_to_the_same_parameters() -> None:
     app = cluster(more=", stop: /opt/app/stop 1, timeout: 30s, user: daemon").groups["web"].resources[2]
     words = [f"{name}={encode_value(str(value or ''))}" for name, value in app.params._asdict().items()]
     again = build_params(module("exec").Params, parse_args(words))
@@ -151,11 +151,11 @@ def test_only_properties_that_differ_are_written() -> None:
     )
 
 
-def test_the_administrator_of_all_zones_is_named_for_svcadm() -> None:
+def test_authorisation_for_all_zones_is_accepted_by_svcadm() -> None:
     assert '"solaris.zone.manage/web1" "solaris.zone.manage"' in "".join(section(cluster_batch(cluster(), set()), ZONE))
 
 
-def test_the_right_to_one_group_stops_and_moves_no_other_by_svcadm() -> None:
+def test_authorisation_for_one_group_cannot_stop_or_move_related_groups() -> None:
     before = cluster()
     web = before.groups["web"]
     for rules in (replace(web.rules, before=("db",)), replace(web.rules, together=("db",))):

@@ -31,7 +31,7 @@ def method(tmp_path: Path) -> "Iterator[subprocess.Popen[bytes]]":
         process.kill()
 
 
-def test_a_pool_counts_as_stopped_only_when_no_start_method_can_import_it_yet(
+def test_direct_stop_kills_a_start_method_that_could_still_import_the_pool(
     method: "subprocess.Popen[bytes]", tmp_path: Path
 ) -> None:
     """svc.startd has restarted and forgotten the method, so the instance is disabled at once."""
@@ -50,7 +50,9 @@ def test_a_pool_counts_as_stopped_only_when_no_start_method_can_import_it_yet(
 
 
 @pytest.mark.parametrize("left", [False, True])
-def test_a_stop_command_may_fail_only_where_its_server_has_died(left: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_stop_command_is_ignored_only_if_its_server_has_died(
+    left: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """pg_ctl fails like this. SMF runs it after a crash, and three failures would reset the host."""
     monkeypatch.setattr(exec_type, "SHELL", "/bin/sh")
     monkeypatch.setenv("SMF_FMRI", APP)
@@ -66,7 +68,7 @@ def test_a_stop_command_may_fail_only_where_its_server_has_died(left: bool, monk
         server.kill()
 
 
-def test_a_server_that_a_signal_has_stopped_goes_on_when_it_is_disabled() -> None:
+def test_stopped_server_gets_sigcont_when_it_is_disabled() -> None:
     """Otherwise SMF's SIGTERM would stay pending until the stop method times out."""
     with subprocess.Popen(["sleep", "100"]) as server:
         server.send_signal(signal.SIGSTOP)
@@ -78,7 +80,7 @@ def test_a_server_that_a_signal_has_stopped_goes_on_when_it_is_disabled() -> Non
 
 
 @pytest.mark.parametrize("code", ["HC", "JQ"])
-def test_a_pool_that_only_zpool_status_calls_suspended_is_not_exported(code: str) -> None:
+def test_pool_suspended_only_according_to_zpool_status_is_not_exported(code: str) -> None:
     """On illumos `zpool list` shows the devices' state. An export would hang, and block all other zpool commands."""
     status = f"  pool: tank\n state: UNAVAIL\n   see: http://illumos.org/msg/ZFS-8000-{code}\n"
     here, script = scripted.host(zpool_list=(0, "tank\tONLINE\n", ""), zpool_status=(0, status, ""))
@@ -88,7 +90,7 @@ def test_a_pool_that_only_zpool_status_calls_suspended_is_not_exported(code: str
     assert not any("export" in line for line in script.asked)
 
 
-class Ipadm:
+class FakeIpadm:
     """Tracks ipmgmtd's objects and the kernel's addresses. The first create-addr is killed between the two steps."""
 
     def __init__(self) -> None:
@@ -121,7 +123,7 @@ class Ipadm:
 
 
 def test_an_address_starts_again_after_ipadm_was_killed() -> None:
-    host = Host(Ipadm())
+    host = Host(FakeIpadm())
     address = floating_ip.Params(Cidr("10.0.0.100/24"))
     with pytest.raises(CommandFailed):
         floating_ip.start(host, address, PERMIT)

@@ -26,7 +26,7 @@ BUSY = (1, "", "umount: /u busy\n")
 DF = (0, "Filesystem 1024-blocks Used Available Capacity Mounted on\nx 100 {0} 9 {0}% /u\n", "")
 
 
-def table(*rows: str) -> Any:
+def mount_table(*rows: str) -> Any:
     """Return `mount -p` output for rows of the form "SOURCE MOUNTPOINT FSTYPE"."""
     return (0, "".join("{} - {} {} - no rw\n".format(*row.split()) for row in rows), "")
 
@@ -45,18 +45,18 @@ def ufs(place: str, **more: Any) -> filesystem.Params:
     return filesystem.Params(filesystem.BlockDevice(DISK), Mountpoint(place), **more)
 
 
-def test_a_file_system_is_mounted_once_and_its_folder_made(place: Mountpoint) -> None:
+def test_file_system_is_mounted_once_and_its_directory_is_created(place: Mountpoint) -> None:
     here, script = host(mount=NOTHING, fsck=NOTHING)
     filesystem.start(here, ufs(place, options=mounting.MountOptions("noatime")), PERMIT)
     assert script.asked[-2:] == ["fsck -F ufs -m /dev/rdsk/c0t1d0s0", f"mount -F ufs -o noatime {DISK} {place}"]
     assert os.path.isdir(place)
-    here, script = host(mount=table(f"{DISK} {place} ufs"))
+    here, script = host(mount=mount_table(f"{DISK} {place} ufs"))
     filesystem.start(here, ufs(place), PERMIT)
     assert script.asked == ["mount -p"]
 
 
 @pytest.mark.parametrize(("repair", "how"), [(None, "-o p"), ("safe", "-o p"), ("all", "-y")])
-def test_what_its_last_host_left_unclean_is_checked_first(place: Mountpoint, repair: Any, how: str) -> None:
+def test_unclean_file_system_is_checked_before_it_is_mounted(place: Mountpoint, repair: Any, how: str) -> None:
     answers: dict[str, Any] = {
         "fsck -F ufs -m": (32, "", "needs checking"),
         f"fsck -F ufs {how}": NOTHING,
@@ -71,38 +71,38 @@ def test_what_its_last_host_left_unclean_is_checked_first(place: Mountpoint, rep
     assert "MANUALLY" in str(refused.value)
 
 
-def test_a_place_that_another_has_is_refused_and_left_alone(place: Mountpoint) -> None:
-    here, script = host(mount=table(f"/dev/dsk/c9t9d9s0 {place} ufs"))
+def test_occupied_mountpoint_is_refused_and_left_alone(place: Mountpoint) -> None:
+    here, script = host(mount=mount_table(f"/dev/dsk/c9t9d9s0 {place} ufs"))
     with pytest.raises(MountpointInUse, match="c9t9d9s0 is mounted on"):
         filesystem.start(here, ufs(place), PERMIT)
     filesystem.stop(here, ufs(place))
     assert {line.split()[0] for line in script.asked} == {"mount"}
 
 
-def test_a_link_is_named_by_where_it_leads(tmp_path: Path) -> None:
+def test_symlink_mountpoint_is_refused_and_the_remedy_names_its_target(tmp_path: Path) -> None:
     (tmp_path / "link").symlink_to("/nowhere")
     with pytest.raises(ConfigProblem, match="symbolic link") as refused:
         filesystem.start(host(mount=NOTHING, fsck=NOTHING)[0], ufs(f"{os.path.realpath(tmp_path)}/link"), PERMIT)
     assert refused.value.remedy == "write /nowhere"
 
 
-def test_a_standby_tells_of_a_link_that_a_start_would_refuse(place: Mountpoint) -> None:
+def test_preflight_reports_a_symlink_that_the_start_would_refuse(place: Mountpoint) -> None:
     os.symlink(f"{place}-real", place)
-    here, _ = host(mount=table())
+    here, _ = host(mount=mount_table())
     (problem,) = mounting.mountpoint_problems(here, DISK, f"{place}/shop")
     assert "contains a symbolic link" in problem.what and problem.remedy == f"write {place}-real/shop"
 
 
-def test_an_unmount_that_only_waits_to_tell_a_silent_server_is_done() -> None:
+def test_unmount_that_only_hangs_informing_the_server_succeeds() -> None:
     p = nas.Params(nas.NfsExport("f:/x"), Mountpoint("/u"))
     late = [(-9, "", ""), (1, "", "umount: /u not mounted\n")]
-    nas.stop(host(mount=[table("f:/x /u nfs"), NOTHING], umount=list(late))[0], p)
+    nas.stop(host(mount=[mount_table("f:/x /u nfs"), NOTHING], umount=list(late))[0], p)
     with pytest.raises(CommandFailed):
-        nas.stop(host(mount=table("f:/x /u nfs"), umount=late)[0], p)
+        nas.stop(host(mount=mount_table("f:/x /u nfs"), umount=late)[0], p)
 
 
-def test_an_unmount_waits_a_moment_and_then_says_who_holds_it() -> None:
-    mounted = table(f"{DISK} /u ufs", "/u/x /y lofs")
+def test_busy_unmount_is_retried_and_then_reports_blocking_processes() -> None:
+    mounted = mount_table(f"{DISK} /u ufs", "/u/x /y lofs")
     here, script = host(mount=[mounted, mounted, mounted, NOTHING], umount=[BUSY, NOTHING])
     filesystem.stop(here, ufs("/u"))
     assert script.asked.count("umount /u") == 2
@@ -115,15 +115,15 @@ def test_an_unmount_waits_a_moment_and_then_says_who_holds_it() -> None:
         filesystem.stop(here, ufs("/u"))
 
 
-def test_a_disk_is_let_go_wherever_this_host_has_it() -> None:
-    elsewhere = table(f"{DISK} /mnt ufs")
+def test_disk_is_unmounted_wherever_it_is_mounted() -> None:
+    elsewhere = mount_table(f"{DISK} /mnt ufs")
     here, script = host(mount=[elsewhere, elsewhere, NOTHING], umount=NOTHING)
     filesystem.stop(here, ufs("/u"))
     assert "umount /mnt" in script.asked
     here, _ = host(mount=elsewhere)
     assert filesystem.came_up(here, ufs("/u"))
     assert "is mounted on /mnt here" in str(filesystem.preflight(here, ufs("/u")))
-    here, _ = host(mount=table(f"{DISK} /u ufs", "/x /u lofs"))
+    here, _ = host(mount=mount_table(f"{DISK} /u ufs", "/x /u lofs"))
     with pytest.raises(FileSystemBusy, match="mounted over it on /u"):
         filesystem.stop(here, ufs("/u"))
 
@@ -132,14 +132,14 @@ def test_a_disk_is_let_go_wherever_this_host_has_it() -> None:
     ("mount", "df", "condition", "said", "warning"),
     [
         (NOTHING, NOTHING, Condition.OFFLINE, "is not mounted", ""),
-        (table("x /u ufs"), NOTHING, Condition.FAILED, "x is mounted on /u", ""),
-        (table(f"{DISK} /u ufs"), (0, DF[1].format(50), ""), Condition.ONLINE, "mounted", ""),
-        (table(f"{DISK} /u ufs"), (0, DF[1].format(97), ""), Condition.ONLINE, "mounted", "more than 94 % full"),
-        (table(f"{DISK} /u ufs"), (-9, "", ""), Condition.UNKNOWN, "does not respond", ""),
-        (table(f"{DISK} /u ufs"), (1, "", "df: cannot statvfs /u: I/O error"), Condition.FAILED, "I/O error", ""),
+        (mount_table("x /u ufs"), NOTHING, Condition.FAILED, "x is mounted on /u", ""),
+        (mount_table(f"{DISK} /u ufs"), (0, DF[1].format(50), ""), Condition.ONLINE, "mounted", ""),
+        (mount_table(f"{DISK} /u ufs"), (0, DF[1].format(97), ""), Condition.ONLINE, "mounted", "more than 94 % full"),
+        (mount_table(f"{DISK} /u ufs"), (-9, "", ""), Condition.UNKNOWN, "does not respond", ""),
+        (mount_table(f"{DISK} /u ufs"), (1, "", "df: cannot statvfs /u: I/O error"), Condition.FAILED, "I/O error", ""),
     ],
 )
-def test_a_look_reads_the_table_and_asks_only_the_one_it_is_about(
+def test_health_check_reads_the_mount_table_and_queries_only_its_own_file_system(
     mount: Any, df: Any, condition: Condition, said: str, warning: str
 ) -> None:
     here, script = host(mount=mount, df=df, dd=NOTHING)
@@ -149,24 +149,24 @@ def test_a_look_reads_the_table_and_asks_only_the_one_it_is_about(
     assert {line.split()[0] for line in script.asked} <= {"mount", "df", "dd"}
 
 
-def test_a_disk_that_is_gone_is_seen_though_ufs_answers_from_memory() -> None:
+def test_missing_disk_is_detected_although_ufs_responds_from_memory() -> None:
     for dd, first, second in (
         (NOTHING, Condition.ONLINE, Condition.UNKNOWN),
         ((-9, "", ""), Condition.UNKNOWN, Condition.FAILED),
         ((1, "", "dd: I/O error"), Condition.FAILED, Condition.FAILED),
     ):
-        here, script = host(mount=table(f"{DISK} /u ufs"), df=(0, DF[1].format(50), ""), dd=dd)
+        here, script = host(mount=mount_table(f"{DISK} /u ufs"), df=(0, DF[1].format(50), ""), dd=dd)
         assert filesystem.probe(here, ufs("/u")).condition is first
         state = filesystem.second_look(here, ufs("/u"))
         assert (state.condition, state.cure == MOVE) == (second, second is Condition.FAILED)
     assert script.asked[-1] == "dd if=/dev/rdsk/c0t1d0s0 of=/dev/null bs=8k count=1"
 
 
-def test_a_standby_says_what_keeps_it_from_the_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_preflight_reports_why_the_standby_cannot_use_the_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     vfstab = tmp_path / "vfstab"
     monkeypatch.setattr(filesystem, "VFSTAB", str(vfstab))
     vfstab.write_text(f"#device\n{DISK} /dev/rdsk/c0t1d0s0 /u ufs 2 yes -\n/proc - /proc proc - no -\n")
-    here, _ = host(mount=table(f"{DISK} /u ufs"))
+    here, _ = host(mount=mount_table(f"{DISK} /u ufs"))
     said = " ".join(map(str, filesystem.preflight(here, ufs("/u"))))
     assert (
         "its group does not run here" in said and "mounts /dev/dsk/c0t1d0s0 at boot" in said and "has no disk" in said
@@ -179,35 +179,35 @@ def test_a_standby_says_what_keeps_it_from_the_disk(tmp_path: Path, monkeypatch:
     )
 
 
-def test_what_the_cluster_has_mounted_below_goes_first_and_holds_nothing_up() -> None:
+def test_nested_cluster_mount_does_not_block_the_stop() -> None:
     rows = "".join(
         f"svc:/system/sundog/resource/{name}/:properties/sundog/mountpoint astring {place}\n"
         for name, place in (("filesystem:g,u", "/u"), ("nas:g,far", "/u/far"))
     )
     here, _ = host(
-        mount=table(f"{DISK} /u ufs", "filer:/x /u/far nfs", "filer:/y /u/other nfs"),
+        mount=mount_table(f"{DISK} /u ufs", "filer:/x /u/far nfs", "filer:/y /u/other nfs"),
         fuser=NOTHING,
         svcprop=(0, rows, ""),
     )
     assert filesystem.holders(here, ufs("/u")) == ["filer:/y is mounted on /u/other (nfs)"]
 
 
-def test_a_disk_that_answers_late_is_not_gone() -> None:
+def test_slow_disk_has_not_failed() -> None:
     slow = Host(
         lambda argv, *, timeout_s: CommandResult(tuple(argv), -9 if timeout_s < 20 else 0, "", "", timeout_s < 20, 0.0)
     )
     assert filesystem.second_look(slow, ufs("/u")).condition is Condition.UNKNOWN
-    assert nas.second_look(slow, far()).condition is Condition.UNKNOWN
+    assert nas.second_look(slow, nas_params()).condition is Condition.UNKNOWN
 
 
-def test_a_disk_is_known_by_its_other_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_disk_is_recognised_through_a_symlink(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(filesystem, "DEV", f"{tmp_path}/")
     monkeypatch.setattr(filesystem, "VFSTAB", f"{tmp_path}/vfstab")
     (tmp_path / "c1").symlink_to("../devices/disk@1:a")
     (tmp_path / "shop").symlink_to("c1")
     (tmp_path / "vfstab").write_text(f"{tmp_path}/c1 - /mnt ufs 2 yes -\n")
     p = ufs("/u")._replace(device=filesystem.BlockDevice(tmp_path / "shop"))
-    mounted = table(f"{tmp_path}/c1 /mnt ufs")
+    mounted = mount_table(f"{tmp_path}/c1 /mnt ufs")
     assert filesystem.is_mounted_at_boot(p.device) and not filesystem.is_mounted_at_boot(f"{tmp_path}/c2")
     here, script = host(mount=[mounted, mounted, NOTHING], umount=NOTHING)
     filesystem.stop(here, p)
@@ -217,30 +217,30 @@ def test_a_disk_is_known_by_its_other_name(tmp_path: Path, monkeypatch: pytest.M
 # ---- nas
 
 
-def far(place: str = "/far") -> nas.Params:
+def nas_params(place: str = "/far") -> nas.Params:
     return nas.Params(nas.NfsExport("filer:/export/db"), Mountpoint(place))
 
 
-def test_an_nfs_mount_is_made_and_its_server_named_when_it_fails(place: Mountpoint) -> None:
+def test_nfs_export_is_mounted_and_a_failure_names_the_server(place: Mountpoint) -> None:
     here, script = host(mount=NOTHING)
-    nas.start(here, far(place), PERMIT)
+    nas.start(here, nas_params(place), PERMIT)
     assert script.asked[-1] == f"mount -F nfs filer:/export/db {place}"
     script.answers["mount -F"] = (33, "", "nfs mount: filer: Unknown host\n")
     with pytest.raises(CommandFailed) as refused:
-        nas.start(here, far(place), PERMIT)
+        nas.start(here, nas_params(place), PERMIT)
     assert "showmount -e filer" in refused.value.remedy
 
 
-def test_the_mount_of_a_silent_server_is_taken_away_by_force() -> None:
-    script = Script({"mount": table("filer:/export/db /far nfs"), "umount": (-9, "", ""), "umount -f": NOTHING})
-    nas.stop(Host(script), far())
+def test_mount_of_unresponsive_server_is_unmounted_by_force() -> None:
+    script = Script({"mount": mount_table("filer:/export/db /far nfs"), "umount": (-9, "", ""), "umount -f": NOTHING})
+    nas.stop(Host(script), nas_params())
     assert script.asked[-2:] == ["umount /far", "umount -f /far"]
 
 
-def test_a_busy_mount_is_forced_only_if_it_does_not_answer() -> None:
+def test_busy_mount_is_forced_only_if_it_does_not_respond() -> None:
     script = Script(
         {
-            "mount": table("filer:/export/db /far nfs"),
+            "mount": mount_table("filer:/export/db /far nfs"),
             "umount": BUSY,
             "umount -f": NOTHING,
             "df": NOTHING,
@@ -248,19 +248,19 @@ def test_a_busy_mount_is_forced_only_if_it_does_not_answer() -> None:
         }
     )
     with pytest.raises(FileSystemBusy):
-        nas.stop(Host(script), far())
+        nas.stop(Host(script), nas_params())
     for df in ((-9, "", ""), (1, "", "df: cannot statvfs /far: Stale NFS file handle")):
         script.answers["df"] = df
-        nas.stop(Host(script), far())
+        nas.stop(Host(script), nas_params())
         assert script.asked[-1] == "umount -f /far"
 
 
-def test_a_mount_in_the_background_is_refused() -> None:
+def test_background_mount_option_is_refused() -> None:
     with pytest.raises(BadValue, match="empty directory"):
         mounting.MountOptions.parse("rw,bg,hard")
 
 
-def test_a_server_is_asked_at_the_port_of_the_mount() -> None:
+def test_server_is_checked_on_the_port_of_the_mount() -> None:
     with socket.socket() as server:
         server.bind(("127.0.0.1", 0))
         p = nas.Params(
@@ -273,12 +273,12 @@ def test_a_server_is_asked_at_the_port_of_the_mount() -> None:
         assert nas.can_reach_server(Host(), p, 60)
 
 
-def test_a_host_that_does_not_reach_the_server_lets_another_one_try() -> None:
+def test_unreachable_server_causes_a_failover() -> None:
     for answer, condition in ((NOTHING, Condition.UNKNOWN), ((1, "", "refused"), Condition.FAILED)):
         here = Host(Script({PYTHON: answer, "mount": NOTHING}))
-        assert nas.second_look(here, far()).condition is condition
-        assert len(nas.preflight(here, far())) == (condition is Condition.FAILED)
-    assert nas.second_look(here, far()).cure == MOVE
+        assert nas.second_look(here, nas_params()).condition is condition
+        assert len(nas.preflight(here, nas_params())) == (condition is Condition.FAILED)
+    assert nas.second_look(here, nas_params()).cure == MOVE
 
 
 @pytest.mark.parametrize(
@@ -309,7 +309,7 @@ def rows(*lines: str) -> Any:
     return (0, "".join("\t".join(line.split()) + "\n" for line in lines), "")
 
 
-def test_a_dataset_gets_what_is_configured_and_is_mounted_with_what_is_below(place: Mountpoint) -> None:
+def test_dataset_gets_its_properties_and_is_mounted_with_its_descendants(place: Mountpoint) -> None:
     before = rows(f"tank/orders no noauto off {place}", f"tank/orders/a yes on off {place}/a")
     after = rows(f"tank/orders yes noauto off {place}", f"tank/orders/a no on off {place}/a")
     here, script = host(
@@ -334,7 +334,7 @@ def test_a_dataset_gets_what_is_configured_and_is_mounted_with_what_is_below(pla
     assert {line.split()[1] for line in script.asked} == {"get", "list"}
 
 
-def test_a_dataset_mounts_what_is_below_a_child_with_canmount_noauto_but_nothing_locked(place: Mountpoint) -> None:
+def test_dataset_mounts_descendants_of_noauto_child_but_not_locked_ones(place: Mountpoint) -> None:
     listed = rows(
         f"tank/orders yes noauto off {place}",
         f"tank/orders/logs no noauto off {place}/logs",
@@ -349,7 +349,7 @@ def test_a_dataset_mounts_what_is_below_a_child_with_canmount_noauto_but_nothing
     assert [line for line in script.asked if line.startswith("zfs mount")] == ["zfs mount tank/orders/logs/redo"]
 
 
-def test_a_dataset_is_shared_as_its_properties_say(place: Mountpoint) -> None:
+def test_dataset_is_shared_according_to_its_properties(place: Mountpoint) -> None:
     here, script = host(
         zfs_get=rows("canmount noauto", f"mountpoint {place}"),
         zfs=NOTHING,
@@ -372,7 +372,7 @@ def test_a_dataset_that_has_outgrown_its_quota_starts(place: Mountpoint) -> None
     assert "zfs mount tank/orders" in script.asked
 
 
-def test_a_dataset_that_is_not_there_is_not_made() -> None:
+def test_missing_dataset_is_not_created() -> None:
     absent = (1, "", "cannot open 'tank/orders': dataset does not exist\n")
     with pytest.raises(dataset.DatasetMissing, match="no file system tank/orders") as refused:
         dataset.start(host(zfs_get=absent)[0], ORDERS, PERMIT)
@@ -381,8 +381,8 @@ def test_a_dataset_that_is_not_there_is_not_made() -> None:
         dataset.start(host(zfs_get=rows("canmount on", "mountpoint legacy"))[0], ORDERS, PERMIT)
 
 
-def test_a_dataset_goes_with_what_is_below_and_says_who_holds_it() -> None:
-    mounted = table("tank/orders /o zfs", "tank/orders/a /o/a zfs", "tank/ordersx /x zfs")
+def test_dataset_is_unmounted_with_its_descendants_and_reports_blocking_processes() -> None:
+    mounted = mount_table("tank/orders /o zfs", "tank/orders/a /o/a zfs", "tank/ordersx /x zfs")
     here, script = host(mount=mounted, zfs_unmount=NOTHING)
     dataset.stop(here, ORDERS)
     assert script.asked[1:] == ["zfs unmount tank/orders/a", "zfs unmount tank/orders"]
@@ -396,15 +396,15 @@ def test_a_dataset_goes_with_what_is_below_and_says_who_holds_it() -> None:
         dataset.stop(here, ORDERS)
 
 
-def test_a_dataset_is_online_where_it_should_be() -> None:
-    here, _ = host(mount=table("tank/orders /o zfs"), df=(0, DF[1].format(10), ""))
+def test_dataset_is_online_only_on_its_configured_mountpoint() -> None:
+    here, _ = host(mount=mount_table("tank/orders /o zfs"), df=(0, DF[1].format(10), ""))
     assert dataset.probe(here, ORDERS).condition is Condition.ONLINE
     assert dataset.probe(here, ORDERS._replace(mountpoint=Mountpoint("/p"))).condition is Condition.FAILED
     assert dataset.probe(host(mount=NOTHING)[0], ORDERS).condition is Condition.OFFLINE
     assert "is mounted on /o here" in str(dataset.preflight(here, ORDERS._replace(mountpoint=Mountpoint("/o"))))
 
 
-def test_a_mount_that_the_table_would_not_list_is_not_made(place: Mountpoint) -> None:
+def test_mount_that_the_table_would_not_list_is_refused(place: Mountpoint) -> None:
     here, script = host()
     with pytest.raises(ConfigProblem, match="a stop would leave it mounted"):
         mounting.mount(here, "ufs", "/dev/dsk/c0t1d0s0", place, "logging,m", 1.0)

@@ -23,7 +23,7 @@ BARE = "net0:phys:up:\n"
 MADE = "net0:phys:up:\nshop0:vnic:up:net0\n"
 
 
-def test_a_vnic_is_made_for_a_while_only() -> None:
+def test_vnic_is_created_as_temporary() -> None:
     here, script = host(dladm_show_link=(0, BARE, ""), dladm=NOTHING)
     script.answers["dladm show-link"] = (0, BARE, "")
     vnic.start(here, NIC, PERMIT)
@@ -37,7 +37,7 @@ def test_a_vnic_is_made_for_a_while_only() -> None:
         vnic.start(here, NIC, PERMIT)
 
 
-def test_a_vnic_goes_with_its_interface_unless_an_address_is_on_it() -> None:
+def test_vnic_is_deleted_with_its_interface_unless_it_has_an_address() -> None:
     here, script = host(dladm=NOTHING, ipadm=NOTHING)
     script.answers.update({"dladm show-link": (0, MADE, ""), "ipadm show-if": (0, "shop0:down\n", "")})
     vnic.stop(here, NIC)
@@ -70,7 +70,7 @@ def test_a_vnic_goes_with_its_interface_unless_an_address_is_on_it() -> None:
         ("net7:phys:up:\n", Condition.OFFLINE, "no link"),
     ],
 )
-def test_a_vnic_is_as_well_as_its_link(links: str, condition: Condition, problem: str) -> None:
+def test_vnic_health_follows_the_underlying_link(links: str, condition: Condition, problem: str) -> None:
     here, script = host(dladm=NOTHING)
     script.answers["dladm show-link"] = (0, links, "")
     state = vnic.probe(here, NIC)
@@ -80,7 +80,7 @@ def test_a_vnic_is_as_well_as_its_link(links: str, condition: Condition, problem
 
 
 @pytest.mark.parametrize("listed", [MADE, MADE + "web1/shop0:vnic:up:net0\n", BARE + "web1/shop0:vnic:up:net0\n"])
-def test_a_vnic_that_is_lent_to_a_zone_is_there_under_either_name(listed: str) -> None:
+def test_vnic_lent_to_a_zone_is_found_under_either_name(listed: str) -> None:
     here, script = host()
     script.answers.update(
         {
@@ -98,7 +98,7 @@ def test_a_vnic_that_is_lent_to_a_zone_is_there_under_either_name(listed: str) -
     assert vnic.probe(here, NIC).cure == MOVE
 
 
-def test_a_zones_own_link_of_the_same_name_is_in_nobodys_way() -> None:
+def test_zones_own_link_of_the_same_name_is_no_conflict() -> None:
     here, script = host(dladm=NOTHING, ipadm=NOTHING)
     script.answers.update(
         {
@@ -114,7 +114,7 @@ def test_a_zones_own_link_of_the_same_name_is_in_nobodys_way() -> None:
     assert vnic.probe(here, NIC).condition is Condition.OFFLINE
 
 
-def test_the_link_local_address_of_a_floating_one_holds_no_vnic() -> None:
+def test_link_local_address_does_not_block_the_vnic_stop() -> None:
     here, script = host(dladm=(0, MADE, ""), ipadm=(0, "shop0:ok\n", ""))
     script.answers["ipadm show-addr"] = (0, "shop0/linklocal:addrconf:ok:fe80\\:\\:1/10\n", "")
     assert vnic.holders(here, NIC) == []
@@ -128,7 +128,7 @@ def test_a_stop_leaves_another_link_of_that_name_alone() -> None:
     assert len(script.asked) == 1
 
 
-def test_two_ways_to_write_a_mac_address_are_one() -> None:
+def test_mac_address_is_normalised_and_validated() -> None:
     assert vnic.MacAddress.parse("02:08:20:01:02:0A").identity == vnic.MacAddress.parse("2:8:20:1:2:a").identity
     for wrong in ("2:8:20:1:2", "1:8:20:1:2:3", "2:8:20:1:2:g", "2:8:20:1:2:333"):
         with pytest.raises(BadValue):
@@ -173,7 +173,7 @@ def names(monkeypatch: pytest.MonkeyPatch) -> Iterator[NameServer]:
         end.sendto(b"", server.socket.getsockname())
 
 
-def test_a_name_is_what_its_own_server_says(names: NameServer) -> None:
+def test_probe_uses_the_response_of_the_primary_server(names: NameServer) -> None:
     here, _ = host()
     for addresses, code, condition in (
         ([], 3, Condition.OFFLINE),
@@ -189,7 +189,7 @@ def test_a_name_is_what_its_own_server_says(names: NameServer) -> None:
     assert hostname.probe(here, SHOP._replace(address=None)).condition is Condition.ONLINE
 
 
-def test_a_server_that_is_silent_says_nothing(names: NameServer, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unresponsive_server_gives_unknown(names: NameServer, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(hostname, "ANSWER_S", 0.01)
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as deaf:
         deaf.bind(("127.0.0.1", 0))
@@ -197,7 +197,7 @@ def test_a_server_that_is_silent_says_nothing(names: NameServer, monkeypatch: py
         assert hostname.probe(host()[0], SHOP).condition is Condition.UNKNOWN
 
 
-def test_a_host_without_a_way_to_the_server_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_route_to_the_server_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     def unreachable(*_: Any) -> None:
         raise OSError(101, "Network is unreachable")
 
@@ -207,13 +207,13 @@ def test_a_host_without_a_way_to_the_server_says_so(monkeypatch: pytest.MonkeyPa
         hostname.start(host()[0], SHOP._replace(address=None), PERMIT)
 
 
-def test_a_key_that_is_missing_is_not_the_servers_fault(names: NameServer) -> None:
+def test_missing_key_is_reported_instead_of_the_servers_refusal(names: NameServer) -> None:
     here, _ = host(true=(2, "", "update failed: REFUSED\n"))
     with pytest.raises(hostname.NameNotChanged, match="cannot be read here"):
         hostname.start(here, SHOP._replace(key_file=AbsPath("/nowhere/dns.key")), PERMIT)
 
 
-def test_a_name_is_changed_in_one_step_and_its_key_is_no_argument(names: NameServer) -> None:
+def test_name_is_updated_in_one_step_and_only_the_key_path_is_an_argument(names: NameServer) -> None:
     said: list[tuple[Any, Any]] = []
     here, script = host(true=NOTHING)
     names.addresses = ["10.0.0.7"]
@@ -234,7 +234,7 @@ def test_a_name_is_changed_in_one_step_and_its_key_is_no_argument(names: NameSer
     hostname.stop(here, SHOP)
 
 
-def test_a_host_that_could_not_change_the_name_is_unfit(
+def test_host_that_could_not_update_the_name_is_not_ready(
     names: NameServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     key = tmp_path / "key"
@@ -249,12 +249,12 @@ def test_a_host_that_could_not_change_the_name_is_unfit(
     assert "no nsupdate" in str(hostname.preflight(host()[0], p))
 
 
-def test_a_change_that_the_server_passes_over_is_no_start(names: NameServer) -> None:
+def test_update_that_the_server_ignores_fails_the_start(names: NameServer) -> None:
     with pytest.raises(hostname.NameNotChanged, match="CNAME"):
         hostname.start(host(true=NOTHING)[0], SHOP, PERMIT)
 
 
 @pytest.mark.parametrize("flags", [0x8000, 0x8600])
-def test_a_referral_or_a_cut_answer_says_nothing_of_the_name(names: NameServer, flags: int) -> None:
+def test_referral_or_truncated_response_gives_unknown(names: NameServer, flags: int) -> None:
     names.flags = flags
     assert hostname.probe(host()[0], SHOP).condition is Condition.UNKNOWN

@@ -28,7 +28,7 @@ groups: {web: {nodes: [n1, n2], resources: {zone: {type: zone, zone: web1, confi
 """
 
 
-def mounted(root: str, kind: str, answer: Any) -> Any:
+def host_with_mounts(root: str, kind: str, answer: Any) -> Any:
     here, script = host(
         mount=(0, f"disk - / {root} - no rw\nother - /shop~1 {kind} - no rw\nthird - /local ufs - no rw\n", "")
     )
@@ -38,20 +38,22 @@ def mounted(root: str, kind: str, answer: Any) -> Any:
 
 @pytest.mark.parametrize("root", ["zfs", "ufs"])
 @pytest.mark.parametrize("kind", ["ufs", "nfs"])
-def test_what_a_resource_mounts_is_not_the_hosts_own(root: str, kind: str) -> None:
-    here = mounted(root, kind, (0, f"{OURS}filesystem:web,disk/:properties/sundog/mountpoint astring /shop%7E1\n", ""))
+def test_path_that_a_resource_mounts_is_not_local(root: str, kind: str) -> None:
+    here = host_with_mounts(
+        root, kind, (0, f"{OURS}filesystem:web,disk/:properties/sundog/mountpoint astring /shop%7E1\n", "")
+    )
     assert zoneneeds.local_paths(here, ["/shop~1/www", "/local/www", "/opt/www"]) == ["/local/www", "/opt/www"]
     shop = exec_.Params(Command("/shop~1/start"))
     assert exec_.preflight(here, shop, exec_.known(here, shop)) == []
 
 
-def test_nothing_is_told_of_a_place_while_smf_does_not_say_who_mounts_it() -> None:
-    assert zoneneeds.local_paths(mounted("zfs", "ufs", NO_PROPERTY), ["/shop~1/www"]) == ["/shop~1/www"]
+def test_local_paths_fail_if_smf_does_not_respond() -> None:
+    assert zoneneeds.local_paths(host_with_mounts("zfs", "ufs", NO_PROPERTY), ["/shop~1/www"]) == ["/shop~1/www"]
     with pytest.raises(CommandFailed):
-        zoneneeds.local_paths(mounted("zfs", "ufs", (-9, "", "")), ["/shop~1/www"])
+        zoneneeds.local_paths(host_with_mounts("zfs", "ufs", (-9, "", "")), ["/shop~1/www"])
 
 
-def test_a_volume_of_the_groups_own_target_holds_up_no_move(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_volume_of_the_groups_own_target_does_not_block_a_switchover(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(units, "STMFADM", "/bin/sh")
     here, script = host(mount=NOTHING, zpool_list=(0, "tank\tONLINE\t1\n", ""))
     script.answers.update(
@@ -86,7 +88,7 @@ def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "web1.cfg"
 
 
-def read(resources: str, text: str, in_force: bool = False) -> Any:
+def examine_config(resources: str, text: str, in_force: bool = False) -> Any:
     whole = text if text.startswith("create") else f"create -b\n{text}"
     return validate(
         CLUSTER % resources, name="cluster.yaml", types=parameters(), fetch=lambda _: whole, in_force=in_force
@@ -107,9 +109,9 @@ def standby(release: str = "omnios-r151050-1a", zones: str = "") -> Any:
 
 
 @pytest.mark.parametrize(("link", "unfit"), [("shop0", []), ("shop1", ["zone"])])
-def test_a_standby_needs_no_link_that_the_group_makes(file: Path, link: str, unfit: list[str]) -> None:
+def test_standby_needs_no_link_that_the_group_creates(file: Path, link: str, unfit: list[str]) -> None:
     file.write_text(f"create -b; set ip-type=exclusive; add net; set physical={link}; end")
-    assert [name for name, _ in run_preflight(standby(), read(NIC, "").cluster.groups["web"])] == unfit
+    assert [name for name, _ in run_preflight(standby(), examine_config(NIC, "").cluster.groups["web"])] == unfit
 
 
 @pytest.mark.parametrize(
@@ -128,19 +130,19 @@ def test_a_standby_needs_no_link_that_the_group_makes(file: Path, link: str, unf
         ("create -b", "omnios-r151050-1a", "-:web1:configured:/tank/web1::ipkg:excl\n", True),
     ],
 )
-def test_a_zone_with_its_own_stack_needs_no_address_of_the_standby(
+def test_exclusive_ip_zone_needs_no_address_on_the_standby(
     file: Path, text: str, release: str, zones: str, fits: bool
 ) -> None:
     file.write_text(text)
-    cluster = read(IP, "set ip-type=exclusive").cluster
+    cluster = examine_config(IP, "set ip-type=exclusive").cluster
     this = LocalHostOperations()
     this._check_host = standby(release, zones)
     assert (not run_preflight(this._check_host, cluster.groups["web"])) is fits
     assert (not this.find_groups_without_network(cluster, "n2", ())) is fits
 
 
-def test_an_address_of_a_zone_that_shares_the_stack_is_in_a_network_of_the_hosts() -> None:
-    assert "outside every network" in str(read(IP, "set ip-type=shared").problems)
+def test_address_of_shared_ip_zone_must_be_in_a_host_network() -> None:
+    assert "outside every network" in str(examine_config(IP, "set ip-type=shared").problems)
 
 
 @pytest.mark.parametrize(
@@ -157,11 +159,11 @@ def test_an_address_of_a_zone_that_shares_the_stack_is_in_a_network_of_the_hosts
 )
 def test_a_check_refuses_an_address_for_a_zone_without_ipadm(text: str, warned: bool) -> None:
     address = IP.replace("10.7.", "10.0.")
-    assert (read(address, text).cluster is None) is warned
-    found = read(address, text, in_force=True)
+    assert (examine_config(address, text).cluster is None) is warned
+    found = examine_config(address, text, in_force=True)
     said = [str(one) for one in found.problems if "web.ip cannot start" in str(one)]
     assert found.cluster is not None and len(said) == warned and all("tcp" in one for one in said)
-    assert ("write zone: web1" not in str(read(address.replace("zone: web1, ", ""), text).problems)) is warned
+    assert ("write zone: web1" not in str(examine_config(address.replace("zone: web1, ", ""), text).problems)) is warned
 
 
 ADMINS = "create -b\nadd admin; set user=ann; set auths=manage; end\nadd admin; set user=bob; set auths=manage; end\n"
@@ -179,7 +181,7 @@ WITHOUT_BOB = ADMINS.rpartition("add")[0]
         (None, WITHOUT_BOB, "configured", False),
     ],
 )
-def test_a_former_owner_follows_the_administrators_in_the_zones_file(
+def test_former_owner_reconfigures_the_zone_when_its_administrators_change(
     file: Path, before: Any, now: str, state: str, anew: bool
 ) -> None:
     file.write_text(now)
@@ -188,7 +190,7 @@ def test_a_former_owner_follows_the_administrators_in_the_zones_file(
         Path(zone.CONFIG_COPIES_DIR, "web1").write_text(before)
     this = LocalHostOperations()
     this._check_host = standby(zones=f"-:web1:{state}:/tank/web1::ipkg:excl\n")
-    cluster = read("", "").cluster
+    cluster = examine_config("", "").cluster
     asked = this._check_host.run.asked
     with zone.zone_lock("web1", wait=True):  # as a start does
         this.find_unready_groups(cluster, "n2", ())

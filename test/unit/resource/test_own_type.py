@@ -50,7 +50,7 @@ def test_a_method_names_the_line_of_a_defect(cluster: Cluster, tmp_path: Path, c
     assert f"KeyError: 'pid'; see {tmp_path}/own.py, line 6" in capfd.readouterr().err
 
 
-def test_the_coordinator_outlives_a_defect_and_looks_at_the_other_groups(cluster: Cluster) -> None:
+def test_coordinator_survives_a_defect_and_checks_the_other_groups(cluster: Cluster) -> None:
     here = LocalHostOperations()
     here._check_host = host(dladm=(0, "net0:phys:down:\n", ""))[0]
     assert here.came_up(cluster) == ()
@@ -62,7 +62,7 @@ def test_the_coordinator_outlives_a_defect_and_looks_at_the_other_groups(cluster
             asked(cluster.groups["web"], "app")
 
 
-def test_a_file_that_is_no_type_is_named(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_file_without_params_is_reported(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(resource.module("own"), "Params")
     with pytest.raises(ConfigProblem, match=r"own\.py .* defines no Params"):
         resource.module("own")
@@ -91,7 +91,7 @@ def test_a_file_that_is_no_type_is_named(cluster: Cluster, monkeypatch: pytest.M
     ],
     ids=["resource", "monitor", "alert", "fence"],
 )
-def test_a_type_that_cannot_be_loaded_hurts_only_the_configurations_that_name_it(
+def test_unloadable_type_affects_only_configurations_that_use_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, package: Any, use: str, text: str, said: str
 ) -> None:
     (tmp_path / "own.py").write_text(text)

@@ -26,7 +26,7 @@ LISTED = """   pool: {}
 """
 
 
-def test_a_pool_that_shares_a_spare_with_another_is_unfit() -> None:
+def test_pool_that_shares_a_spare_fails_preflight() -> None:
     text = LISTED.format("tank", 1, "tank") + LISTED.format("db", 2, "db")
     assert [(one.disks, one.spares) for one in parse_pools(text)] == [(("c0t1d0",), ("c0t9d0",))] * 2
     assert "disk c0t9d0 is a spare of pool tank and of pool db" in str(
@@ -47,14 +47,14 @@ def test_a_pool_that_shares_a_spare_with_another_is_unfit() -> None:
         " status: The pool is formatted using an incompatible version.\n",
     ],
 )
-def test_a_pool_that_was_upgraded_on_a_later_release_makes_older_hosts_unfit(status: str) -> None:
+def test_upgraded_pool_fails_preflight_on_older_hosts(status: str) -> None:
     text = LISTED.format("tank", 1, "tank").replace("  state: ONLINE\n", f"  state: UNAVAIL\n{status}")
     assert "upgraded, and the ZFS of this host is too old" in str(
         zpool.listing_problems(POOL, parse_pools(text), "")[0]
     )
 
 
-def test_a_volume_that_is_served_is_named_with_what_ends_that(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_served_volume_is_listed_with_the_command_that_releases_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(units, "STMFADM", "/bin/sh")
     said = "".join(
         f"LU Name: 600144F0{number}\n    Operational Status: Online\n"
@@ -68,7 +68,7 @@ def test_a_volume_that_is_served_is_named_with_what_ends_that(monkeypatch: pytes
     ]
 
 
-def test_an_export_has_as_long_as_the_stop_and_says_what_a_spare_does() -> None:
+def test_export_has_a_long_timeout_and_explains_a_shared_spare() -> None:
     said = (
         "cannot export 'tank': one or more vdevs are in use\nuse '-f' to override the following errors:\n"
         "'tank' has an active shared spare which could be used by other pools once 'tank' is exported.\n"

@@ -28,7 +28,7 @@ HOSTID = (0, "0abc\n", "")
 ABSENT = (1, "", f"cannot import '{OURS}': no such pool available\n")
 
 
-def listed(*pools: str) -> "tuple[int, str, str]":
+def import_listing(*pools: str) -> "tuple[int, str, str]":
     """Return `zpool import` output for pools of the form "GUID DISK"."""
     return (
         0,
@@ -57,8 +57,8 @@ def test_a_known_pool_is_imported_by_its_guid_and_keeps_its_name() -> None:
     assert imports(script) == [f"{OURS} tank"]
 
 
-def test_its_own_disks_are_searched_first_and_all_others_after_them(folder: Path) -> None:
-    here, script = host(zpool_list=AWAY, zpool_import=listed(f"{OURS} c0t5d0", f"{OLD} c0t6d0"), hostid=HOSTID)
+def test_known_disks_are_searched_before_all_others(folder: Path) -> None:
+    here, script = host(zpool_list=AWAY, zpool_import=import_listing(f"{OURS} c0t5d0", f"{OLD} c0t6d0"), hostid=HOSTID)
     assert zpool.preflight(here, POOL, KNOWN) == []
     assert os.readlink(folder / OURS / "c0t5d0s0") == "/dev/dsk/c0t5d0s0"
     script.asked.clear()
@@ -72,7 +72,7 @@ def test_its_own_disks_are_searched_first_and_all_others_after_them(folder: Path
         assert imports(script) == [f"-d {folder}/{OURS} {OURS} tank", f"{OURS} tank"]
 
 
-def test_disks_that_a_host_has_not_seen_right_for_long_are_not_searched_alone(folder: Path) -> None:
+def test_outdated_disk_list_is_not_used(folder: Path) -> None:
     """Another host may have replaced all the disks since, and a disk that was left behind has old data."""
     pooldisks.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
     assert pooldisks.link_directory(OURS) == f"{folder}/{OURS}"
@@ -87,7 +87,7 @@ def test_disks_that_a_host_has_not_seen_right_for_long_are_not_searched_alone(fo
     assert not pooldisks.link_directory(OURS)
 
 
-def test_an_import_that_took_all_its_time_is_not_begun_again(folder: Path) -> None:
+def test_import_that_timed_out_is_not_retried(folder: Path) -> None:
     pooldisks.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
     here, script = host(zpool_list=AWAY, zpool_import=(-9, "", ""))
     with pytest.raises(CommandFailed):
@@ -95,9 +95,9 @@ def test_an_import_that_took_all_its_time_is_not_begun_again(folder: Path) -> No
     assert len(imports(script)) == 1
 
 
-def test_an_older_pool_of_the_name_is_refused_with_both_guids(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_older_pool_of_the_same_name_is_refused_with_both_guids(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SMF_FMRI", "svc:/system/sundog/resource/zpool:web,data")
-    here, script = host(zpool_list=AWAY, zpool_import=[ABSENT, listed(f"{OLD} c0t6d0")])
+    here, script = host(zpool_list=AWAY, zpool_import=[ABSENT, import_listing(f"{OLD} c0t6d0")])
     with pytest.raises(command.PoolForeign) as refused:
         zpool.start(here, POOL, PERMIT)
     assert OLD in refused.value.what and OURS in refused.value.what
@@ -107,15 +107,15 @@ def test_an_older_pool_of_the_name_is_refused_with_both_guids(monkeypatch: pytes
         zpool.start(here, POOL, PERMIT)
 
 
-def test_a_host_that_sees_only_an_older_pool_is_unfit() -> None:
-    here, script = host(zpool_list=AWAY, zpool_import=listed(f"{OLD} c0t6d0"), hostid=HOSTID)
+def test_host_that_sees_only_an_older_pool_is_not_ready() -> None:
+    here, script = host(zpool_list=AWAY, zpool_import=import_listing(f"{OLD} c0t6d0"), hostid=HOSTID)
     problem = zpool.preflight(here, POOL, KNOWN)[0]
     assert OLD in problem.what and OURS in problem.what and "sundog group accept GROUP" in problem.remedy
     assert zpool.preflight(here, POOL) == []
 
 
-def test_of_two_pools_of_the_name_none_is_chosen_until_one_is_known() -> None:
-    here, script = host(zpool_list=AWAY, zpool_import=listed(f"{OURS} c0t5d0", f"{OLD} c0t6d0"), hostid=HOSTID)
+def test_two_pools_of_one_name_are_refused_until_a_guid_is_known() -> None:
+    here, script = host(zpool_list=AWAY, zpool_import=import_listing(f"{OURS} c0t5d0", f"{OLD} c0t6d0"), hostid=HOSTID)
     assert OLD in zpool.preflight(here, POOL)[0].what
     script.answers["zpool import"] = (
         1,
@@ -126,7 +126,7 @@ def test_of_two_pools_of_the_name_none_is_chosen_until_one_is_known() -> None:
         zpool.start(here, POOL, PERMIT._replace(known={}))
 
 
-def test_zfs_is_had_to_call_the_disks_by_their_own_names_again(folder: Path) -> None:
+def test_disk_links_are_hidden_once_so_that_zfs_uses_the_real_names(folder: Path) -> None:
     """ZFS looks a disk up again if its old path no longer exists."""
     pooldisks.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
     here, script = host(zpool_list=AWAY, zpool_import=NOTHING, zfs_list=NOTHING)
@@ -151,7 +151,7 @@ def test_zfs_is_had_to_call_the_disks_by_their_own_names_again(folder: Path) -> 
     assert os.listdir(folder / OURS) == ["c0t7d0s0"]
 
 
-def test_what_a_pool_is_known_by_is_its_guid_while_it_works() -> None:
+def test_identity_is_the_guid_while_the_pool_works() -> None:
     here, script = host(zpool_list=(0, f"tank\tONLINE\t{OURS}\n", ""), zpool_status=NOTHING, zfs_list=NOTHING)
     assert zpool.known(here, POOL) == KNOWN
     script.answers["zpool list"] = (0, f"tank\tUNAVAIL\t{OURS}\n", "")
@@ -164,16 +164,16 @@ FAILED = (0, "", "cannot mount '/tank': directory is not empty\n")
 HERE = (0, f"tank\tONLINE\t{OURS}\n", "")
 
 
-def mounted(place: Path, upper: str) -> "tuple[int, str, str]":
+def file_system_listing(place: Path, upper: str) -> "tuple[int, str, str]":
     return (0, f"tank\t{upper}\ton\toff\t{place}\ntank/a\tyes\ton\toff\t{place}/a\n", "")
 
 
-def test_empty_folders_that_a_failed_start_made_are_removed_and_all_is_mounted(tmp_path: Path) -> None:
+def test_empty_directories_of_a_failed_start_are_removed_and_all_is_mounted(tmp_path: Path) -> None:
     (tmp_path / "tank/a/b").mkdir(parents=True)
     here, script = host(
         zpool_list=[AWAY, HERE],
         zpool_import=FAILED,
-        zfs_list=mounted(tmp_path / "tank", "no"),
+        zfs_list=file_system_listing(tmp_path / "tank", "no"),
         zfs_mount=NOTHING,
         zfs_unmount=NOTHING,
         mount=NOTHING,
@@ -187,14 +187,14 @@ def test_empty_folders_that_a_failed_start_made_are_removed_and_all_is_mounted(t
     assert list((tmp_path / "tank").iterdir()) == []
 
 
-def test_what_omnios_says_of_a_zone_at_a_boot_without_its_pool_is_no_obstacle(tmp_path: Path) -> None:
+def test_omnios_zone_boot_log_does_not_block_the_mount(tmp_path: Path) -> None:
     place = tmp_path / "tank"
     (place / "web1/log").mkdir(parents=True)
     (place / "web1/log/zone.log").write_text("ERROR: No zonepath dataset\n")
     here, _ = host(
         zpool_list=[AWAY, HERE],
         zpool_import=FAILED,
-        zfs_list=mounted(place, "no"),
+        zfs_list=file_system_listing(place, "no"),
         zfs_mount=NOTHING,
         zfs_unmount=NOTHING,
         mount=NOTHING,
@@ -204,11 +204,13 @@ def test_what_omnios_says_of_a_zone_at_a_boot_without_its_pool_is_no_obstacle(tm
     assert list(place.iterdir()) == []
 
 
-def test_what_is_in_the_place_of_a_pool_is_named_and_left_alone(tmp_path: Path) -> None:
+def test_files_in_the_mountpoint_are_reported_and_left_alone(tmp_path: Path) -> None:
     place = tmp_path / "tank"
     (place / "old").mkdir(parents=True)
     (place / "old/notes.txt").write_text("x")
-    here, script = host(zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_list=mounted(place, "no"), mount=NOTHING)
+    here, script = host(
+        zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_list=file_system_listing(place, "no"), mount=NOTHING
+    )
     with pytest.raises(
         mounts.MountpointNotEmpty, match=f"{place}, .* is not empty on this host: it contains old/notes.txt"
     ):
@@ -216,7 +218,7 @@ def test_what_is_in_the_place_of_a_pool_is_named_and_left_alone(tmp_path: Path) 
     assert (place / "old/notes.txt").exists() and not any("unmount" in line for line in script.asked)
 
 
-def test_a_pool_that_was_faster_is_mounted_again_below_the_one_that_it_belongs_in(tmp_path: Path) -> None:
+def test_nested_pool_that_started_first_is_remounted_below_its_parent(tmp_path: Path) -> None:
     (tmp_path / "tank/b").mkdir(parents=True)
     resource = "svc:/system/sundog/resource/zpool:web"
     here, script = host(
@@ -243,13 +245,13 @@ def test_a_pool_that_was_faster_is_mounted_again_below_the_one_that_it_belongs_i
         zpool.start(here, POOL, PERMIT)
 
 
-def test_a_standby_is_unfit_while_something_is_where_the_pool_is_mounted(tmp_path: Path, folder: Path) -> None:
+def test_standby_is_not_ready_while_the_mountpoint_is_not_empty(tmp_path: Path, folder: Path) -> None:
     place = tmp_path / "shop"
-    here, script = host(zpool_list=HERE, zpool_status=NOTHING, zfs_list=mounted(place, "yes"))
+    here, script = host(zpool_list=HERE, zpool_status=NOTHING, zfs_list=file_system_listing(place, "yes"))
     zpool.known(here, POOL)
     assert pooldisks.recorded_mounts(OURS) == [str(place)]
     script.answers.update(
-        {"zpool list": AWAY, "zpool import": listed(f"{OURS} c0t5d0"), "hostid": HOSTID, "mount": NOTHING}
+        {"zpool list": AWAY, "zpool import": import_listing(f"{OURS} c0t5d0"), "hostid": HOSTID, "mount": NOTHING}
     )
     assert zpool.preflight(here, POOL, KNOWN) == []
     place.mkdir()
@@ -260,7 +262,7 @@ def test_a_standby_is_unfit_while_something_is_where_the_pool_is_mounted(tmp_pat
 # ---- shares
 
 
-def shares(*rows: str) -> "tuple[int, str, str]":
+def share_listing(*rows: str) -> "tuple[int, str, str]":
     return (
         0,
         "".join(
@@ -271,7 +273,7 @@ def shares(*rows: str) -> "tuple[int, str, str]":
     )
 
 
-def test_what_a_failed_export_has_unshared_is_shared_when_the_pool_goes_on(
+def test_start_restores_the_shares_that_a_failed_export_removed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """An export unshares everything before it finds a busy dataset (libzfs_mount.c, zpool_disable_datasets)."""
@@ -284,20 +286,20 @@ def test_what_a_failed_export_has_unshared_is_shared_when_the_pool_goes_on(
         zfs_share=NOTHING,
         zfs_list=[
             (0, "tank\tyes\ton\toff\t/tank\n", ""),
-            shares("a yes on off", "b yes rw=@10 off", "c yes off on", "d no on off", "e yes off off"),
+            share_listing("a yes on off", "b yes rw=@10 off", "c yes off on", "d no on off", "e yes off off"),
         ],
     )
     zpool.start(here, POOL, PERMIT)
     assert [line for line in script.asked if line.startswith("zfs share")] == ["zfs share tank/b", "zfs share tank/c"]
 
 
-def test_a_share_that_is_wrong_keeps_nobody_from_the_data(capfd: pytest.CaptureFixture[str]) -> None:
+def test_failed_share_does_not_fail_the_start(capfd: pytest.CaptureFixture[str]) -> None:
     refused = (1, "", "cannot share 'tank/a': share(1M) failed\n")
     here, script = host(
         zpool_list=[AWAY, HERE],
         zpool_import=refused,
         zfs_share=refused,
-        zfs_list=[(0, "tank\tyes\ton\toff\t/tank\n", ""), shares("a yes on off")],
+        zfs_list=[(0, "tank\tyes\ton\toff\t/tank\n", ""), share_listing("a yes on off")],
     )
     zpool.start(here, POOL, PERMIT)
     assert "not all of its file systems are shared: cannot share 'tank/a'" in capfd.readouterr().err

@@ -19,7 +19,7 @@ NOTHING = (0, "", "")
 LOCKED = "tank\tnone\tnone\ntank/db\tunavailable\t{}\ntank/db/log\tunavailable\tnone\ntank/mine\tunavailable\tprompt\n"
 
 
-def encrypted(**answers: Any) -> Any:
+def host_with_encrypted_pool(**answers: Any) -> Any:
     return host(
         **{
             "zpool_import": NOTHING,
@@ -35,8 +35,8 @@ def encrypted(**answers: Any) -> Any:
     )
 
 
-def test_a_start_loads_the_keys_that_are_in_files_and_mounts_what_they_open(capfd: pytest.CaptureFixture[str]) -> None:
-    here, script = encrypted()
+def test_start_loads_key_files_and_mounts_the_unlocked_datasets(capfd: pytest.CaptureFixture[str]) -> None:
+    here, script = host_with_encrypted_pool()
     zpool.start(here, POOL, PERMIT)
     assert [line for line in script.asked if line.startswith(("zfs load", "zfs mount"))] == [
         "zfs load-key tank/db",
@@ -48,13 +48,13 @@ def test_a_start_loads_the_keys_that_are_in_files_and_mounts_what_they_open(capf
 
 def test_a_start_fails_without_a_key_that_it_needs() -> None:
     said = "Key load error: Failed to open key material file: No such file or directory\n"
-    here, _ = encrypted(**{"zfs_load-key": (255, "", said)})
+    here, _ = host_with_encrypted_pool(**{"zfs_load-key": (255, "", said)})
     with pytest.raises(CommandFailed) as failed:
         zpool.start(here, POOL, PERMIT)
     assert "this host needs the key of tank/db, too: file:///etc/tank.key" in str(failed.value)
 
 
-def test_what_is_received_in_part_keeps_no_pool_from_its_next_start() -> None:
+def test_partly_received_dataset_does_not_fail_the_start() -> None:
     here, _ = host(
         zfs_list=(0, "tank/copy\tno\ton\toff\t/sundog-none/copy\n", ""),
         mount=NOTHING,
@@ -68,9 +68,9 @@ def test_what_is_received_in_part_keeps_no_pool_from_its_next_start() -> None:
     mounts.mount_missing(here.run, "tank")
 
 
-def test_a_standby_without_the_file_of_a_key_says_so_before_a_move(tmp_path: Path) -> None:
+def test_preflight_reports_a_missing_key_file(tmp_path: Path) -> None:
     key = tmp_path / "tank.key"
-    here, _ = encrypted(
+    here, _ = host_with_encrypted_pool(
         **{
             "zfs_list -H -r -t filesystem,volume": (0, LOCKED.format(f"file://{key}"), ""),
             "mount": (0, "rpool/ROOT/be - / zfs - no rw\n", ""),

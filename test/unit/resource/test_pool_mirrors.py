@@ -49,7 +49,7 @@ def changes(script):
 
 
 @pytest.mark.parametrize("order", "<>")
-def test_labels_of_either_byte_order_are_read_and_anything_else_is_no_label(tmp_path, order):
+def test_labels_of_either_byte_order_are_read_and_invalid_data_is_ignored(tmp_path, order):
     disk = tmp_path / "disk"
     write_label(disk, A, (A, B), txg=77, order=order)
     found = label_reader.read_device(str(disk))
@@ -64,7 +64,7 @@ def test_labels_of_either_byte_order_are_read_and_anything_else_is_no_label(tmp_
     assert label_reader.read_device(str(disk)) is None
 
 
-def test_the_status_gives_data_and_log_devices_at_any_depth_but_no_cache_or_idle_spare():
+def test_status_lists_data_and_log_devices_but_no_cache_or_idle_spare():
     found = poolstatus.parse_status(
         "tank\n state: DEGRADED\n  scan: resilver in progress since Sat\nconfig:\n\n\tNAME STATE READ WRITE CKSUM\n"
         "\ttank DEGRADED 0 0 0\n\t  mirror-0 DEGRADED 0 0 0\n\t    c0t1d0 ONLINE 0 0 0  27K resilvered\n"
@@ -81,7 +81,7 @@ def test_the_status_gives_data_and_log_devices_at_any_depth_but_no_cache_or_idle
     assert found.is_redundant and found.needs_resilver
 
 
-def test_a_half_is_stale_at_once_and_current_only_some_time_after_a_clean_resilver(disks):
+def test_mirror_half_is_stale_at_once_and_current_only_after_a_clean_resilver(disks):
     now = [0.0]
     here, script = host(zpool_status=BOTH)
     surveyors = {"tank": poolsurvey.PoolSurveyor(here.run, (), lambda: now[0])}
@@ -108,7 +108,7 @@ def test_a_half_is_stale_at_once_and_current_only_some_time_after_a_clean_resilv
     assert after(poolsurvey.HEALTHY_INTERVAL_S, both("resilvered 1G in 0h1m with 0 errors on Sun")) == tags(A, C)
 
 
-def test_a_status_that_hangs_on_a_disk_does_not_keep_its_failure_from_being_recorded(disks):
+def test_hanging_status_does_not_prevent_recording_the_disk_failure(disks):
     here, script = host(zpool_status=NOTHING, zpool_status_tank=(-9, "", ""))
     surveyors = {"tank": poolsurvey.PoolSurveyor(here.run, tags(A, B))}
     with pytest.raises(CommandFailed):
@@ -118,7 +118,7 @@ def test_a_status_that_hangs_on_a_disk_does_not_keep_its_failure_from_being_reco
     assert poolsurvey.survey_pools(here.run, surveyors)["tank"].current == tags(B)
 
 
-def test_a_start_on_the_stale_half_imports_nothing_even_if_the_host_has_noted_that_disk(disks):
+def test_start_refuses_the_stale_half_even_if_that_disk_is_known(disks):
     (disks / "c0t1d0s0").unlink()
     pooldisks.write_links(str(POOL_GUID), ["c0t1d0s0", "c0t2d0s0"])
     here, script = host(zpool_list=AWAY, hostid=(0, "0abc\n", ""))
@@ -128,7 +128,7 @@ def test_a_start_on_the_stale_half_imports_nothing_even_if_the_host_has_noted_th
     assert "--accept-loss" in problem.remedy and not changes(script)
 
 
-def test_a_pool_that_was_imported_from_the_stale_half_by_hand_is_neither_adopted_nor_started(disks):
+def test_pool_imported_by_hand_from_the_stale_half_is_neither_adopted_nor_started(disks):
     here, _ = host(
         zpool_list=(0, f"tank\tDEGRADED\t{POOL_GUID}\n", ""), zpool_status=ONLY_B, zpool_set=NOTHING, zpool_get=NOTHING
     )
@@ -138,7 +138,7 @@ def test_a_pool_that_was_imported_from_the_stale_half_by_hand_is_neither_adopted
         zpool.start(here, POOL, permit([A]))
 
 
-def test_an_accepted_half_starts_and_the_missing_one_is_taken_out(disks):
+def test_accepted_half_starts_and_the_missing_half_is_removed(disks):
     (disks / "c0t1d0s0").unlink()
     here, script = host(
         zpool_list=AWAY,
@@ -158,13 +158,13 @@ def test_an_accepted_half_starts_and_the_missing_one_is_taken_out(disks):
     ]
 
 
-def test_a_consent_is_not_used_if_the_current_half_is_back(disks):
+def test_accepted_loss_is_not_used_if_the_current_half_is_back(disks):
     here, script = host(zpool_list=AWAY, zpool_import=NOTHING, zpool_status=BOTH, zfs_list=NOTHING)
     zpool.start(here, POOL, permit([A], accepted=[B]))
     assert changes(script) == [f"zpool import -o cachefile=none {POOL_GUID} tank"]
 
 
-def test_a_newer_half_that_was_given_up_is_refused_as_a_member_and_kept_out_once_it_is_detached(disks):
+def test_abandoned_newer_half_is_refused_as_a_member_and_excluded_once_detached(disks):
     here, script = host(zpool_list=AWAY, zpool_import=NOTHING, zpool_status=ONLY_B, zfs_list=NOTHING)
     with pytest.raises(poolcheck.PoolDiverged, match="c0t1d0s0"):
         zpool.start(here, POOL, permit([B]))
@@ -183,7 +183,7 @@ def test_without_any_label_nothing_is_imported(disks):
     assert not changes(script)
 
 
-def test_an_imported_pool_is_not_served_while_the_label_of_a_device_in_use_cannot_be_read(disks):
+def test_imported_pool_does_not_start_while_a_label_in_use_is_unreadable(disks):
     (disks / "c0t2d0s0").unlink()
     here, script = host(
         zpool_list=(0, f"tank\tDEGRADED\t{POOL_GUID}\n", ""),
@@ -204,7 +204,7 @@ def test_an_imported_pool_is_not_served_while_the_label_of_a_device_in_use_canno
 
 
 @pytest.mark.parametrize("failing", ["zpool_get", "zpool_status"])
-def test_an_imported_pool_is_reported_though_the_questions_about_it_fail(disks, failing):
+def test_imported_pool_is_reported_even_if_further_queries_fail(disks, failing):
     answers = {"zpool_get": NOTHING, "zpool_status": BOTH, failing: (1, "", "internal error: out of memory")}
     here, _ = host(zpool_list=(0, f"tank\tONLINE\t{POOL_GUID}\n", ""), **answers)
     found = zpool.activity(here, POOL, permit([A, B]).known)

@@ -27,7 +27,7 @@ def folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(shares, "SHARETAB", str(tmp_path / "sharetab"))
 
 
-def pool_of(*rows: str) -> dict[str, Any]:
+def pool_answers(*rows: str) -> dict[str, Any]:
     """Return scripted answers for rows of the form NAME MOUNTED [CANMOUNT [ZONED [MOUNTPOINT]]]."""
     full = [(*words, *("on", "off", f"/sundog-none/{words[0]}")[len(words) - 2 :]) for words in map(str.split, rows)]
     return {
@@ -36,20 +36,20 @@ def pool_of(*rows: str) -> dict[str, Any]:
     }
 
 
-def started(*rows: str, **more: Any) -> tuple[Any, Any]:
+def start_pool(*rows: str, **more: Any) -> tuple[Any, Any]:
     here, script = host(zpool_list=[AWAY, HERE], zpool_import=NOTHING, zpool_status=NOTHING, zfs_mount=NOTHING)
-    script.answers.update({**pool_of(*rows), SHARES: NOTHING, "zfs get -H -p": NOTHING, **more})
+    script.answers.update({**pool_answers(*rows), SHARES: NOTHING, "zfs get -H -p": NOTHING, **more})
     zpool.start(here, POOL, PERMIT)
     return here, script
 
 
-def test_what_a_silent_import_has_not_mounted_is_mounted() -> None:
-    _, script = started("tank yes", "tank/db no")
+def test_file_system_that_the_import_silently_missed_is_mounted() -> None:
+    _, script = start_pool("tank yes", "tank/db no")
     assert "zfs mount tank/db" in script.asked
 
 
-def test_what_an_import_skips_is_neither_mounted_nor_missed() -> None:
-    here, script = started(
+def test_file_systems_that_an_import_skips_are_neither_mounted_nor_reported() -> None:
+    here, script = start_pool(
         "tank no off",
         "tank/data yes",
         "tank/old no on off legacy",
@@ -83,8 +83,8 @@ def test_what_an_import_skips_is_neither_mounted_nor_missed() -> None:
     ],
 )
 def test_only_a_pool_without_its_data_fails(now: tuple[str, ...], condition: Condition, warns: bool) -> None:
-    here, script = started("tank yes", "tank/db yes")
-    script.answers.update(pool_of(*now))
+    here, script = start_pool("tank yes", "tank/db yes")
+    script.answers.update(pool_answers(*now))
     for _ in range(2):
         state = zpool.probe(here, POOL)
         assert (state.condition, state.cure, "tank/db" in state.warning) == (condition, RESTART, warns)
@@ -94,14 +94,14 @@ def test_only_a_pool_without_its_data_fails(now: tuple[str, ...], condition: Con
     ("rows", "condition"),
     [(("tank no", "tank/db no"), Condition.FAILED), (("tank no off", "tank/received no"), Condition.ONLINE)],
 )
-def test_a_pool_that_an_earlier_version_has_started_is_checked(rows: tuple[str, ...], condition: Condition) -> None:
+def test_pool_started_by_an_earlier_version_is_checked(rows: tuple[str, ...], condition: Condition) -> None:
     here, script = host(zpool_list=HERE, zpool_status=NOTHING)
-    script.answers.update({**pool_of(*rows), SHARES: NOTHING, "zfs get -H -p": NOTHING})
+    script.answers.update({**pool_answers(*rows), SHARES: NOTHING, "zfs get -H -p": NOTHING})
     assert [zpool.probe(here, POOL).condition for _ in range(2)] == [condition] * 2
 
 
-def test_a_share_that_zfs_has_not_made_is_reported(capfd: pytest.CaptureFixture[str]) -> None:
-    here, _ = started("tank yes", **{SHARES: (0, "tank\tyes\toff\t/tank\toff\ton\n", ""), "zfs share": NOTHING})
+def test_share_that_zfs_did_not_create_is_reported(capfd: pytest.CaptureFixture[str]) -> None:
+    here, _ = start_pool("tank yes", **{SHARES: (0, "tank\tyes\toff\t/tank\toff\ton\n", ""), "zfs share": NOTHING})
     assert "tank is not shared by SMB" in capfd.readouterr().err
     state = zpool.probe(here, POOL)
     assert state.condition is Condition.ONLINE and "zfs share tank" in state.warning
@@ -131,7 +131,7 @@ config:
     ],
 )
 def test_a_resilver_does_not_hide_a_suspension(kernel: Any, disk: Any, suspended: bool) -> None:
-    here, script = started("tank yes")
+    here, script = start_pool("tank yes")
     script.answers.update(
         {"zpool status": (0, RESILVERING, ""), "zfs list -H -o name tank": kernel, "dd": disk, "zpool export": NOTHING}
     )

@@ -5,11 +5,11 @@ import pytest
 from sundog.kinds import Permit
 from sundog.resource import zpool
 from sundog.resource.parts import restored
-from unit.resource.test_pool_identity import AWAY, NOTHING, OLD, OURS, POOL, listed
+from unit.resource.test_pool_identity import AWAY, NOTHING, OLD, OURS, POOL, import_listing
 from unit.scripted import host
 
 FORCED = Permit(2, True, "n1 was fenced")
-WHOLE = listed(f"{OURS} c0t1d0")
+WHOLE = import_listing(f"{OURS} c0t1d0")
 UNEXPORTED = WHOLE[1].replace(" config:", " status: The pool was last accessed by another system.\n config:")
 
 
@@ -33,8 +33,8 @@ def test_the_first_import_is_by_guid_and_never_forced():
 @pytest.mark.parametrize(
     "listing",
     [
-        listed(f"{OLD} c0t1d0"),
-        listed(f"{OURS} c0t1d0", f"{OLD} c0t2d0"),
+        import_listing(f"{OLD} c0t1d0"),
+        import_listing(f"{OURS} c0t1d0", f"{OLD} c0t2d0"),
         (0, UNEXPORTED, ""),
         (0, WHOLE[1].replace("state: ONLINE", "state: DEGRADED"), ""),
     ],

@@ -7,7 +7,7 @@ from sundog.words import encode_value, parse_args
 
 
 @pytest.mark.parametrize("text", ["rw=@[2001:db8::]/64:@10.0.0.0/24", "uidmap=100:joe:@10.0.0.1~*:-1:@10.0.0.2"])
-def test_clients_of_ipv6_and_several_mappings_are_taken(text: str) -> None:
+def test_ipv6_clients_and_multiple_mappings_are_accepted(text: str) -> None:
     assert ShareOptions.objection(text) == ""
     assert not set(encode_value(text)) & set("[]~*") and parse_args([f"options={encode_value(text)}"]) == {
         "options": text
@@ -15,5 +15,5 @@ def test_clients_of_ipv6_and_several_mappings_are_taken(text: str) -> None:
 
 
 @pytest.mark.parametrize("text", ["rw=ann bob", "rw=ann;ro", ""])
-def test_what_no_option_has_is_refused(text: str) -> None:
+def test_invalid_options_are_refused(text: str) -> None:
     assert ShareOptions.objection(text)

@@ -25,7 +25,7 @@ NFS = nfs_share.SERVER
 SMB = smb_share.SERVER
 
 
-class Server:
+class FakeShareHost:
     """A host with sharetab(5), whose NFS and SMB services follow svcadm, and a real shell."""
 
     def __init__(self, table: Path, online: Sequence[str] = ()) -> None:
@@ -73,7 +73,7 @@ class Server:
 
 
 @pytest.fixture
-def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Server:
+def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeShareHost:
     """A host with its directories below tmp_path: its /var/nfs, and the pool's file system."""
     monkeypatch.setattr(shares, "SHARETAB", str(tmp_path / "sharetab"))
     monkeypatch.setattr(nfs_share, "STATE_DIR", str(tmp_path / "var/v4_state"))
@@ -82,10 +82,10 @@ def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Server:
     monkeypatch.setattr(smbserver, "DIRECTORY", str(tmp_path / "smb"))
     for name in ("var/v4_state", "var/v4_oldstate", "shop"):
         (tmp_path / name).mkdir(parents=True)
-    return Server(tmp_path / "sharetab")
+    return FakeShareHost(tmp_path / "sharetab")
 
 
-def test_a_folder_is_shared_once_and_its_server_begun(server: Server, tmp_path: Path) -> None:
+def test_directory_is_shared_once_and_its_server_is_started(server: FakeShareHost, tmp_path: Path) -> None:
     p = nfs_share.Params(SharedDirectory(f"{tmp_path}/shop"))
     assert nfs_share.probe(Host(server), p).condition is Condition.OFFLINE
     nfs_share.start(Host(server), p, PERMIT)
@@ -101,7 +101,7 @@ def test_a_folder_is_shared_once_and_its_server_begun(server: Server, tmp_path: 
         nfs_share.start(Host(server), nfs_share.Params(SharedDirectory("/nowhere")), PERMIT)
 
 
-def test_the_next_server_knows_the_clients_before_it_begins(server: Server, tmp_path: Path) -> None:
+def test_next_server_gets_the_client_records_before_it_starts(server: FakeShareHost, tmp_path: Path) -> None:
     p = nfs_share.Params(SharedDirectory(f"{tmp_path}/shop"))
     known, grace, kept = (tmp_path / name for name in ("var/v4_state", "var/v4_oldstate", "shop/.nfs-clients"))
     (known / "10.0.0.7-1").write_text("ann's locks")
@@ -135,8 +135,8 @@ def test_the_next_server_knows_the_clients_before_it_begins(server: Server, tmp_
     assert server.asked[4:] == [f"share -F nfs {tmp_path}/var"]
 
 
-def test_clients_keep_their_locks_where_the_import_of_the_pool_has_shared_the_folder(
-    server: Server, tmp_path: Path
+def test_clients_keep_their_locks_if_the_pool_import_has_shared_the_directory(
+    server: FakeShareHost, tmp_path: Path
 ) -> None:
     (tmp_path / "shop/.nfs-clients").mkdir()
     (tmp_path / "shop/.nfs-clients/10.0.0.7-1").write_text("ann's locks")
@@ -152,7 +152,9 @@ def test_clients_keep_their_locks_where_the_import_of_the_pool_has_shared_the_fo
     ]
 
 
-def test_a_share_that_comes_has_the_server_alone_and_makes_no_other_ill(server: Server, tmp_path: Path) -> None:
+def test_starting_share_holds_the_lock_and_makes_no_other_share_unhealthy(
+    server: FakeShareHost, tmp_path: Path
+) -> None:
     (tmp_path / "shop/.nfs-clients").mkdir()
     (tmp_path / "shop/.nfs-clients/10.0.0.7-1").touch()
     server.table.write_text("/other\t-\tnfs\tro\n")
@@ -171,15 +173,15 @@ def test_a_share_that_comes_has_the_server_alone_and_makes_no_other_ill(server: 
 
 
 @pytest.mark.parametrize(("listed", "again"), [("rw", True), ("rw=ann,root=bob", True), ("sec=sys,rw=ann", False)])
-def test_a_share_that_the_pool_has_brought_gets_its_options(
-    server: Server, tmp_path: Path, listed: str, again: bool
+def test_share_published_by_the_import_gets_the_configured_options(
+    server: FakeShareHost, tmp_path: Path, listed: str, again: bool
 ) -> None:
     server.table.write_text(f"{tmp_path}/shop\t-\tnfs\t{listed}\n")
     nfs_share.start(Host(server), nfs_share.Params(SharedDirectory(f"{tmp_path}/shop"), ShareOptions("rw=ann")), PERMIT)
     assert (f"share -F nfs -o rw=ann {tmp_path}/shop" in server.asked) is again
 
 
-def test_a_folder_that_the_table_would_spell_otherwise_is_refused(server: Server, tmp_path: Path) -> None:
+def test_path_that_the_share_table_would_spell_differently_is_refused(server: FakeShareHost, tmp_path: Path) -> None:
     with pytest.raises(BadValue, match="ends with '/'"):
         SharedDirectory.parse("/shop/")
     (tmp_path / "link").symlink_to("shop")
@@ -187,13 +189,13 @@ def test_a_folder_that_the_table_would_spell_otherwise_is_refused(server: Server
         nfs_share.start(Host(server), nfs_share.Params(SharedDirectory(f"{tmp_path}/link")), PERMIT)
 
 
-def test_a_folder_with_other_files_is_not_taken_for_the_clients() -> None:
+def test_clients_directory_must_have_the_dedicated_name() -> None:
     assert nfs_share.ClientsDirectory.parse("/shop/.nfs-clients") == "/shop/.nfs-clients"
     with pytest.raises(BadValue, match="last component"):
         nfs_share.ClientsDirectory.parse("/shop")
 
 
-def test_a_share_for_windows_has_a_name(server: Server, tmp_path: Path) -> None:
+def test_smb_share_is_created_once_with_its_name(server: FakeShareHost, tmp_path: Path) -> None:
     p = smb_share.Params(smb_share.SmbDirectory(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
     assert smb_share.preflight(Host(server), p) == []
     smb_share.start(Host(server), p, PERMIT)
@@ -209,7 +211,7 @@ def test_a_share_for_windows_has_a_name(server: Server, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("listed", ["-@smb", "-", "{}@smb"])
-def test_a_share_for_windows_is_found_as_illumos_lists_it(server: Server, tmp_path: Path, listed: str) -> None:
+def test_smb_share_is_found_as_illumos_lists_it(server: FakeShareHost, tmp_path: Path, listed: str) -> None:
     p = smb_share.Params(smb_share.SmbDirectory(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
     server.smb_listed = listed
     smb_share.start(Host(server), p, PERMIT)
@@ -219,8 +221,8 @@ def test_a_share_for_windows_is_found_as_illumos_lists_it(server: Server, tmp_pa
 
 
 @pytest.mark.parametrize(("listed", "after"), [("-@smb", Condition.OFFLINE), ("{}", Condition.ONLINE)])
-def test_only_a_share_that_is_listed_without_its_name_is_lost_when_the_server_restarts(
-    server: Server, tmp_path: Path, listed: str, after: Condition
+def test_only_unnamed_smb_share_is_lost_when_the_server_restarts(
+    server: FakeShareHost, tmp_path: Path, listed: str, after: Condition
 ) -> None:
     p = smb_share.Params(smb_share.SmbDirectory(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
     server.smb_listed = listed
@@ -231,7 +233,7 @@ def test_only_a_share_that_is_listed_without_its_name_is_lost_when_the_server_re
     assert smb_share.probe(Host(server), p).condition is Condition.ONLINE
 
 
-def test_a_share_that_an_earlier_version_has_made_is_watched_from_its_first_health_check(server: Server) -> None:
+def test_share_of_an_earlier_version_is_tracked_from_its_first_health_check(server: FakeShareHost) -> None:
     p = smb_share.Params(smb_share.SmbDirectory("/win"), smb_share.ShareName("win"))
     server.table.write_text("/win\t-@smb\tsmb\t-\n")
     server.online.add(SMB)
@@ -241,7 +243,7 @@ def test_a_share_that_an_earlier_version_has_made_is_watched_from_its_first_heal
     assert smb_share.probe(Host(server), p).condition is Condition.OFFLINE
 
 
-def test_a_start_fails_where_share_reports_success_and_does_nothing(server: Server, tmp_path: Path) -> None:
+def test_start_fails_if_share_reports_success_but_does_nothing(server: FakeShareHost, tmp_path: Path) -> None:
     server.ignores = True
     with pytest.raises(shares.ShareUnchanged):
         nfs_share.start(Host(server), nfs_share.Params(SharedDirectory(f"{tmp_path}/shop")), PERMIT)
@@ -252,7 +254,7 @@ def test_a_start_fails_where_share_reports_success_and_does_nothing(server: Serv
         smb_share.start(Host(server), p._replace(name=smb_share.ShareName("C$")), PERMIT)
 
 
-def test_shares_of_other_groups_are_back_before_the_server(server: Server) -> None:
+def test_shares_of_other_groups_are_restored_before_the_server_starts(server: FakeShareHost) -> None:
     server.table.write_text("/gone\t-\tnfs\trw\n/own\t-\tnfs\trw\n/mail\t-\tnfs\tro\n")
     server.paths = f"{nfs_share.INSTANCES[:-1]}mail.files/:properties/sundog/path astring /mail\n"
     server.online.add(NFS)
@@ -262,12 +264,12 @@ def test_shares_of_other_groups_are_back_before_the_server(server: Server) -> No
 
 
 @pytest.mark.parametrize("name", ["", "a@b", "a/b", "-x", "a:b", "x" * 81])
-def test_a_name_that_windows_does_not_take_is_refused(name: str) -> None:
+def test_invalid_smb_share_name_is_refused(name: str) -> None:
     with pytest.raises(BadValue):
         smb_share.ShareName.parse(name)
 
 
-def test_a_host_without_the_server_is_unfit() -> None:
+def test_host_without_the_server_is_not_ready() -> None:
     absent = (1, "", f"svcs: Pattern '{NFS}' doesn't match any instances\n")
     p = nfs_share.Params(SharedDirectory("/shop"))
     assert "pkg install" in str(nfs_share.preflight(host(svcs=absent)[0], p))
@@ -291,7 +293,7 @@ def target(state: str) -> Any:
     return (0, f"Target: {IQN}\n    Operational Status: {state}\n    Provider Name     : iscsit\n", "")
 
 
-def viewed(*view: Any) -> Any:
+def view_listing(*view: Any) -> Any:
     return (0, "View Entry: 0\n    Host group   : {}\n    Target group : {}\n    LUN          : {}\n".format(*view), "")
 
 
@@ -315,7 +317,7 @@ def changes(script: Script) -> list[str]:
     ]
 
 
-def test_volumes_are_served_by_their_own_guid_to_those_who_may() -> None:
+def test_volumes_are_served_with_their_own_guids_to_the_configured_initiators() -> None:
     script = Script(
         comstar(
             list_lu=[units("A1 tank/a"), units("A1 tank/a", "B2 tank/b")],
@@ -340,9 +342,13 @@ def test_volumes_are_served_by_their_own_guid_to_those_who_may() -> None:
     ]
 
 
-def test_a_target_that_is_served_is_left_alone_and_one_that_is_not_is_withdrawn() -> None:
+def test_start_leaves_an_online_target_alone_and_stop_deletes_it() -> None:
     script = Script(comstar(list_lu=units("A1 tank/a", "B2 tank/b", "C3 tank/c"), list_target=target("Online")))
-    script.answers["stmfadm list-view"] = [viewed("All", "other", 0), viewed("All", IQN, 0), viewed("All", IQN, 1)]
+    script.answers["stmfadm list-view"] = [
+        view_listing("All", "other", 0),
+        view_listing("All", IQN, 0),
+        view_listing("All", IQN, 1),
+    ]
     here = Host(script)
     iscsi_target.start(here, TARGET, PERMIT)
     assert changes(script) == [] and iscsi_target.probe(here, TARGET).condition is Condition.ONLINE
@@ -352,21 +358,21 @@ def test_a_target_that_is_served_is_left_alone_and_one_that_is_not_is_withdrawn(
     iscsi_target.stop(host(svcs=NOTHING)[0], TARGET)
 
 
-def test_a_volume_of_another_guid_is_not_served_as_the_one_that_initiators_know() -> None:
+def test_volume_with_another_guid_is_refused() -> None:
     script = Script(comstar(list_lu=units("A1 tank/a", "B2 tank/b"), list_target=target("Offline")))
     with pytest.raises(iscsi_target.LogicalUnitMismatch, match="know A9") as refused:
         iscsi_target.start(Host(script), TARGET, PERMIT._replace(known={"volume tank/a": "A9"}))
     assert "group accept" in refused.value.remedy and changes(script) == []
 
 
-def test_a_volume_that_never_was_a_unit_says_how_it_becomes_one() -> None:
+def test_volume_that_never_was_a_logical_unit_gets_a_remedy() -> None:
     script = Script(comstar(import_lu=(1, "", "stmfadm: meta file error\n")))
     with pytest.raises(CommandFailed) as refused:
         iscsi_target.start(Host(script), TARGET, PERMIT)
     assert "stmfadm create-lu /dev/zvol/rdsk/tank/" in refused.value.remedy
 
 
-def test_a_target_that_a_crash_has_left_goes_and_one_without_a_disk_is_ill() -> None:
+def test_target_left_by_a_crash_is_deleted_and_target_without_units_is_unhealthy() -> None:
     script = Script(comstar(list_target=target("Online")))
     assert iscsi_target.probe(Host(script), TARGET).condition is Condition.FAILED
     assert iscsi_target.came_up(Host(script), TARGET) is False
@@ -377,14 +383,14 @@ def test_a_target_that_a_crash_has_left_goes_and_one_without_a_disk_is_ill() -> 
 
 
 @pytest.mark.parametrize(("sync", "changed"), [(None, "sync=always tank/a"), ("standard", "sync=standard tank/b")])
-def test_a_write_that_was_confirmed_outlives_the_host(sync: Any, changed: str) -> None:
+def test_sync_property_is_set_so_that_acknowledged_writes_survive_a_crash(sync: Any, changed: str) -> None:
     script = Script(comstar(list_lu=units("A1 tank/a", "B2 tank/b")))
     script.answers["zfs get -H -o value sync tank/a"] = (0, "standard\n", "")
     iscsi_target.start(Host(script), TARGET._replace(sync=sync), PERMIT)
     assert [line for line in script.asked if line.startswith("zfs set")] == [f"zfs set {changed}"]
 
 
-def test_an_empty_list_of_initiators_is_nobody() -> None:
+def test_empty_initiator_list_grants_no_access() -> None:
     script = Script(comstar(list_lu=units("A1 tank/a", "B2 tank/b")))
     iscsi_target.start(Host(script), TARGET._replace(initiators=()), PERMIT)
     assert not [line for line in changes(script) if line.startswith("add-view")]
@@ -416,7 +422,7 @@ def test_a_stop_waits_for_other_commands_and_for_a_slow_target(monkeypatch: pyte
         iscsi_target.stop(Host(script), TARGET)
 
 
-def test_a_unit_that_another_command_looks_at_is_not_taken_for_gone() -> None:
+def test_busy_logical_unit_is_not_reported_as_missing() -> None:
     listed = (0, "LU Name: A1\n" + units("B2 tank/b")[1], "stmfadm: resource busy\n")
     with pytest.raises(CommandFailed):
         iscsi_target.probe(Host(Script(comstar(list_target=target("Online"), list_lu=listed))), TARGET)
@@ -433,7 +439,7 @@ def test_a_name_that_is_in_another_group_is_refused(kind: str, title: str, name:
     assert iscsi_target.preflight(Host(script), p) == []
 
 
-def test_a_name_that_comstar_would_spell_otherwise_is_refused() -> None:
+def test_name_that_comstar_would_spell_differently_is_refused() -> None:
     assert iscsi_target.IscsiName.parse("eui.02004567A425678D")
     with pytest.raises(BadValue, match="upper-case"):
         iscsi_target.IscsiName.parse("eui.02004567a425678d")
@@ -471,7 +477,7 @@ FILES = "files: {type: nfs-share, path: /shop}"
         ),
     ],
 )
-def test_the_configuration_is_told_of_orders_and_disks_that_do_harm(resources: str, said: list[str]) -> None:
+def test_check_reports_harmful_ordering_and_unfenced_disks(resources: str, said: list[str]) -> None:
     found = validate(SITE.format(resources=resources), name="x", types=parameters(), fetch=lambda _: "").problems
     told = [str(one) for one in found if "web." in str(one)]
     assert len(told) == len(said) and all(text in one for text, one in zip(said, told)), told
@@ -489,7 +495,7 @@ def test_the_configuration_is_told_of_orders_and_disks_that_do_harm(resources: s
         ("vnic, vnic: shop0, over: net0", "floating-ip, address: 10.0.0.9/24, interface: shop0"),
     ],
 )
-def test_what_lies_on_another_resource_has_to_need_it(base: str, upper: str) -> None:
+def test_resource_on_top_of_another_must_depend_on_it(base: str, upper: str) -> None:
     def advice(between: str, needs: str = "") -> list[str]:
         text = SITE.format(resources=f"a: {{type: {base}}}{between} b: {{type: {upper}{needs}}}")
         found = validate(text, name="x", types=parameters(), fetch=str).problems
@@ -522,7 +528,7 @@ SMB_UV = "b: {type: smb-share, path: /u/v, name: v"
         (f"{NFS_U}, b: {{type: nfs-share, path: /u/v/w}}, c: {{type: dataset, dataset: u/v}}", None),
     ],
 )
-def test_nested_shares_are_warned_of_and_not_refused(resources: str, remedy: Any) -> None:
+def test_nested_shares_cause_a_warning_but_are_accepted(resources: str, remedy: Any) -> None:
     reading = validate(SITE.format(resources=resources), name="x", types=parameters(), fetch=str)
     assert reading.cluster is not None
     assert [one.remedy for one in reading.problems if "is inside" in str(one)] == ([remedy] if remedy else [])

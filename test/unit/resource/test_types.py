@@ -22,7 +22,7 @@ AWAY = (1, "", "cannot open 'tank': no such pool\n")
 NOTHING = (0, "", "")
 
 
-def test_a_pool_is_forced_only_by_a_permit_that_says_so() -> None:
+def test_pool_import_is_forced_only_if_the_permit_allows_it() -> None:
     refused = (1, "", "cannot import 'tank': pool was previously in use from another system.\n")
     here, script = host(zpool_list=AWAY, zpool_import=refused)
     with pytest.raises(PoolInUse):
@@ -33,7 +33,7 @@ def test_a_pool_is_forced_only_by_a_permit_that_says_so() -> None:
     assert "zpool import -o cachefile=none -f tank" in script.asked
 
 
-def test_a_pool_that_is_here_is_not_imported_again_but_mounted_whole() -> None:
+def test_imported_pool_is_not_imported_again_but_fully_mounted() -> None:
     systems = (
         "tank\tyes\ton\toff\t/tank\ntank/a\tno\ton\toff\t/tank/a\ntank/z\tno\ton\ton\t/z\ntank/b\tno\tnoauto\toff\t/b\n"
     )
@@ -50,7 +50,7 @@ def test_a_pool_that_is_here_is_not_imported_again_but_mounted_whole() -> None:
     assert not any(line.startswith("zpool import") for line in script.asked)
 
 
-def test_a_pool_that_an_administrator_left_here_does_not_come_up_with_the_host_again() -> None:
+def test_manually_imported_pool_is_removed_from_the_cache_file() -> None:
     here, script = host(zpool_list=HERE, zpool_status=NOTHING, zpool_set=NOTHING, zfs_list=NOTHING)
     zpool.start(here, POOL, PERMIT)
     assert "zpool set cachefile=none tank" in script.asked
@@ -70,7 +70,7 @@ def test_a_suspended_pool_is_neither_started_nor_exported() -> None:
     assert {line.split()[1] for line in script.asked} == {"list", "status"}
 
 
-def test_a_busy_pool_is_tried_again_and_in_the_end_says_who_holds_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_busy_pool_is_retried_and_then_reports_blocking_processes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zpool, "BUSY_RETRY_DELAYS_S", (0.0, 0.0))
     busy = (1, "", "cannot export 'tank': pool is busy\n")
     here, script = host(zpool_list=HERE, zpool_status=NOTHING, zpool_export=[busy, NOTHING])
@@ -90,13 +90,13 @@ def test_a_busy_pool_is_tried_again_and_in_the_end_says_who_holds_it(monkeypatch
         zpool.stop(here, POOL)
 
 
-def test_a_pool_that_is_away_is_stopped_and_offline() -> None:
+def test_pool_that_is_not_imported_is_stopped_and_offline() -> None:
     here, script = host(zpool_list=AWAY)
     zpool.stop(here, POOL)
     assert zpool.probe(here, POOL).condition is Condition.OFFLINE
 
 
-def test_preflight_of_a_pool_finds_what_is_missing() -> None:
+def test_pool_preflight_finds_missing_prerequisites() -> None:
     none = (0, "", "no pools available to import\n")
     here, _ = host(zpool_list=AWAY, zpool_import=none, hostid=(0, "00000000\n", ""))
     assert len(zpool.preflight(here, POOL)) == 2
@@ -106,7 +106,7 @@ def test_preflight_of_a_pool_finds_what_is_missing() -> None:
     assert "imported here although" in str(zpool.preflight(here, POOL)[0])
 
 
-def test_a_pool_that_its_owner_has_imported_is_no_broken_one() -> None:
+def test_pool_imported_on_its_owner_passes_preflight() -> None:
     """A standby lists the pool like this while multihost is on (openzfs/zfs, print_import_config)."""
     listed = (
         "   pool: tank\n     id: 12868391378107479450\n  state: UNAVAIL\n"
@@ -121,7 +121,7 @@ def test_a_pool_that_its_owner_has_imported_is_no_broken_one() -> None:
     assert "would be UNAVAIL" in str(zpool.preflight(here, POOL)[0])
 
 
-def test_a_listing_that_takes_too_long_says_nothing_against_a_host() -> None:
+def test_listing_that_times_out_does_not_fail_preflight() -> None:
     here, script = host(zpool_list=AWAY, zpool_import=(-9, "", ""), hostid=(0, "0abc\n", ""))
     assert zpool.preflight(here, POOL) == []
     script.answers["zpool import"] = (1, "", "internal error\n")
@@ -136,7 +136,7 @@ OWN = "net1/v4:static:ok:192.168.7.1/24\nnet0/v4:static:ok:10.0.0.1/24\n"
 NAME = "net0/" + floating_ip.address_label(IP.address.address)
 
 
-def shown(state: str) -> str:
+def address_row(state: str) -> str:
     return f"{NAME}:static:{state}:10.0.0.100/24\n"
 
 
@@ -144,7 +144,7 @@ def test_an_address_goes_to_the_interface_of_its_network_and_is_waited_for(monke
     monkeypatch.setattr(floating_ip, "POLL_INTERVALS_S", (0.0,))
     here, script = host(ipadm_show_addr=NOTHING)
     script.answers = {
-        "ipadm show-addr": [(0, OWN, ""), (0, shown("tentative"), ""), (0, shown("ok"), "")],
+        "ipadm show-addr": [(0, OWN, ""), (0, address_row("tentative"), ""), (0, address_row("ok"), "")],
         "ipadm create-addr": NOTHING,
     }
     floating_ip.start(here, IP, PERMIT)
@@ -152,11 +152,11 @@ def test_an_address_goes_to_the_interface_of_its_network_and_is_waited_for(monke
     assert script.asked[-1].startswith("ipadm show-addr")
 
 
-def test_an_address_that_another_machine_holds_is_taken_away_again_and_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_duplicate_address_is_deleted_and_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(floating_ip, "DUPLICATE_GRACE_S", 0.0)
     here, script = host()
     script.answers = {
-        "ipadm show-addr": [(0, OWN, ""), (0, shown("duplicate"), "")],
+        "ipadm show-addr": [(0, OWN, ""), (0, address_row("duplicate"), "")],
         "ipadm create-addr": NOTHING,
         "ipadm delete-addr": NOTHING,
         "arp": (0, "10.0.0.100 (10.0.0.100) at 2:8:20:a:b:c\n", ""),
@@ -168,13 +168,13 @@ def test_an_address_that_another_machine_holds_is_taken_away_again_and_told(monk
 
 def test_an_address_that_is_up_is_left_as_it_is() -> None:
     here, script = host()
-    script.answers = {"ipadm show-addr": (0, OWN + shown("ok"), "")}
+    script.answers = {"ipadm show-addr": (0, OWN + address_row("ok"), "")}
     floating_ip.start(here, IP, PERMIT)
     assert floating_ip.probe(here, IP).condition is Condition.ONLINE
     assert all(line.startswith(("ipadm show-addr", "ipmpstat")) for line in script.asked)
 
 
-def test_an_address_that_the_host_has_of_its_own_is_refused_and_not_taken_away() -> None:
+def test_address_configured_outside_the_cluster_is_refused_and_not_deleted() -> None:
     here, script = host()
     script.answers = {"ipadm show-addr": (0, OWN + "net0/web:static:ok:10.0.0.100/24\n", "")}
     with pytest.raises(ConfigProblem, match="outside the cluster, as net0/web"):
@@ -192,18 +192,18 @@ def test_without_an_interface_in_its_network_an_address_cannot_start() -> None:
 
 
 @pytest.mark.parametrize(("state", "problems"), [("ok", 0), ("down", 0), ("failed", 1), ("disabled", 1)])
-def test_an_interface_without_an_address_is_fit_and_one_that_has_failed_is_not(state: str, problems: int) -> None:
+def test_interface_that_is_down_passes_preflight_and_a_failed_one_does_not(state: str, problems: int) -> None:
     here, script = host()
     named = floating_ip.Params(Cidr("10.0.0.100/24"), floating_ip.InterfaceName("net1"))
     script.answers = {"ipadm show-addr": (0, OWN, ""), "ipadm show-if": (0, f"net0:ok\nnet1:{state}\n", "")}
     assert len(floating_ip.preflight(here, named)) == problems
 
 
-def test_an_interface_is_made_where_the_host_wants_it_made_first() -> None:
+def test_missing_interface_is_created_if_the_host_requires_it() -> None:
     here, script = host()
     made = floating_ip.Params(Cidr("10.0.0.100/24"), floating_ip.InterfaceName("net0"))
     script.answers = {
-        "ipadm show-addr": [(0, "", ""), (0, shown("ok"), "")],
+        "ipadm show-addr": [(0, "", ""), (0, address_row("ok"), "")],
         "ipadm create-ip": NOTHING,
         "ipadm create-addr": [(1, "", "ipadm: Interface does not exist\n"), NOTHING],
     }
@@ -216,7 +216,7 @@ def test_an_interface_is_made_where_the_host_wants_it_made_first() -> None:
 
 
 @pytest.mark.parametrize("cidr", ["10.0.0.100/24", "fd00::100/64", "ffff:ffff:ffff:ffff:ffff:ffff:ffff:fffe/64"])
-def test_the_name_of_an_address_object_is_one_that_ipadm_takes(cidr: str) -> None:
+def test_address_object_name_is_valid_for_ipadm(cidr: str) -> None:
     name = floating_ip.address_label(Cidr(cidr).address)
     assert name.isalnum() and name[0].isalpha() and len(name) <= 31
 
@@ -226,7 +226,7 @@ def test_the_name_of_an_address_object_is_one_that_ipadm_takes(cidr: str) -> Non
 ZONE = zone.Params(ZoneName("web1"), FileName("zones/web1.cfg"))
 
 
-def listed(state: str, path: object = "/shop/web1") -> "tuple[int, str, str]":
+def zone_listing(state: str, path: object = "/shop/web1") -> "tuple[int, str, str]":
     return (0, f"0:global:running:/::ipkg:shared\n-:web1:{state}:{path}:u:sparse:shared\n", "")
 
 
@@ -247,9 +247,9 @@ def carried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return file
 
 
-def test_a_zone_is_configured_attached_and_booted_and_known_the_next_time(carried: Path) -> None:
+def test_zone_is_configured_attached_and_booted_and_reconfigured_only_on_change(carried: Path) -> None:
     here, script = host(zonecfg=NOTHING, zfs=NO_ZFS)
-    script.answers.update({"zoneadm -z": NOTHING, "zoneadm list": [(0, "", ""), listed("configured")]})
+    script.answers.update({"zoneadm -z": NOTHING, "zoneadm list": [(0, "", ""), zone_listing("configured")]})
     zone.start(here, ZONE, PERMIT)
     assert changes(script) == [f"zonecfg -z web1 -f {carried}", "zoneadm -z web1 attach", "zoneadm -z web1 boot"]
     script.asked.clear()
@@ -261,18 +261,18 @@ def test_a_zone_is_configured_attached_and_booted_and_known_the_next_time(carrie
     assert changes(script)[:2] == ["zonecfg -z web1 delete -F", f"zonecfg -z web1 -f {carried}"]
 
 
-def test_a_zones_file_that_was_saved_with_carriage_returns_is_read_without(carried: Path) -> None:
+def test_carriage_returns_are_removed_from_the_zone_file(carried: Path) -> None:
     carried.write_bytes(b"create -b\r\nset zonepath=/shop/web1\r\n")
     here, script = host(zonecfg=NOTHING, zfs=NO_ZFS)
-    script.answers.update({"zoneadm -z": NOTHING, "zoneadm list": [(0, "", ""), listed("configured")]})
+    script.answers.update({"zoneadm -z": NOTHING, "zoneadm list": [(0, "", ""), zone_listing("configured")]})
     zone.start(here, ZONE, PERMIT)
     read = Path(changes(script)[0].partition(" -f ")[2])
     assert read.read_bytes() == b"create -b\nset zonepath=/shop/web1\n"
 
 
-def test_a_zone_that_its_host_left_behind_in_a_crash_is_fit_and_attached_before_it_boots(carried: Path) -> None:
+def test_zone_left_by_a_crash_passes_preflight_and_is_attached_before_it_boots(carried: Path) -> None:
     here, script = host(zonecfg=(0, "autoboot: false\n", ""), zfs=NO_ZFS)
-    script.answers.update({"zoneadm -z": NOTHING, "zoneadm list": listed("unavailable")})
+    script.answers.update({"zoneadm -z": NOTHING, "zoneadm list": zone_listing("unavailable")})
     assert zone.preflight(here, ZONE) == []
     script.asked.clear()
     zone.start(here, ZONE, PERMIT)
@@ -282,10 +282,10 @@ def test_a_zone_that_its_host_left_behind_in_a_crash_is_fit_and_attached_before_
     assert changes(script) == []
 
 
-def test_half_a_configuration_is_taken_away_again(carried: Path) -> None:
+def test_partial_zone_configuration_is_deleted(carried: Path) -> None:
     here, script = host()
     script.answers = {
-        "zoneadm list": [(0, "", ""), listed("configured")],
+        "zoneadm list": [(0, "", ""), zone_listing("configured")],
         "zonecfg -z web1 -f": (1, "", "On line 3 of web1.cfg: Invalid property\n"),
         "zonecfg -z web1 delete": NOTHING,
     }
@@ -305,7 +305,7 @@ def test_half_a_configuration_is_taken_away_again(carried: Path) -> None:
         "# the end of it;\nadd net; set physical=a; end; set autoboot=true",
     ],
 )
-def test_a_zone_that_the_host_would_boot_by_itself_is_refused(carried: Path, text: str) -> None:
+def test_zone_with_autoboot_is_refused(carried: Path, text: str) -> None:
     carried.write_text(text)
     here, script = host(zoneadm_list=(0, "", ""), dladm=(0, "a\n", ""), ipadm=(0, "lo0:ok\n", ""))
     with pytest.raises(ConfigProblem, match="autoboot=true"):
@@ -319,11 +319,13 @@ def test_a_comment_in_a_zones_file_sets_nothing() -> None:
     }
 
 
-def test_a_zone_without_files_names_the_missing_path_and_needs_before_an_install(carried: Path, tmp_path: Path) -> None:
+def test_zone_without_files_reports_the_missing_path_and_suggests_needs_before_install(
+    carried: Path, tmp_path: Path
+) -> None:
     here, script = host()
     refused = (1, "", "zone 'web1': not a valid detached zone\n")
     script.answers = {
-        "zoneadm list": [(0, "", ""), listed("configured", tmp_path / "pool/web1")],
+        "zoneadm list": [(0, "", ""), zone_listing("configured", tmp_path / "pool/web1")],
         "zonecfg": NOTHING,
         "zoneadm -z web1 attach": refused,
         "zfs": NO_ZFS,
@@ -352,7 +354,7 @@ def test_a_zone_is_halted_when_it_does_not_shut_down_and_then_detached(tmp_path:
     (tmp_path / "root").mkdir()
     here, script = host()
     script.answers = {
-        "zoneadm list": listed("running", tmp_path),
+        "zoneadm list": zone_listing("running", tmp_path),
         "zoneadm -z": NOTHING,
         "zoneadm -z web1 shutdown": (1, "", "zoneadm: zone 'web1': timed out\n"),
     }
@@ -372,7 +374,7 @@ def test_a_zone_is_halted_when_it_does_not_shut_down_and_then_detached(tmp_path:
     ],
 )
 def test_the_state_of_a_zone_is_that_of_zoneadm(state: str, condition: Condition) -> None:
-    assert zone.probe(host(zoneadm_list=listed(state), svcs=NOTHING)[0], ZONE).condition is condition
+    assert zone.probe(host(zoneadm_list=zone_listing(state), svcs=NOTHING)[0], ZONE).condition is condition
 
 
 # ---- services
@@ -385,7 +387,7 @@ def svcs(state: str, after: str = "-") -> "tuple[int, str, str]":
     return (0, f"{state} {after} {HTTP}\n", "")
 
 
-def test_a_service_is_enabled_until_the_boot_and_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_service_is_enabled_temporarily_and_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(service, "POLL_INTERVALS_S", (0.0,))
     here, script = host(
         svcs=[svcs("disabled"), svcs("offline*", "online"), svcs("online")], svcadm=NOTHING, ctstat=NOTHING
@@ -404,14 +406,14 @@ def test_a_service_in_maintenance_is_a_failure() -> None:
         service.start(here, SERVICE, PERMIT)
 
 
-def test_preflight_of_a_service_refuses_one_that_the_host_starts_by_itself() -> None:
+def test_preflight_refuses_a_persistently_enabled_service() -> None:
     here, script = host(svcs=svcs("online"), svcprop=(0, "true\n", ""))
     assert "svcadm disable" in str(service.preflight(here, SERVICE)[0])
     script.answers["svcprop"] = (0, "false\n", "")
     assert service.preflight(here, SERVICE) == []
 
 
-def test_a_busy_pool_is_told_also_where_nobody_can_say_who_holds_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_busy_pool_is_reported_even_if_blocking_processes_cannot_be_listed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zpool, "BUSY_RETRY_DELAYS_S", ())
     here, _ = host(
         zpool_list=HERE,

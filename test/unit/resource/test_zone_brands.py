@@ -36,19 +36,22 @@ def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "web1"
 
 
-def listed(state: str, path: object, brand: str) -> "tuple[int, str, str]":
+def zone_listing(state: str, path: object, brand: str) -> "tuple[int, str, str]":
     return (0, f"-:web1:{state}:{path}:u:{brand}:shared\n", "")
 
 
-def world(state: str, path: Path, brand: str, **answers: Any) -> Any:
+def host_with_zone(state: str, path: Path, brand: str, **answers: Any) -> Any:
     here, script = host(
-        zoneadm_list=listed(state, path, brand), zoneadm=NOTHING, zonecfg=NOTHING, zfs=(1, "", "not a ZFS filesystem\n")
+        zoneadm_list=zone_listing(state, path, brand),
+        zoneadm=NOTHING,
+        zonecfg=NOTHING,
+        zfs=(1, "", "not a ZFS filesystem\n"),
     )
     script.answers.update({key.replace("_", " "): answer for key, answer in answers.items()})
     return here, script
 
 
-def done(script: Script) -> list[str]:
+def zone_commands(script: Script) -> list[str]:
     """Return the zoneadm subcommands and pkill patterns that were run for the zone."""
     return [line.partition("-z web1 ")[2] for line in script.asked if line.startswith(("zoneadm -z", "pkill"))]
 
@@ -64,36 +67,36 @@ def done(script: Script) -> list[str]:
         ("lx", "configured", ["attach", "boot"]),
     ],
 )
-def test_a_zone_starts_as_its_brand_wants(path: Path, brand: str, state: str, wanted: list[str]) -> None:
-    here, script = world(state, path, brand)
+def test_zone_starts_as_its_brand_requires(path: Path, brand: str, state: str, wanted: list[str]) -> None:
+    here, script = host_with_zone(state, path, brand)
     zone.start(here, ZONE, ORDERLY)
-    assert done(script) == wanted
+    assert zone_commands(script) == wanted
 
 
-def test_an_attach_is_tried_in_other_ways_but_never_so_that_old_data_could_start(path: Path) -> None:
+def test_attach_tries_other_variants_but_never_one_that_could_boot_old_data(path: Path) -> None:
     refused = (1, "", "zone 'web1': it is active on reboot\n")
-    here, script = world("configured", path, "solaris")
+    here, script = host_with_zone("configured", path, "solaris")
     script.answers["zoneadm -z web1 attach"] = refused
     with pytest.raises(ZoneFailed, match="active on reboot"):
         zone.start(here, ZONE, ORDERLY)
-    tried = done(script)
+    tried = zone_commands(script)
     assert tried[0] == SAME and len(tried) == 4 and all("attach-last-booted-zbe" in line for line in tried)
 
 
-def test_a_refusal_that_only_a_log_explains_is_met_with_an_update_and_told(path: Path) -> None:
-    here, script = world("configured", path, "ipkg")
+def test_silent_attach_failure_is_retried_with_update_and_explained_from_the_log(path: Path) -> None:
+    here, script = host_with_zone("configured", path, "ipkg")
     script.answers["zoneadm -z web1 attach"] = [(1, "", ""), NOTHING]
     zone.start(here, ZONE, ORDERLY)
-    assert done(script) == ["attach", "attach -u", "boot"]
+    assert zone_commands(script) == ["attach", "attach -u", "boot"]
     (path.parent / "web1.attach_log.Xa2").write_text("[date] Log File: x\n[date] ERROR: no space\n")
     script.answers["zoneadm -z web1 attach"] = (1, "", "")
     with pytest.raises(ZoneFailed, match="ERROR: no space"):
         zone.start(here, ZONE, ORDERLY)
 
 
-def test_what_the_last_host_left_of_itself_is_removed_but_not_through_a_link(path: Path) -> None:
+def test_state_of_the_previous_host_is_removed_but_not_through_a_symlink(path: Path) -> None:
     (path / "root/var/pkg/linked").mkdir(parents=True)
-    here, _ = world("configured", path, "lipkg")
+    here, _ = host_with_zone("configured", path, "lipkg")
     zone.start(here, ZONE, ORDERLY)
     assert not (path / "root/var/pkg/linked").exists()
     (path.parent / "hosts/pkg/linked").mkdir(parents=True)
@@ -105,24 +108,24 @@ def test_what_the_last_host_left_of_itself_is_removed_but_not_through_a_link(pat
 
 
 @pytest.mark.parametrize("permit", [ORDERLY, FORCED])
-def test_a_kernel_zone_is_taken_over_only_with_proof_that_its_last_host_is_off(path: Path, permit: Permit) -> None:
-    here, script = world("configured", path, "solaris-kz")
+def test_kernel_zone_is_forced_only_if_its_previous_host_is_fenced(path: Path, permit: Permit) -> None:
+    here, script = host_with_zone("configured", path, "solaris-kz")
     script.answers["zoneadm -z web1 attach"] = (1, "", "zone 'web1': error: zone web1 is in use by host\n")
     script.answers["zoneadm -z web1 attach -x force-takeover"] = NOTHING
     if permit.force:
         zone.start(here, ZONE, permit)
-        assert done(script) == ["attach", "attach -x force-takeover", "boot"]
+        assert zone_commands(script) == ["attach", "attach -x force-takeover", "boot"]
     else:
         with pytest.raises(ZoneFailed, match="in use by host"):
             zone.start(here, ZONE, permit)
 
 
-def test_a_zone_that_was_left_behind_is_configured_anew_when_its_file_has_changed(path: Path) -> None:
+def test_zone_left_by_a_crash_is_reconfigured_if_its_file_has_changed(path: Path) -> None:
     Path(zone.CONFIG_COPIES_DIR).mkdir()
     Path(zone.CONFIG_COPIES_DIR, "web1").write_text("create -b; older\n")
-    here, script = world("unavailable", path, "solaris")
+    here, script = host_with_zone("unavailable", path, "solaris")
     zone.start(here, ZONE, FORCED)
-    assert done(script) == [SAME, "detach", SAME, "boot"]
+    assert zone_commands(script) == [SAME, "detach", SAME, "boot"]
     assert [line.split()[3] for line in script.asked if line.startswith("zonecfg")] == ["delete", "-f"]
 
 
@@ -130,37 +133,37 @@ def test_a_zone_that_was_left_behind_is_configured_anew_when_its_file_has_change
 
 
 def test_a_halt_waits_for_the_brands_last_script_before_the_detach(path: Path) -> None:
-    here, script = world("running", path, "ipkg")
+    here, script = host_with_zone("running", path, "ipkg")
     zone.stop(here, ZONE)
-    assert done(script) == ["shutdown", "halt", "detach"]
+    assert zone_commands(script) == ["shutdown", "halt", "detach"]
 
 
-def test_a_halt_may_fail_where_the_zone_is_down_all_the_same(path: Path) -> None:
-    here, script = world(
+def test_failed_halt_is_ignored_if_the_zone_is_down(path: Path) -> None:
+    here, script = host_with_zone(
         "running",
         path,
         "solaris",
-        zoneadm_list=[listed("running", path, "solaris"), listed("installed", path, "solaris")],
+        zoneadm_list=[zone_listing("running", path, "solaris"), zone_listing("installed", path, "solaris")],
     )
     script.answers["zoneadm -z web1 halt"] = (1, "", "zone 'web1': not running\n")
     zone.stop(here, ZONE)
-    assert done(script) == ["shutdown", "halt", "detach"]
+    assert zone_commands(script) == ["shutdown", "halt", "detach"]
 
 
-def test_a_zone_that_the_host_shuts_down_already_is_waited_for(path: Path) -> None:
-    here, script = world(
+def test_stop_waits_for_a_shutdown_that_is_already_in_progress(path: Path) -> None:
+    here, script = host_with_zone(
         "running",
         path,
         "sparse",
         zoneadm_list=[
-            listed("running", path, "sparse"),
-            listed("running", path, "sparse"),
-            listed("installed", path, "sparse"),
+            zone_listing("running", path, "sparse"),
+            zone_listing("running", path, "sparse"),
+            zone_listing("installed", path, "sparse"),
         ],
     )
     script.answers["zoneadm -z web1 shutdown"] = (1, "", "zone 'web1': shutdown already in progress\n")
     zone.stop(here, ZONE)
-    assert done(script) == ["shutdown", "halt", "detach"]
+    assert zone_commands(script) == ["shutdown", "halt", "detach"]
     assert len([line for line in script.asked if line.startswith("zoneadm list")]) == 3
 
 
@@ -168,10 +171,10 @@ def test_a_zone_that_the_host_shuts_down_already_is_waited_for(path: Path) -> No
     ("brand", "host_gives", "within_s"),
     [("ipkg", "100", 120), ("ipkg", "300", 320), ("ipkg", "60", 120), ("ipkg", "3600", 420), ("bhyve", "300", 420)],
 )
-def test_a_zone_has_as_long_to_shut_down_as_its_host_lets_it(
+def test_shutdown_timeout_follows_the_hosts_zones_service(
     path: Path, brand: str, host_gives: str, within_s: float
 ) -> None:
-    here, script = world("running", path, brand, svcprop=(0, f"{host_gives}\n", ""))
+    here, script = host_with_zone("running", path, brand, svcprop=(0, f"{host_gives}\n", ""))
     given: dict[str, float] = {}
 
     def run(argv: Any, *, timeout_s: float, **_: Any) -> Any:
@@ -183,16 +186,16 @@ def test_a_zone_has_as_long_to_shut_down_as_its_host_lets_it(
     assert given["shutdown"] == within_s
 
 
-def test_a_zone_is_waited_for_where_zoneadm_does_not_do_that(path: Path) -> None:
-    here, script = world(
+def test_stop_waits_for_the_zone_if_zoneadm_does_not(path: Path) -> None:
+    here, script = host_with_zone(
         "running",
         path,
         "ipkg",
         svcprop=(0, "0\n", ""),
         zoneadm_list=[
-            listed("running", path, "ipkg"),
-            listed("running", path, "ipkg"),
-            listed("installed", path, "ipkg"),
+            zone_listing("running", path, "ipkg"),
+            zone_listing("running", path, "ipkg"),
+            zone_listing("installed", path, "ipkg"),
         ],
     )
     script.answers["zoneadm -z web1 shutdown"] = (1, "", "zone 'web1': unable to shutdown zone\n")
@@ -200,28 +203,28 @@ def test_a_zone_is_waited_for_where_zoneadm_does_not_do_that(path: Path) -> None
     assert len([line for line in script.asked if line.startswith("zoneadm list")]) == 3
 
 
-def test_a_zone_whose_install_was_broken_off_keeps_no_group_from_stopping(path: Path) -> None:
-    here, script = world("incomplete", path, "ipkg")
+def test_incomplete_zone_does_not_block_the_stop(path: Path) -> None:
+    here, script = host_with_zone("incomplete", path, "ipkg")
     zone.stop(here, ZONE)
-    assert done(script) == []
+    assert zone_commands(script) == []
     assert "uninstall -F" in " ".join(map(str, zone.preflight(here, ZONE)))
     with pytest.raises(ZoneFailed, match="web1 is incomplete"):
         zone.start(here, ZONE, ORDERLY)
 
 
 def test_a_virtual_machine_that_hangs_is_killed_before_a_halt_waits_for_it(path: Path) -> None:
-    here, script = world("running", path, "bhyve", pkill=NOTHING)
+    here, script = host_with_zone("running", path, "bhyve", pkill=NOTHING)
     script.answers["zoneadm -z web1 shutdown"] = (-9, "", "")
     zone.stop(here, ZONE)
-    assert done(script) == ["shutdown", "bhyve", "halt", "detach"]
+    assert zone_commands(script) == ["shutdown", "bhyve", "halt", "detach"]
 
 
-def test_a_host_that_crashed_with_a_zone_does_not_count_it_among_its_images(path: Path) -> None:
-    here, script = world("installed", path, "lipkg")
-    assert not zone.came_up(here, ZONE) and done(script) == []
+def test_zone_left_by_a_crash_is_marked_configured_if_its_files_are_gone(path: Path) -> None:
+    here, script = host_with_zone("installed", path, "lipkg")
+    assert not zone.came_up(here, ZONE) and zone_commands(script) == []
     (path / "root").rmdir()
     (path / "log").mkdir()
-    assert not zone.came_up(here, ZONE) and done(script) == ["mark -F configured"]
+    assert not zone.came_up(here, ZONE) and zone_commands(script) == ["mark -F configured"]
 
 
 # ---- missing prerequisites
@@ -238,21 +241,21 @@ def test_a_host_that_crashed_with_a_zone_does_not_count_it_among_its_images(path
         ("omnios-r151050-1a", "11.4.42", False),
     ],
 )
-def test_a_release_is_later_where_its_name_tells(one: str, other: str, later: bool) -> None:
+def test_releases_are_ordered_only_if_their_names_are_comparable(one: str, other: str, later: bool) -> None:
     assert is_later(one, other) is later
 
 
-def test_a_standby_says_before_a_move_what_the_zone_will_miss(path: Path) -> None:
+def test_preflight_reports_the_zones_missing_requirements(path: Path) -> None:
     (path.parent / "web1.cfg").write_text(
         f"create -b; set zonepath=/tank/web1\nadd fs\nset dir=/a\nset special={path}\nset type=lofs\nend\n"
         "add device; set match=/dev/rdsk/c9*; end\n"
     )
-    here, _ = world(
+    here, _ = host_with_zone(
         "running", path, "ipkg", uname=(0, "omnios-r151050-1a\n", ""), mount=(0, "rpool/ROOT/be - / zfs - no rw\n", "")
     )
     known: dict[str, str] = zone.known(here, ZONE)
     assert known == {"zone web1": f"omnios-r151050-1a {path}"}
-    other, _ = world("configured", "/tank/web1", "ipkg", uname=(0, "omnios-r151048-1a\n", ""))
+    other, _ = host_with_zone("configured", "/tank/web1", "ipkg", uname=(0, "omnios-r151048-1a\n", ""))
     (path / "root").rmdir()
     path.rmdir()
     said = " ".join(str(problem) for problem in zone.preflight(other, ZONE, known))
@@ -276,12 +279,12 @@ def test_a_standby_says_before_a_move_what_the_zone_will_miss(path: Path) -> Non
         ("", "/export/zones/web1", "on the local disks of its owner, and cannot move to this host"),
     ],
 )
-def test_a_standby_lacks_what_only_the_other_host_was_given(path: Path, given: str, where: str, said: str) -> None:
+def test_standby_is_missing_objects_that_only_the_owner_has(path: Path, given: str, where: str, said: str) -> None:
     """The requirements come from the owner's report and from the zone's file."""
     (path.parent / "web1.cfg").write_text(f"create -b; set zonepath={where}\n{given}\n")
     mounts = (0, "rpool/ROOT/be - / zfs - no rw\ntank - /tank zfs - no rw\n", "")
-    here, _ = world("running", Path(where), "illumos", mount=mounts)
-    other, _ = world(
+    here, _ = host_with_zone("running", Path(where), "illumos", mount=mounts)
+    other, _ = host_with_zone(
         "configured",
         Path(where),
         "illumos",
@@ -293,7 +296,7 @@ def test_a_standby_lacks_what_only_the_other_host_was_given(path: Path, given: s
     assert len(problems) == bool(said) and all(said in str(one) for one in problems)
 
 
-def test_a_program_that_only_the_other_host_has_is_missed_and_one_on_the_pool_is_not(tmp_path: Path) -> None:
+def test_local_program_is_required_on_the_standby_but_one_on_the_pool_is_not(tmp_path: Path) -> None:
     shop = exec_.Params(Command(f"{tmp_path}/shop/start --port 80"), probe=Command("/usr/bin/sundog-none"))
     here, _ = host(mount=(0, "rpool/ROOT/be - / zfs - no rw\n", ""))
     known = exec_.known(here, shop)
@@ -317,11 +320,11 @@ def test_a_shell_operator_is_no_part_of_the_name_of_a_program(rest: str) -> None
 
 
 @pytest.mark.parametrize("command", ["/usr/lib/jdk*/bin/java", "/usr/lib/$USER/start", "/usr/lib/`uname -p`/x"])
-def test_a_program_whose_path_the_shell_expands_is_not_called_missing(command: str) -> None:
+def test_program_path_that_the_shell_expands_is_not_reported_missing(command: str) -> None:
     assert exec_.preflight(host()[0], exec_.Params(Command(command)), {}) == []
 
 
-def test_what_is_on_the_groups_pool_is_not_the_hosts_own(path: Path) -> None:
+def test_path_on_the_groups_pool_is_not_local(path: Path) -> None:
     here, _ = host(mount=(0, f"rpool/ROOT/be - / zfs - no rw\ntank/x - {path} zfs - no rw\n", ""))
     assert zoneneeds.local_paths(here, [str(path / "root"), str(path.parent)]) == [str(path.parent)]
     assert host_paths("add fs; set type=zfs; set special=/x; end; add device; set match=/dev/null; end") == [
@@ -342,19 +345,19 @@ def test_what_is_on_the_groups_pool_is_not_the_hosts_own(path: Path) -> None:
         ("set brand=sparse", ""),
     ],
 )
-def test_a_check_says_what_a_brand_cannot_do(text: str, said: str) -> None:
+def test_check_warns_of_the_limits_of_a_brand(text: str, said: str) -> None:
     remarks = " ".join(f"{what}; {remedy}" for what, remedy in ZoneFile.remarks(text))
     assert said in remarks and bool(said) == bool(remarks)
 
 
-def test_time_for_all_ways_is_within_that_of_the_method() -> None:
+def test_all_attach_variants_fit_in_the_start_method_timeout() -> None:
     assert zoneattach.ATTACH_DEADLINE_S + zoneattach.ATTACH_TIMEOUT_S + zone.BOOT_TIMEOUT_S <= 2400
 
 
-def test_a_coordinator_that_begins_lets_go_of_zones_whose_pool_has_gone(path: Path) -> None:
+def test_starting_coordinator_releases_zones_whose_pool_is_gone(path: Path) -> None:
     (path / "root").rmdir()
     this = LocalHostOperations()
-    this.host, script = world("installed", path, "lipkg")
+    this.host, script = host_with_zone("installed", path, "lipkg")
     group = Group("web", ("n1", "n2"), (Resource("zone", "zone", (), ZONE),))
     this.came_up(Cluster("shop", "/etc/sundog/key", {}, {}, {"web": group}))
-    assert done(script) == ["mark -F configured"]
+    assert zone_commands(script) == ["mark -F configured"]

@@ -75,7 +75,7 @@ def owner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Owner:
     return found
 
 
-def test_a_change_by_hand_is_a_warning_that_costs_one_command(owner: Owner) -> None:
+def test_manual_change_is_a_warning_and_costs_one_command(owner: Owner) -> None:
     assert owner.warnings() == [] and owner.exports == 0
     owner.save(FILE + MORE)
     found = owner.warnings()
@@ -98,13 +98,13 @@ def test_the_warning_outlasts_a_start_until_the_clusters_file_has_changed(owner:
     assert owner.warnings() == []
 
 
-def test_what_a_boot_writes_into_the_configuration_is_no_change_by_hand(owner: Owner) -> None:
+def test_change_made_by_a_boot_is_not_a_manual_change(owner: Owner) -> None:
     owner.at_boot = "set mac-addr=2:8:20:0:0:1\n"
     owner.start()
     assert owner.warnings() == []
 
 
-def test_an_export_that_fails_harms_neither_a_look_nor_a_start(owner: Owner) -> None:
+def test_failed_export_affects_neither_health_check_nor_start(owner: Owner) -> None:
     owner.broken = True
     owner.save(FILE + MORE)
     assert owner.warnings() == []

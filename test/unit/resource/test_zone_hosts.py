@@ -40,7 +40,7 @@ def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "web1.cfg"
 
 
-def world(state: str, path: object, brand: str = "sparse", **answers: Any) -> Any:
+def host_with_zone(state: str, path: object, brand: str = "sparse", **answers: Any) -> Any:
     return host(
         **{
             "zoneadm_list": (0, f"-:web1:{state}:{path}:u:{brand}:shared\n" if state else "", ""),
@@ -79,17 +79,17 @@ def severities(resource: str, text: str = "", in_force: bool = False) -> "list[s
 )
 def test_zonecfg_gets_plain_lines_that_all_end_with_a_newline(file: Path, saved: bytes) -> None:
     file.write_bytes(saved)
-    here, script = world("configured", file.parent / "web1")
+    here, script = host_with_zone("configured", file.parent / "web1")
     zone.configure_zone(here, ZONE, None)
     assert Path(script.asked[-1].partition(" -f ")[2]).read_bytes() == b"create -b\nset hostid=1\n"
     assert not zone.has_config_changed(ZONE)
 
 
-def test_a_zone_that_was_configured_without_its_last_line_is_configured_anew(file: Path) -> None:
+def test_zone_configured_without_its_last_line_is_reconfigured(file: Path) -> None:
     Path(zone.CONFIG_COPIES_DIR).mkdir()
     for path in (file, Path(zone.CONFIG_COPIES_DIR, "web1")):
         path.write_text("create -b\nset ip-type=exclusive")
-    here, script = world("configured", file.parent / "web1")
+    here, script = host_with_zone("configured", file.parent / "web1")
     zone.start(here, ZONE, PERMIT)
     assert [line.split()[3] for line in script.asked if line.startswith("zonecfg")] == ["delete", "-f"]
 
@@ -117,7 +117,7 @@ def test_check_and_start_refuse_the_same_files_and_a_stored_one_still_loads(file
     resource = "type: zone, zone: web1, config: web1.cfg"
     assert (severities(resource, text), severities(resource, text, in_force=True)) == ([ERROR], [WARNING])
     file.write_text(text)
-    here, script = world("", "")
+    here, script = host_with_zone("", "")
     with pytest.raises(ConfigProblem):
         zone.start(here, ZONE, PERMIT)
     assert not any(line.startswith("zonecfg") for line in script.asked)
@@ -139,7 +139,7 @@ def test_a_standby_takes_the_ip_type_from_the_template(file: Path, text: str, ki
     for name in ("site", "SUNWdefault"):
         (file.parent / f"{name}.xml").write_text('<zone name="default" brand="ipkg"\n    ip-type="exclusive">\n</zone>')
     file.write_text(f"{text}\n")
-    assert zone.brings(world("", "")[0], ZONE) == {zoneaddress.ip_type_key("web1"): kind}
+    assert zone.brings(host_with_zone("", "")[0], ZONE) == {zoneaddress.ip_type_key("web1"): kind}
 
 
 # ---- attach
@@ -147,7 +147,7 @@ def test_a_standby_takes_the_ip_type_from_the_template(file: Path, text: str, ki
 
 @pytest.mark.parametrize("brand", ["ipkg", "lipkg", "sparse", "pkgsrc"])
 def test_only_an_attach_that_updates_waits_long_for_the_package_servers(file: Path, brand: str) -> None:
-    here, script = world("configured", file.parent / "web1", brand)
+    here, script = host_with_zone("configured", file.parent / "web1", brand)
     script.answers["zoneadm -z web1 attach"] = [(1, "", ""), NOTHING]
     zone.start(here, ZONE, PERMIT)
     assert "zoneadm -z web1 attach -u" in script.asked
@@ -180,28 +180,28 @@ def test_check_refuses_a_zonepath_in_the_root_directory(text: str, new: "list[st
         ("moving", "", True),
     ],
 )
-def test_a_standby_needs_the_parent_dataset_unless_a_pool_brings_it(
+def test_standby_needs_the_parent_dataset_unless_a_pool_provides_it(
     file: Path, owner_has: str, standby_has: str, fit: bool
 ) -> None:
     def mounts(parent: str, more: str = "") -> Any:
         return 0, ROOT + (f"{parent} - /zones zfs - no rw\n" if parent else "") + more, ""
 
     file.write_text("create -b\nset zonepath=/zones/%{zonename}\n")
-    owner, _ = world(
+    owner, _ = host_with_zone(
         "running",
         "/zones/web1",
         "ipkg",
         mount=mounts(owner_has, "web/z - /zones/web1 zfs - no rw\n"),
         svcprop=(0, "svc:/x:y/:properties/sundog/pool astring moving\n", ""),
     )
-    standby, _ = world("", "", mount=mounts(standby_has))
+    standby, _ = host_with_zone("", "", mount=mounts(standby_has))
     assert (zone.preflight(standby, ZONE, zone.known(owner, ZONE)) == []) is fit
 
 
-def test_solaris_takes_a_zonepath_in_the_root_directory(file: Path) -> None:
+def test_solaris_accepts_a_zonepath_in_the_root_directory(file: Path) -> None:
     file.write_text("create -b\nset zonepath=/web1\n")
-    assert zone.preflight(world("", "", uname=SOLARIS)[0], ZONE) == []
-    assert len(zone.preflight(world("", "")[0], ZONE)) == 1
+    assert zone.preflight(host_with_zone("", "", uname=SOLARIS)[0], ZONE) == []
+    assert len(zone.preflight(host_with_zone("", "")[0], ZONE)) == 1
 
 
 # ---- VNICs
@@ -211,7 +211,7 @@ def test_solaris_takes_a_zonepath_in_the_root_directory(file: Path) -> None:
 @pytest.mark.parametrize("state", ["", "configured", "installed"])
 def test_the_vnic_of_a_zone_that_is_not_up_is_deleted(file: Path, hook: Any, state: str) -> None:
     file.write_text(ON_DEMAND + "add net; set physical=own0; end\n")
-    here, script = world(state, "/tank/web1", dladm=(0, "web0\nown0\n", ""))
+    here, script = host_with_zone(state, "/tank/web1", dladm=(0, "web0\nown0\n", ""))
     hook(here, ZONE)
     assert [line for line in script.asked if "delete-vnic" in line] == ["dladm delete-vnic web0"]
 
@@ -219,21 +219,21 @@ def test_the_vnic_of_a_zone_that_is_not_up_is_deleted(file: Path, hook: Any, sta
 @pytest.mark.parametrize("hook", [zone.came_up, zone.tidy])
 def test_the_vnic_of_a_running_zone_stays(file: Path, hook: Any) -> None:
     file.write_text(ON_DEMAND)
-    here, script = world("running", "/tank/web1", dladm=(0, "web0\n", ""))
+    here, script = host_with_zone("running", "/tank/web1", dladm=(0, "web0\n", ""))
     hook(here, ZONE)
     assert not [line for line in script.asked if "delete-vnic" in line]
 
 
 def test_a_vnic_that_only_the_hosts_own_configuration_names_is_deleted_too(file: Path) -> None:
     (file.parent / "web1.xml").write_text('<network physical="web0" global-nic="net0"/>')
-    here, script = world("configured", "/tank/web1", dladm=(0, "web0\n", ""), zonecfg=(0, ON_DEMAND, ""))
+    here, script = host_with_zone("configured", "/tank/web1", dladm=(0, "web0\n", ""), zonecfg=(0, ON_DEMAND, ""))
     zone.came_up(here, ZONE)
     assert script.asked[-1] == "dladm delete-vnic web0"
 
 
-def test_a_vnic_that_cannot_be_deleted_fails_no_stop_and_makes_the_standby_unfit(file: Path) -> None:
+def test_undeletable_vnic_does_not_fail_the_stop_but_fails_preflight(file: Path) -> None:
     file.write_text(ON_DEMAND)
-    here, script = world("configured", "/tank/web1", dladm=(0, "web0\nnet0\n", ""), ipadm=NOTHING)
+    here, script = host_with_zone("configured", "/tank/web1", dladm=(0, "web0\nnet0\n", ""), ipadm=NOTHING)
     script.answers["dladm delete-vnic"] = (1, "", "dladm: vnic deletion failed: link busy\n")
     zone.stop(here, ZONE)
     assert [one.remedy for one in zone.preflight(here, ZONE)] == ["dladm delete-vnic web0"]
@@ -249,30 +249,30 @@ def test_a_vnic_that_cannot_be_deleted_fails_no_stop_and_makes_the_standby_unfit
         ("create -b", "net1:ok", True),
     ],
 )
-def test_a_standby_that_uses_the_link_of_an_exclusive_ip_zone_is_unfit(
+def test_standby_that_uses_the_link_of_an_exclusive_ip_zone_is_not_ready(
     file: Path, create: str, interfaces: str, fit: bool
 ) -> None:
     file.write_text(f"{create}\nadd net; set physical=net1; end\n")
-    here, _ = world("", "", dladm=(0, "net0\nnet1\n", ""), ipadm=(0, f"{interfaces}\n", ""))
+    here, _ = host_with_zone("", "", dladm=(0, "net0\nnet1\n", ""), ipadm=(0, f"{interfaces}\n", ""))
     assert (zone.preflight(here, ZONE) == []) is fit
 
 
 @pytest.mark.parametrize(("state", "down"), [("up", []), ("down", ["net1"])])
-def test_a_node_that_a_zone_has_left_finds_the_link_of_its_network_down(file: Path, state: str, down: Any) -> None:
+def test_links_down_reports_only_the_zones_links(file: Path, state: str, down: Any) -> None:
     file.write_text("create -b\nadd anet; set lower-link=net1; end\n")
     here, _ = host(dladm=(0, f"net0:phys:down:\nnet1:phys:{state}:\n", ""))
     assert zone.links_down(here, ZONE) == down
 
 
 @pytest.mark.parametrize(("name", "valid"), [("shop01", False), ("shop00", False), ("shop0", True), ("s01p10", True)])
-def test_a_vnics_number_has_no_leading_zero_unless_the_configuration_is_in_force(name: str, valid: bool) -> None:
+def test_vnic_number_with_leading_zero_is_refused_unless_the_configuration_is_active(name: str, valid: bool) -> None:
     resource = f"type: vnic, vnic: {name}, over: net0"
     assert severities(resource) == ([] if valid else [ERROR])
     assert severities(resource, in_force=True) == ([] if valid else [WARNING])
 
 
 @pytest.mark.parametrize(("kind", "fit"), [("phys", True), ("aggr", True), ("vnic", False), ("vlan", False)])
-def test_a_vnic_or_vlan_carries_no_vnic(kind: str, fit: bool) -> None:
+def test_vnic_cannot_be_created_over_a_vnic_or_vlan(kind: str, fit: bool) -> None:
     here, _ = host(dladm=(0, f"net0:{kind}:up:\n", ""))
     assert (vnic.preflight(here, vnic.Params(vnic.VnicName("shop0"), vnic.InterfaceName("net0"))) == []) is fit
 
@@ -291,14 +291,14 @@ def test_a_vnic_or_vlan_carries_no_vnic(kind: str, fit: bool) -> None:
         (NOTHING, Condition.UNKNOWN),
     ],
 )
-def test_without_z_the_zone_is_asked_inside_and_a_usage_error_is_unknown(
+def test_without_svcs_z_the_zone_is_queried_by_zlogin_and_a_usage_error_is_unknown(
     file: Path, inside: Any, condition: Condition
 ) -> None:
     assert zone.second_look(host(svcs=USAGE, zlogin=inside)[0], ZONE).condition is condition
 
 
-def test_without_z_a_zone_in_single_user_mode_is_noticed(file: Path) -> None:
-    here, script = world(
+def test_without_svcs_z_single_user_mode_is_detected(file: Path) -> None:
+    here, script = host_with_zone(
         "running",
         "/tank/web1",
         "solaris",

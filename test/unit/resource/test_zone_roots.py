@@ -23,7 +23,7 @@ def script(places: str, listed: str, last: str = "-") -> Script:
     return Script(answers)
 
 
-def done(asked: Script) -> list[str]:
+def changing_commands(asked: Script) -> list[str]:
     return [line for line in asked.asked if not line.startswith("zfs list")]
 
 
@@ -31,22 +31,22 @@ def done(asked: Script) -> list[str]:
 def test_the_root_that_the_zone_last_ran_on_is_mounted(listed: str, last: str) -> None:
     run = script(ABOVE, listed, last)
     zoneroot.mount_last_root(run, "/shop/web1")
-    assert done(run) == ["mount -F zfs shop/web1/ROOT/zbe /shop/web1/root"]
+    assert changing_commands(run) == ["mount -F zfs shop/web1/ROOT/zbe /shop/web1/root"]
 
 
 def test_a_root_is_not_guessed() -> None:
     run = script(ABOVE, TOP + CLONED + USED)
     with pytest.raises(ZoneRootAmbiguous, match="could be any of shop/web1/ROOT/zbe-1, shop/web1/ROOT/zbe; import"):
         zoneroot.mount_last_root(run, "/shop/web1")
-    assert done(run) == []
+    assert changing_commands(run) == []
 
 
-def test_a_root_that_is_mounted_is_left_and_after_the_attach_the_only_one_to_boot_from() -> None:
+def test_mounted_root_is_kept_and_becomes_the_only_active_one_after_attach() -> None:
     run = script(ABOVE + "shop/web1/ROOT/zbe\tlegacy\n", TOP + CLONED + USED)
     zoneroot.mount_last_root(run, "/shop/web1")
-    assert done(run) == []
+    assert changing_commands(run) == []
     zoneroot.record_mounted_root(run, "/shop/web1")
-    assert done(run) == [
+    assert changing_commands(run) == [
         "zfs set sundog:parentbe=be1 shop/web1/ROOT",
         "zfs set org.opensolaris.libbe:active=off shop/web1/ROOT/zbe-1",
     ]

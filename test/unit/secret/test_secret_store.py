@@ -30,7 +30,7 @@ def send(source, target):
         (b"key {\r\n};\r\n", "key {\n};"),
     ],
 )
-def test_a_value_is_taken_as_people_save_it(raw, text):
+def test_value_is_normalised_from_common_file_formats(raw, text):
     assert normalise(raw, "it") == text
 
 
@@ -62,7 +62,7 @@ def test_a_bad_value_is_refused_without_being_quoted(raw):
         "bmc.7.new",
     ],
 )
-def test_a_name_is_a_free_file_name_in_the_folder(name):
+def test_name_must_be_an_unreserved_file_name(name):
     assert parse_name("/etc/sundog/db-password") == "db-password"
     with pytest.raises(ConfigProblem):
         parse_name(name)

@@ -20,7 +20,7 @@ def test_backslashes_keep_separators_inside_a_field() -> None:
     assert split_fields(r"a\\b::") == [r"a\b", "", ""]
 
 
-def test_states_tell_a_running_method_from_rest() -> None:
+def test_states_show_whether_a_method_is_running() -> None:
     run = Script({"svcs": (0, f"online         -             {A}\noffline*       online        {B}\n", "")})
     seen = smf.read_states(run, "svc:/system/sundog/group:*")
     assert seen == {A: smf.InstanceState("online", "-"), B: smf.InstanceState("offline", "online")}
@@ -34,7 +34,7 @@ def test_a_pattern_without_instances_is_no_error_and_other_errors_are() -> None:
         smf.read_states(Script({"svcs": (1, "", missing + "svcs: Could not bind to repository server\n")}), "x")
 
 
-def test_nothing_is_enabled_for_ever() -> None:
+def test_instances_are_enabled_only_temporarily() -> None:
     run = Script({"svcadm": (0, "", "")})
     smf.enable(run, [A, B])
     smf.disable(run, [A])
@@ -56,12 +56,12 @@ NOT_SET = (1, "", f"svcprop: Couldn't find property 'general_ovr/enabled' for in
         ((1, "", f"svcprop: Pattern '{A}' doesn't match any entities\n"), NOT_SET, False),
     ],
 )
-def test_what_is_enabled_for_now_goes_before_what_is_for_ever(for_now: Answer, for_ever: Answer, wanted: bool) -> None:
+def test_temporary_enabled_setting_overrides_the_permanent_one(for_now: Answer, for_ever: Answer, wanted: bool) -> None:
     run = Script({"svcprop -c -p general_ovr/enabled": for_now, "svcprop -c -p general/enabled": for_ever})
     assert smf.is_enabled(run, A) is wanted
 
 
-def test_a_repository_that_does_not_answer_says_nothing_of_what_is_enabled() -> None:
+def test_unresponsive_repository_is_an_error_not_a_disabled_state() -> None:
     with pytest.raises(CommandFailed):
         smf.is_enabled(Script({"svcprop": (1, "", "svcprop: Could not bind to repository server\n")}), A)
 
@@ -90,7 +90,7 @@ def test_a_repository_that_does_not_answer_says_nothing_of_what_is_enabled() -> 
         ("cannot import 'tank': one or more devices is currently unavailable\n", CommandFailed),
     ],
 )
-def test_a_refused_import_is_told_in_words(said: str, error: type[SundogError]) -> None:
+def test_refused_import_becomes_a_specific_error(said: str, error: type[SundogError]) -> None:
     with pytest.raises(error) as told:
         zpool.import_pool(Script({"zpool import": (1, "", said)}), "tank", force=False, timeout_s=1)
     assert told.value.remedy
@@ -133,7 +133,7 @@ def test_the_disks_of_an_importable_pool_are_read() -> None:
     assert zpool.parse_pools(text)[0].other_devices == ("123456789",)
 
 
-def test_a_file_system_is_told_from_its_clones_by_when_it_was_made() -> None:
+def test_creation_time_distinguishes_a_file_system_from_its_clones() -> None:
     run = Script(
         {
             "zfs list -H -o name /var/sundog": (0, "rpool/ROOT/be1/var\n", ""),
@@ -168,7 +168,7 @@ def test_zones_are_read_with_as_many_fields_as_a_host_prints() -> None:
     }
 
 
-def test_an_interface_is_made_by_whichever_name_the_host_has_for_that() -> None:
+def test_interface_is_created_with_the_subcommand_that_the_host_has() -> None:
     run = Script(
         {"ipadm create-ip": (2, "", "ipadm: unrecognized subcommand: 'create-ip'\n"), "ipadm create-if": (0, "", "")}
     )
@@ -190,7 +190,7 @@ def test_a_service_that_an_operator_has_disabled_is_not_enabled_again() -> None:
     assert len(script.asked) == 1
 
 
-def test_names_of_file_systems_may_have_blanks() -> None:
+def test_file_system_names_may_contain_spaces() -> None:
     here, _ = host(
         mount=(
             0,

@@ -55,7 +55,7 @@ def test_failfast_keeps_its_deadline_though_ipmitool_cannot_be_read(tmp_path: Pa
     os.waitpid(keeper.watchdog._pid, 0)
 
 
-def test_a_command_in_a_thread_holds_up_no_other_thread(tmp_path: Path) -> None:
+def test_command_in_a_thread_blocks_no_other_thread(tmp_path: Path) -> None:
     done: list[CommandResult] = []
     with hanging(tmp_path) as program:
         thread = threading.Thread(target=lambda: done.append(run([program], timeout_s=10)))

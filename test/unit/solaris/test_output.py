@@ -34,7 +34,7 @@ def file(tmp_path: Path) -> str:
 
 
 @pytest.mark.parametrize(("command", "status"), [([*SUNDOG, "check"], 2), (WITNESS, 96)], ids=["sundog", "witness"])
-def test_a_character_that_the_locale_lacks_is_escaped(file: str, command: Sequence[str], status: int) -> None:
+def test_character_missing_from_the_locale_is_escaped(file: str, command: Sequence[str], status: int) -> None:
     done = run([*command, file], stdout=subprocess.PIPE)
     assert (done.returncode, done.stderr) == (status, b"")
     assert b"\\u2026" in done.stdout
@@ -48,9 +48,7 @@ def test_a_character_that_the_locale_lacks_is_escaped(file: str, command: Sequen
     [[*SUNDOG, "check", "{file}"], [*SUNDOG, "status", "--json"], [*SUNDOG, "--help"], [*WITNESS, "{file}"]],
     ids=["check", "status", "help", "witness"],
 )
-def test_output_that_cannot_be_written_is_said_and_not_to_a_reader_that_has_gone(
-    file: str, command: Sequence[str]
-) -> None:
+def test_write_error_is_reported_except_for_a_closed_pipe(file: str, command: Sequence[str]) -> None:
     words = [word.format(file=file) for word in command]
     name = b"sundogd" if "--witness" in words else b"sundog"
     with open("/dev/full", "wb") as full:
@@ -64,6 +62,6 @@ def test_output_that_cannot_be_written_is_said_and_not_to_a_reader_that_has_gone
 
 
 @pytest.mark.parametrize(("command", "status"), [([*SUNDOG, "check"], 2), (WITNESS, 96)], ids=["sundog", "witness"])
-def test_a_closed_standard_output_is_no_trouble(file: str, command: Sequence[str], status: int) -> None:
+def test_closed_standard_output_is_harmless(file: str, command: Sequence[str], status: int) -> None:
     done = run(["/bin/sh", "-c", 'exec "$@" >&-', "sh", *command, file])
     assert (done.returncode, done.stderr) == (status, b"")

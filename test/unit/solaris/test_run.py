@@ -16,24 +16,24 @@ from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed, CommandMissing, CommandNotRun, run
 
 
-def test_what_a_command_prints_and_its_status_come_back() -> None:
+def test_output_and_exit_status_are_returned() -> None:
     done = run(["/bin/sh", "-c", "echo out; echo err >&2; exit 3"], timeout_s=10)
     assert (done.rc, done.out, done.err, done.timed_out, done.ok) == (3, "out\n", "err\n", False, False)
 
 
-def test_a_command_reads_nothing_of_ours_and_speaks_c() -> None:
+def test_command_gets_no_input_and_runs_in_the_c_locale() -> None:
     done = run(["/bin/sh", "-c", "cat; echo $LC_ALL"], timeout_s=10)
     assert done.out == "C\n"
 
 
-def test_a_command_may_be_begun_before_it_is_asked_for(tmp_path) -> None:
+def test_command_can_be_started_in_the_background(tmp_path) -> None:
     os.mkfifo(tmp_path / "go")
     later = Host().ahead(["/bin/cat", str(tmp_path / "go")], timeout_s=60)
     (tmp_path / "go").write_text("late\n")  # waits until the command has opened it
     assert later().out == "late\n"
 
 
-def test_more_than_a_pipe_holds_goes_both_ways() -> None:
+def test_input_and_output_may_exceed_the_pipe_size() -> None:
     text = "x" * 300_000
     assert run(["/bin/cat"], timeout_s=20, input=text).out == text
 
@@ -42,7 +42,7 @@ def test_a_command_that_does_not_read_its_input_is_no_error() -> None:
     assert run(["/bin/true"], timeout_s=10, input="x" * 300_000).rc == 0
 
 
-def test_a_command_past_its_time_is_killed_with_its_children() -> None:
+def test_command_is_killed_with_its_children_on_timeout() -> None:
     done = run(["/bin/sh", "-c", "sleep 100 & echo $!; wait"], timeout_s=0.3)
     assert done.timed_out
     assert done.rc < 0
@@ -53,7 +53,7 @@ def test_a_command_past_its_time_is_killed_with_its_children() -> None:
             time.sleep(0.01)
 
 
-def test_a_silent_command_past_its_time_is_killed() -> None:
+def test_command_without_output_is_killed_on_timeout() -> None:
     done = run(["/bin/sh", "-c", "exec >&- 2>&-; sleep 100"], timeout_s=0.2)
     assert done.timed_out
     assert done.rc < 0
@@ -65,7 +65,7 @@ def test_a_daemon_left_behind_does_not_keep_us_waiting() -> None:
     assert done.took_s < 20
 
 
-def test_a_command_ended_by_a_signal_shows_it() -> None:
+def test_result_shows_the_signal_that_killed_a_command() -> None:
     assert run(["/bin/sh", "-c", "kill -9 $$"], timeout_s=10).rc == -9
 
 
@@ -79,19 +79,19 @@ def test_no_descriptor_is_left_open() -> None:
     assert len(os.listdir("/proc/self/fd")) == before
 
 
-def test_a_failed_command_is_told_by_its_last_line() -> None:
+def test_error_of_a_failed_command_quotes_its_last_line() -> None:
     done = run(["/bin/sh", "-c", "echo first >&2; echo last >&2; exit 1"], timeout_s=10)
     assert "failed with status 1 (output: last)" in str(CommandFailed(done))
 
 
-def test_a_command_without_its_interpreter_says_where_to_look(tmp_path: Path) -> None:
+def test_missing_interpreter_error_has_a_remedy(tmp_path: Path) -> None:
     (tmp_path / "fence_x").write_text("#!/nowhere/python\n")
     (tmp_path / "fence_x").chmod(0o755)
     with pytest.raises(CommandMissing, match=f"head -1 {tmp_path}/fence_x"):
         run([f"{tmp_path}/fence_x"], timeout_s=10)
 
 
-def test_a_host_without_processes_or_descriptors_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_exhausted_processes_or_descriptors_are_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     def full(*_: Any, **__: Any) -> int:
         raise OSError(errno.EAGAIN, os.strerror(errno.EAGAIN))
 
@@ -141,7 +141,7 @@ def until_ended(argv: list[str]) -> None:
         time.sleep(0.01)
 
 
-def test_a_command_that_hangs_in_the_kernel_does_not_hold_who_ran_it(unkillable: list[int]) -> None:
+def test_command_that_hangs_in_the_kernel_does_not_block_its_caller(unkillable: list[int]) -> None:
     before = len(os.listdir("/proc/self/fd"))
     done = run(["/bin/sleep", "77"], timeout_s=0.2)
     assert (done.timed_out, done.ok, done.rc) == (True, False, -9)
@@ -150,7 +150,7 @@ def test_a_command_that_hangs_in_the_kernel_does_not_hold_who_ran_it(unkillable:
     assert unended.pids_of_command(["/bin/sleep", "77"]) == unended.pids_using_path("77") == unkillable
 
 
-def test_it_is_no_zombie_when_it_ends_after_all(unkillable: list[int]) -> None:
+def test_stuck_command_is_reaped_when_it_finally_exits(unkillable: list[int]) -> None:
     run(["/bin/sleep", "77"], timeout_s=0.1)
     os.kill(unkillable[0], signal.SIGKILL)
     until_ended(["/bin/sleep", "77"])
@@ -158,7 +158,7 @@ def test_it_is_no_zombie_when_it_ends_after_all(unkillable: list[int]) -> None:
         os.waitpid(unkillable[0], 0)
 
 
-def test_what_hangs_is_not_started_without_end(unkillable: list[int]) -> None:
+def test_number_of_stuck_processes_per_command_is_limited(unkillable: list[int]) -> None:
     for _ in range(module.MAX_STUCK_PROCESSES):
         run(["/bin/sleep", "77"], timeout_s=0.02)
     with pytest.raises(CommandNotRun, match="'/bin/sleep 77' is not started again: 4 .*ps -fp"):
@@ -171,7 +171,7 @@ def test_what_hangs_is_not_started_without_end(unkillable: list[int]) -> None:
     assert run(["/bin/sleep", "77"], timeout_s=0.02).timed_out
 
 
-def test_a_command_that_has_ended_when_it_is_killed_is_no_error(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_command_that_exits_just_before_the_kill_is_no_error(monkeypatch: pytest.MonkeyPatch) -> None:
     real = os.killpg
 
     def late(pid: int, number: int) -> None:
@@ -183,7 +183,7 @@ def test_a_command_that_has_ended_when_it_is_killed_is_no_error(monkeypatch: pyt
     assert run(["/bin/sh", "-c", "exec >&- 2>&-; sleep 100"], timeout_s=0.1).timed_out
 
 
-def test_a_process_without_descriptors_says_so_and_loses_none() -> None:
+def test_running_out_of_descriptors_is_reported_and_leaks_none() -> None:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     before = len(os.listdir("/proc/self/fd"))
     free = os.dup(0)

@@ -77,7 +77,7 @@ def test_a_command_inherits_no_descriptor_and_no_ignored_signal(helper: Spawner)
     assert process.wait(other) == -signal.SIGKILL
 
 
-def test_long_words_and_bytes_that_are_no_text_arrive(helper: Spawner) -> None:
+def test_long_and_non_text_arguments_are_passed_unchanged(helper: Spawner) -> None:
     words = ["\udcff", *["x" * 100_000] * 5]
     assert run(["/bin/sh", "-c", 'printf %s "$@" | wc -c', "sh", *words], timeout_s=LIMIT_S).out == "500001\n"
     with pytest.raises(CommandNotRun, match="Invalid argument"):

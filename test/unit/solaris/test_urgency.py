@@ -23,7 +23,7 @@ with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as other:
 """
 
 
-def test_a_child_has_the_class_from_before() -> None:
+def test_child_gets_the_previous_scheduling_class() -> None:
     before = subprocess.run([sys.executable, "-c", TELL], stdout=subprocess.PIPE, text=True, check=True).stdout
     told = subprocess.run([sys.executable, "-c", RUN], stdout=subprocess.PIPE, text=True, check=True).stdout
     own, child, other = told.splitlines()

@@ -12,7 +12,7 @@ OFTEN = ("svcs", "svcadm", "svcprop", "ipadm", "zoneadm", "zonecfg", "hostid", "
 
 
 @pytest.mark.parametrize("command", OFTEN)
-def test_a_command_loads_nothing_heavy(command: str) -> None:
+def test_command_imports_no_slow_modules(command: str) -> None:
     program = f"import sys; sys.path.insert(0, {str(LIBRARY)!r}); import sunlab.commands.{command}; print(*sys.modules)"
     done = subprocess.run([sys.executable, "-IS", "-c", program], capture_output=True, text=True, check=True)
     assert not HEAVY & set(done.stdout.split())

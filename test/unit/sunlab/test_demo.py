@@ -27,7 +27,7 @@ class DyingHost:
             pass
 
 
-def test_a_last_answer_of_the_dying_owner_does_not_end_the_outage(tmp_path: Path) -> None:
+def test_last_response_of_the_failing_owner_does_not_end_the_outage(tmp_path: Path) -> None:
     demo = Demo(cast(Any, DyingHost(tmp_path / "polls")), tmp_path)
     cut, answered = demo.measure_outage("n1")
     assert answered - cut >= 1.0

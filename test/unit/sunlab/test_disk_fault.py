@@ -14,18 +14,18 @@ from sunlab.disks.fault import parse_fault
     ("text", "delay_s", "fails"),
     [("ok", 0.0, False), ("fail", 0.0, True), ("hang", math.inf, False), ("slow 250", 0.25, False)],
 )
-def test_a_fault_is_read(text: str, delay_s: float, fails: bool) -> None:
+def test_fault_is_parsed(text: str, delay_s: float, fails: bool) -> None:
     fault = parse_fault(text)
     assert (fault.delay_s, fault.fails, fault.hangs) == (delay_s, fails, text == "hang")
 
 
 @pytest.mark.parametrize("text", ["", "slow", "slow 0", "slow -1", "slow 1 2", "hang 3", "burn"])
-def test_what_is_no_fault_is_told(text: str) -> None:
+def test_invalid_fault_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="say slow MILLISECONDS, hang, fail, volatile, lose or ok"):
         parse_fault(text)
 
 
-class Asked:
+class FakeKernel:
     """Stands in for the kernel: sends requests to the driver and records its replies."""
 
     def __init__(self, folder: Path) -> None:
@@ -47,16 +47,16 @@ class Asked:
 
 
 @pytest.fixture
-def asked(tmp_path: Path) -> Asked:
-    return Asked(tmp_path)
+def asked(tmp_path: Path) -> FakeKernel:
+    return FakeKernel(tmp_path)
 
 
-def test_a_disk_that_is_well_answers_at_once(asked: Asked) -> None:
+def test_healthy_disk_replies_at_once(asked: FakeKernel) -> None:
     asked.read(7, 2, 4)
     assert asked.said == [(7, b"2301", 0)]
 
 
-def test_what_hangs_is_answered_when_the_disk_is_healed(asked: Asked) -> None:
+def test_hung_request_completes_when_the_disk_is_repaired(asked: FakeKernel) -> None:
     asked.server.execute_message(["fault", "c0t1d0s0", "hang"], [])
     asked.read(7, 0, 4)
     asked.server.execute_due()
@@ -66,7 +66,7 @@ def test_what_hangs_is_answered_when_the_disk_is_healed(asked: Asked) -> None:
     assert asked.said == [(7, b"0123", 0)]
 
 
-def test_what_hangs_fails_when_the_disk_fails(asked: Asked) -> None:
+def test_hung_request_fails_when_the_disk_fails(asked: FakeKernel) -> None:
     asked.server.execute_message(["fault", "c0t1d0s0", "hang"], [])
     asked.read(7, 0, 4)
     asked.server.execute_message(["fault", "c0t1d0s0", "fail"], [])
@@ -74,13 +74,13 @@ def test_what_hangs_fails_when_the_disk_fails(asked: Asked) -> None:
     assert asked.said == [(7, b"", 5)]
 
 
-def test_an_order_that_cannot_be_carried_out_is_answered(asked: Asked) -> None:
+def test_command_that_cannot_be_run_gets_a_reply(asked: FakeKernel) -> None:
     assert asked.server.execute_message(["fault", "c9t9d9s9", "ok"], []) == "this node has no disk 'c9t9d9s9'"
     assert "is no fault of a disk" in asked.server.execute_message(["fault", "c0t1d0s0", "purple"], [])
     assert "is no fault of a disk" in asked.server.execute_message(["fault", "c0t1d0s0"], [])
 
 
-def test_the_kernel_is_told_no_more_than_it_offered() -> None:
+def test_reply_to_the_kernel_stays_within_its_offer() -> None:
     sent: "list[bytes]" = []
 
     class Kernel(wire.FuseMount):

@@ -17,7 +17,7 @@ def places(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> LabPaths:
     return found
 
 
-def test_a_fault_that_is_set_while_another_reads_it_is_the_one_before_or_the_one_after(places: LabPaths) -> None:
+def test_concurrent_reader_sees_the_old_or_the_new_fault(places: LabPaths) -> None:
     drives.set_fault(places, "n1", "c0t1d0s0", "slow 5", 0)
     with open(places.faults("n1") / "c0t1d0s0", encoding="ascii") as reader:
         drives.set_fault(places, "n1", "c0t1d0s0", "fail", 0)
@@ -25,6 +25,6 @@ def test_a_fault_that_is_set_while_another_reads_it_is_the_one_before_or_the_one
     assert drives.read_faults(places, "n1") == {"c0t1d0s0": "fail"}
 
 
-def test_a_fault_that_is_healed_while_another_lists_them_is_none(places: LabPaths) -> None:
+def test_fault_that_is_repaired_during_a_listing_is_omitted(places: LabPaths) -> None:
     (places.faults("n1") / "c0t1d0s0").symlink_to("healed")
     assert drives.read_faults(places, "n1") == {}

@@ -20,7 +20,7 @@ MOUNTINFO = r"""28 1 0:50 / / rw,relatime - overlay overlay rw,lowerdir=a
 """
 
 
-def test_the_mount_table_has_what_solaris_has_and_nothing_of_the_lab() -> None:
+def test_mount_table_shows_solaris_mounts_and_hides_those_of_the_lab() -> None:
     notes = {
         "35": "ufs 1700000000 rw,intr,logging",
         "36": "nfs 1700000001 rw,hard",
@@ -42,7 +42,7 @@ def test_the_mount_table_has_what_solaris_has_and_nothing_of_the_lab() -> None:
     assert table.find_newest(found, point="/nowhere") is None
 
 
-def test_vfstab_is_read_and_lines_of_another_length_are_told() -> None:
+def test_vfstab_is_parsed_and_wrong_field_counts_are_reported() -> None:
     found, wrong = vfstab.parse_vfstab(
         "#device x\n\n/dev/dsk/a /dev/rdsk/a /mnt ufs 2 yes logging\nfd - /dev/fd\n"
         "a b c d e f g h\nnas:/x - /far nfs - no -\n"
@@ -75,12 +75,12 @@ def test_mount_v_writes_read_only_with_a_hyphen() -> None:
     assert options.without_device("rw,dev=700,x") == "rw,x"
 
 
-def test_the_later_of_two_options_counts() -> None:
+def test_later_option_overrides_an_earlier_one() -> None:
     assert options.mount_flags(["ro", "rw"]) == 0
     assert options.mount_flags(["rw", "ro", "noexec"]) == 9
 
 
-def test_what_is_kept_of_a_ufs_mount() -> None:
+def test_stored_options_of_a_ufs_mount() -> None:
     assert ufs.mnttab_options([], True) == "rw,intr,largefiles,logging,xattr,onerror=panic"
     assert ufs.mnttab_options(["ro"], True) == "ro,intr,largefiles,xattr,onerror=panic"
     assert ufs.mnttab_options(["noatime", "onerror=lock"], False) == "rw,noatime,intr,largefiles,xattr,onerror=lock"
@@ -105,13 +105,13 @@ def block(state: int = 1, compatible: int = 4, incompatible: int = 0) -> bytes:
         (block(state=3), "bad", False),
     ],
 )
-def test_the_state_of_a_ufs_says_whether_it_may_be_mounted(data: bytes, state: str, okay: bool) -> None:
+def test_ufs_state_decides_whether_it_can_be_mounted(data: bytes, state: str, okay: bool) -> None:
     found = superblock.decode(data)
     assert found is not None
     assert (found.state, found.is_mountable, found.last_mounted) == (state, okay, "/mnt")
 
 
-def test_something_else_is_no_ufs() -> None:
+def test_other_data_is_not_recognised_as_ufs() -> None:
     assert superblock.decode(bytes(1024)) is None
     assert superblock.decode(b"short") is None
 
@@ -144,7 +144,7 @@ def test_rows_of_df_have_each_systems_widths() -> None:
     assert usage.header_h(False).split() == ["Filesystem", "size", "used", "avail", "capacity", "Mounted", "on"]
 
 
-def test_the_sums_of_fsck_are_in_kilobytes() -> None:
+def test_fsck_totals_are_in_kilobytes() -> None:
     said = "e2fsck 1.47\nPass 1\n/dev/rdsk/c0: 12/16384 files (8.3% non-contiguous), 100/1000 blocks\n"
     assert check.format_summary(said, 4) == "3 files, 400 used, 3600 free (0 frags, 450 blocks, 8.3% fragmentation)\n"
     assert check.problem_lines(said + "Inode 12 is bad\n", "/dev/rdsk/c0") == ["Inode 12 is bad"]
@@ -161,7 +161,7 @@ def test_newfs_shows_the_geometry_of_an_efi_label() -> None:
     assert " 32, 98464, 196896, 295328" in text
 
 
-def test_a_device_with_nothing_on_it_has_no_type(tmp_path: Path) -> None:
+def test_empty_device_has_no_file_system_type(tmp_path: Path) -> None:
     (tmp_path / "empty").write_bytes(bytes(256 * 1024))
     (tmp_path / "ufs").write_bytes(bytes(1024) + block())
     assert fstyp.identify(str(tmp_path / "empty")) == (1, "")

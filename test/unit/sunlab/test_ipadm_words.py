@@ -21,7 +21,7 @@ SIX = socket.inet_pton(socket.AF_INET6, "fd00::9")
 
 
 @given(st.lists(st.text(st.sampled_from("a:\\/ 1"), max_size=6), min_size=2, max_size=5))
-def test_what_p_prints_is_read_back_by_the_product(values: "list[str]") -> None:
+def test_product_parses_the_parsable_output(values: "list[str]") -> None:
     assert split_fields(columns.format_parsable(values)) == values
 
 
@@ -50,19 +50,19 @@ def test_options_are_read_as_getopt_does() -> None:
         ("fd00::9", ("fd00::9", 128)),
     ],
 )
-def test_an_address_is_read_in_the_kernels_spelling(text: str, address: "tuple[str, int]") -> None:
+def test_address_is_normalised_to_the_kernels_form(text: str, address: "tuple[str, int]") -> None:
     assert parse_address(text) == address
 
 
 @pytest.mark.parametrize(
     "text", ["", "10.0.0", "10.0.0.1/33", "10.0.0.1/-1", "10.0.0.1/x", "fd00::9/129", "web", "remote=10.0.0.1/24"]
 )
-def test_what_is_no_address_is_refused(text: str) -> None:
+def test_invalid_address_is_rejected(text: str) -> None:
     with pytest.raises(NetCommandError):
         parse_address(text)
 
 
-def test_a_gratuitous_arp_names_the_sender_twice_and_goes_to_everybody() -> None:
+def test_gratuitous_arp_names_the_sender_twice_and_is_broadcast() -> None:
     frame = neighbours.arp_frame(OURS, neighbours.ARP_REPLY, FOUR, neighbours.BROADCAST, FOUR)
     assert frame[:6] == b"\xff" * 6
     assert frame[12:22] == bytes.fromhex("0806 0001 0800 0604 0002")
@@ -94,7 +94,7 @@ def test_a_neighbour_advertisement_is_a_claim_and_a_solicitation_is_not() -> Non
 
 
 @given(st.binary(min_size=16, max_size=16), st.binary(min_size=16, max_size=16), st.binary(min_size=16, max_size=16))
-def test_a_receiver_finds_the_checksum_right(source: bytes, target: bytes, about: bytes) -> None:
+def test_checksum_is_valid_for_the_receiver(source: bytes, target: bytes, about: bytes) -> None:
     frame = neighbours.neighbour_message(OURS, neighbours.SOLICITATION, 0, source, target, about, b"")
     body = frame[54:]
     whole = source + target + struct.pack("!II", len(body), neighbours.ICMPV6) + body
@@ -128,9 +128,7 @@ def test_addresses_leave_a_failed_link_and_stay_where_they_are_when_none_works()
 
 
 @given(st.lists(st.booleans(), min_size=1, max_size=4), st.lists(st.integers(0, 4), max_size=8))
-def test_every_address_is_on_a_working_link_evenly_and_deciding_again_changes_nothing(
-    works: "list[bool]", at: "list[int]"
-) -> None:
+def test_addresses_are_spread_evenly_over_working_links_and_stay_there(works: "list[bool]", at: "list[int]") -> None:
     here = present(**{f"net{number}": up for number, up in enumerate(works)})
     group = groups.IpmpGroup("ipmp0", tuple(here))
     bound = {f"10.0.0.{number}": f"net{place}" if f"net{place}" in here else "" for number, place in enumerate(at)}
@@ -149,7 +147,7 @@ def test_a_group_is_degraded_when_a_link_has_failed_and_failed_when_all_have() -
     assert groups.group_state(group, present(net0=False, net1=False)) == "failed"
 
 
-def test_a_name_is_invented_after_those_that_are_taken() -> None:
+def test_generated_name_follows_the_names_in_use() -> None:
     assert free_name("net0", "10.0.0.1", set()) == "net0/v4"
     assert free_name("net0", "10.0.0.1", {"net0/v4", "net0/v4a"}) == "net0/v4b"
     assert free_name("net0", "fd00::1", {"net0/v4"}) == "net0/v6"
@@ -164,7 +162,7 @@ def test_a_netmask_is_read_in_dots_and_in_hexadecimal(prefix: int) -> None:
 
 
 @pytest.mark.parametrize("text", ["255.0.255.0", "ff00ff00", "web", "1ffffffff"])
-def test_what_is_no_netmask_is_refused(text: str) -> None:
+def test_invalid_netmask_is_rejected(text: str) -> None:
     with pytest.raises(NetCommandError):
         ifconfig.parse_netmask(text)
 

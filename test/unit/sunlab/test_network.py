@@ -9,7 +9,7 @@ def limits(table: Path) -> "list[int]":
     return [int((table / f"gc_thresh{number}").read_text()) for number in (1, 2, 3)]
 
 
-def test_a_large_lab_gets_room_for_every_pair_of_neighbours_and_a_small_one_changes_nothing(tmp_path: Path) -> None:
+def test_neighbour_limits_are_raised_for_a_large_lab_only(tmp_path: Path) -> None:
     for number, usual in enumerate((128, 512, 1024), 1):
         (tmp_path / f"gc_thresh{number}").write_text(f"{usual}\n")
     raise_neighbour_limits(12, (tmp_path, tmp_path / "not there"))

@@ -17,7 +17,7 @@ LAB = (
 )
 
 
-def test_opaque_data_is_filled_up_to_four_bytes() -> None:
+def test_opaque_data_is_padded_to_four_bytes() -> None:
     assert opaque(b"abcde") == b"\0\0\0\5abcde\0\0\0"
     reader = Reader(opaque(b"abcde") + numbers(7) + long(1 << 40))
     assert (reader.opaque(), reader.number(), reader.long()) == (b"abcde", 7, 1 << 40)
@@ -25,13 +25,13 @@ def test_opaque_data_is_filled_up_to_four_bytes() -> None:
         Reader(numbers(9) + b"short").opaque()
 
 
-def test_records_are_found_however_they_arrive() -> None:
+def test_records_are_reassembled_from_any_fragments() -> None:
     records = rpc.RecordAssembler()
     whole = numbers(0x80000003) + b"one" + numbers(2) + b"tw" + numbers(0x80000001) + b"o"
     assert [record for byte in whole for record in records.feed(bytes([byte]))] == [b"one", b"two"]
 
 
-def test_a_call_is_answered_by_its_number() -> None:
+def test_reply_is_matched_to_its_call_by_id() -> None:
     record = rpc.encode_call(5, v3.NFS, 3, v3.GETATTR, opaque(b"handle"), 10, 20, "n1")
     assert struct.unpack_from(">7I", record, 4) == (5, 0, 2, v3.NFS, 3, v3.GETATTR, 1)
     xid, reader = rpc.decode_reply(numbers(5, 1, 0, 0, 0, 0) + numbers(42))
@@ -43,13 +43,13 @@ def test_a_call_is_answered_by_its_number() -> None:
 @pytest.mark.parametrize(
     ("status", "number"), [(2, errno.ENOENT), (66, errno.ENOTEMPTY), (70, errno.ESTALE), (10004, errno.EOPNOTSUPP)]
 )
-def test_a_status_of_nfs_is_an_errno(status: int, number: int) -> None:
+def test_nfs_status_maps_to_an_errno(status: int, number: int) -> None:
     with pytest.raises(OSError) as caught:
         v3.check_status(Reader(numbers(status)))
     assert caught.value.errno == number
 
 
-def test_attributes_to_be_set_are_those_that_were_named() -> None:
+def test_only_the_given_attributes_are_set() -> None:
     body = v3.SETATTR_IN.pack(v3.MODE | v3.SIZE | v3.MTIME, 0, 0, 100, 0, 1, 2, 3, 4, 5, 6, 0o100644, 0, 7, 8, 0)
     assert v3.encode_setattr_arguments(b"h", body) == (
         opaque(b"h")
@@ -64,7 +64,7 @@ def test_attributes_to_be_set_are_those_that_were_named() -> None:
     )
 
 
-def test_a_directory_is_told_as_far_as_there_is_room() -> None:
+def test_directory_listing_is_limited_to_the_buffer() -> None:
     entries = numbers(0) + bytes(8)
     for number in (1, 2):
         entries += numbers(1) + long(number) + opaque(b"name%d" % number) + long(number + 10)
@@ -74,7 +74,7 @@ def test_a_directory_is_told_as_far_as_there_is_room() -> None:
     assert len(v3.pack_dirents(found, 63)) == 32
 
 
-def test_the_options_of_a_mount_say_how_long_it_waits() -> None:
+def test_mount_options_set_the_timeout() -> None:
     assert nfs.operation_timeout([], {}) == float("inf")
     assert nfs.operation_timeout(["soft"], {}) == 300.0
     assert nfs.operation_timeout(["soft", "hard"], {}) == float("inf")
@@ -91,7 +91,7 @@ def test_a_resource_is_a_host_and_a_path(special: str, found: "tuple[str, str]")
 
 
 @pytest.mark.parametrize("special", ["/export", "a,b:/x", "nfs://filer/x"])
-def test_what_is_no_resource_is_refused(special: str) -> None:
+def test_invalid_resource_is_rejected(special: str) -> None:
     with pytest.raises(nfs.NfsMountError):
         nfs.split_resource(special)
 
@@ -113,7 +113,7 @@ def test_a_lab_file_has_a_nas(tmp_path: Path) -> None:
         ("10.0.0.9", "10.0.0.1", "lab.yaml:4:30: error: 10.0.0.1 is already in use"),
     ],
 )
-def test_mistakes_about_a_nas_are_told_with_their_place(tmp_path: Path, old: str, new: str, said: str) -> None:
+def test_nas_errors_are_reported_with_their_position(tmp_path: Path, old: str, new: str, said: str) -> None:
     with pytest.raises(SpecError) as caught:
         parse(LAB.replace(old, new, 1), "lab.yaml", tmp_path)
     assert said in str(caught.value)

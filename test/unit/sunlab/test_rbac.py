@@ -40,21 +40,21 @@ BASE = Database(
         ("solaris.*.web", "solaris.smf.web", False),
     ],
 )
-def test_a_star_counts_at_the_end_and_gives_no_right_to_grant(pattern: str, name: str, expected: bool) -> None:
+def test_wildcard_matches_only_at_the_end_and_excludes_grant(pattern: str, name: str, expected: bool) -> None:
     assert matches_auth(pattern, name) is expected
 
 
-def test_profiles_bring_profiles_and_the_policy_s_come_last() -> None:
+def test_nested_profiles_are_included_and_policy_profiles_come_last() -> None:
     assert list_profiles(BASE, "ann") == ["Operator", "Deep", "Basic", "All"]
     assert list_auths(BASE, "ann") == ["solaris.x", "solaris.smf.manage.web", "solaris.deep", "solaris.all"]
 
 
-def test_stop_ends_the_list_and_the_policy() -> None:
+def test_stop_profile_ends_the_list_and_excludes_the_policy() -> None:
     assert list_profiles(BASE, "bob") == ["Stop"]
     assert list_auths(BASE, "bob") == []
 
 
-def test_the_first_profile_that_means_a_command_decides() -> None:
+def test_first_profile_that_matches_a_command_applies() -> None:
     found = find_execution(BASE, "ann", "/usr/sbin/zfs")
     assert found is not None
     assert found.attributes == {"euid": "0"}
@@ -64,7 +64,7 @@ def test_the_first_profile_that_means_a_command_decides() -> None:
     assert find_execution(BASE, "bob", "/usr/bin/id") is None
 
 
-def test_fragments_count_directly_or_once_they_are_merged(tmp_path: Path) -> None:
+def test_fragments_apply_directly_or_after_a_merge(tmp_path: Path) -> None:
     root = f"{tmp_path}/"
     (tmp_path / "etc/security/prof_attr.d").mkdir(parents=True)
     (tmp_path / "etc/security/prof_attr").write_text("Own:::d:\n")
@@ -78,7 +78,7 @@ def test_fragments_count_directly_or_once_they_are_merged(tmp_path: Path) -> Non
     assert (tmp_path / "etc/security/prof_attr").read_text() == "Own:::d:\n"
 
 
-def test_lists_are_replaced_added_to_and_taken_from() -> None:
+def test_list_entries_are_replaced_added_and_removed() -> None:
     assert [accounts.edit_list("a,b", asked) for asked in ("c", "+c", "-a")] == ["c", "a,b,c", "b"]
 
 
@@ -110,7 +110,7 @@ def instance() -> Instance:
         ("solaris.zone", False, False, False, False, False, False),
     ],
 )
-def test_what_each_authorisation_lets_do(
+def test_operations_that_each_authorisation_allows(
     auth: str, act: bool, temporary: bool, lasting: bool, port: bool, other: bool, read: bool
 ) -> None:
     web = instance()
@@ -123,5 +123,5 @@ def test_what_each_authorisation_lets_do(
     assert caller.may_read("config", web.groups["config"]) is read
 
 
-def test_who_may_set_values_may_not_hand_the_right_on() -> None:
+def test_right_to_set_values_cannot_be_delegated() -> None:
     assert not Caller(5, lambda uid: ["port.web"]).may_set(instance(), "config", "application", "value_authorization")

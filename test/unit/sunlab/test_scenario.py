@@ -37,7 +37,7 @@ LAB = (
         ("  up\n", "3:3: error: expected a list of steps"),
     ],
 )
-def test_a_mistake_is_told_with_its_place(tmp_path: Path, steps: str, said: str) -> None:
+def test_error_is_reported_with_its_position(tmp_path: Path, steps: str, said: str) -> None:
     (tmp_path / "lab.yaml").write_text(LAB)
     (tmp_path / "s.yaml").write_text(f"lab: lab.yaml\nsteps:\n{steps}")
     with pytest.raises(SpecError) as wrong:
@@ -45,7 +45,7 @@ def test_a_mistake_is_told_with_its_place(tmp_path: Path, steps: str, said: str)
     assert f"{tmp_path}/s.yaml:{said}" in str(wrong.value)
 
 
-def test_a_step_is_judged_by_its_status_and_output() -> None:
+def test_step_is_checked_by_exit_status_and_output() -> None:
     assert describe_mismatch(Step("exec", 1, {}), 0, "", "") is None
     assert describe_mismatch(Step("exec", 1, {"output": "^on"}), 1, "off\non\n", "") is None
     assert describe_mismatch(Step("exec", 1, {"status": "0"}), 2, "", "why\n") == "expected exit 0, saw exit 2\nwhy"

@@ -33,7 +33,7 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_a_lab_file_is_read_whole(folder: Path) -> None:
+def test_complete_lab_file_is_parsed(folder: Path) -> None:
     spec = parse(GOOD, "lab.yaml", folder)
     assert spec.disks == {"c0t1d0s0": 128 << 20, "c0t2d0s0": 1 << 30}
     assert spec.faulty == ("c0t2d0s0",)
@@ -45,13 +45,13 @@ def test_a_lab_file_is_read_whole(folder: Path) -> None:
     assert (spec.files[0].source, spec.files[0].mode) == (str(folder / "key"), 0o600)
 
 
-def test_a_node_may_number_its_controllers_in_another_way(folder: Path) -> None:
+def test_node_can_rename_its_controllers(folder: Path) -> None:
     spec = parse(GOOD.replace("solaris11.4}", "solaris11.4, controllers: {c0: c3}}"), "lab.yaml", folder)
     assert [spec.nodes[node].local_disk_name("c0t2d0s0") for node in ("n1", "n2")] == ["c0t2d0s0", "c3t2d0s0"]
     assert Spec.load(spec.dump()) == spec
 
 
-def test_what_a_lab_remembers_is_what_it_was_built_from(folder: Path) -> None:
+def test_spec_survives_dump_and_load(folder: Path) -> None:
     spec = parse(GOOD, "lab.yaml", folder)
     assert Spec.load(spec.dump()) == spec
 
@@ -90,12 +90,12 @@ def test_what_a_lab_remembers_is_what_it_was_built_from(folder: Path) -> None:
         ("lab: demo", "lab: [demo", "error: invalid YAML"),
     ],
 )
-def test_a_mistake_is_said_with_its_place(folder: Path, old: str, new: str, said: str) -> None:
+def test_error_is_reported_with_its_position(folder: Path, old: str, new: str, said: str) -> None:
     assert old in GOOD
     assert any(said in problem for problem in problems(GOOD.replace(old, new, 1), folder))
 
 
-def test_all_mistakes_are_said_in_one_run(folder: Path) -> None:
+def test_all_errors_are_reported_in_one_run(folder: Path) -> None:
     text = GOOD.replace("128M", "x").replace("hostid: 1845715f", "colour: red").replace("lab: demo", "lab: 9")
     assert len(problems(text, folder)) == 3
 
@@ -110,11 +110,11 @@ def test_all_mistakes_are_said_in_one_run(folder: Path) -> None:
         ("[{n1: a, n2: a}, {n2: b, n1: a}]", "port a of n1 is already in use"),
     ],
 )
-def test_a_serial_line_that_makes_no_sense_is_said(folder: Path, lines: str, said: str) -> None:
+def test_invalid_serial_line_is_reported(folder: Path, lines: str, said: str) -> None:
     assert any(said in problem for problem in problems(f"serial: {lines}\n{GOOD}", folder))
 
 
-def test_a_disk_of_an_array_takes_faults_and_has_a_number_there(folder: Path) -> None:
+def test_array_disk_supports_faults_and_has_a_lun(folder: Path) -> None:
     text = GOOD.replace("faults: true}", "array: client}, c0t3d0s0: {size: 1M, array: client}")
     spec = parse(text, "lab.yaml", folder)
     assert spec.arrays == {"c0t2d0s0": "client", "c0t3d0s0": "client"} and spec.faulty == ("c0t2d0s0", "c0t3d0s0")

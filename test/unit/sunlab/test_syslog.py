@@ -15,7 +15,7 @@ from sunlab.syslog.message import compute_message_id, parse
         ("%s: Method or service exit timed out.  Killing contract %ld.", 122153),
     ],
 )
-def test_the_id_of_a_format_is_the_one_known_from_real_logs(form: str, number: int) -> None:
+def test_message_id_matches_real_logs(form: str, number: int) -> None:
     assert compute_message_id(form) == number
 
 
@@ -30,11 +30,11 @@ def test_the_id_of_a_format_is_the_one_known_from_real_logs(form: str, number: i
         (b"<27>a: one\ntwo\x1b", "STAMP n1 a: [ID 702911 daemon.error] one two "),
     ],
 )
-def test_a_message_is_shown_as_in_messages(datagram: bytes, line: str) -> None:
+def test_message_is_formatted_as_in_var_adm_messages(datagram: bytes, line: str) -> None:
     assert parse(datagram).format_line("STAMP", "n1") == line
 
 
-def test_a_rule_takes_what_is_as_urgent_or_more() -> None:
+def test_rule_matches_its_severity_and_higher() -> None:
     found, problems = parse_rules(
         "# comment\n*.err;daemon.notice;mail.none\t/var/adm/messages\nlocal0,local7.debug\t\t@loghost\n"
     )
@@ -55,6 +55,6 @@ def test_a_rule_takes_what_is_as_urgent_or_more() -> None:
         ("*.alert\troot", "syslogd: line 1: sunlab: not modelled: an action that is neither a file nor @HOST"),
     ],
 )
-def test_a_line_that_makes_no_sense_is_told_and_left_out(line: str, said: str) -> None:
+def test_invalid_line_is_reported_and_skipped(line: str, said: str) -> None:
     assert parse_rules(f"{line}\nmail.err\t/y\n")[1] == [said]
     assert [rule.action for rule in parse_rules(f"{line}\nmail.err\t/y\n")[0]] == ["/y"]

@@ -24,10 +24,10 @@ def test_z_is_an_option_with_a_value_before_the_operands(words: list[str], zone:
 
 
 @pytest.mark.parametrize("name", ["", ".", "..", "a/b", "../run"])
-def test_what_is_no_name_is_an_invalid_zone(name: str) -> None:
+def test_invalid_zone_name_is_rejected(name: str) -> None:
     with pytest.raises(LookupError, match="^invalid zone '"):
         find_door("svcs", ["-z", name])
 
 
-def test_the_global_zone_is_here() -> None:
+def test_global_zone_selects_the_local_startd() -> None:
     assert find_door("svcs", []) == find_door("svcs", ["-z", "global"]) == DOOR

@@ -28,7 +28,7 @@ from sundog.trial.standins import Anonymiser
         ("c0t600144F0C0A80101d0s0", "disk-1s0"),
     ],
 )
-def test_addresses_and_what_else_tells_who_somebody_is_have_stand_ins(text: str, told: str) -> None:
+def test_addresses_and_other_identifiers_get_placeholders(text: str, told: str) -> None:
     assert Anonymiser().text(text) == told
 
 
@@ -44,11 +44,11 @@ def test_addresses_and_what_else_tells_who_somebody_is_have_stand_ins(text: str,
         "-:z:configured:/z::x:y",
     ],
 )
-def test_releases_times_and_the_trials_own_things_are_told(text: str) -> None:
+def test_releases_times_and_the_trials_own_names_are_kept(text: str) -> None:
     assert Anonymiser().text(text) == text
 
 
-def test_names_are_learned_and_what_is_published_stays() -> None:
+def test_learned_names_are_replaced_unless_published() -> None:
     standins = Anonymiser(["10.0.0.9", "shop"])
     standins.learn("zone", ["web", "shop", "global"])
     assert (
@@ -64,7 +64,7 @@ def ran(line: str, out: str = "", err: str = "", rc: int = 0) -> CommandResult:
     return CommandResult(tuple(line.split()), rc, out, err, False, 0.25)
 
 
-def test_the_report_has_nothing_of_the_hosts_other_things() -> None:
+def test_report_omits_unrelated_objects_of_the_host() -> None:
     commands = [
         ran(
             "/usr/sbin/zoneadm list -cp",
@@ -94,7 +94,7 @@ def test_the_report_has_nothing_of_the_hosts_other_things() -> None:
     assert "host-1: 11.4.42.111.0 (i86pc)" in text
 
 
-def test_of_a_long_output_the_middle_is_left_out() -> None:
+def test_middle_of_a_long_output_is_omitted() -> None:
     done = ran("/usr/sbin/zoneadm -z sundog-trial install", "line\n" * 100 + "0%\r100%\n")
     lines = report.command_lines("# ", done, ["sundog-trial"])
     assert len(lines) == report.MAX_LINES + 2 and lines[-1] == "  100%"

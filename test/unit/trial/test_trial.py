@@ -28,7 +28,7 @@ from unit.scripted import Script
 # ---- running
 
 
-class Playing:
+class FakeTrialHost:
     name = "n1"
 
     def __init__(self) -> None:
@@ -45,8 +45,8 @@ def raising(error: BaseException) -> Callable[..., None]:
     return act
 
 
-def test_what_fails_is_taken_away_and_the_rest_goes_on_without_it() -> None:
-    host = Playing()
+def test_failed_resource_is_removed_and_the_other_steps_continue() -> None:
+    host = FakeTrialHost()
     steps = [
         step("zone pool", "boot", raising(SundogError("no"))),
         step("zone pool", "write", raising(OSError())),
@@ -61,7 +61,7 @@ def test_what_fails_is_taken_away_and_the_rest_goes_on_without_it() -> None:
     assert host.dropped == ["zone"]
 
 
-def test_after_control_c_nothing_more_is_begun_and_what_runs_is_killed() -> None:
+def test_ctrl_c_kills_the_running_command_and_starts_no_other() -> None:
     recorder = CommandRecorder()
     steps = [
         step("pool", "wait", lambda: recorder(["/bin/sleep", "20"], timeout_s=30)),
@@ -80,7 +80,7 @@ def test_after_control_c_nothing_more_is_begun_and_what_runs_is_killed() -> None
     assert recorder(["/bin/true"], timeout_s=1).ok, "what takes things away is not ended"
 
 
-def test_a_command_that_the_host_has_not_is_in_the_report() -> None:
+def test_missing_command_appears_in_the_report() -> None:
     recorder = CommandRecorder()
     with pytest.raises(CommandMissing):
         recorder(["/usr/sbin/there-is-none"], timeout_s=1)
@@ -96,7 +96,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     return str(tmp_path / "trial")
 
 
-def test_notes_outlive_a_trial_that_was_killed_and_go_with_the_last_thing(folder: str) -> None:
+def test_record_survives_a_kill_and_is_removed_with_the_last_object(folder: str) -> None:
     first = CreatedObjects(folder)
     first.open()
     first.note("pool", "123")
@@ -109,7 +109,7 @@ def test_notes_outlive_a_trial_that_was_killed_and_go_with_the_last_thing(folder
     assert not os.path.exists(folder)
 
 
-def test_a_full_disk_is_no_other_trial(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_full_disk_is_not_mistaken_for_another_trial(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "write", raising(OSError(errno.ENOSPC, "No space left on device")))
     one = CreatedObjects(folder)
     one.open()
@@ -126,12 +126,12 @@ def player(folder: str, *noted: str, **answers: Any) -> "tuple[TrialActions, Scr
     return one, script
 
 
-def test_only_what_is_noted_is_taken_away(folder: str) -> None:
+def test_only_recorded_objects_are_removed(folder: str) -> None:
     one, script = player(folder)
     assert one.do("clean") == [] and script.asked == []
 
 
-def test_a_pool_and_a_zone_of_that_name_that_are_somebody_elses_are_left_alone(folder: str) -> None:
+def test_foreign_pool_and_zone_with_the_same_name_are_left_alone(folder: str) -> None:
     one, script = player(
         folder,
         "pool",
@@ -148,7 +148,7 @@ def test_a_pool_and_a_zone_of_that_name_that_are_somebody_elses_are_left_alone(f
     assert Path(folder, "made").exists()
 
 
-def test_a_running_zone_and_its_pool_are_taken_away_in_this_order(folder: str) -> None:
+def test_running_zone_is_removed_before_its_pool(folder: str) -> None:
     one, script = player(
         folder,
         "pool",
@@ -170,7 +170,7 @@ def test_a_running_zone_and_its_pool_are_taken_away_in_this_order(folder: str) -
     assert not os.path.exists(folder)
 
 
-def test_what_a_boot_without_the_pool_has_written_in_its_place_is_taken_away(
+def test_mount_point_left_by_a_boot_without_the_pool_is_removed(
     folder: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     place = tmp_path / "sundog-trial"
@@ -181,7 +181,7 @@ def test_what_a_boot_without_the_pool_has_written_in_its_place_is_taken_away(
     assert one.do("clean") == [] and not place.exists()
 
 
-def test_a_zone_whose_pool_went_with_a_reset_of_the_host_is_forgotten(folder: str) -> None:
+def test_zone_whose_pool_was_lost_in_a_reset_is_unconfigured(folder: str) -> None:
     found = "-:sundog-trial:installed:/sundog-trial/zone::sparse:shared\n"
     one, script = player(
         folder,
@@ -195,7 +195,7 @@ def test_a_zone_whose_pool_went_with_a_reset_of_the_host_is_forgotten(folder: st
     assert script.asked[-2:] == ["zoneadm -z sundog-trial mark -F configured", "zonecfg -z sundog-trial delete -F"]
 
 
-def test_the_network_of_a_killed_trial_goes_with_its_links_also_on_an_older_illumos(folder: str) -> None:
+def test_network_of_a_killed_trial_is_removed_also_on_older_illumos(folder: str) -> None:
     one, script = player(
         folder,
         "network",
@@ -219,7 +219,7 @@ def test_the_network_of_a_killed_trial_goes_with_its_links_also_on_an_older_illu
     ]
 
 
-def test_a_trial_is_refused_where_its_names_are_taken_and_where_one_was_killed(folder: str) -> None:
+def test_trial_is_refused_if_its_names_are_taken_or_leftovers_exist(folder: str) -> None:
     one, _ = player(
         folder,
         zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
@@ -235,9 +235,7 @@ def test_a_trial_is_refused_where_its_names_are_taken_and_where_one_was_killed(f
         one.do("open")
 
 
-def test_on_a_full_disk_nothing_is_asked_of_the_pool_and_the_disk_is_named(
-    folder: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_full_disk_is_reported_and_no_pool_command_runs(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
     one, script = player(folder, "pool", "zone")
     monkeypatch.setattr(one, "free_bytes", lambda: 0)
     assert ["trial is full, so the trial's pool is suspended; free some space" in text for text in one.do("clean")] == [
@@ -249,7 +247,7 @@ def test_on_a_full_disk_nothing_is_asked_of_the_pool_and_the_disk_is_named(
     assert script.asked == [] and Path(folder, "made").exists()
 
 
-def test_what_waits_for_a_full_disk_is_not_waited_for(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_command_that_hangs_on_a_full_disk_is_killed(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
     recorder = CommandRecorder()
     one = TrialActions(recorder, folder)
     one.made.open()
@@ -260,7 +258,7 @@ def test_what_waits_for_a_full_disk_is_not_waited_for(folder: str, monkeypatch: 
     assert recorder(["/bin/true"], timeout_s=30).ok
 
 
-def test_a_pool_whose_disk_has_room_again_is_taken_away(folder: str) -> None:
+def test_suspended_pool_is_removed_once_space_is_free(folder: str) -> None:
     one, script = player(
         folder,
         "pool",
@@ -272,7 +270,7 @@ def test_a_pool_whose_disk_has_room_again_is_taken_away(folder: str) -> None:
     assert one.do("clean") == [] and script.asked[-2:] == ["zpool clear sundog-trial", "zpool destroy -f sundog-trial"]
 
 
-def test_who_keeps_the_pool_from_being_taken_away_is_named(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_process_that_blocks_pool_removal_is_reported(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
     one, _ = player(
         folder,
         "pool",
@@ -284,16 +282,14 @@ def test_who_keeps_the_pool_from_being_taken_away_is_named(folder: str, monkeypa
     assert "pool sundog-trial is in use (process 7 (sh) of ann sits in /sundog-trial)" in one.do("clean")[0]
 
 
-def test_what_another_host_was_told_of_the_zone_goes_with_the_trial(
-    folder: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_zone_file_on_the_second_host_is_removed(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
     one, _ = player(folder, zoneadm_list=(0, "", ""))
     monkeypatch.setattr(zone, "FILE", f"{folder}/zone.cfg")
     one.do("know_zone", brand="sparse")
     assert one.do("clean") == [] and not os.path.exists(folder)
 
 
-def test_a_copy_of_the_disk_is_whole_and_has_its_holes(tmp_path: Path) -> None:
+def test_disk_copy_is_complete_and_sparse(tmp_path: Path) -> None:
     source = tmp_path / "disk"
     target = tmp_path / "crashed"
     with source.open("wb") as file:
@@ -305,7 +301,7 @@ def test_a_copy_of_the_disk_is_whole_and_has_its_holes(tmp_path: Path) -> None:
     assert target.stat().st_blocks * 512 < 8 << 20
 
 
-def test_the_network_is_one_that_the_host_does_not_know() -> None:
+def test_private_network_is_one_that_the_host_does_not_use() -> None:
     from sundog.solaris.net.ipadm import AddressObject
 
     assert free_network([AddressObject("net0/v4", "static", "ok", "192.0.2.7/24")]) == "198.51.100"
@@ -314,7 +310,7 @@ def test_the_network_is_one_that_the_host_does_not_know() -> None:
 # ---- another host
 
 
-class Line:
+class Connection:
     """Both ends of a connection to a host that serves a trial."""
 
     def __init__(self, one: TrialActions) -> None:
@@ -330,7 +326,7 @@ class Line:
         return json.loads(os.read(self.answers, 1 << 20))
 
 
-def test_a_host_does_what_it_is_asked_and_cleans_up_when_the_line_is_cut(folder: str) -> None:
+def test_remote_host_runs_actions_and_cleans_up_on_disconnect(folder: str) -> None:
     one, script = player(
         folder,
         zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
@@ -340,7 +336,7 @@ def test_a_host_does_what_it_is_asked_and_cleans_up_when_the_line_is_cut(folder:
     )
     one.begun = True
     one.made.note("pool", "9")
-    line = Line(one)
+    line = Connection(one)
     line.ask({"do": "known", "given": {}})
     told = line.answer()
     assert told["answer"] == {} and told["commands"][0][0] == ["/usr/sbin/zoneadm", "list", "-cp"]
@@ -353,10 +349,10 @@ def test_a_host_does_what_it_is_asked_and_cleans_up_when_the_line_is_cut(folder:
     assert "zpool destroy -f sundog-trial" in script.asked and not os.path.exists(folder)
 
 
-def test_what_an_earlier_trial_has_left_there_stays_until_somebody_cleans_up(folder: str) -> None:
+def test_remote_leftovers_of_an_earlier_trial_stay_until_cleaned(folder: str) -> None:
     one, script = player(folder, "pool")
     one.made.close()
-    line = Line(one)
+    line = Connection(one)
     line.ask({"do": "open", "given": {}})
     assert line.answer()["remedy"] == "remove them with: sundog trial --clean"
     os.close(line.to)
@@ -364,7 +360,7 @@ def test_what_an_earlier_trial_has_left_there_stays_until_somebody_cleans_up(fol
     assert script.asked == [] and Path(folder, "made").exists()
 
 
-def test_a_host_that_cannot_be_reached_is_named() -> None:
+def test_unreachable_host_is_reported() -> None:
     with pytest.raises(TrialFailed, match="n2 does not answer.*'/bin/false n2 /usr/sbin/sundog --version' must work"):
         RemoteTrialHost("n2", "/bin/false", lambda: False, [])
 
@@ -372,7 +368,7 @@ def test_a_host_that_cannot_be_reached_is_named() -> None:
 # ---- the command
 
 
-def test_a_zone_is_of_the_brand_that_is_installed_fastest() -> None:
+def test_zone_uses_the_brand_that_installs_fastest() -> None:
     assert command.choose_settings(["bhyve", "ipkg", "sparse"], "", "", "", False).brand == "sparse"
     assert command.choose_settings(["solaris", "solaris-kz"], "", "", "", False).brand == "solaris"
     assert command.choose_settings(["lx"], "", "", "", True).brand == ""
@@ -399,26 +395,26 @@ class Ready:
             raise TrialFailed(f"{given['cidr']} is not free")
 
 
-def test_an_address_that_somebody_has_is_refused_before_anything_is_made() -> None:
+def test_address_in_use_is_refused_before_anything_is_created() -> None:
     host = Ready(taken=True)
     with pytest.raises(TrialFailed, match="10.0.0.9/24 is not free"):
         command.prepare_hosts([host], [{}], TrialOptions("solaris", "", 1, "10.0.0.9/24"))  # type: ignore[list-item]
     assert host.asked == ["open", "room", "free"]
 
 
-def test_that_a_host_runs_groups_is_said_before_a_trial_begins() -> None:
+def test_running_groups_are_reported_before_a_trial_begins() -> None:
     facts = [{"name": "n1", "groups": []}, {"name": "n2", "groups": ["db", "web"]}]
     assert command.format_plan(facts, TrialOptions("", "", 1, "")).endswith(
         "\nCareful: n2 is in a cluster, and runs db, web."
     )
 
 
-def test_a_full_disk_is_no_place_for_a_report() -> None:
+def test_report_cannot_be_written_to_a_full_disk() -> None:
     with pytest.raises(Failed, match="/dev/full: No space left on device"), command.open_report("/dev/full"):
         pytest.fail("the trial would begin")
 
 
-def test_who_has_ended_a_trial_is_not_asked_to_send_it_in(capsys: pytest.CaptureFixture[str]) -> None:
+def test_interrupted_trial_does_not_ask_for_the_report_to_be_sent(capsys: pytest.CaptureFixture[str]) -> None:
     session = Session("", False)
     assert (
         command.print_summary(session, [StepOutcome("boot", course.FAILED, course.INTERRUPTED, 1, [], True)], "/x") == 1
@@ -431,7 +427,7 @@ def test_an_address_without_a_prefix_is_wrong_usage(capsys: pytest.CaptureFixtur
     assert "it has no prefix length" in capsys.readouterr().err
 
 
-def test_only_root_may_begin_one(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_only_root_may_run_a_trial(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr(os, "geteuid", lambda: 100)
     assert run(["trial", "--json"]) == 1
     assert "run it as root" in capsys.readouterr().out

@@ -42,7 +42,7 @@ def block(writer: str, counter: int) -> Block:
     return Block(writer, (counter, writer), (counter, writer), Ledger(), 1, counter)
 
 
-def persistent(node: WitnessClient, one: Block) -> tuple[Block, ...]:
+def exchange_with_retry(node: WitnessClient, one: Block) -> tuple[Block, ...]:
     """Retry as the daemon does, until the delay after a failure has passed."""
     end = time.monotonic() + 20
     while True:
@@ -61,7 +61,7 @@ def test_each_node_reads_what_every_node_wrote_last(site: Site) -> None:
     assert two.exchange(None) == (block("n1", 2), block("n2", 1))
 
 
-class Watched:
+class RecordingSocket:
     """Wraps a socket, and records the timeout of each send."""
 
     def __init__(self, sock: socket.socket) -> None:
@@ -76,14 +76,12 @@ class Watched:
         return getattr(self.sock, name)
 
 
-def test_a_request_has_the_time_of_its_own_exchange_and_not_what_the_one_before_has_left(
-    site: Site, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    made: list[Watched] = []
+def test_each_request_gets_its_own_full_timeout(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    made: list[RecordingSocket] = []
     real = socket.create_connection
 
-    def connect(*where: Any, **more: Any) -> Watched:
-        made.append(Watched(real(*where, **more)))
+    def connect(*where: Any, **more: Any) -> RecordingSocket:
+        made.append(RecordingSocket(real(*where, **more)))
         made[0].settimeout(0.001)
         return made[0]
 
@@ -104,7 +102,7 @@ def test_two_clusters_of_one_witness_do_not_see_each_other(site: Site) -> None:
     assert site.node("n1", "bank", bytes(32)).exchange(block("n1", 7)) == (block("n1", 7),)
 
 
-def test_a_witness_that_restarts_keeps_its_blocks_and_its_life(site: Site) -> None:
+def test_restarted_witness_keeps_its_blocks_and_its_store_id(site: Site) -> None:
     one = site.node("n1")
     one.exchange(block("n1", 1))
     life = one.store_id
@@ -112,47 +110,47 @@ def test_a_witness_that_restarts_keeps_its_blocks_and_its_life(site: Site) -> No
     with pytest.raises(QuorumDeviceFailed, match="sundogd --witness"):
         one.exchange(block("n1", 2))
     site.start()
-    assert persistent(one, block("n1", 3)) == (block("n1", 3),)
+    assert exchange_with_retry(one, block("n1", 3)) == (block("n1", 3),)
     assert site.node("n2").exchange(None) == (block("n1", 3),)
     assert one.store_id == life
 
 
-def test_a_witness_with_an_emptied_folder_has_another_life(site: Site) -> None:
+def test_witness_with_an_emptied_directory_has_a_new_store_id(site: Site) -> None:
     one = site.node("n1")
     one.exchange(block("n1", 1))
     life = one.store_id
     site.stop()
     shutil.rmtree(site.store / "shop")
     site.start()
-    assert persistent(one, block("n1", 2)) == (block("n1", 2),)
+    assert exchange_with_retry(one, block("n1", 2)) == (block("n1", 2),)
     assert one.store_id not in ("", life)
 
 
-def test_older_files_put_back_are_noticed_by_who_has_seen_later_ones(site: Site, tmp_path: Path) -> None:
+def test_restored_older_files_are_detected_by_a_node_that_saw_later_writes(site: Site, tmp_path: Path) -> None:
     one = site.node("n1")
     one.exchange(block("n1", 1))
     site.stop()
     shutil.copytree(site.store, tmp_path / "backup")
     site.start()
     for counter in (2, 3, 4):
-        persistent(one, block("n1", counter))
+        exchange_with_retry(one, block("n1", counter))
     site.stop()
     shutil.rmtree(site.store)
     shutil.copytree(tmp_path / "backup", site.store)
     site.start()
     with pytest.raises(QuorumDeviceRefused, match="rolled back.*remove the subdirectory of shop"):
-        persistent(one, block("n1", 5))
+        exchange_with_retry(one, block("n1", 5))
     assert any("lost or restored from a backup" in line for line in site.said)
 
 
 def test_another_key_is_refused_on_both_sides(site: Site) -> None:
     with pytest.raises(QuorumDeviceRefused, match="another key.*same key file.*clusters.shop"):
         site.node("n1", key=bytes(32)).exchange(block("n1", 1))
-    said = until_said(site, "another key")
+    said = wait_for_log(site, "another key")
     assert "cluster shop" in said and "n1" in said
 
 
-def until_said(site: Site, what: str) -> str:
+def wait_for_log(site: Site, what: str) -> str:
     end = time.monotonic() + 10
     while not any(what in line for line in site.said):
         assert time.monotonic() < end, site.said
@@ -160,7 +158,7 @@ def until_said(site: Site, what: str) -> str:
     return next(line for line in site.said if what in line)
 
 
-def test_a_node_without_the_key_is_not_let_in_even_if_it_says_nothing_of_the_witness(site: Site) -> None:
+def test_node_without_the_key_is_refused_even_if_it_does_not_verify_the_witness(site: Site) -> None:
     said = proof.build_hello("shop")
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(said)
@@ -175,13 +173,13 @@ def receive(sock: socket.socket) -> bytes:
     return sock.recv(size, socket.MSG_WAITALL)
 
 
-def test_a_cluster_that_it_does_not_serve_is_refused_with_what_to_do(site: Site) -> None:
+def test_unknown_cluster_is_refused_with_a_remedy(site: Site) -> None:
     with pytest.raises(QuorumDeviceRefused, match="does not serve that cluster; add it to clusters"):
         site.node("n1", "bank").exchange(block("n1", 1))
-    assert "does not serve" in until_said(site, "does not serve")
+    assert "does not serve" in wait_for_log(site, "does not serve")
 
 
-def test_who_asks_all_the_time_while_it_is_refused_is_served_when_the_mistake_is_mended(site: Site) -> None:
+def test_node_that_keeps_retrying_is_served_once_the_error_is_fixed(site: Site) -> None:
     node = site.node("n1", "bank", bytes(32))
     with pytest.raises(QuorumDeviceRefused):
         node.exchange(block("n1", 1))
@@ -197,7 +195,7 @@ def test_who_asks_all_the_time_while_it_is_refused_is_served_when_the_mistake_is
             assert time.monotonic() < end, error
 
 
-def test_a_newer_protocol_is_refused_with_what_to_do(site: Site) -> None:
+def test_newer_protocol_is_refused_with_a_remedy(site: Site) -> None:
     newer = bytearray(proof.build_hello("shop"))
     newer[7] = 2
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
@@ -205,7 +203,7 @@ def test_a_newer_protocol_is_refused_with_what_to_do(site: Site) -> None:
         assert b"speaks version 1, the node version 2; install" in receive(sock)
 
 
-def test_what_was_recorded_of_one_connection_is_of_no_use_on_another(site: Site) -> None:
+def test_recorded_messages_cannot_be_replayed(site: Site) -> None:
     said = proof.build_hello("shop")
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(said)
@@ -224,7 +222,7 @@ def test_what_was_recorded_of_one_connection_is_of_no_use_on_another(site: Site)
         assert receive(sock)[:1] == proof.REFUSAL
 
 
-def test_a_newer_connection_of_a_node_ends_the_older(site: Site) -> None:
+def test_newer_connection_of_a_node_closes_the_older(site: Site) -> None:
     old = site.node("n1")
     new = site.node("n1")
     old.exchange(block("n1", 1))
@@ -259,7 +257,7 @@ def test_a_message_that_claims_to_be_huge_is_not_waited_for(site: Site) -> None:
 
 
 @given(st.binary(max_size=200))
-def test_an_answer_is_whole_or_refused(noise: bytes) -> None:
+def test_incomplete_reply_is_refused(noise: bytes) -> None:
     try:
         witness_messages.decode_reply(noise)
     except proof.AuthenticationFailed:
@@ -267,7 +265,7 @@ def test_an_answer_is_whole_or_refused(noise: bytes) -> None:
 
 
 @given(st.dictionaries(st.from_regex(r"[a-z][a-z0-9]{0,8}", fullmatch=True), st.binary(max_size=40), max_size=5))
-def test_an_answer_comes_back_as_it_was(blocks) -> None:
+def test_reply_survives_encoding_and_decoding(blocks) -> None:
     kept = witness_messages.WitnessState("0123456789abcdef", 7, blocks)
     assert witness_messages.decode_reply(witness_messages.encode_reply(kept)) == kept
 
@@ -284,7 +282,7 @@ def test_damaged_files_of_one_cluster_leave_the_others_served(site: Site) -> Non
     assert any("cluster shop is not served: " in line and "remove" in line for line in site.said)
 
 
-def test_a_folder_that_cannot_be_opened_leaves_the_others_served_and_is_tried_again(
+def test_directory_that_cannot_be_opened_is_retried_and_other_clusters_are_served(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("sundog.witness.server._REOPEN_INTERVAL_S", 0.05)
@@ -295,9 +293,9 @@ def test_a_folder_that_cannot_be_opened_leaves_the_others_served_and_is_tried_ag
     assert site.node("n1").exchange(block("n1", 1)) == (block("n1", 1),)
     with pytest.raises(QuorumDeviceRefused, match="cannot use its files for that cluster"):
         site.node("n1", "bank", bytes(32)).exchange(block("n1", 7))
-    assert f"{site.store}/bank: " in until_said(site, "cluster bank is not served: ")
+    assert f"{site.store}/bank: " in wait_for_log(site, "cluster bank is not served: ")
     (site.store / "bank").unlink()
-    until_said(site, "cluster bank is served: store ID ")
+    wait_for_log(site, "cluster bank is served: store ID ")
     assert site.node("n1", "bank", bytes(32)).exchange(block("n1", 7)) == (block("n1", 7),)
 
 
@@ -309,7 +307,7 @@ def test_a_key_that_cannot_be_used_leaves_the_other_clusters_served(site: Site) 
     assert site.node("n1", "bank", bytes(32)).exchange(block("n1", 7)) == (block("n1", 7),)
     with pytest.raises(QuorumDeviceRefused, match="cannot use its files for that cluster"):
         site.node("n1").exchange(block("n1", 2))
-    said = until_said(site, "cluster shop is not served: ")
+    said = wait_for_log(site, "cluster shop is not served: ")
     assert f"chmod 600 {site.folder}/shop.key" in said and said.endswith("then start the witness again")
 
 
@@ -347,7 +345,7 @@ def test_two_witnesses_do_not_serve_one_directory(site: Site) -> None:
         assert process.wait(20) == 0
 
 
-def test_a_directory_that_is_none_is_tried_again_by_whoever_runs_the_witness(tmp_path: Path) -> None:
+def test_file_in_place_of_the_directory_gives_the_retry_exit_status(tmp_path: Path) -> None:
     site = Site(tmp_path)
     site.store.write_text("in the way")
     file = tmp_path / "witness.yaml"
@@ -365,6 +363,6 @@ def test_a_directory_that_is_none_is_tried_again_by_whoever_runs_the_witness(tmp
     )
 
 
-def test_the_help_says_what_the_exit_statuses_mean() -> None:
+def test_help_explains_the_exit_statuses() -> None:
     text = build_parser().format_help()
     assert "exit status: 0 " in text and "96 the file or a key is invalid" in text and "--check" in text

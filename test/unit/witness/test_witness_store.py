@@ -9,9 +9,7 @@ from sundog.link.witness_messages import STORE_ID_LENGTH
 from sundog.witness.store import SLOT_BYTES, StoreFailed, WitnessStore
 
 
-def test_a_folder_that_cannot_be_written_is_told_with_what_to_look_at(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_unwritable_directory_is_reported_with_a_remedy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "file").touch()
     with pytest.raises(StoreFailed) as failed:
         WitnessStore(str(tmp_path / "file" / "shop"))
@@ -26,7 +24,7 @@ def test_a_folder_that_cannot_be_written_is_told_with_what_to_look_at(
 
 
 @pytest.mark.parametrize("torn", [0, 30, 60, 500])
-def test_a_write_that_was_torn_leaves_the_one_before(tmp_path: Path, torn: int) -> None:
+def test_torn_write_leaves_the_previous_block(tmp_path: Path, torn: int) -> None:
     store = WitnessStore(str(tmp_path / "shop"))
     for text in (b"first" * 200, b"second" * 200):
         store.write("n1", text)
@@ -51,7 +49,7 @@ def test_damaged_files_do_not_vote(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("left", ["life.new", "life.1234.new"])
-def test_a_life_that_was_never_finished_is_no_damage(tmp_path: Path, left: str) -> None:
+def test_unfinished_store_id_file_is_not_damage(tmp_path: Path, left: str) -> None:
     folder = tmp_path / "shop"
     folder.mkdir()
     (folder / left).write_text("0123")
@@ -76,7 +74,7 @@ def test_files_of_another_version_are_left_alone(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["../n1", "", "a/b", "n" * 40, "life\0"])
-def test_a_name_that_no_node_may_have_becomes_no_file(tmp_path: Path, name: str) -> None:
+def test_invalid_node_name_creates_no_file(tmp_path: Path, name: str) -> None:
     store = WitnessStore(str(tmp_path / "shop"))
     with pytest.raises(SundogError, match="name"):
         store.write(name, b"x")

@@ -46,7 +46,7 @@ def test_names_are_completed(coordinator, words, expected):  # noqa: F811
     assert [one.partition(",")[2] for one in done.stdout.splitlines()] == expected, done.stderr
 
 
-def test_bash_takes_what_the_package_delivers(tmp_path):
+def test_bash_loads_the_packaged_completion_script(tmp_path):
     command = tmp_path / "sundog"
     command.write_text(f'#!/bin/sh\nexec {sys.executable} -m sundog.cli.main "$@"\n')
     command.chmod(0o755)

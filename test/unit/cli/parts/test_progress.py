@@ -21,7 +21,7 @@ class Terminal(io.StringIO):
         return True
 
 
-def test_a_step_is_shown_after_a_second_and_taken_away(monkeypatch):
+def test_step_is_shown_after_a_second_and_then_erased(monkeypatch):
     said = Terminal()
     monkeypatch.setattr(sys, "stderr", said)
     with Progress() as progress:
@@ -38,7 +38,7 @@ def test_a_step_is_shown_after_a_second_and_taken_away(monkeypatch):
     assert sys.stderr.getvalue() == ""
 
 
-def test_who_waits_for_a_group_sees_its_present_step(coordinator, sundog, monkeypatch):  # noqa: F811
+def test_waiting_for_a_group_shows_its_current_step(coordinator, sundog, monkeypatch):  # noqa: F811
     said = Terminal()
     monkeypatch.setattr(sys, "stderr", said)
     monkeypatch.setattr("sundog.cli.parts.progress.SHOW_AFTER_S", 0.0)
@@ -68,7 +68,7 @@ def test_an_upgrade_shows_what_it_waits_for(coordinator, sundog, monkeypatch):  
     assert "n2: no new coordinator has joined from n2" in shown and "n2: watching its new coordinator" in shown
 
 
-def test_a_change_shows_what_a_host_that_leaves_still_has(monkeypatch):
+def test_node_removal_shows_what_the_node_still_holds(monkeypatch):
     answers = [{"version": 5}, {"version": 4, "leaving": {"n3": "n3 votes"}}]
     steps = []
     monkeypatch.setattr(Progress, "step", lambda _, text: steps.append(text))
@@ -77,7 +77,7 @@ def test_a_change_shows_what_a_host_that_leaves_still_has(monkeypatch):
     assert steps == ["n3 votes"]
 
 
-def test_control_c_says_that_the_request_goes_on():
+def test_ctrl_c_reports_that_the_request_continues():
     with (
         pytest.raises(Failed, match="web: move continues in the background; follow it with 'sundog status --watch'"),
         continues_after_interrupt("web: move"),
@@ -85,7 +85,7 @@ def test_control_c_says_that_the_request_goes_on():
         raise KeyboardInterrupt
 
 
-def test_control_c_among_several_groups_names_those_that_were_not_asked_for(monkeypatch):
+def test_ctrl_c_names_the_groups_that_were_not_requested(monkeypatch):
     def request(self, request, name, node):
         if name != "a":
             raise KeyboardInterrupt
@@ -95,7 +95,7 @@ def test_control_c_among_several_groups_names_those_that_were_not_asked_for(monk
         submit_all(Session(), [GroupGoal("offline", name, "", {}) for name in "abc"], False)
 
 
-def test_who_waits_for_an_answer_is_told_each_second(tmp_path, monkeypatch):
+def test_progress_is_reported_while_waiting_for_a_reply(tmp_path, monkeypatch):
     import socket
 
     monkeypatch.setattr("sundog.control.client.PROGRESS_INTERVAL_S", 0.01)

@@ -19,7 +19,7 @@ def test_a_terminal_gets_the_same_cells_as_a_pipe() -> None:
     assert [line.split() for line in drawn.splitlines()] == [["NODE", "STATE"], ["n1", "up"], ["node-22", "down"]]
 
 
-def test_what_a_command_printed_cannot_drive_the_terminal() -> None:
+def test_control_sequences_in_cells_and_journal_entries_are_removed() -> None:
     assert "\x1b" not in show.table(HEAD, [("n1", "failed: \x1b[2Jgone\nnext")])
     line = show.format_journal_entry(
         {"time": "T", "severity": "error", "code": "X", "group": "web", "node": "", "text": "\x1b[2J\nz"}
@@ -35,12 +35,12 @@ def test_an_age_has_one_unit(seconds: float, text: str) -> None:
     assert show.format_age(seconds) == text
 
 
-def test_nothing_that_a_text_quotes_is_obeyed_by_a_terminal():
+def test_only_sundogs_own_colour_sequences_reach_the_terminal():
     said = show.sanitise("\x1b[31mred\x1b[0m \x1b[2J\x1b]0;title\x07\x1b[8mhidden\nnext")
     assert said == "\x1b[31mred\x1b[0m hidden\nnext"
 
 
-def test_states_have_colours_unless_the_user_wants_none(monkeypatch) -> None:
+def test_states_are_coloured_unless_no_color_is_set(monkeypatch) -> None:
     monkeypatch.setenv("TERM", "xterm")
     monkeypatch.delenv("NO_COLOR", raising=False)
     assert show.sanitise(show.colour_state("down")) == "\x1b[31mdown\x1b[0m"

@@ -10,7 +10,7 @@ from sundog.core.cause.codes import STOP_ABORTED, Cause
 from unit.coordinator import GIVEN_UP, group
 
 
-def ended(request: str, node: str, before: Any, now: Any) -> Any:
+def outcome_of(request: str, node: str, before: Any, now: Any) -> Any:
     end = find_outcome(GroupGoal(request, "web", node, before), now)
     return None if end is None else (end.ok, end.text)
 
@@ -50,10 +50,10 @@ OFF = group(state="offline", wanted="offline")
         ("move", "n2", group(), None, (False, "group web is not in the configuration any more")),
     ],
 )
-def test_a_request_ends_when_its_aim_is_reached_or_lost(
+def test_request_ends_when_its_goal_is_reached_or_unreachable(
     request_: str, node: str, before: Any, now: Any, end: Any
 ) -> None:
-    assert ended(request_, node, before, now) == end
+    assert outcome_of(request_, node, before, now) == end
 
 
 @pytest.mark.parametrize(
@@ -65,10 +65,10 @@ def test_a_request_ends_when_its_aim_is_reached_or_lost(
         ("starting", "down since 12:03", False),
     ],
 )
-def test_only_a_group_that_is_off_and_fits_nowhere_is_hopeless(state: str, verdict: str, lost: bool) -> None:
+def test_placement_fails_only_for_an_offline_group_that_no_node_can_run(state: str, verdict: str, lost: bool) -> None:
     explained = {"group": "web", "state": state, "candidates": [{"node": "n1", "verdict": verdict}]}
     assert (placement_failure(explained) is not None) == lost
 
 
-def test_a_stop_that_was_given_up_is_known_by_the_words_of_the_ledger() -> None:
+def test_aborted_stop_has_the_legacy_ledger_text() -> None:
     assert legacy.text_of((Cause(STOP_ABORTED, detail="a shell sits in /tank"),)) == GIVEN_UP + "a shell sits in /tank"

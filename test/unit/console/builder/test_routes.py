@@ -32,7 +32,7 @@ def encoded(raw):
     return base64.b64encode(raw).decode()
 
 
-def test_it_takes_a_session(console):
+def test_builder_requires_a_session(console):
     assert console.stranger().post("/api/v1/builder/schema", {}).status == 401
 
 
@@ -54,13 +54,13 @@ def test_a_problem_comes_with_its_path_and_a_missing_file_by_name(ask):
         ("a c", "a Y c", "a <<<<<<< your draft ======= Y >>>>>>> active configuration c"),
     ],
 )
-def test_a_merge_loses_nobodys_change(ask, mine, theirs, merged):
+def test_merge_keeps_the_changes_of_both_sides(ask, mine, theirs, merged):
     base, draft, other = ({MAIN: text.replace(" ", "\n")} for text in ("a b c", mine, theirs))
     answer = ask("merge", base=base, draft=draft, theirs=other)
     assert answer["draft"][MAIN].split() == merged.split() and answer["conflicts"] == merged.count("=======")
 
 
-def test_a_host_leaves_its_groups_too_and_a_vote_holder_comes_and_goes(ask):
+def test_removed_node_leaves_its_groups_and_a_witness_can_be_added_and_removed(ask):
     two = ask("member", draft=SHOP, kind="node", name="n3")
     assert "n3" not in two["source"] and two["warnings"]
     source = ask(
@@ -100,5 +100,5 @@ def test_a_file_from_windows_is_read(ask, encoding):
         ("edit", {"source": "a: b", "path": ["a"], "value": [1]}, "must consist of strings"),
     ],
 )
-def test_bad_input_is_named(ask, work, words, error):
+def test_bad_input_is_explained(ask, work, words, error):
     assert error in ask(work, **words)["error"]

@@ -12,7 +12,7 @@ from sundog.terminal.show import group_rows
 ONLINE = GroupEntry("online", "n1", 4, reason="chosen")
 
 
-def test_a_state_and_its_reason_age_apart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_state_and_reason_have_separate_timestamps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     clock = iter(["one", "two", "three"])
     monkeypatch.setattr(since.time, "strftime", lambda *_: next(clock))
     timestamps = GroupTimestamps(str(tmp_path / "since"))
@@ -24,7 +24,7 @@ def test_a_state_and_its_reason_age_apart(tmp_path: Path, monkeypatch: pytest.Mo
     assert timestamps.status_fields(31, "web") == {"since_s": 1, "since": "three", "why_since": "three"}
 
 
-def test_the_next_run_of_the_daemon_goes_on_with_it(tmp_path: Path) -> None:
+def test_timestamps_survive_daemon_restart(tmp_path: Path) -> None:
     GroupTimestamps(str(tmp_path / "since")).update(10, {"web": ONLINE})
     later = GroupTimestamps(str(tmp_path / "since"))
     later.update(100, {"web": ONLINE})
@@ -32,20 +32,20 @@ def test_the_next_run_of_the_daemon_goes_on_with_it(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{", '{"web": 5}', '{"web": ["a", "b", "c", "d", "e"]}', "\x00"])
-def test_a_file_that_is_none_of_ours_is_as_none(text: str, tmp_path: Path) -> None:
+def test_damaged_file_is_ignored(text: str, tmp_path: Path) -> None:
     (tmp_path / "since").write_text(text)
     timestamps = GroupTimestamps(str(tmp_path / "since"))
     timestamps.update(10, {"web": ONLINE})
     assert timestamps.status_fields(11, "web")["since_s"] == 1
 
 
-def test_a_file_that_cannot_be_written_costs_nothing_else(tmp_path: Path) -> None:
+def test_unwritable_file_is_tolerated(tmp_path: Path) -> None:
     timestamps = GroupTimestamps(str(tmp_path / "nowhere" / "since"))
     timestamps.update(10, {"web": ONLINE})
     assert timestamps.status_fields(11, "web")["since_s"] == 1
 
 
-def test_what_was_so_before_this_host_joined_is_not_given_the_time_of_that(tmp_path: Path) -> None:
+def test_state_from_before_node_joined_is_shown_as_lower_bound(tmp_path: Path) -> None:
     GroupTimestamps(str(tmp_path / "since")).update(10, {"web": ONLINE}, late=True)
     timestamps = GroupTimestamps(str(tmp_path / "since"))
 

@@ -21,39 +21,39 @@ async def boot(machine):
 
 
 @pytest.mark.slow
-def test_one_node_goes_on_and_the_majority_returns_with_a_newer_ledger(play):  # noqa: F811
+def test_one_node_continues_and_the_majority_returns_with_a_newer_ledger(play):  # noqa: F811
     async def scene(cluster, ann):
         n3 = cluster["n3"]
-        status, output = await ann.types("quorum", "force", "--yes")
+        status, output = await ann.run_command("quorum", "force", "--yes")
         assert status == 1 and "the cluster has quorum" in output
-        assert (await ann.types("group", "offline", "web2"))[0] == 0
+        assert (await ann.run_command("group", "offline", "web2"))[0] == 0
         await n3.power_off()
-        assert (await ann.types("apply", ann.file(cluster.text() + "# newer\n"), on="n1"))[0] == 0
+        assert (await ann.run_command("apply", ann.file(cluster.text() + "# newer\n"), on="n1"))[0] == 0
         for request in ("offline", "online") * 2:
-            status, output = await ann.types("group", request, "web", on="n1")
+            status, output = await ann.run_command("group", request, "web", on="n1")
             assert status == 0, output
         for name in ("n1", "n2"):
             await cluster[name].power_off()
         await boot(n3)
 
         before = n3.run.node.ledger
-        plan = await ann.reads("quorum", "force", "--dry-run")
+        plan = await ann.run_json("quorum", "force", "--dry-run")
         assert (plan["changed"], plan["survivors"], plan["lost_nodes"]) == (False, ["n3"], ["n1", "n2"])
         assert {name: one["outcome"] for name, one in plan["groups"].items()} == {"web": "starts", "web2": "offline"}
-        status, output = await ann.types("quorum", "force")
+        status, output = await ann.run_command("quorum", "force")
         assert status == 1 and "--yes" in output
         assert "but you confirmed" in (await n3.ask(op="quorum-force", lost=["n1"]))["error"]
         assert n3.run.node.ledger is before
 
-        done = await ann.reads("quorum", "force", "--yes")
+        done = await ann.run_json("quorum", "force", "--yes")
         assert (done["ok"], done["changed"], done["leader"]) == (True, True, "n3") and done["risks"]
         await cluster.until(lambda: cluster.owner() == "n3", 60)
         assert {"ASKED", "QUORUM-FORCED"} <= set(codes(n3))
-        assert (await ann.reads("quorum", "status"))["forced"]["absent"] == ["n1", "n2"]
+        assert (await ann.run_json("quorum", "status"))["forced"]["absent"] == ["n1", "n2"]
 
         # The survivor uses the number that the lost side has given to "# newer".
         for text in (cluster.text() + "# forced\n", cluster.text()):
-            assert (await ann.types("apply", ann.file(text)))[0] == 0
+            assert (await ann.run_command("apply", ann.file(text)))[0] == 0
         epoch = cluster.entry("n3").epoch
         cluster["n1"].boot()
         cluster["n2"].boot()
@@ -76,7 +76,7 @@ def test_one_node_goes_on_and_the_majority_returns_with_a_newer_ledger(play):  #
 
 
 @pytest.mark.slow
-def test_it_is_typed_once_for_several_survivors_and_a_lost_node_can_be_removed(play):  # noqa: F811
+def test_one_command_serves_several_survivors_and_a_lost_node_can_be_removed(play):  # noqa: F811
     async def scene(cluster, ann):
         await cluster.until(
             lambda: (
@@ -89,12 +89,12 @@ def test_it_is_typed_once_for_several_survivors_and_a_lost_node_can_be_removed(p
         (cluster.tmp_path / "n3/var/ledger").unlink()
         for name in ("n2", "n3"):
             await boot(cluster[name])
-        done = await ann.reads("quorum", "force", "--yes")
+        done = await ann.run_json("quorum", "force", "--yes")
         assert (done["voters"], done["ledger_of"], done["lost_nodes"]) == (["n2", "n3"], "n2", ["n1"])
         await cluster.until(lambda: cluster.owner() and cluster.owner("web2"), 60)
         assert all("QUORUM-FORCED" in codes(cluster[name]) for name in ("n2", "n3"))
         without = re.sub(r"  n1: .*\n|n1, |, n1", "", cluster.text())
-        status, output = await ann.types("apply", ann.file(without), "--yes")
+        status, output = await ann.run_command("apply", ann.file(without), "--yes")
         assert status == 0, output
         await cluster.until(lambda: "n1" not in cluster["n3"].run.node.ledger.members, 60)
 
@@ -109,12 +109,12 @@ def test_it_is_typed_once_for_several_survivors_and_a_lost_node_can_be_removed(p
         {"ok": True, "survivor": "ag=="},
     ],
 )
-def test_a_survivor_of_another_version_is_a_reason_to_refuse(answer):
+def test_survivor_of_another_version_is_refused(answer):
     with pytest.raises(NotPermitted, match="n2 responds, but cannot take part"):
         forcing._unpack_report("n2", answer)
 
 
-def test_it_takes_the_right_to_configure():
+def test_forcing_quorum_requires_the_right_to_configure():
     check_permission("ann", Rights(True, True, True), "quorum-force", {})
     with pytest.raises(Denied):
         check_permission("ann", Rights(True, True), "quorum-force", {})

@@ -10,24 +10,24 @@ from sundog.config.model import Cluster, DiskHolder, NodeSpec, WitnessHolder, Zo
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.answers.quorum import build_quorum_status
 
-HOLDERS = {
+DEVICES = {
     "disk1": DiskHolder("disk1", "/dev/rdsk/c0t5d0s6"),
     "w1": WitnessHolder("w1", "10.9.0.9"),
     "zookeeper": ZooKeeperHolder("zookeeper", ("10.9.0.1:2181",), "/sundog/shop"),
 }
-NAMES = ("n1", "n2", *HOLDERS, "old", "arbiter")
-LIFE = "0b61f0a47c1e9d52"
+NAMES = ("n1", "n2", *DEVICES, "old", "arbiter")
+STORE_ID = "0b61f0a47c1e9d52"
 
 
-def answer(
+def quorum_reply(
     distrusted: bool = False, of: str = "", silent: str = "", version: int = 0, current: bool = True, outside: str = ""
 ) -> dict[str, Any]:
-    lives = dict.fromkeys(NAMES, LIFE)
+    lives = dict.fromkeys(NAMES, STORE_ID)
     ledger = Ledger(version, voters=lives, distrusted=lives if distrusted else {})
     nodes = {name: NodeSpec(name, ("10.0.0.1",)) for name in ("n1", "n2")}
     voting = SimpleNamespace(
-        store_id=LIFE,
-        store_ids=SimpleNamespace(by_voter=dict.fromkeys(NAMES, LIFE)),
+        store_id=STORE_ID,
+        store_ids=SimpleNamespace(by_voter=dict.fromkeys(NAMES, STORE_ID)),
         roll=SimpleNamespace(has_vote=True, distrust=of),
         alone=SimpleNamespace(has_current_timeout=current),
         arbiter=SimpleNamespace(other="n2", absent=False),
@@ -42,8 +42,8 @@ def answer(
         ),
         loop=SimpleNamespace(time=lambda: 100.0),
         rollout=SimpleNamespace(exclusion_reason=outside),
-        cluster=Cluster("shop", "", nodes, {}, {}, holders={"disk1": HOLDERS["disk1"]}),
-        quorum_devices=SimpleNamespace(racks=SimpleNamespace(devices=HOLDERS)),
+        cluster=Cluster("shop", "", nodes, {}, {}, holders={"disk1": DEVICES["disk1"]}),
+        quorum_devices=SimpleNamespace(racks=SimpleNamespace(devices=DEVICES)),
         pinger=SimpleNamespace(state=lambda: {"reached": True}, describe_targets=lambda: "10.0.0.254 answers"),
     )
     daemon.node.voting.store_ids.by_voter.pop(silent, None)
@@ -51,35 +51,38 @@ def answer(
     return found
 
 
-def test_what_a_new_cluster_waits_for_is_said() -> None:
+def test_new_cluster_names_the_voters_that_it_waits_for() -> None:
     assert (
-        answer(silent="disk1")["waits"] == "a new cluster starts when all voters have responded; no response "
+        quorum_reply(silent="disk1")["waits"] == "a new cluster starts when all voters have responded; no response "
         "yet from disk1; bring each one up, or remove it from cluster.yaml on every node"
     )
-    assert answer(version=3, silent="disk1")["waits"] == ""
+    assert quorum_reply(version=3, silent="disk1")["waits"] == ""
 
 
-def test_one_that_has_lost_its_majority_says_who_is_not_there() -> None:
-    waits = answer(version=3, silent="n2")["waits"]
+def test_cluster_without_quorum_names_the_missing_nodes() -> None:
+    waits = quorum_reply(version=3, silent="n2")["waits"]
     assert waits == "a leader needs 4 of 7 votes, but there is no heartbeat from n2"
 
 
-def test_a_host_that_was_taken_out_does_not_say_that_the_others_are_down() -> None:
-    assert answer(version=3, silent="n2", outside="n1 is not among its nodes")["waits"] == "n1 is not among its nodes"
+def test_removed_host_does_not_report_the_other_nodes_as_down() -> None:
+    assert (
+        quorum_reply(version=3, silent="n2", outside="n1 is not among its nodes")["waits"]
+        == "n1 is not among its nodes"
+    )
 
 
-def test_the_arbiter_says_that_it_waits_for_who_may_have_another_timeout() -> None:
-    states = [answer(current=current)["holders"]["arbiter"]["state"] for current in (True, False)]
+def test_tie_breaker_waits_for_a_node_that_may_have_another_timeout() -> None:
+    states = [quorum_reply(current=current)["holders"]["arbiter"]["state"] for current in (True, False)]
     assert states[0] == "stands by: 10.0.0.254 answers" and "until n2 has answered: timing.timeout" in states[1]
 
 
-def told(distrusted: bool = False, of: str = "") -> dict[str, Any]:
-    holders: dict[str, Any] = answer(distrusted, of)["holders"]
+def voter_rows(distrusted: bool = False, of: str = "") -> dict[str, Any]:
+    holders: dict[str, Any] = quorum_reply(distrusted, of)["holders"]
     return holders
 
 
-def test_each_holder_has_its_kind_also_one_that_left_the_configuration() -> None:
-    assert {name: one["kind"] for name, one in told().items()} == {
+def test_each_voter_has_a_kind_even_after_it_left_the_configuration() -> None:
+    assert {name: one["kind"] for name, one in voter_rows().items()} == {
         "n1": "node",
         "n2": "node",
         "disk1": "disk",
@@ -99,8 +102,8 @@ def test_each_holder_has_its_kind_also_one_that_left_the_configuration() -> None
         ("zookeeper", "remove /sundog/shop from the ensemble, and run 'sundog quorum force'"),
     ],
 )
-def test_a_holder_that_is_distrusted_comes_with_the_remedy_of_its_kind(name: str, remedy: str) -> None:
-    state = told(distrusted=True)[name]["state"]
+def test_distrusted_voter_has_the_remedy_for_its_kind(name: str, remedy: str) -> None:
+    state = voter_rows(distrusted=True)[name]["state"]
     assert state.startswith("cannot vote: its stored data is older than the data that it acknowledged; " + remedy)
     assert name == "disk1" or "init-disk" not in state
     assert ("sundog node replace" in state) == (name == "n2")

@@ -11,7 +11,7 @@ from sundog.daemon.answers import status
 STAYS = "ill on n1: db: refused; stays: it has no other node"
 
 
-def test_a_vote_disk_that_was_removed_is_no_lost_link():
+def test_removed_quorum_disk_is_not_a_lost_link():
     daemon = MagicMock()
     daemon.cluster.timing.timeout_s = 1
     daemon.cluster.holders = {"kept": None}
@@ -28,6 +28,6 @@ def test_a_vote_disk_that_was_removed_is_no_lost_link():
         ("online", "ill on n2: db: refused", ""),
     ],
 )
-def test_a_group_is_ill_while_it_stays_online_and_not_when_it_has_moved_for_that(state, why, ill):
+def test_group_is_unhealthy_only_while_it_stays_online_on_the_failing_node(state, why, ill):
     load = MagicMock(entries={"web": GroupEntry(state, "n1", reason=why)})
     assert status._group_status(MagicMock(), Group("web", ("n1",), ()), load, MagicMock(), [], None)["ill"] == ill

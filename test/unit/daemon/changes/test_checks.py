@@ -14,7 +14,7 @@ from sundog.daemon.changes import checks
 from sundog.kinds import Activity
 from sundog.resource import zpool
 from sundog.resource.parts import precheck
-from unit.daemon.changes.test_foresight import on_n2
+from unit.daemon.changes.test_foresight import mock_daemon_on_n2
 from unit.daemon.changes.test_impact import OLD, cluster
 from unit.scripted import host
 
@@ -22,11 +22,11 @@ WITH_DATASET = OLD.replace("pool: tank}", "pool: tank}, orders: {type: dataset, 
 NO_DATASET = (1, "", "cannot open 'tank/none': dataset does not exist\n")
 
 
-def verdicts(
+def check_results(
     old: str, new: str, running: Mapping[str, dict[str, str]] = {"web": {}}, preflight: Mapping[str, list[str]] = {}
 ) -> dict[str, checks.NodeCheckResult]:
     async def asked() -> dict[str, checks.NodeCheckResult]:
-        daemon = on_n2(cluster(old))
+        daemon = mock_daemon_on_n2(cluster(old))
         daemon.rollout.parse_config = AsyncMock(return_value=cluster(new))
         daemon.rollout.save_to_history = AsyncMock()
         daemon.execution.active.return_value = tuple(running)
@@ -42,19 +42,19 @@ def verdicts(
     return asyncio.run(asked())
 
 
-def test_a_host_warns_of_the_file_that_an_alert_lacks_there(tmp_path: Path) -> None:
+def test_node_warns_of_missing_alert_file(tmp_path: Path) -> None:
     token = tmp_path / "token"
     new = OLD + f"alerts:\n  chat: {{type: webhook, url: 'https://chat.example.com/', token_file: {token}}}\n"
-    found = verdicts(OLD, new)
+    found = check_results(OLD, new)
     (warning,) = found["n2"]["warnings"]
     assert warning.startswith(f"alert chat: password file {token}: No such file") and not checks.format_errors(found)
     token.write_text("secret\n")
     token.chmod(0o600)
-    assert verdicts(OLD, new)["n2"]["warnings"] == []
+    assert check_results(OLD, new)["n2"]["warnings"] == []
 
 
-def test_a_dataset_that_is_taken_out_is_warned_of_once_with_the_command_that_mounts_it_again() -> None:
-    found = verdicts(WITH_DATASET, OLD)
+def test_removed_dataset_is_warned_of_once_with_remount_command() -> None:
+    found = check_results(WITH_DATASET, OLD)
     (warning,) = (text for verdict in found.values() for text in verdict["warnings"])
     assert "zfs set canmount=on tank/orders" in warning and not checks.format_errors(found)
 
@@ -65,17 +65,17 @@ def test_a_dataset_that_is_taken_out_is_warned_of_once_with_the_command_that_mou
     ids=["name", "quota"],
 )
 def test_a_dataset_that_a_resource_still_names_is_not_warned_of(new: str) -> None:
-    assert not any(verdict["warnings"] for verdict in verdicts(WITH_DATASET, new).values())
+    assert not any(verdict["warnings"] for verdict in check_results(WITH_DATASET, new).values())
 
 
-def test_a_new_group_is_refused_only_if_none_of_its_hosts_could_start_it(tmp_path: Path) -> None:
+def test_new_group_is_refused_only_if_no_node_could_start_it(tmp_path: Path) -> None:
     group = f"  new: {{nodes: [n2], resources: {{app: {{type: exec, start: {tmp_path}/app}}}}}}\n"
-    assert "none of its nodes: app: this host has no" in checks.format_errors(verdicts(OLD, OLD + group))
-    assert not checks.format_errors(verdicts(OLD, OLD + group.replace("[n2]", "[n2, n1]")))
+    assert "none of its nodes: app: this host has no" in checks.format_errors(check_results(OLD, OLD + group))
+    assert not checks.format_errors(check_results(OLD, OLD + group.replace("[n2]", "[n2, n1]")))
     (tmp_path / "app").write_text("#!/bin/sh\n")
-    assert "is not executable" in checks.format_errors(verdicts(OLD, OLD + group))
+    assert "is not executable" in checks.format_errors(check_results(OLD, OLD + group))
     (tmp_path / "app").chmod(0o755)
-    assert not checks.format_errors(verdicts(OLD, OLD + group))
+    assert not checks.format_errors(check_results(OLD, OLD + group))
 
 
 @pytest.mark.parametrize(
@@ -88,13 +88,13 @@ def test_a_new_group_is_refused_only_if_none_of_its_hosts_could_start_it(tmp_pat
         ("type: exec, start: /tank/none", "no /tank/none"),
     ],
 )
-def test_what_lies_on_the_pool_is_checked_where_that_runs(resource: str, said: str) -> None:
+def test_resource_on_pool_is_checked_where_pool_is_imported(resource: str, said: str) -> None:
     new = OLD.replace("pool: tank}", f"pool: tank}}, more: {{{resource}, needs: [data]}}")
-    assert said in checks.format_errors(verdicts(OLD, new, {"db": {"data": "online"}}))
-    assert not verdicts(OLD, new)["n2"]["warnings"]
+    assert said in checks.format_errors(check_results(OLD, new, {"db": {"data": "online"}}))
+    assert not check_results(OLD, new)["n2"]["warnings"]
 
 
-def test_a_holder_without_which_a_coordinator_would_not_start_is_refused(tmp_path: Path) -> None:
+def test_quorum_device_that_would_prevent_coordinator_start_is_refused(tmp_path: Path) -> None:
     holder = ZooKeeperHolder("zookeeper", ("10.0.0.5:2181",), user="ann", password_file=str(tmp_path / "none"))
     new = replace(cluster(OLD), holders={holder.name: holder})
     assert "would not start again" in checks._coordinator_start_errors(cluster(OLD), new)[0]
@@ -103,6 +103,6 @@ def test_a_holder_without_which_a_coordinator_would_not_start_is_refused(tmp_pat
 
 def test_a_new_group_whose_pool_was_imported_by_hand_is_not_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     new = OLD + "  new: {nodes: [n2], resources: {data: {type: zpool, pool: made}}}\n"
-    assert checks.format_errors(verdicts(OLD, new, preflight={"new": ["data: pool made is on no device"]}))
+    assert checks.format_errors(check_results(OLD, new, preflight={"new": ["data: pool made is on no device"]}))
     monkeypatch.setattr(zpool, "activity", lambda *_: Activity("pool made is imported", "", adoptable=True))
-    assert not checks.format_errors(verdicts(OLD, new, preflight={"new": ["data: pool made is imported here"]}))
+    assert not checks.format_errors(check_results(OLD, new, preflight={"new": ["data: pool made is imported here"]}))

@@ -24,7 +24,7 @@ def in_maintenance(configured, *keys):
     return replace(stable_ledger(configured), maintenance=dict.fromkeys(keys, MaintenanceRecord("patching", "ann", 0)))
 
 
-def on_n2(configured):
+def mock_daemon_on_n2(configured):
     daemon = Mock(loop=asyncio.get_running_loop(), forecasting=asyncio.Lock(), identity="")
     daemon.name = "n2"
     daemon.health.unready_reason = ""
@@ -47,11 +47,13 @@ def on_n2(configured):
     ],
     ids=["together", "after"],
 )
-def test_a_preview_names_tied_groups_and_who_uses_them(text, asked, said):
+def test_preview_names_related_groups_and_their_blocking_processes(text, asked, said):
     async def shown():
         configured = cluster(text)
         return "\n".join(
-            format_preview(await preview.preview_request(on_n2(configured), configured.groups["db"], asked, ""))
+            format_preview(
+                await preview.preview_request(mock_daemon_on_n2(configured), configured.groups["db"], asked, "")
+            )
         )
 
     found = asyncio.run(shown())
@@ -69,7 +71,7 @@ def test_a_preview_names_tied_groups_and_who_uses_them(text, asked, said):
     ],
     ids=range(5),
 )
-def test_a_diff_says_where_a_restart_ends_and_what_goes_along(old, new, drained, expected):
+def test_diff_shows_target_of_restart_and_groups_that_follow(old, new, drained, expected):
     before = cluster(old)
     after = cluster(new.replace("tank", "other"))
     found = forecast_impacts(before, after, diff(before, after), in_maintenance(before, *drained), (), {})
@@ -96,9 +98,9 @@ def test_no_change_stops_a_suspended_group_that_runs_after_the_changed_one():
         ("n2", {"unknown": "no answer"}, True),
     ],
 )
-def test_a_standby_is_unfit_when_no_fence_device_of_the_owner_answers(node, errors, ready):
+def test_standby_is_not_ready_if_no_fence_device_of_owner_is_reachable(node, errors, ready):
     async def rows():
-        daemon = on_n2(cluster(OLD))
+        daemon = mock_daemon_on_n2(cluster(OLD))
         db = daemon.rollout.cluster.groups["db"]
         daemon.execution.smf.dry_start.return_value = {}
         daemon.strays.register.problems.return_value = []

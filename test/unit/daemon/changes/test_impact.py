@@ -38,7 +38,7 @@ def cluster(text):
         ("groups:", "groups: # all", []),
     ],
 )
-def test_each_group_that_a_change_concerns_is_named(old, new, expected):
+def test_impact_lists_each_affected_group(old, new, expected):
     before = cluster(OLD)
     after = cluster(OLD.replace(old, new))
     change = diff(before, after)
@@ -48,7 +48,7 @@ def test_each_group_that_a_change_concerns_is_named(old, new, expected):
     assert [(one.group, one.action, one.to, one.seconds) for one in found] == expected
 
 
-def test_times_come_from_the_chronicle():
+def test_durations_come_from_cluster_history():
     lines = [
         (0, "ASSIGNED", "n1"),
         (4, "GROUP-ONLINE", "n1"),
@@ -82,6 +82,6 @@ def test_only_the_last_configurations_are_kept(tmp_path):
     assert [one["version"] for one in history.versions(MAX_VERSIONS + 1)] == [2, MAX_VERSIONS + 1]
 
 
-def test_the_night_of_a_host_begins_at_its_minute():
+def test_nightly_preflight_begins_at_the_minute_of_the_node():
     nights = [night_number(datetime(2026, 6, 2, *clock).timestamp(), 5) for clock in ((0, 0), (3, 4), (3, 5), (23, 59))]
     assert [night - nights[0] for night in nights] == [0, 0, 1, 1]

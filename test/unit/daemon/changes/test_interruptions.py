@@ -22,7 +22,7 @@ from sundog.core.ledger.requests import (
     StopCluster,
 )
 from sundog.daemon.changes.preview import simulate_drain
-from unit.core.core_cell import CLUSTER, of
+from unit.core.core_cell import CLUSTER, effects_of
 from unit.core.test_upkeep import PATCHING, Site
 
 ONE = {"uses": {"cpu": 1}}
@@ -36,10 +36,10 @@ class Shop(Site):
         super().__init__()
         self.run(5.0)
 
-    def happen(self, name, event):
+    def submit(self, name, event):
         if isinstance(event, events.Deactivated) and event.group in self.in_use:
             event = replace(event, ok=False, reason="a shell", aborted=True)
-        return super().happen(name, event)
+        return super().submit(name, event)
 
 
 @pytest.mark.parametrize(
@@ -58,7 +58,7 @@ def test_groups_come_back_when_the_coordinator_dies_that_stopped_them_for_a_chan
 @pytest.mark.parametrize(
     "stop, code", [(OfflineGroup("web"), codes.OFFLINE_REQUESTED), (StopCluster(), codes.CLUSTER_STOPPED)]
 )
-def test_what_an_operator_stops_during_a_change_stays_offline(stop, code):
+def test_group_stopped_by_operator_during_change_stays_offline(stop, code):
     shop = Shop(web={})
     shop.ask(OfflineGroup("web", restarter="n3"))
     shop.ask(stop)
@@ -66,7 +66,7 @@ def test_what_an_operator_stops_during_a_change_stays_offline(stop, code):
     assert (shop.dies("n3").entry().state, shop.entry().cause.code) == ("offline", code)
 
 
-def test_many_groups_stop_and_start_by_one_change_of_the_ledger_each():
+def test_batch_stop_and_start_are_one_ledger_change_each():
     shop = Shop(db={}, web={"after": ["db"]}, mail={"nodes": ["n1", "n2"]})
     assert shop.ask(OfflineGroups(("db", "mail", "web"), restarter="n3"))[0]
     assert [shop.run(2.0).entry(name).restarter for name in ("db", "mail", "web")] == ["n3"] * 3
@@ -75,7 +75,7 @@ def test_many_groups_stop_and_start_by_one_change_of_the_ledger_each():
     assert len(shop.nodes["n2"].ledger.recent_requests) == 2
 
 
-def test_a_group_keeps_its_room_during_a_restart():
+def test_group_keeps_its_capacity_during_restart():
     shop = Shop(1, db={"nodes": ["n1"], **ONE}, web={"nodes": ["n1"], **ONE})
     shop.ask(OfflineGroup("db", restarter="n3"))
     shop.run(2.0).ask(OnlineGroup("db", "n1", restarter="n3"))
@@ -104,7 +104,7 @@ def test_a_group_that_could_not_start_again_is_not_restarted(what):
     assert "would not start again" in shop.ask(RestartGroup("web"))[1] and not shop.stopped
 
 
-def test_a_drain_does_what_was_foretold():
+def test_drain_matches_its_preview():
     shop = Shop(3, a=ONE, b={**ONE, "together": ["a"]}, c=ONE, d={"nodes": ["n1"]}, e={"nodes": ["n2"], **ONE})
     targets, stays = simulate_drain(shop.cluster, NodeConditions(), shop.nodes["n2"].ledger, "n1")
     assert list(targets.items()) == [("c", "n2"), ("a", "n3"), ("b", "n3")] and stays == {"d": "n1: it is drained"}
@@ -114,12 +114,12 @@ def test_a_drain_does_what_was_foretold():
 
 
 @pytest.mark.parametrize("asker", ["n1", "n2"])
-def test_the_leader_tells_at_once_which_groups_have_lost_their_standby(asker):
+def test_leader_reports_groups_without_standby_at_once(asker):
     shop = Shop(1, db={"nodes": ["n1", "n2"], **ONE}, web={"nodes": ["n3", "n2"], **ONE})
 
     def alone(ask):
-        shop.happen(asker, events.Requested(ask, QueryStandbys()))
-        return of(effects.AnswerRequest, shop.run(0.01).done[asker])[-1].findings.verdicts
+        shop.submit(asker, events.Requested(ask, QueryStandbys()))
+        return effects_of(effects.AnswerRequest, shop.run(0.01).done[asker])[-1].findings.verdicts
 
     assert alone("first") == {}
     shop.ask(MoveGroup("web", "n2"))
@@ -127,7 +127,7 @@ def test_the_leader_tells_at_once_which_groups_have_lost_their_standby(asker):
     assert alone("second") == {"db": "n2: not enough cpu is free"}
 
 
-def test_a_drain_spares_the_partner_of_a_group_in_use_until_it_is_asked_for_again():
+def test_drain_spares_partner_of_blocked_group_until_requested_again():
     shop = Shop(db={}, web={"together": ["db"]})
     shop.in_use = ("db",)
     shop.ask(BeginMaintenance(PATCHING, node="n1"))
@@ -138,7 +138,7 @@ def test_a_drain_spares_the_partner_of_a_group_in_use_until_it_is_asked_for_agai
     assert shop.run(3.0).owners == ["db online n2", "web online n2"]
 
 
-def test_resume_refuses_a_mistyped_name_and_names_what_is_left():
+def test_resume_refuses_unknown_name_and_lists_remaining_maintenance():
     shop = Shop(web={})
     assert shop.ask(EndMaintenance(node="n9")) == (False, "there is no node n9")
     shop.ask(BeginMaintenance(PATCHING, node="n3"))

@@ -12,7 +12,7 @@ from sundog.daemon.settings import settle
 from sundog.errors import ConfigProblem
 from unit.daemon.changes.test_commands import play  # noqa: F401
 from unit.daemon.settings import test_settle
-from unit.daemon.settings.test_settle import NEW, OLD, Scene
+from unit.daemon.settings.test_settle import NEW, OLD, RolloutFixture
 
 
 @pytest.fixture
@@ -34,8 +34,8 @@ async def plan_for(scene, source, ledger, base=None):
 def test_each_node_computes_one_difference_for_preview_and_apply_together(play, diffs):  # noqa: F811
     async def scene(cluster, ann):
         diffs.reset_mock()
-        assert (await ann.types("apply", ann.file(cluster.text("/bin/other")), "--yes"))[0] == 0
-        await ann.settled(2)
+        assert (await ann.run_command("apply", ann.file(cluster.text("/bin/other")), "--yes"))[0] == 0
+        await ann.wait_for_version(2)
         assert diffs.call_count == len(cluster.machines)
 
     play(216, scene)
@@ -45,7 +45,7 @@ def test_a_plan_is_validated_once_while_nothing_changes(tmp_path, monkeypatch, d
     monkeypatch.setattr(settle, "_COMMIT_TIMEOUT_S", 0.0)
 
     async def scene():
-        here = Scene(tmp_path)
+        here = RolloutFixture(tmp_path)
         plan = await plan_for(here, NEW, Ledger())
         assert (await submit(here.settlement, plan))["ok"]
         assert (diffs.call_count, here.settlement.validate_change.call_count) == (1, 1)
@@ -60,9 +60,9 @@ def test_a_plan_is_validated_once_while_nothing_changes(tmp_path, monkeypatch, d
         ({"members": {"n3": Member("b", 1, "h")}}, ConfigProblem),
     ],
 )
-def test_a_plan_is_judged_again_by_a_ledger_that_has_changed(tmp_path, diffs, meanwhile, error):
+def test_plan_is_validated_again_when_ledger_changes(tmp_path, diffs, meanwhile, error):
     async def scene():
-        here = Scene(tmp_path)
+        here = RolloutFixture(tmp_path)
         ledger = Ledger(config_version=1)
         plan = await plan_for(here, NEW, ledger, base=1)
         assert plan.refusal is None
@@ -74,9 +74,9 @@ def test_a_plan_is_judged_again_by_a_ledger_that_has_changed(tmp_path, diffs, me
     test_settle.play(scene)
 
 
-def test_a_change_of_links_is_judged_again_when_the_remaining_link_fails(tmp_path):
+def test_link_change_is_validated_again_when_remaining_link_fails(tmp_path):
     async def scene():
-        here = Scene(tmp_path)
+        here = RolloutFixture(tmp_path)
         states = {"private": "up", "spare": "up"}
         here.settlement.link_states = lambda peer: states
         spare = "  spare: {type: lan, network: 127.0.1.0/24}\n"

@@ -19,7 +19,7 @@ def ledger(cluster):
 
 
 async def versions(ann):
-    return [(one["version"], one["comment"]) for one in (await ann.reads("rollback", "--list"))["versions"]]
+    return [(one["version"], one["comment"]) for one in (await ann.run_json("rollback", "--list"))["versions"]]
 
 
 def test_the_coordinator_finishes_a_removal_whose_client_has_gone(play):  # noqa: F811
@@ -35,7 +35,7 @@ def test_the_coordinator_finishes_a_removal_whose_client_has_gone(play):  # noqa
         assert {(one.state, one.owner) for one in ledger(cluster).groups.values()} == {("online", "n2")}
         await cluster.until(lambda: cluster["n3"].run.daemon.rollout.history.versions(2)[-1]["original"], 30)
         assert await versions(ann) == [(1, ""), (2, "old")]
-        assert (await ann.reads("rollback", "--yes"))["restored"] == 1
+        assert (await ann.run_json("rollback", "--yes"))["restored"] == 1
 
     play(208, scene)
 
@@ -49,13 +49,13 @@ def test_a_removal_that_cannot_finish_is_refused_before_anything_moves(play):  #
             assert ledger(cluster).config_version == 1 and "n2" in ledger(cluster).voters
             assert ledger(cluster).groups == before
 
-        assert (await ann.types("node", "drain", "n1", "--reason", "test"))[0] == 0
+        assert (await ann.run_command("node", "drain", "n1", "--reason", "test"))[0] == 0
         await cluster.until(
             lambda: [(one.state, one.owner) for one in ledger(cluster).groups.values()] == [("online", "n2")] * 2, 30
         )
         await refused("no other node can run group web2")
-        assert (await ann.types("node", "resume", "n1"))[0] == 0
-        assert (await ann.types("group", "suspend", "web2", "--reason", "test", "--for", "1h"))[0] == 0
+        assert (await ann.run_command("node", "resume", "n1"))[0] == 0
+        assert (await ann.run_command("group", "suspend", "web2", "--reason", "test", "--for", "1h"))[0] == 0
         await refused("group web2 is suspended")
 
     play(209, scene)
@@ -96,17 +96,17 @@ def test_a_client_that_repeats_its_request_while_a_node_is_leaving_removes_it(pl
 
 def test_under_an_earlier_leader_a_rollback_skips_the_step_of_a_removal(play, earlier_leader):  # noqa: F811
     async def scene(cluster, ann):
-        status, text = await ann.types("apply", ann.file(without_node(cluster.text(), "n1")), "--yes")
+        status, text = await ann.run_command("apply", ann.file(without_node(cluster.text(), "n1")), "--yes")
         assert status == 0 and "2 votes: if n2 or n3 fails" in text and ledger(cluster).config_version == 3
-        assert "only a step of the removal of n1" in (await ann.reads("rollback", 2, "--yes"))["error"]
-        assert "earlier version" in (await ann.reads("node", "replace", "n2", "--no-invite"))["error"]
-        assert (await ann.reads("rollback", "--yes"))["restored"] == 1
+        assert "only a step of the removal of n1" in (await ann.run_json("rollback", 2, "--yes"))["error"]
+        assert "earlier version" in (await ann.run_json("node", "replace", "n2", "--no-invite"))["error"]
+        assert (await ann.run_json("rollback", "--yes"))["restored"] == 1
 
     play(210, scene)
 
 
 @pytest.mark.parametrize("newest, limit", [(formats.SECOND, "256 KiB"), (formats.NEWEST, "4 MiB")])
-def test_the_coordinator_refuses_what_a_node_would_not_start_with(play, monkeypatch, newest, limit):  # noqa: F811
+def test_coordinator_refuses_configuration_too_large_for_a_node(play, monkeypatch, newest, limit):  # noqa: F811
     monkeypatch.setattr(formats, "NEWEST", newest)
     size = limits.EARLIER_FILE_BYTES if newest == formats.SECOND else limits.MAX_FILE_BYTES
 

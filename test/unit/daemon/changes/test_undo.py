@@ -34,51 +34,51 @@ def fail_to_start(cluster, attempts):
         install(machine)
 
 
-async def in_format(cluster, number):
+async def wait_for_format(cluster, number):
     await cluster.until(lambda: all(one.run.node.ledger.format == number for one in cluster.machines), 60)
 
 
 @pytest.mark.parametrize("format", [formats.SECOND, formats.THIRD])
-def test_at_a_terminal_a_change_that_fails_is_undone_and_can_be_corrected(play, monkeypatch, format):  # noqa: F811
+def test_failed_interactive_change_is_rolled_back_and_can_be_corrected(play, monkeypatch, format):  # noqa: F811
     monkeypatch.setattr(formats, "NEWEST", format)
     monkeypatch.setattr(verification, "STEADY_S", 0.0)
 
     async def scene(cluster, ann):
-        await in_format(cluster, format)
-        assert (await ann.types("group", "move", "web", "--node", "n2"))[0] == 0
+        await wait_for_format(cluster, format)
+        assert (await ann.run_command("group", "move", "web", "--node", "n2"))[0] == 0
         attempts = []
         file = cluster.tmp_path / "new" / "cluster.yaml"
         fail_to_start(cluster, attempts)
-        assert (await ann.types("export", file.parent))[0] == 0
+        assert (await ann.run_command("export", file.parent))[0] == 0
         file.write_text(file.read_text().replace("start: second", "start: broken"))
         monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
-        status, text = await ann.types("apply", file, "--yes")
+        status, text = await ann.run_command("apply", file, "--yes")
         assert status == 1 and "configuration 2 was rolled back: group web2: failed on n2" in " ".join(text.split())
         entry = cluster["n3"].run.node.ledger.groups["web2"]
         assert (entry.state, entry.owner, entry.failures, entry.probation) == ("online", "n2", (), "")
         assert attempts == ["n2"] or format == formats.SECOND
         # An operator who now rolls back by habit must not get the broken configuration again.
-        await ann.settled(3)
-        assert "2, has failed" in (await ann.reads("rollback", "--yes", on="n1")).get("error", "")
-        assert (await ann.types("rollback", 2, "--dry-run"))[0] == 0
+        await ann.wait_for_version(3)
+        assert "2, has failed" in (await ann.run_json("rollback", "--yes", on="n1")).get("error", "")
+        assert (await ann.run_command("rollback", 2, "--dry-run"))[0] == 0
         file.write_text(file.read_text().replace("start: broken", "start: third"))
-        assert (await ann.types("apply", file, "--yes"))[0] == 0
-        await ann.settled(4)
+        assert (await ann.run_command("apply", file, "--yes"))[0] == 0
+        await ann.wait_for_version(4)
 
     play(240 + 2 * (format - formats.SECOND), scene)
 
 
-def test_a_later_change_of_somebody_else_is_not_undone(play, monkeypatch):  # noqa: F811
+def test_later_change_by_another_operator_is_not_rolled_back(play, monkeypatch):  # noqa: F811
     async def scene(cluster, ann):
-        await in_format(cluster, formats.THIRD)
+        await wait_for_format(cluster, formats.THIRD)
         owner = cluster["n1"].smf
         text = cluster.text("/bin/other")
         app = next(fmri for fmri in owner.now if fmri.endswith("web,app"))
         monkeypatch.setattr(verification, "STEADY_S", 600.0)
-        first = asyncio.ensure_future(ann.reads("apply", ann.file(text), "--yes", "--rollback"))
-        await ann.settled(2)
+        first = asyncio.ensure_future(ann.run_json("apply", ann.file(text), "--yes", "--rollback"))
+        await ann.wait_for_version(2)
         assert (await cluster["n2"].ask(op="apply", source=f"{text}# theirs\n"))["version"] == 3
-        await ann.settled(3)
+        await ann.wait_for_version(3)
         owner.now[app] = InstanceStatus("maintenance", False)
         told = await first
         assert not told["ok"] and told["not_rolled_back"] == "configuration 3 was applied meanwhile"
@@ -87,17 +87,17 @@ def test_a_later_change_of_somebody_else_is_not_undone(play, monkeypatch):  # no
     play(244, scene)
 
 
-def test_a_resource_that_is_in_use_or_does_not_stop_leaves_the_configuration_as_it_was(play):  # noqa: F811
+def test_blocked_or_unstoppable_resource_leaves_configuration_unchanged(play):  # noqa: F811
     async def scene(cluster, ann):
-        await in_format(cluster, formats.THIRD)
+        await wait_for_format(cluster, formats.THIRD)
         owner = cluster["n1"].smf
         before = cluster.text().replace("  web2:", SIDE)
-        assert (await ann.reads("apply", ann.file(before)))["ok"]
-        await ann.settled(2)
+        assert (await ann.run_json("apply", ann.file(before)))["ok"]
+        await ann.wait_for_version(2)
         epoch = cluster.entry("n3").epoch
         file = ann.file(before.replace("start: one", "start: two"))
         owner.holders = lambda group, name: ["process 312 (sh)"] * (name == "side")
-        assert "process 312" in (await ann.reads("apply", file, "--yes"))["error"]
+        assert "process 312" in (await ann.run_json("apply", file, "--yes"))["error"]
         del owner.holders
         side = next(fmri for fmri in owner.now if fmri.endswith("web,side"))
 
@@ -107,9 +107,9 @@ def test_a_resource_that_is_in_use_or_does_not_stop_leaves_the_configuration_as_
             owner.now[side] = InstanceStatus("maintenance", False)
 
         owner.disable = refuse
-        told = await ann.reads("apply", file, "--yes", on="n1")
+        told = await ann.run_json("apply", file, "--yes", on="n1")
         assert told["rolled_back"] == {"version": 3, "restored": 2, "failed": {}} and "busy" in told["failed"]["web"]
-        await ann.settled(4)
+        await ann.wait_for_version(4)
         assert owner.now[side].state == "online" and cluster.entry("n3").epoch == epoch
 
     play(246, scene)
@@ -117,10 +117,10 @@ def test_a_resource_that_is_in_use_or_does_not_stop_leaves_the_configuration_as_
 
 def test_without_rollback_a_resource_that_does_not_start_again_fails_the_command(play):  # noqa: F811
     async def scene(cluster, ann):
-        await in_format(cluster, formats.THIRD)
+        await wait_for_format(cluster, formats.THIRD)
         before = cluster.text().replace("  web2:", SIDE)
-        assert (await ann.reads("apply", ann.file(before)))["ok"]
-        await ann.settled(2)
+        assert (await ann.run_json("apply", ann.file(before)))["ok"]
+        await ann.wait_for_version(2)
         for machine in cluster.machines:
 
             def enable(fmris, smf=machine.smf, enable=machine.smf.enable):
@@ -131,7 +131,7 @@ def test_without_rollback_a_resource_that_does_not_start_again_fails_the_command
 
             machine.smf.enable = enable
             machine.smf.stop_directly = lambda *_: None
-        told = await ann.reads("apply", ann.file(before.replace("start: one", "start: two")), "--yes")
+        told = await ann.run_json("apply", ann.file(before.replace("start: one", "start: two")), "--yes")
         assert not told["ok"] and told["version"] == 3 and "side" in told["failed"]["web"]
 
     play(250, scene)

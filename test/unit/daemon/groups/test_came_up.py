@@ -3,10 +3,10 @@
 import time
 
 from sundog.config.model import Cluster, Group
-from unit.daemon.test_three import Machine, Three, play
+from unit.daemon.test_three import Machine, ThreeNodes, run_on_three_nodes
 
 
-def test_a_pool_that_came_up_with_its_host_is_exported_before_its_group_starts_anywhere(tmp_path):
+def test_pool_imported_at_boot_is_exported_before_its_group_starts_anywhere(tmp_path):
     happened: list[str] = []
 
     def bring_up(machine: Machine) -> None:
@@ -31,7 +31,7 @@ def test_a_pool_that_came_up_with_its_host_is_exported_before_its_group_starts_a
 
         machine.smf.enable = watched
 
-    async def scene(cluster: Three) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n2").state == "online")
         for machine in cluster.machines:
             await machine.power_off()
@@ -42,13 +42,13 @@ def test_a_pool_that_came_up_with_its_host_is_exported_before_its_group_starts_a
         await cluster.until(lambda: cluster.owner() != "")
         assert happened == ["exported", "started"]
 
-    play(tmp_path, 180, scene)
+    run_on_three_nodes(tmp_path, 180, scene)
 
 
-def test_a_daemon_that_comes_back_to_an_admitted_host_asks_no_pool(tmp_path):
+def test_restarted_daemon_on_an_admitted_node_queries_no_pool(tmp_path):
     """The daemon must start quickly, and a pool may hang."""
 
-    async def scene(cluster: Three) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         await one.kill()
@@ -56,4 +56,4 @@ def test_a_daemon_that_comes_back_to_an_admitted_host_asks_no_pool(tmp_path):
         one.start()
         await cluster.until(lambda: one.run.node.lease_until is not None, 5.0)
 
-    play(tmp_path, 190, scene)
+    run_on_three_nodes(tmp_path, 190, scene)

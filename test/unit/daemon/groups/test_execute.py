@@ -19,12 +19,14 @@ from sundog.resource.exec import CommandAbsent, CommandRefused, CommandStatus
 from sundog.solaris.run import CommandMissing, CommandNotRun
 
 
-class Nothing(NamedTuple):
+class EmptyParams(NamedTuple):
     pass
 
 
 WEB = Group(
-    "web", ("n1",), (Resource("data", "zpool", (), Nothing()), Resource("ip", "floating-ip", ("data",), Nothing()))
+    "web",
+    ("n1",),
+    (Resource("data", "zpool", (), EmptyParams()), Resource("ip", "floating-ip", ("data",), EmptyParams())),
 )
 SHOP = Cluster("shop", "", {"n1": NodeSpec("n1", ())}, {}, {"web": WEB})
 DATA, IP, GROUP = (*(one.instance("web") for one in WEB.resources), WEB.instance)
@@ -32,7 +34,7 @@ SEVERAL = {name: replace(WEB, name=name) for name in ("a", "b", "c", "d")}
 ORDER = Activate("web", Permit("web", "n1", 4, False, "first start"))
 
 
-class Table(ServiceManager):
+class FakeSmf(ServiceManager):
     """Keeps the states in memory. If `obeys` is False, enable and disable do not change them."""
 
     def __init__(self) -> None:
@@ -71,7 +73,7 @@ class Table(ServiceManager):
 
 class Stage:
     def __init__(self, cluster: Cluster) -> None:
-        self.smf = Table()
+        self.smf = FakeSmf()
         self.events: "asyncio.Queue[Any]" = asyncio.Queue()
         self.swept: list[tuple[str, str]] = []
         self.pool = ThreadPoolExecutor(2)
@@ -101,7 +103,7 @@ class Stage:
         assert await self.next() == Activated("web", 4, True)
 
 
-def play(scene: Callable[[Stage], Any], cluster: Cluster = SHOP) -> None:
+def run_scenario(scene: Callable[[Stage], Any], cluster: Cluster = SHOP) -> None:
     async def run() -> None:
         stage = Stage(cluster)
         try:
@@ -113,15 +115,15 @@ def play(scene: Callable[[Stage], Any], cluster: Cluster = SHOP) -> None:
     asyncio.run(run())
 
 
-def test_activating_is_one_enable_of_all_instances_and_ends_with_the_groups_own_outcome():
+def test_start_is_one_enable_and_ends_with_the_outcome_of_the_group_instance():
     async def scene(stage: Stage) -> None:
         await stage.up()
         assert stage.ordered() == [("enable", (DATA, IP, GROUP))]
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_stopping_is_one_disable_a_layer_and_each_outcome_has_it_looked_at(monkeypatch):
+def test_stop_is_one_disable_per_layer_and_each_outcome_triggers_a_poll(monkeypatch):
     monkeypatch.setattr(execute, "POLL_INTERVAL_S", 3600.0)
     monkeypatch.setattr(execute, "_STOP_POLL_DELAYS_S", (3600.0,))
 
@@ -140,10 +142,10 @@ def test_stopping_is_one_disable_a_layer_and_each_outcome_has_it_looked_at(monke
         stage.execution.record_outcome(DATA, "web", "stop", True, "")
         assert await stage.next() == Deactivated("web", 4, True)
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_a_look_begun_before_the_disable_does_not_end_the_stop():
+def test_poll_begun_before_the_disable_does_not_finish_the_stop():
     async def scene(stage: Stage) -> None:
         await stage.execution.adopt({})
         stage.smf.obeys = False
@@ -154,21 +156,21 @@ def test_a_look_begun_before_the_disable_does_not_end_the_stop():
         assert await stage.next() == Deactivated("web", 4, True)
         assert [what for what, _ in stage.ordered()] == ["enable", "disable", "disable"]
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_an_enable_that_is_refused_ends_the_activation_with_the_reason():
+def test_refused_enable_fails_the_start_with_its_reason():
     async def scene(stage: Stage) -> None:
         await stage.execution.adopt({})
         stage.smf.refusal = "svcadm: Permission denied."
         stage.execution.activate(ORDER)
         assert await stage.next() == Activated("web", 4, False, "svcadm: Permission denied.")
 
-    play(scene)
+    run_scenario(scene)
 
 
 @pytest.mark.parametrize(("failures", "patience_s", "ok"), [(1, 30.0, True), (4, 30.0, True), (99, 0.2, False)])
-def test_a_disable_that_fails_is_ordered_again_for_long_before_the_group_counts_as_not_stopping(
+def test_failed_disable_is_retried_before_the_stop_fails(
     failures: int, patience_s: float, ok: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """SMF's SIGTERM to the coordinator also kills its svcadm, and the process table may be full.
@@ -191,10 +193,10 @@ def test_a_disable_that_fails_is_ordered_again_for_long_before_the_group_counts_
         stage.execution.deactivate(Deactivate("web", 4, "moved"))
         assert await stage.next() == Deactivated("web", 4, ok, "" if ok else "svcadm failed with status -15")
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_a_direct_stop_for_which_there_is_no_process_is_tried_again() -> None:
+def test_direct_stop_is_retried_if_no_process_can_be_created() -> None:
     """SMF has given up on a failed start, so the daemon must run the stop."""
 
     async def scene(stage: Stage) -> None:
@@ -211,10 +213,10 @@ def test_a_direct_stop_for_which_there_is_no_process_is_tried_again() -> None:
         with pytest.raises(CommandMissing):
             await stage.execution._stop_directly("web", "data")
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_a_start_that_waits_for_its_instances_may_be_left_to_another_node() -> None:
+def test_delayed_start_can_be_refused_in_favour_of_another_node() -> None:
     async def scene(stage: Stage) -> None:
         await stage.execution.adopt({})
         stage.execution.hold(["web"])
@@ -225,10 +227,10 @@ def test_a_start_that_waits_for_its_instances_may_be_left_to_another_node() -> N
         assert await stage.next() == Deactivated("web", 4, True)
         assert stage.ordered() == []
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_a_group_that_an_operator_disables_is_not_left_to_the_regular_look(monkeypatch):
+def test_group_disabled_by_an_operator_is_noticed_before_the_regular_poll(monkeypatch):
     monkeypatch.setattr(execute, "POLL_INTERVAL_S", 3600.0)
 
     async def scene(stage: Stage) -> None:
@@ -237,10 +239,10 @@ def test_a_group_that_an_operator_disables_is_not_left_to_the_regular_look(monke
         stage.execution.record_outcome(GROUP, "web", "stop", True, "")
         assert await stage.next() == OperatorDisabled("web")
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_what_is_asked_by_svcadm_is_in_the_journal(monkeypatch):
+def test_svcadm_requests_are_logged(monkeypatch):
     monkeypatch.setattr(execute, "POLL_INTERVAL_S", 0.001)
 
     async def scene(stage: Stage) -> None:
@@ -258,10 +260,10 @@ def test_what_is_asked_by_svcadm_is_in_the_journal(monkeypatch):
             "requested with svcadm: online web",
         ]
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_a_host_that_goes_down_disables_its_groups_and_that_is_no_operators_word():
+def test_disable_during_host_shutdown_is_not_an_operator_request():
     async def scene(stage: Stage) -> None:
         await stage.up()
         stage.smf.going_down = True
@@ -272,10 +274,10 @@ def test_a_host_that_goes_down_disables_its_groups_and_that_is_no_operators_word
         stage.execution.deactivate(Deactivate("web", 4, "moved to n2"))
         assert await stage.next() == Deactivated("web", 4, True)
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_what_a_failed_start_left_is_stopped_directly():
+def test_leftovers_of_a_failed_start_are_stopped_directly():
     async def scene(stage: Stage) -> None:
         await stage.execution.adopt({})
         stage.execution.activate(ORDER)
@@ -284,20 +286,20 @@ def test_what_a_failed_start_left_is_stopped_directly():
         assert await stage.next() == Deactivated("web", 4, True)
         assert stage.swept == [("web", "ip"), ("web", "data")]
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_stopping_everything_returns_when_nothing_is_left():
+def test_stop_all_returns_when_no_group_is_active():
     async def scene(stage: Stage) -> None:
         await stage.up()
         await stage.execution.stop_all()
         assert stage.execution.active() == ()
         assert all(seen.state == "disabled" for seen in stage.smf.now.values())
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_a_start_that_is_held_begins_when_it_is_let_go_with_the_instances_of_then():
+def test_delayed_start_uses_the_instances_current_at_its_release():
     async def scene(stage: Stage) -> None:
         await stage.execution.adopt({})
         stage.execution.hold(("web",))
@@ -309,10 +311,10 @@ def test_a_start_that_is_held_begins_when_it_is_let_go_with_the_instances_of_the
             await asyncio.sleep(0)
         assert stage.ordered() == [("enable", (DATA, GROUP))]
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_a_start_that_is_taken_back_while_it_is_held_is_stopped_and_never_begins():
+def test_delayed_start_that_is_cancelled_never_begins():
     async def scene(stage: Stage) -> None:
         await stage.execution.adopt({})
         stage.execution.hold(("web",))
@@ -322,7 +324,7 @@ def test_a_start_that_is_taken_back_while_it_is_held_is_stopped_and_never_begins
         stage.execution.hold()
         assert not stage.ordered()
 
-    play(scene)
+    run_scenario(scene)
 
 
 def test_a_running_group_whose_instances_could_not_be_rewritten_is_really_stopped():
@@ -336,7 +338,7 @@ def test_a_running_group_whose_instances_could_not_be_rewritten_is_really_stoppe
         stage.execution.refuse_held("svccfg has failed")
         assert await stage.next() == Activated("web", 4, False, "svccfg has failed")
 
-    play(scene)
+    run_scenario(scene)
 
 
 def test_an_adopted_group_whose_instances_could_not_be_rewritten_stays_online():
@@ -348,10 +350,10 @@ def test_an_adopted_group_whose_instances_could_not_be_rewritten_stays_online():
         stage.execution.refuse_held("svccfg has failed")
         assert await stage.next() == Activated("web", 4, True)
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_what_the_ledger_has_here_is_stopped_with_the_rest_though_all_of_it_is_disabled():
+def test_stop_all_includes_a_disabled_group_that_the_ledger_assigns_here():
     """A failed start may have left resources active, which SMF has not stopped."""
 
     async def scene(stage: Stage) -> None:
@@ -359,10 +361,10 @@ def test_what_the_ledger_has_here_is_stopped_with_the_rest_though_all_of_it_is_d
         await stage.execution.stop_all()
         assert stage.swept == [("web", "ip"), ("web", "data")]
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_what_the_first_ledger_says_of_here_is_stopped_with_the_rest_too():
+def test_stop_all_includes_a_group_that_the_first_ledger_assigns_here():
     """The vote file was lost, so the assignment was unknown when the daemon started."""
 
     async def scene(stage: Stage) -> None:
@@ -372,10 +374,10 @@ def test_what_the_first_ledger_says_of_here_is_stopped_with_the_rest_too():
         await stage.execution.stop_all()
         assert stage.swept == [("web", "ip"), ("web", "data")]
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_an_enable_that_fails_after_the_stop_was_ordered_is_no_failed_stop():
+def test_enable_that_fails_after_the_stop_order_does_not_fail_the_stop():
     async def scene(stage: Stage) -> None:
         gate = threading.Event()
 
@@ -390,10 +392,10 @@ def test_an_enable_that_fails_after_the_stop_was_ordered_is_no_failed_stop():
         gate.set()
         assert await stage.next() == Deactivated("web", 4, True)
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_sweeps_that_hang_keep_no_other_group_from_starting():
+def test_hung_direct_stops_do_not_block_the_start_of_other_groups():
     async def scene(stage: Stage) -> None:
         hangs = threading.Event()
         begun = threading.Semaphore(0)
@@ -413,14 +415,14 @@ def test_sweeps_that_hang_keep_no_other_group_from_starting():
             await asyncio.sleep(0.01)
         hangs.set()
 
-    play(scene, replace(SHOP, groups={"web": WEB, **SEVERAL}))
+    run_scenario(scene, replace(SHOP, groups={"web": WEB, **SEVERAL}))
 
 
-COMMAND = replace(WEB, resources=(WEB.resources[0], Resource("app", "exec", ("data",), Nothing())))
+COMMAND = replace(WEB, resources=(WEB.resources[0], Resource("app", "exec", ("data",), EmptyParams())))
 APP = COMMAND.resources[1].instance("web")
 
 
-def stopped(error: SundogError, started: str = "") -> bool:
+def counts_as_stopped(error: SundogError, started: str = "") -> bool:
     """Return whether the group counts as stopped after this result of its stop command.
 
     `started` is the start's outcome.
@@ -439,14 +441,14 @@ def stopped(error: SundogError, started: str = "") -> bool:
         stage.execution.deactivate(Deactivate("web", 0, "it has failed"))
         said.append((await stage.next()).ok)
 
-    play(scene, replace(SHOP, groups={"web": COMMAND}))
+    run_scenario(scene, replace(SHOP, groups={"web": COMMAND}))
     return said[0]
 
 
 def test_the_stop_of_a_command_that_never_started_may_fail():
     """The command itself, and the server that it would stop, may be on a pool that was never imported."""
-    assert stopped(CommandAbsent("stop command '/tank/stop' failed with status 127"))
-    assert stopped(CommandRefused("stop command 'pg_ctl stop -D /tank/pg' failed with status 1"))
+    assert counts_as_stopped(CommandAbsent("stop command '/tank/stop' failed with status 127"))
+    assert counts_as_stopped(CommandRefused("stop command 'pg_ctl stop -D /tank/pg' failed with status 1"))
 
 
 @pytest.mark.parametrize(
@@ -457,11 +459,13 @@ def test_the_stop_of_a_command_that_never_started_may_fail():
         SundogError("app cannot be stopped: Resource temporarily unavailable"),
     ],
 )
-def test_but_not_one_that_was_never_run_or_did_not_end_by_itself(error):
-    assert not stopped(error)
+def test_stop_command_that_never_ran_or_was_killed_is_not_excused(error):
+    assert not counts_as_stopped(error)
 
 
-def test_a_command_whose_start_has_failed_may_have_gone_with_its_pool_and_nothing_else_excuses_it():
+def test_stop_after_a_failed_start_is_excused_only_if_the_command_left_with_its_pool():
     """Otherwise a command on a pool that fails to start would reset one host after another."""
-    assert stopped(CommandAbsent("stop command '/tank/stop' failed with status 127"), "failed with status 1")
-    assert not stopped(CommandRefused("stop command '/tank/stop' failed with status 1"), "failed with status 1")
+    assert counts_as_stopped(CommandAbsent("stop command '/tank/stop' failed with status 127"), "failed with status 1")
+    assert not counts_as_stopped(
+        CommandRefused("stop command '/tank/stop' failed with status 1"), "failed with status 1"
+    )

@@ -13,7 +13,7 @@ from sundog.core.ledger.events import Deactivated, Restarted
 from sundog.daemon.answers.progress import describe_progress
 from sundog.daemon.groups import attend, execute
 from sundog.errors import SundogError
-from unit.daemon.groups.test_execute import DATA, GROUP, IP, SHOP, WEB, Stage, play
+from unit.daemon.groups.test_execute import DATA, GROUP, IP, SHOP, WEB, Stage, run_scenario
 
 RESTART = Restart("web", 4, "data", "data does not answer")
 GENTLE = Deactivate("web", 4, "an operator moves it to n2", graceful=True)
@@ -27,17 +27,17 @@ def soon(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(attend, "CHECK_INTERVAL_S", 0.05)
 
 
-def test_a_restart_is_one_disable_a_layer_and_one_enable_and_leaves_the_groups_own_instance_alone() -> None:
+def test_restart_disables_in_layers_and_leaves_the_group_instance_alone() -> None:
     async def scene(stage: Stage) -> None:
         await stage.up()
         stage.execution.restart(RESTART)
         assert await stage.next() == Restarted("web", 4, "data", True)
         assert stage.ordered()[1:] == [("disable", (IP,)), ("disable", (DATA,)), ("enable", (DATA, IP))]
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_of_two_restarts_at_once_the_second_waits() -> None:
+def test_second_of_two_concurrent_restarts_waits() -> None:
     async def scene(stage: Stage) -> None:
         await stage.up()
         stage.execution.restart(RESTART)
@@ -46,11 +46,11 @@ def test_of_two_restarts_at_once_the_second_waits() -> None:
         assert await stage.next() == Restarted("web", 4, "ip", True)
         assert [what for what, _ in stage.ordered()[1:]] == ["disable", "disable", "enable", "disable", "enable"]
 
-    play(scene)
+    run_scenario(scene)
 
 
 @pytest.mark.parametrize("resource", ["data", "gone"])
-def test_what_does_not_run_here_is_not_restarted(resource: str) -> None:
+def test_resource_that_does_not_run_here_is_not_restarted(resource: str) -> None:
     async def scene(stage: Stage) -> None:
         if resource == "gone":
             await stage.up()
@@ -58,7 +58,7 @@ def test_what_does_not_run_here_is_not_restarted(resource: str) -> None:
         answer = await stage.next()
         assert (type(answer), answer.ok) == (Restarted, False)
 
-    play(scene)
+    run_scenario(scene)
 
 
 def with_script(text: str, path: Any) -> Any:
@@ -70,14 +70,14 @@ def with_script(text: str, path: Any) -> Any:
     )
 
 
-def test_the_script_runs_before_the_restart_and_knows_why(tmp_path: Any) -> None:
+def test_recovery_script_runs_before_the_restart_and_gets_the_reason(tmp_path: Any) -> None:
     async def scene(stage: Stage) -> None:
         await stage.up()
         stage.execution.restart(RESTART)
         await stage.next()
         assert (tmp_path / "said").read_text() == "restart web data data does not answer\n"
 
-    play(
+    run_scenario(
         scene,
         with_script(
             f"#!/bin/sh\necho $SUNDOG_STEP $SUNDOG_GROUP $SUNDOG_RESOURCE $SUNDOG_REASON >{tmp_path}/said\n",
@@ -87,7 +87,7 @@ def test_the_script_runs_before_the_restart_and_knows_why(tmp_path: Any) -> None
 
 
 @pytest.mark.parametrize(("code", "step"), [(codes.FAILOVER, "move"), (codes.FINAL_STOP, "final")])
-def test_it_runs_before_an_ill_group_goes_too(code: str, step: str, tmp_path: Any) -> None:
+def test_recovery_script_runs_before_an_unhealthy_group_stops(code: str, step: str, tmp_path: Any) -> None:
     async def scene(stage: Stage) -> None:
         await stage.up()
         cause = codes.Cause(code, "n1", resource="data", detail="no answer")
@@ -99,11 +99,13 @@ def test_it_runs_before_an_ill_group_goes_too(code: str, step: str, tmp_path: An
         assert (await stage.next()).ok
         assert (tmp_path / "said").read_text().count("\n") == 1
 
-    play(scene, with_script(f"#!/bin/sh\necho $SUNDOG_STEP $SUNDOG_RESOURCE >>{tmp_path}/said\n", tmp_path / "script"))
+    run_scenario(
+        scene, with_script(f"#!/bin/sh\necho $SUNDOG_STEP $SUNDOG_RESOURCE >>{tmp_path}/said\n", tmp_path / "script")
+    )
 
 
 @pytest.mark.parametrize("text", ["#!/bin/sh\necho no space; exit 3\n", "#!/nowhere\n"])
-def test_a_script_that_fails_is_told_and_stops_nothing(text: str, tmp_path: Any) -> None:
+def test_failed_recovery_script_is_logged_and_blocks_nothing(text: str, tmp_path: Any) -> None:
     told: list[tuple[Any, ...]] = []
 
     async def scene(stage: Stage) -> None:
@@ -112,7 +114,7 @@ def test_a_script_that_fails_is_told_and_stops_nothing(text: str, tmp_path: Any)
         stage.execution.restart(RESTART)
         assert (await stage.next()).ok
 
-    play(scene, with_script(text, tmp_path / "script"))
+    run_scenario(scene, with_script(text, tmp_path / "script"))
     assert told[0][0] == "SCRIPT-FAILED"
     assert "nowhere" in text or told[0][2].endswith("status 3 (output: no space)")
 
@@ -121,7 +123,7 @@ def holding(stage: Stage, answer: Callable[[str], list[str]]) -> None:
     stage.smf.holders = lambda group, name: answer(name)  # type: ignore[method-assign]
 
 
-def test_a_gentle_stop_that_somebody_holds_up_stops_nothing_and_names_him() -> None:
+def test_blocked_graceful_stop_stops_nothing_and_names_the_process() -> None:
     async def scene(stage: Stage) -> None:
         await stage.up()
         holding(stage, lambda name: [ANN] if name == "data" else [])
@@ -131,11 +133,11 @@ def test_a_gentle_stop_that_somebody_holds_up_stops_nothing_and_names_him() -> N
         stage.execution.deactivate(replace(GENTLE, graceful=False))
         assert await stage.next() == Deactivated("web", 4, True)
 
-    play(scene)
+    run_scenario(scene)
 
 
 @pytest.mark.parametrize("how", ["fails", "hangs"])
-def test_who_cannot_be_found_out_holds_nothing_up(how: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_check_for_blocking_processes_does_not_block_the_stop(how: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(attend, "CHECK_TIMEOUT_S", 0.2)
 
     async def scene(stage: Stage) -> None:
@@ -153,10 +155,10 @@ def test_who_cannot_be_found_out_holds_nothing_up(how: str, monkeypatch: pytest.
         assert await stage.next() == Deactivated("web", 4, True)
         late.set()
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_another_stop_does_not_wait_for_the_question() -> None:
+def test_forced_stop_does_not_wait_for_the_stop_checks() -> None:
     async def scene(stage: Stage) -> None:
         late = threading.Event()
         await stage.up()
@@ -166,10 +168,10 @@ def test_another_stop_does_not_wait_for_the_question() -> None:
         assert await stage.next() == Deactivated("web", 4, True)
         late.set()
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_a_restart_does_not_lose_a_stop_that_waits_for_the_question() -> None:
+def test_restart_does_not_lose_a_stop_that_waits_for_its_checks() -> None:
     async def scene(stage: Stage) -> None:
         late = threading.Event()
         await stage.up()
@@ -180,14 +182,14 @@ def test_a_restart_does_not_lose_a_stop_that_waits_for_the_question() -> None:
         late.set()
         assert await stage.next() == Deactivated("web", 4, True)
 
-    play(scene)
+    run_scenario(scene)
 
 
 SUSPENDED = "pool tank is suspended"
 
 
 @pytest.mark.parametrize("gentle", [False, True])
-def test_a_group_on_a_suspended_pool_does_not_stop_and_that_is_known_at_once(gentle: bool) -> None:
+def test_stop_of_a_group_on_a_suspended_pool_fails_at_once(gentle: bool) -> None:
     async def scene(stage: Stage) -> None:
         await stage.up()
         stage.smf.lost = lambda group: SUSPENDED  # type: ignore[method-assign]
@@ -196,10 +198,10 @@ def test_a_group_on_a_suspended_pool_does_not_stop_and_that_is_known_at_once(gen
         assert await stage.next() == Deactivated("web", 4, False, SUSPENDED)
         assert len(stage.ordered()) == (1 if gentle else 2)
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_what_a_stop_waits_for_is_known_while_it_lasts() -> None:
+def test_lingering_processes_are_known_during_the_stop() -> None:
     async def scene(stage: Stage) -> None:
         await stage.up()
         stage.smf.obeys = False
@@ -226,4 +228,4 @@ def test_what_a_stop_waits_for_is_known_while_it_lasts() -> None:
         assert await stage.next() == Deactivated("web", 4, True)
         assert describe_progress(stage.execution, "web") == {}
 
-    play(scene)
+    run_scenario(scene)

@@ -33,7 +33,7 @@ def host_with(resource: Resource) -> "tuple[LocalHostOperations, Cluster]":
     return LocalHostOperations(), Cluster("shop", "", {"n1": NodeSpec("n1", ())}, {}, {"web": group})
 
 
-def test_a_stop_that_finds_no_process_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_direct_stop_that_cannot_create_a_process_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     def full(*_: Any, **__: Any) -> int:
         raise OSError(errno.EAGAIN, os.strerror(errno.EAGAIN))
 
@@ -44,7 +44,7 @@ def test_a_stop_that_finds_no_process_is_told(monkeypatch: pytest.MonkeyPatch) -
         host.stop_directly(cluster.groups["web"], "server")
 
 
-def test_a_preflight_that_cannot_read_makes_the_node_unfit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_preflight_with_a_read_error_makes_the_node_not_ready(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
     (tmp_path / "z.cfg").mkdir()
     host, cluster = host_with(Resource("z", "zone", (), zone.Params(zone="z", config="z.cfg")))
@@ -62,7 +62,7 @@ def servers() -> Iterator[Sequence[int]]:
 
 
 @pytest.mark.parametrize("stop", [None, "/bin/true", "/nowhere/stop"])
-def test_what_smf_has_given_up_is_ended_whatever_its_stop_command_does(
+def test_processes_that_smf_gave_up_on_are_killed_whatever_the_stop_command_does(
     servers: Sequence[int], stop: Optional[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """After `svcadm mark -I maintenance` or a failed start, SMF watches no contract of the instance."""
@@ -84,7 +84,7 @@ def test_what_smf_has_given_up_is_ended_whatever_its_stop_command_does(
     assert scripted.alive(*servers) == [servers[1]]
 
 
-def test_a_command_that_does_not_end_has_not_stopped(servers: Sequence[int], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_command_that_does_not_exit_has_not_stopped(servers: Sequence[int], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(contract, "KILL_TIMEOUT_S", 0.0)
     monkeypatch.setattr(os, "kill", lambda pid, number: None)  # the process hangs in the kernel
     host, cluster = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
@@ -93,7 +93,7 @@ def test_a_command_that_does_not_end_has_not_stopped(servers: Sequence[int], mon
         host.stop_directly(cluster.groups["web"], "server")
 
 
-def test_what_a_signal_has_stopped_goes_on_if_it_does_not_end_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stopped_process_is_continued_if_it_does_not_exit_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """A stop that finishes at once is not delayed by an extra command."""
     monkeypatch.setattr(host_module, "_CONTINUE_DELAY_S", 0.1)
     host, _ = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
@@ -118,7 +118,7 @@ def test_the_process_of_the_next_start_gets_no_signal(monkeypatch: pytest.Monkey
     assert [line.split()[0] for line in script.asked] == ["svcadm", "svcadm"]
 
 
-def test_only_groups_with_a_pool_that_is_here_have_come_up_with_the_host() -> None:
+def test_only_groups_with_an_imported_pool_count_as_started_at_boot() -> None:
     groups = {
         name: Group(
             name,
@@ -140,7 +140,7 @@ def test_only_groups_with_a_pool_that_is_here_have_come_up_with_the_host() -> No
 @pytest.mark.parametrize(
     "fails", [CommandFailed(CommandResult(("zpool",), -9, "", "", True, 60.0)), CommandNotRun("no memory")]
 )
-def test_a_pool_that_does_not_answer_hides_none_behind_it_and_is_waited_for_beside_the_others(
+def test_hung_pool_hides_no_other_pool_and_is_checked_in_parallel(
     fails: SundogError, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Another node would import those pools by force, because it takes this host's boot as proof that they
@@ -178,9 +178,7 @@ ABSENT = (
         (ABSENT, (0, "svc:/milestone/single-user:default\n", ""), True),
     ],
 )
-def test_a_host_that_goes_to_another_milestone_ends_its_coordinator_though_that_is_enabled_yet(
-    for_now: Any, lasting: Any, ends: bool
-) -> None:
+def test_milestone_change_counts_as_disabling_the_coordinator(for_now: Any, lasting: Any, ends: bool) -> None:
     """svc.startd disables the coordinator only after all its dependents have stopped."""
     host = LocalHostOperations()
     host.host = Host(
@@ -195,7 +193,7 @@ def test_a_host_that_goes_to_another_milestone_ends_its_coordinator_though_that_
     assert host.is_coordinator_disabled() is ends
 
 
-def test_a_preflight_is_ended_with_the_command_it_runs_and_begins_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_cancelled_preflight_kills_its_command_and_starts_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise the preflight would keep running beside that of the next daemon."""
     began = threading.Event()
     ended = []
@@ -216,7 +214,7 @@ def test_a_preflight_is_ended_with_the_command_it_runs_and_begins_no_other(monke
     assert len(ended) == 1 and ended[0].rc == -signal.SIGKILL
 
 
-def test_disks_that_a_listing_did_not_come_to_tell_are_no_proof_of_a_fence() -> None:
+def test_failed_pool_listing_is_no_proof_that_the_disks_are_fenced() -> None:
     host, cluster = host_with(Resource("data", "zpool", (), zpool.Params(PoolName("tank"))))
     host._check_host, _ = scripted.host(
         zpool_list=(1, "", "no such pool\n"), zpool_import=(-9, "", ""), hostid=(0, "0abc\n", "")
@@ -230,7 +228,7 @@ def test_disks_that_a_listing_did_not_come_to_tell_are_no_proof_of_a_fence() -> 
     }
 
 
-def test_a_host_without_its_link_says_so_without_a_look_at_its_disks() -> None:
+def test_missing_datalink_is_reported_without_reading_the_disks() -> None:
     address = Resource("ip", "floating-ip", (), floating_ip.Params(Cidr("10.0.0.9/24"), "net1"))
     host, cluster = host_with(address)
     pool = Resource("data", "zpool", (), zpool.Params(PoolName("tank")))

@@ -18,12 +18,12 @@ from sunlab.smf.restarter import orders
 from sunlab.smf.restarter.machine import StartdMachine
 from sunlab.smf.restarter.spec import Dependency, InstanceSpec
 from sunlab.smf.restarter.throttle import throttle_for
-from unit.daemon.groups.test_execute import ORDER, Stage, play
-from unit.daemon.groups.test_track import DATA, DOWN, GROUP, IP, UP, WEB, Nothing, active, states
+from unit.daemon.groups.test_execute import ORDER, Stage, run_scenario
+from unit.daemon.groups.test_track import DATA, DOWN, GROUP, IP, UP, WEB, EmptyParams, active, states
 
 #: A dependency may be listed after its dependent.
 NEEDS = {"app": ("db", "ip"), "pool": (), "db": ("files",), "files": ("pool",), "batch": ("pool",), "ip": ()}
-SHOP = Group("shop", ("n1",), tuple(Resource(name, "zpool", needs, Nothing()) for name, needs in NEEDS.items()))
+SHOP = Group("shop", ("n1",), tuple(Resource(name, "zpool", needs, EmptyParams()) for name, needs in NEEDS.items()))
 FMRI = {one.name: one.instance("shop") for one in SHOP.resources}
 
 
@@ -119,7 +119,7 @@ class Host:
 
 
 @pytest.mark.parametrize("fails", ["", *NEEDS])
-def test_nothing_is_stopped_under_what_needs_it_whenever_a_start_is_broken_off(fails):
+def test_interrupted_start_never_stops_a_resource_before_its_dependents(fails):
     for seed in range(40):
         host = Host(seed)
         host.fails = fails
@@ -130,7 +130,7 @@ def test_nothing_is_stopped_under_what_needs_it_whenever_a_start_is_broken_off(f
 
 
 @pytest.mark.parametrize("resource", NEEDS)
-def test_nor_in_a_restart_or_in_a_stop_that_overtakes_it_or_that_the_next_coordinator_finishes(resource):
+def test_stop_order_holds_in_restarts_superseding_stops_and_after_a_coordinator_restart(resource):
     for seed in range(60):
         host = Host(seed)
         host.follow(host.track.activate(3))
@@ -158,7 +158,7 @@ def test_a_dependent_that_smf_starts_again_is_waited_for():
     assert track.handle_poll(5, states("online", "disabled", "disabled")) == [Disable((DATA,), "")]
 
 
-def test_a_gentle_stop_that_is_given_up_has_not_touched_what_lies_below():
+def test_aborted_graceful_stop_leaves_the_dependencies_untouched():
     track = active(GroupStateMachine(WEB))
     track.deactivate(3, gentle=True)
     track.record_outcome(IP, "stop", False, "it is busy")
@@ -166,7 +166,7 @@ def test_a_gentle_stop_that_is_given_up_has_not_touched_what_lies_below():
     assert track.handle_poll(2, states("online", "disabled", "disabled")) == [Enable((DATA, IP, GROUP))]
 
 
-def test_a_failed_stop_is_one_to_the_next_coordinator_though_what_lies_below_is_online():
+def test_next_coordinator_recognises_a_failed_stop_although_the_dependencies_are_online():
     left = states("online", "maintenance", "disabled")
     assert GroupStateMachine(WEB).adopt(left, "stop-failed") == "stop-failed"
     assert GroupStateMachine(WEB).adopt(left, "partial") == "partial"
@@ -202,10 +202,10 @@ def test_a_stop_method_under_a_running_dependent_waits_for_a_restart_in_layers()
         assert await stage.next() == Restarted("web", 4, "data", True)
         assert stage.ordered()[1:] == [("disable", (IP,)), ("disable", (DATA,)), ("enable", (DATA, IP))]
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_it_causes_one_restart_only_where_the_dependent_does_not_stop():
+def test_external_stop_causes_only_one_restart_if_the_dependent_does_not_stop():
     async def scene(stage: Stage) -> None:
         await stage.up()
         await stage.execution.stop_waits_for(DATA, "web")
@@ -214,10 +214,10 @@ def test_it_causes_one_restart_only_where_the_dependent_does_not_stop():
             await stage.execution.stop_waits_for(DATA, "web")
         assert stage.execution.tracks["web"].phase == ACTIVE
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_it_fails_a_start_that_is_under_way_and_waits_for_the_stop():
+def test_external_stop_fails_a_start_in_progress_and_waits_for_the_stop():
     async def scene(stage: Stage) -> None:
         await stage.execution.adopt({})
         stage.smf.obeys = False
@@ -230,10 +230,10 @@ def test_it_fails_a_start_that_is_under_way_and_waits_for_the_stop():
         stage.smf.set("disabled", IP)
         assert await stage.execution.stop_waits_for(DATA, "web") == ()
 
-    play(scene)
+    run_scenario(scene)
 
 
-def test_what_a_leftover_needs_is_not_stopped_directly_while_that_does_not_stop():
+def test_dependencies_of_a_leftover_are_not_stopped_while_it_fails_to_stop():
     async def scene(stage: Stage) -> None:
         def sweep(group: str, name: str) -> None:
             stage.swept.append((group, name))
@@ -245,4 +245,4 @@ def test_what_a_leftover_needs_is_not_stopped_directly_while_that_does_not_stop(
         assert not (await asyncio.wait_for(stage.next(), 5)).ok
         assert stage.swept == [("web", "ip")]
 
-    play(scene)
+    run_scenario(scene)

@@ -4,10 +4,10 @@ import asyncio
 import time
 
 from sundog.core.ledger.effects import Deactivate
-from unit.daemon.groups.test_execute import DATA, play
+from unit.daemon.groups.test_execute import DATA, run_scenario
 
 
-def test_a_slow_look_is_followed_by_a_pause_as_long_however_many_outcomes_come():
+def test_slow_poll_is_followed_by_an_equal_pause_however_many_outcomes_arrive():
     async def scene(stage):
         await stage.up()
         stage.smf.obeys, states, spans = False, stage.smf.states, []
@@ -25,4 +25,4 @@ def test_a_slow_look_is_followed_by_a_pause_as_long_however_many_outcomes_come()
             await asyncio.sleep(0.01)
         assert all(after[0] - before[1] >= 0.099 for before, after in zip(spans, spans[1:]))
 
-    play(scene)
+    run_scenario(scene)

@@ -30,14 +30,14 @@ GROUP = Group("web", ("n1",), (DATA, APP))
         (State(Condition.FAILED, "pool tank is SUSPENDED on this host", "reset"), True),
     ],
 )
-def test_only_a_pool_that_a_reset_alone_would_cure_makes_a_stop_hopeless(
+def test_stop_is_hopeless_only_for_a_pool_that_needs_a_host_reset(
     state: State, lost: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(zpool, "probe", lambda *_: state)
     assert obstacles.find_unstoppable(Host(), GROUP) == ("data: pool tank is SUSPENDED on this host" if lost else "")
 
 
-def test_where_no_pool_answers_since_one_hangs_its_disks_are_asked(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_disks_are_checked_if_a_hung_pool_blocks_all_pool_commands(monkeypatch: pytest.MonkeyPatch) -> None:
     def silent(host: Host, *_: Any) -> State:
         raise CommandFailed(host.run(["/usr/sbin/zpool", "list"], timeout_s=60.0))
 
@@ -53,7 +53,7 @@ def test_where_no_pool_answers_since_one_hangs_its_disks_are_asked(monkeypatch: 
     assert asked == [obstacles.QUERY_TIMEOUT_S]
 
 
-def test_what_a_zone_has_mounted_of_a_pool_goes_with_the_zone() -> None:
+def test_zone_mounts_of_a_pool_do_not_block_the_stop() -> None:
     """mount(8) in the global zone also lists a file system from zonecfg's "add fs" of type lofs."""
     mounts = (
         "/tank/www - /tank/zones/web1/root/www lofs - no rw,nodevices,zone=web1\n"
@@ -63,7 +63,7 @@ def test_what_a_zone_has_mounted_of_a_pool_goes_with_the_zone() -> None:
     assert holding.blocking_mounts(host, ["/tank"], "tank") == ["/tank/www is mounted on /export/www (lofs)"]
 
 
-def test_a_type_that_knows_nobody_who_could_hold_it_up_has_none(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_type_without_the_hook_has_no_blocking_processes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zpool, "holders", lambda host, params: [f"a shell sits in /{params.pool}"], raising=False)
     assert obstacles.find_blocking_processes(Host(), GROUP, "data") == ["a shell sits in /tank"]
     assert obstacles.find_blocking_processes(Host(), GROUP, "app") == []
@@ -77,7 +77,7 @@ def test_a_type_that_knows_nobody_who_could_hold_it_up_has_none(monkeypatch: pyt
         (None, "processes {0}, {1}"),
     ],
 )
-def test_what_a_command_has_left_is_named_with_its_programs(ps: Any, named: str) -> None:
+def test_lingering_processes_are_listed_with_their_programs(ps: Any, named: str) -> None:
     pids: list[int] = [os.getppid(), 1]
 
     def run(argv: Any, **_: Any) -> CommandResult:
@@ -92,7 +92,7 @@ def test_what_a_command_has_left_is_named_with_its_programs(ps: Any, named: str)
     assert obstacles.find_lingering_processes(Host(run), GROUP) == {"app": named.format(*pids)}
 
 
-def test_of_many_processes_some_are_named() -> None:
+def test_only_some_of_many_processes_are_listed() -> None:
     pids = range(100, 110)
     said = obstacles.describe_processes(
         obstacles.users.command_names(lambda *_, **__: CommandResult((), 1, "", "", False, 0.0), pids), pids
@@ -100,7 +100,7 @@ def test_of_many_processes_some_are_named() -> None:
     assert said == "processes 100, 101, 102, 103, 104 and 5 more"
 
 
-def test_a_host_that_cannot_tell_says_so() -> None:
+def test_failed_process_query_raises_an_error() -> None:
     with pytest.raises(SundogError):
         obstacles.find_lingering_processes(
             Host(lambda argv, **_: CommandResult(tuple(argv), 1, "", "ctstat: no", False, 0.0)), GROUP

@@ -54,7 +54,7 @@ def disks(tmp_path, monkeypatch):
     write_label(tmp_path / "c0t1d0s0", A, (A, B))
 
 
-def test_a_start_with_one_half_ends_only_when_the_ledger_has_that():
+def test_start_with_half_a_mirror_finishes_only_when_the_ledger_has_the_devices():
     async def scenario():
         owner = Owner(ONLY_A)
         method = asyncio.ensure_future(owner.watch.record_now("db", FMRI))
@@ -70,7 +70,7 @@ def test_a_start_with_one_half_ends_only_when_the_ledger_has_that():
     asyncio.run(scenario())
 
 
-def test_a_check_that_fails_is_a_warning_and_holds_no_method_up():
+def test_failed_check_warns_and_delays_no_method():
     async def scenario():
         owner = Owner((-9, "", ""))
         await owner.watch.record_now("db", FMRI)

@@ -39,13 +39,13 @@ def test_a_check_is_due_once_the_group_has_left_and_while_it_can_change_anything
         assert rechecks.failures_to_recheck(other, "n1") == {}
 
 
-def test_a_result_says_nothing_about_a_later_failure():
+def test_result_does_not_apply_to_a_later_failure():
     results = {"web": Recheck(3, True)}
     assert rechecks.current_results(results, ledger(), "n1") == results
     assert rechecks.current_results(results, ledger(failure=replace(FAILURE, epoch=5)), "n1") == {}
 
 
-def test_the_failed_resource_and_what_it_needs_are_checked_and_an_error_is_no_result(monkeypatch):
+def test_failed_resource_and_its_dependencies_are_checked_and_an_error_is_no_result(monkeypatch):
     monkeypatch.setattr(daemon, "CHECK_INTERVAL_S", 0.0)
     monkeypatch.setattr(daemon, "_POLL_S", 0.001)
     answers = [{"web"}, SundogError("dladm failed")]

@@ -9,11 +9,13 @@ from sundog.core.ledger.events import Activated, Deactivated
 from sundog.daemon.groups.track import DirectStop, GroupStateMachine, InstanceStatus
 
 
-class Nothing(NamedTuple):
+class EmptyParams(NamedTuple):
     pass
 
 
-WEB = Group("web", ("n1",), (Resource("data", "zpool", (), Nothing()), Resource("app", "exec", ("data",), Nothing())))
+WEB = Group(
+    "web", ("n1",), (Resource("data", "zpool", (), EmptyParams()), Resource("app", "exec", ("data",), EmptyParams()))
+)
 DATA, APP, GROUP = (*(one.instance("web") for one in WEB.resources), WEB.instance)
 
 
@@ -40,7 +42,7 @@ def refuse(track: GroupStateMachine) -> None:
     assert track.record_outcome(APP, "start", False, "n1 has no lease", refused=True) == []
 
 
-def swept(track: GroupStateMachine) -> list[str]:
+def directly_stopped(track: GroupStateMachine) -> list[str]:
     """Return the resources that are stopped directly once the group is disabled and its pool exported."""
     track.record_outcome(DATA, "stop", True, "")
     (found,) = track.handle_poll(9, DOWN)
@@ -54,54 +56,54 @@ def test_a_refused_start_ends_the_activation_and_leaves_nothing(track: GroupStat
     refuse(track)
     assert track.handle_poll(1, states("online", "maintenance")) == [Activated("web", 3, False, "app: n1 has no lease")]
     track.deactivate(3)
-    assert swept(track) == []
+    assert directly_stopped(track) == []
 
 
-def test_nor_does_one_that_is_refused_because_the_group_is_to_stop(track: GroupStateMachine) -> None:
+def test_start_refused_because_the_group_stops_leaves_nothing(track: GroupStateMachine) -> None:
     track.deactivate(3)
     refuse(track)
-    assert swept(track) == []
+    assert directly_stopped(track) == []
 
 
-def test_nor_does_it_when_the_stop_is_tried_again(track: GroupStateMachine) -> None:
+def test_refused_start_leaves_nothing_when_the_stop_is_retried(track: GroupStateMachine) -> None:
     refuse(track)
     track.deactivate(3)
     track.record_outcome(DATA, "stop", False, "pool is busy")
     assert not track.handle_poll(1, states("maintenance", "disabled", "disabled"))[0].ok  # type: ignore[union-attr]
     track.deactivate(3)
-    assert swept(track) == []
+    assert directly_stopped(track) == []
 
 
-def test_what_was_stopped_before_the_refusal_has_left_nothing_either(track: GroupStateMachine) -> None:
+def test_resource_stopped_before_the_refusal_leaves_nothing(track: GroupStateMachine) -> None:
     """The process has died, so SMF has run the stop method and starts the resource again."""
     track.record_permit("app")
     track.record_outcome(APP, "start", True, "")
     track.record_outcome(APP, "stop", True, "")
     refuse(track)
     track.deactivate(3)
-    assert swept(track) == []
+    assert directly_stopped(track) == []
 
 
 @pytest.mark.parametrize("heard", [True, False], ids=["failed", "was ended, and told nothing"])
-def test_a_start_before_it_that_had_its_permit_may_have_left_something(track: GroupStateMachine, heard: bool) -> None:
+def test_permitted_start_before_the_refusal_may_have_leftovers(track: GroupStateMachine, heard: bool) -> None:
     track.record_permit("app")
     if heard:
         track.record_outcome(APP, "start", False, "status 1")
     refuse(track)
     track.deactivate(3)
-    assert swept(track) == ["app"]
+    assert directly_stopped(track) == ["app"]
 
 
-def test_a_start_that_is_permitted_after_the_refusal_may_too(track: GroupStateMachine) -> None:
+def test_permitted_start_after_the_refusal_may_have_leftovers(track: GroupStateMachine) -> None:
     refuse(track)
     track.record_permit("app")  # an operator's svcadm clear
     track.deactivate(3)
-    assert swept(track) == ["app"]
+    assert directly_stopped(track) == ["app"]
 
 
-def test_what_an_earlier_run_of_the_daemon_has_permitted_is_not_known() -> None:
+def test_permits_of_an_earlier_daemon_run_are_unknown() -> None:
     track = GroupStateMachine(WEB)
     track.adopt(states("online", "offline*"))
     refuse(track)
     track.deactivate(3)
-    assert swept(track) == ["app"]
+    assert directly_stopped(track) == ["app"]

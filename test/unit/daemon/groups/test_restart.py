@@ -35,7 +35,7 @@ def comes_back(track: GroupStateMachine, now: float = 9) -> list[Any]:
     return track.handle_poll(now + 1, UP)
 
 
-def test_with_a_resource_goes_what_needs_it_and_then_all_comes_up(track: GroupStateMachine) -> None:
+def test_restart_stops_the_dependents_and_then_starts_all(track: GroupStateMachine) -> None:
     assert track.restart(3, "data") == (IP,)
     assert track.handle_poll(1, states("online", "online*", "offline")) == []
     assert track.handle_poll(1, states("online", "disabled", "offline")) == [Disable((DATA,), "")]
@@ -44,14 +44,14 @@ def test_with_a_resource_goes_what_needs_it_and_then_all_comes_up(track: GroupSt
     assert track.phase == ACTIVE
 
 
-def test_what_it_needs_itself_stays_up(track: GroupStateMachine) -> None:
+def test_restart_leaves_the_dependencies_running(track: GroupStateMachine) -> None:
     assert track.restart(3, "ip") == (IP,)
     assert track.handle_poll(1, states("online", "disabled", "offline")) == [Enable((DATA, IP))]
     track.handle_poll(2, states("online", "offline*", "offline"))
     assert track.record_outcome(GROUP, "start", True, "") == [Restarted("web", 3, "ip", True)]
 
 
-def test_a_restart_takes_an_instance_out_of_maintenance_and_stops_what_it_has_left(track: GroupStateMachine) -> None:
+def test_restart_clears_maintenance_and_stops_the_leftovers(track: GroupStateMachine) -> None:
     track.handle_poll(1, states("online", "maintenance", "offline"))
     assert track.restart(3, "ip") == (IP,)
     assert track.handle_poll(2, states("online", "maintenance", "offline")) == []
@@ -60,7 +60,7 @@ def test_a_restart_takes_an_instance_out_of_maintenance_and_stops_what_it_has_le
     assert comes_back(track) == [Restarted("web", 3, "ip", True)]
 
 
-def test_the_groups_own_instance_goes_with_it_only_where_it_is_in_maintenance(track: GroupStateMachine) -> None:
+def test_group_instance_is_restarted_only_if_in_maintenance(track: GroupStateMachine) -> None:
     track.handle_poll(1, states("online", "online", "maintenance"))
     assert track.restart(3, "ip") == (IP, GROUP)
     assert track.handle_poll(2, states("online", "disabled", "disabled")) == [Enable((DATA, IP, GROUP))]
@@ -68,14 +68,14 @@ def test_the_groups_own_instance_goes_with_it_only_where_it_is_in_maintenance(tr
     assert comes_back(track) == [Restarted("web", 3, "ip", True)]
 
 
-def test_an_operator_who_disables_the_group_meanwhile_is_heard(track: GroupStateMachine) -> None:
+def test_operator_disable_during_a_restart_is_reported(track: GroupStateMachine) -> None:
     track.restart(3, "data")
     track.handle_poll(1, states("disabled", "disabled", "disabled"))
     assert track.handle_poll(2, states("online", "online", "disabled")) == [OperatorDisabled("web")]
     assert track.handle_poll(2 + 2 * STUCK_S, states("online", "online", "disabled")) == []
 
 
-def test_a_resource_that_does_not_start_again_is_a_failed_restart_told_once(track: GroupStateMachine) -> None:
+def test_resource_that_does_not_start_again_fails_the_restart_once(track: GroupStateMachine) -> None:
     track.restart(3, "ip")
     track.handle_poll(1, states("online", "disabled", "offline"))
     track.record_outcome(IP, "start", False, "address in use")
@@ -84,9 +84,7 @@ def test_a_resource_that_does_not_start_again_is_a_failed_restart_told_once(trac
     assert track.handle_poll(3, broken) == []
 
 
-def test_a_stop_that_fails_in_a_restart_is_one_too_and_all_runs_again_before_it_is_told(
-    track: GroupStateMachine,
-) -> None:
+def test_failed_stop_fails_the_restart_after_all_resources_run_again(track: GroupStateMachine) -> None:
     track.restart(3, "data")
     track.record_outcome(DATA, "stop", False, BUSY)
     assert track.handle_poll(1, states("maintenance", "disabled", "offline")) == [Disable((DATA,), "")]
@@ -94,7 +92,7 @@ def test_a_stop_that_fails_in_a_restart_is_one_too_and_all_runs_again_before_it_
     assert comes_back(track) == [Restarted("web", 3, "data", False, f"data: {BUSY}")]
 
 
-def test_a_stop_of_the_group_in_the_midst_of_a_restart_is_a_stop(track: GroupStateMachine) -> None:
+def test_group_stop_during_a_restart_stops_the_group(track: GroupStateMachine) -> None:
     track.restart(3, "data")
     track.handle_poll(1, states("online*", "disabled", "offline"))
     track.record_outcome(IP, "stop", True, "")
@@ -112,7 +110,7 @@ def test_a_daemon_that_finds_a_restart_half_done_finishes_it() -> None:
     assert track.handle_poll(2, UP) == [Activated("web", 3, True)]
 
 
-def test_and_a_gentle_stop_is_gentle_to_the_next_daemon_too() -> None:
+def test_graceful_stop_stays_graceful_after_a_daemon_restart() -> None:
     track = GroupStateMachine(WEB)
     assert track.adopt(states("online", "disabled", "disabled"), "partial") == "partial"
     track.deactivate(3, gentle=True)
@@ -120,7 +118,7 @@ def test_and_a_gentle_stop_is_gentle_to_the_next_daemon_too() -> None:
     assert track.handle_poll(1, states("maintenance", "disabled", "disabled")) == [Disable((DATA,), "")]
 
 
-def test_a_gentle_stop_that_fails_is_given_up_and_what_was_stopped_is_started_again(track: GroupStateMachine) -> None:
+def test_failed_graceful_stop_is_aborted_and_the_stopped_resources_start_again(track: GroupStateMachine) -> None:
     track.deactivate(3, gentle=True)
     track.record_outcome(DATA, "stop", False, BUSY)
     assert track.handle_poll(1, states("maintenance", "disabled", "disabled")) == [Disable((DATA,), "")]
@@ -130,7 +128,7 @@ def test_a_gentle_stop_that_fails_is_given_up_and_what_was_stopped_is_started_ag
     assert comes_back(track) == [Deactivated("web", 3, False, f"data: {BUSY}", aborted=True)]
 
 
-def test_what_does_not_start_again_then_is_the_failure_of_an_active_group(track: GroupStateMachine) -> None:
+def test_resource_that_does_not_start_after_an_aborted_stop_is_a_group_failure(track: GroupStateMachine) -> None:
     track.deactivate(3, gentle=True)
     track.record_outcome(DATA, "stop", False, BUSY)
     track.handle_poll(1, states("maintenance", "disabled", "disabled"))
@@ -142,7 +140,7 @@ def test_what_does_not_start_again_then_is_the_failure_of_an_active_group(track:
     assert track.handle_poll(5, broken) == [GroupFailed("web", "ip", "address in use")]
 
 
-def test_what_an_operator_has_disabled_in_vain_is_enabled_again(track: GroupStateMachine) -> None:
+def test_group_instance_is_enabled_again_after_an_aborted_operator_stop(track: GroupStateMachine) -> None:
     """Otherwise the disabled instance would be taken as a new request, again and again."""
     alone = states("online", "online", "disabled")
     assert track.handle_poll(1, alone) == [OperatorDisabled("web")]
@@ -152,12 +150,12 @@ def test_what_an_operator_has_disabled_in_vain_is_enabled_again(track: GroupStat
     assert track.handle_poll(4, UP) == []
 
 
-def test_a_gentle_stop_that_goes_well_is_a_stop(track: GroupStateMachine) -> None:
+def test_successful_graceful_stop_stops_the_group(track: GroupStateMachine) -> None:
     track.deactivate(3, gentle=True)
     assert track.handle_poll(1, DOWN) == [Deactivated("web", 3, True)]
 
 
-def test_a_command_that_did_not_stop_is_ended_before_it_is_started_again() -> None:
+def test_command_that_did_not_stop_is_killed_before_it_starts_again() -> None:
     """SMF has forgotten the command's processes, and would start a second copy beside them."""
     track = GroupStateMachine(COMMAND)
     track.adopt(app_states("online", "online", "online"))
@@ -170,7 +168,7 @@ def test_a_command_that_did_not_stop_is_ended_before_it_is_started_again() -> No
     assert track.finish_direct_stop(False, "ip: status 1") == [Enable((DATA, app, GROUP))]
 
 
-def test_but_not_beside_a_process_that_does_not_end() -> None:
+def test_command_is_not_started_beside_a_process_that_does_not_exit() -> None:
     track = GroupStateMachine(COMMAND)
     track.adopt(app_states("online", "online", "online"))
     track.restart(3, "ip")
@@ -183,7 +181,7 @@ def test_but_not_beside_a_process_that_does_not_end() -> None:
 
 
 @pytest.mark.parametrize("gentle", [False, True])
-def test_a_stop_that_cannot_end_is_a_failed_one_at_once(track: GroupStateMachine, gentle: bool) -> None:
+def test_hopeless_stop_fails_at_once(track: GroupStateMachine, gentle: bool) -> None:
     track.deactivate(3, gentle)
     track.handle_poll(1, states("online*", "disabled", "disabled"))
     assert track.fail_hopeless_stop("pool shopweb is suspended") == [
@@ -193,7 +191,7 @@ def test_a_stop_that_cannot_end_is_a_failed_one_at_once(track: GroupStateMachine
     assert track.fail_hopeless_stop("pool shopweb is suspended") == []
 
 
-def test_so_is_one_that_is_over_its_time_and_says_what_it_stands_at(track: GroupStateMachine) -> None:
+def test_overdue_stop_fails_and_names_the_resource(track: GroupStateMachine) -> None:
     down_to_the_pool(track)
     assert track.handle_poll(1, states("online*", "disabled", "disabled")) == []
     assert track.handle_poll(600, states("online*", "disabled", "disabled")) == []
@@ -202,7 +200,7 @@ def test_so_is_one_that_is_over_its_time_and_says_what_it_stands_at(track: Group
     ]
 
 
-def test_and_one_that_smf_does_not_carry_out(track: GroupStateMachine) -> None:
+def test_stop_that_smf_does_not_carry_out_fails(track: GroupStateMachine) -> None:
     down_to_the_pool(track)
     found: list[Any] = []
     for second in range(int(STUCK_S) * (MAX_REPEATED_ORDERS + 2)):
@@ -212,7 +210,7 @@ def test_and_one_that_smf_does_not_carry_out(track: GroupStateMachine) -> None:
 
 
 @pytest.mark.parametrize(("resource", "reason"), [("ip", ""), ("data", "ip: status 1")])
-def test_a_command_that_had_to_be_killed_is_restarted_but_not_what_it_needs(resource: str, reason: str) -> None:
+def test_killed_command_is_restarted_without_its_dependencies(resource: str, reason: str) -> None:
     track = GroupStateMachine(COMMAND)
     track.adopt(app_states("online", "online", "online"))
     track.restart(3, resource)

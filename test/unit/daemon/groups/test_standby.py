@@ -5,7 +5,7 @@ from sundog.daemon.groups.standby import StandbyWarnings
 GROUPS = {"web": None, "db": None}
 
 
-def test_what_two_looks_have_found_is_told_once_and_so_is_its_end() -> None:
+def test_problem_found_by_two_checks_is_logged_once_and_so_is_its_end() -> None:
     told: list[tuple[str, ...]] = []
     standby = StandbyWarnings(lambda *said: told.append(said))
     standby.record_check({"web": "pool tank is on no device"}, GROUPS)
@@ -20,7 +20,7 @@ def test_what_two_looks_have_found_is_told_once_and_so_is_its_end() -> None:
     assert told[1:] == [("STANDBY-FIT", "notice", "this node is ready to run group web again", "web")]
 
 
-def test_a_group_that_is_gone_is_not_fit_again() -> None:
+def test_removed_group_is_not_logged_as_ready_again() -> None:
     told: list[tuple[str, ...]] = []
     standby = StandbyWarnings(lambda *said: told.append(said))
     for _ in range(2):
@@ -29,7 +29,7 @@ def test_a_group_that_is_gone_is_not_fit_again() -> None:
     assert len(told) == 1
 
 
-def test_another_reason_is_told_once_it_stays() -> None:
+def test_new_reason_is_logged_once_it_is_stable() -> None:
     told: list[tuple[str, ...]] = []
     standby = StandbyWarnings(lambda *said: told.append(said))
     for why in ("no brand", "no brand", "3 pools", "4 pools", "no pool", "no pool", "no pool"):

@@ -7,7 +7,7 @@ import pytest
 from sundog.config.model import Resource
 from sundog.core.ledger.events import Restarted
 from sundog.daemon.groups.track import Disable, Enable, GroupStateMachine, InstanceStatus
-from unit.daemon.groups.test_track import DATA, GROUP, IP, UP, WEB, Nothing, states
+from unit.daemon.groups.test_track import DATA, GROUP, IP, UP, WEB, EmptyParams, states
 
 LATE = "svc:/system/sundog/resource/vnic:web,late"
 
@@ -19,7 +19,7 @@ def track() -> GroupStateMachine:
     return online
 
 
-def test_a_dependent_that_follows_a_restart_is_no_restart_of_its_own(track: GroupStateMachine) -> None:
+def test_dependent_that_follows_a_restart_is_not_an_smf_restart(track: GroupStateMachine) -> None:
     assert track.starts.is_smf_restart("ip")
     track.record_permit("data")
     assert not track.starts.is_smf_restart("ip")
@@ -27,7 +27,7 @@ def test_a_dependent_that_follows_a_restart_is_no_restart_of_its_own(track: Grou
     assert track.starts.is_smf_restart("ip")
 
 
-def test_a_start_that_the_coordinator_orders_is_none_either(track: GroupStateMachine) -> None:
+def test_start_ordered_by_the_coordinator_is_not_an_smf_restart(track: GroupStateMachine) -> None:
     track.restart(1, "ip")
     assert track.handle_poll(0, states("online", "disabled", "offline")) == [Enable((DATA, IP))]
     assert not track.starts.is_smf_restart("ip") and track.starts.is_smf_restart("data")
@@ -39,7 +39,7 @@ def test_a_refused_restart_that_ends_in_maintenance_is_disabled_and_no_failure(t
 
 
 @pytest.mark.parametrize(("suspended", "found"), [({"data"}, "online"), ({"ip"}, "partial"), (set(), "partial")])
-def test_a_new_coordinator_leaves_stopped_what_is_suspended(suspended: set, found: str) -> None:
+def test_new_coordinator_leaves_suspended_resources_stopped(suspended: set, found: str) -> None:
     track = GroupStateMachine(WEB)
     track.starts.suspended = suspended
     assert track.adopt(states("disabled", "offline", "offline"), "partial") == found
@@ -48,7 +48,7 @@ def test_a_new_coordinator_leaves_stopped_what_is_suspended(suspended: set, foun
 
 def test_an_added_resource_that_failed_is_no_part_of_another_restart(track: GroupStateMachine) -> None:
     failed = {LATE: InstanceStatus("maintenance", False)}
-    track.reconfigure(replace(WEB, resources=(*WEB.resources, Resource("late", "vnic", (), Nothing()))))
+    track.reconfigure(replace(WEB, resources=(*WEB.resources, Resource("late", "vnic", (), EmptyParams()))))
     track.handle_poll(0, {**states("online", "online", "offline"), **failed})
     assert track.restart(1, "ip") == (IP,)
     assert track.handle_poll(1, {**states("online", "disabled", "offline"), **failed}) == [Enable((DATA, IP))]

@@ -44,28 +44,28 @@ def answer(trust, says_yes, group_is_down=False, has_failed=False):
     return trust.record_result("p", says_yes, group_is_down, has_failed)
 
 
-def test_a_probe_of_its_own_host_counts_while_the_group_is_down_and_after_a_comparison_always(trust):
+def test_local_probe_counts_while_the_group_is_down_and_always_after_a_comparison(trust):
     answer(trust, False, group_is_down=True)
     assert trust.is_trusted("p", True) and not trust.is_trusted("p", False)
     trust.learn("p", [LOCAL])
     assert answer(trust, True) and not trust.is_suspect("p")
 
 
-def test_a_probe_of_the_floating_address_never_counts_once_it_has_said_yes_on_a_standby(trust):
+def test_probe_of_the_floating_address_never_counts_once_positive_on_a_standby(trust):
     answer(trust, False, group_is_down=True)
     assert not answer(trust, True)
     answer(trust, False, group_is_down=True)
     assert not answer(trust, True, group_is_down=True) and trust.is_suspect("p")
 
 
-def test_a_probe_that_says_yes_unless_something_is_wrong_gains_nothing_by_a_no(trust):
+def test_probe_that_is_positive_by_default_gains_no_trust_from_a_negative_result(trust):
     answer(trust, True, group_is_down=True)
     answer(trust, False)
     trust.learn("p", [LOCAL])
     assert not answer(trust, True) and not answer(trust, True, group_is_down=True)
 
 
-def test_a_no_where_the_group_has_just_failed_proves_nothing(trust):
+def test_negative_result_where_the_group_has_just_failed_proves_nothing(trust):
     answer(trust, False, group_is_down=True, has_failed=True)
     assert not trust.is_trusted("p", True)
 
@@ -87,7 +87,7 @@ def started(trust):
     return trust
 
 
-def test_a_yes_that_outlasts_the_resource_counts_only_after_a_no(started):
+def test_positive_result_after_the_stop_counts_only_after_a_negative_one(started):
     assert not started.record_positive("p") and not answer(started, True) and started.is_suspect("p")
     answer(started, False)
     assert answer(started, True) and not started.is_suspect("p")
@@ -108,7 +108,7 @@ def test_a_file_from_before_an_upgrade_is_no_stray_although_other_nodes_trust_th
 
 
 @pytest.mark.parametrize("has_confirmed, is_graceful", [(True, True), (True, False), (False, True)])
-def test_only_a_graceful_stop_fails_and_only_by_a_probe_that_has_confirmed_one(started, has_confirmed, is_graceful):
+def test_probe_fails_only_a_graceful_stop_and_only_if_it_has_confirmed_one_before(started, has_confirmed, is_graceful):
     started.record_negative("p", after_graceful_stop=has_confirmed)
     started.record_start("p")
     if is_graceful:
@@ -127,7 +127,7 @@ def test_only_a_graceful_stop_fails_and_only_by_a_probe_that_has_confirmed_one(s
         ("/usr/bin/[ -e /a ]", False),
     ],
 )
-def test_a_yes_after_an_end_during_a_suspension_counts_unless_it_is_of_a_file(started, probe, counts):
+def test_positive_result_after_a_suspended_end_counts_unless_it_is_a_file_test(started, probe, counts):
     started.record_suspended_end("p", is_file_test_probe(app(probe=probe)))
     assert started.record_positive("p") is counts
 
@@ -160,7 +160,7 @@ def test_a_floating_address_in_the_command_is_recognised(probe, names):
         ("{standby: false}", False, False),
     ],
 )
-def test_the_configuration_says_what_is_checked_on_standbys(watch, pool, probe):
+def test_configuration_selects_what_is_checked_on_standbys(watch, pool, probe):
     data, _, server = cluster(watch=watch).groups["web"].resources
     assert (has_activity_check(data), bool(probe_command(server))) == (pool, probe)
 

@@ -11,7 +11,7 @@ from sundog.daemon.groups.track import DirectStop, Disable, Enable, GroupStateMa
 from sundog.resource import exec as exec_type
 
 
-class Nothing(NamedTuple):
+class EmptyParams(NamedTuple):
     pass
 
 
@@ -19,7 +19,9 @@ DATA = "svc:/system/sundog/resource/zpool:web,data"
 IP = "svc:/system/sundog/resource/floating-ip:web,ip"
 GROUP = "svc:/system/sundog/group:web"
 WEB = Group(
-    "web", ("n1",), (Resource("data", "zpool", (), Nothing()), Resource("ip", "floating-ip", ("data",), Nothing()))
+    "web",
+    ("n1",),
+    (Resource("data", "zpool", (), EmptyParams()), Resource("ip", "floating-ip", ("data",), EmptyParams())),
 )
 
 
@@ -39,13 +41,13 @@ DOWN = states("disabled", "disabled", "disabled")
 UP = states("online", "online", "online")
 
 
-def test_a_group_is_active_when_its_own_start_method_says_so(track):
+def test_group_is_active_when_its_own_start_method_succeeds(track):
     track.activate(3)
     assert track.record_outcome(DATA, "start", True, "") == []
     assert track.record_outcome(GROUP, "start", True, "") == [Activated("web", 3, True)]
 
 
-def test_a_group_that_is_active_shows_nothing_that_starts_yet(track):
+def test_active_group_shows_no_resource_as_starting(track):
     track.activate(3)
     track.handle_poll(0, states("online", "offline*", "offline"))
     track.record_outcome(GROUP, "start", True, "")
@@ -59,14 +61,14 @@ def test_a_group_is_active_when_all_its_instances_are_seen_online(track):
     assert track.handle_poll(2, UP) == []
 
 
-def test_states_from_before_the_enable_took_effect_mean_nothing(track):
+def test_states_from_before_the_enable_took_effect_are_ignored(track):
     track.activate(3)
     assert track.handle_poll(0, DOWN) == []
     assert track.handle_poll(1, states("maintenance", "disabled", "disabled")) == []
     assert track.handle_poll(1, states("offline*", "offline", "offline")) == []
 
 
-def test_a_resource_in_maintenance_ends_the_activation_with_what_its_method_said(track):
+def test_resource_in_maintenance_fails_the_start_with_its_method_error(track):
     track.activate(3)
     track.handle_poll(0, states("offline*", "offline", "offline"))
     track.record_outcome(DATA, "start", False, "pool shopweb: in use by n2")
@@ -74,7 +76,7 @@ def test_a_resource_in_maintenance_ends_the_activation_with_what_its_method_said
     assert found == [Activated("web", 3, False, "data: pool shopweb: in use by n2")] and found[0].resource == "data"
 
 
-def test_an_activation_in_which_nothing_moves_is_called_stuck(track):
+def test_start_without_progress_counts_as_stuck(track):
     track.activate(3)
     assert track.handle_poll(0, states("online", "offline", "offline")) == []
     found = track.handle_poll(STUCK_S, states("online", "offline", "offline"))
@@ -101,7 +103,7 @@ def down_to_the_pool(track: GroupStateMachine) -> None:
     assert track.handle_poll(0, states("online", "disabled", "disabled")) == [Disable((DATA,), "")]
 
 
-def test_a_resource_that_goes_to_maintenance_is_a_failure_told_once(track):
+def test_resource_in_maintenance_is_reported_as_a_failure_once(track):
     active(track)
     assert track.handle_poll(1, states("online", "maintenance", "offline")) == [
         GroupFailed("web", "ip", f"ip is in maintenance (svcs -x {IP})")
@@ -115,14 +117,14 @@ def test_a_resource_that_smf_restarts_is_no_failure(track):
     assert track.handle_poll(2, UP) == []
 
 
-def test_disabling_the_group_instance_is_an_operators_wish(track):
+def test_disabling_the_group_instance_is_an_operator_request(track):
     active(track)
     assert track.handle_poll(1, states("online", "online", "online*")) == []
     assert track.handle_poll(2, states("online", "online", "disabled")) == [OperatorDisabled("web")]
     assert track.handle_poll(3, states("online", "online", "disabled")) == []
 
 
-def test_enabling_the_group_instance_is_a_wish_too_and_is_not_left_for_the_next_boot(track):
+def test_enabling_the_group_instance_is_a_request_that_does_not_persist(track):
     found = track.handle_poll(0, states("disabled", "disabled", "offline"))
     assert found == [
         Disable((GROUP,), "the cluster decides where the group runs", lasting=True),
@@ -137,7 +139,7 @@ def test_a_recursive_enable_is_passed_on_only_when_the_refused_resources_are_dis
     assert track.handle_poll(3, DOWN) == []
 
 
-def test_a_resource_enabled_around_the_cluster_is_disabled_again(track):
+def test_resource_enabled_outside_the_cluster_is_disabled_again(track):
     found = track.handle_poll(0, states("maintenance", "disabled", "disabled"))
     assert [type(one) for one in found] == [Disable]
     assert found[0].fmris == (DATA,)
@@ -153,7 +155,7 @@ def test_stopping_is_over_only_when_every_instance_is_seen_disabled(track):
     assert track.handle_poll(3, DOWN) == [Deactivated("web", 3, True)]
 
 
-def test_a_stop_that_failed_is_told_with_its_reason(track):
+def test_failed_stop_is_reported_with_its_reason(track):
     active(track)
     track.deactivate(3)
     track.record_outcome(DATA, "stop", False, "pool shopweb is busy")
@@ -171,7 +173,7 @@ def test_a_kill_that_did_not_empty_its_contract_is_a_failed_stop_too(track):
 
 
 @pytest.mark.parametrize("above", ["online*", "online"])
-def test_a_maintenance_from_before_the_stop_lasts_until_what_needs_it_is_down(track, above):
+def test_maintenance_from_before_the_stop_lasts_until_the_dependents_are_down(track, above):
     active(track)
     track.handle_poll(1, states("maintenance", "online*", "offline"))
     track.deactivate(3)
@@ -181,7 +183,7 @@ def test_a_maintenance_from_before_the_stop_lasts_until_what_needs_it_is_down(tr
     assert track.handle_poll(5 + SETTLE_S / 2, DOWN) == [DirectStop("web", 3, ("data",))]
 
 
-def test_what_a_failed_start_left_behind_is_stopped_directly_before_the_group_counts_as_stopped(track):
+def test_leftovers_of_a_failed_start_are_stopped_before_the_group_counts_as_stopped(track):
     track.activate(3)
     track.handle_poll(0, states("online", "offline*", "offline"))
     track.record_outcome(IP, "start", False, "address in use")
@@ -204,7 +206,7 @@ def test_a_direct_stop_that_fails_is_a_failed_stop(track):
     ]
 
 
-def test_an_instance_that_somebody_enables_while_the_group_stops_is_disabled_again(track):
+def test_instance_enabled_during_the_stop_is_disabled_again(track):
     active(track)
     down_to_the_pool(track)
     assert track.handle_poll(0, states("online", "disabled", "disabled")) == []
@@ -223,11 +225,11 @@ def test_an_instance_that_somebody_enables_while_the_group_stops_is_disabled_aga
         (states("disabled", "disabled", "offline"), None),
     ],
 )
-def test_what_runs_when_the_daemon_starts_is_adopted(track, seen, adopted):
+def test_running_group_is_adopted_at_daemon_start(track, seen, adopted):
     assert track.adopt(seen) == adopted
 
 
-def test_what_failed_while_no_daemon_was_there_is_started_again_and_not_taken_for_a_start_that_fails(track):
+def test_resource_that_failed_while_the_daemon_was_down_is_started_again(track):
     assert track.adopt(states("online", "maintenance", "offline")) == "partial"
     assert track.activate(3) == [Disable((IP,), "")]
     assert track.handle_poll(0, states("online", "maintenance", "offline")) == []
@@ -240,14 +242,14 @@ def test_an_adopted_group_is_watched_like_one_started_here(track):
     assert [type(one) for one in track.handle_poll(1, states("maintenance", "offline", "offline"))] == [GroupFailed]
 
 
-def test_a_group_enabled_for_ever_before_the_boot_is_not_started_by_that(track):
+def test_persistent_enable_from_before_the_boot_does_not_start_the_group(track):
     left = states("disabled", "disabled", "offline")
     assert track.adopt(left) is None
     assert OperatorEnabled("web") not in track.handle_poll(1, left)
 
 
 @pytest.mark.parametrize("ordered", [False, True], ids=["before the order", "after it"])
-def test_a_stop_that_failed_is_tried_again_where_its_maintenance_was_left_before_anybody_looked(track, ordered):
+def test_failed_stop_is_retried_if_maintenance_ended_before_the_next_poll(track, ordered):
     """svcadm disable, or an operator's svcadm clear, leaves all instances disabled although nothing has stopped."""
     active(track)
     if ordered:
@@ -258,7 +260,7 @@ def test_a_stop_that_failed_is_tried_again_where_its_maintenance_was_left_before
     assert track.handle_poll(1, DOWN) == [DirectStop("web", 3, ("data",))]
 
 
-def test_a_stop_that_failed_and_then_went_well_is_over(track):
+def test_failed_stop_is_finished_by_a_successful_retry(track):
     active(track)
     track.deactivate(3)
     track.record_outcome(DATA, "stop", False, "pool is busy")
@@ -274,7 +276,7 @@ def app_states(data: str, app: str, group: str) -> Any:
     return {fmri: InstanceStatus(word, False) for fmri, word in ((DATA, data), (APP, app), (GROUP, group))}
 
 
-def excused(track: GroupStateMachine) -> bool:
+def is_excused(track: GroupStateMachine) -> bool:
     """Return whether the retried stop of the command may fail, because the command was never started."""
     track.deactivate(3)
     found = track.handle_poll(10, app_states("disabled", "disabled", "disabled"))
@@ -282,18 +284,18 @@ def excused(track: GroupStateMachine) -> bool:
     return "ip" in found[0].never_started
 
 
-def test_a_command_whose_stop_has_failed_is_no_command_that_never_started():
+def test_command_whose_stop_has_failed_does_not_count_as_never_started():
     track = GroupStateMachine(COMMAND)
     track.adopt(app_states("online", "online", "online"))
     track.deactivate(3)
     track.record_outcome(APP, "stop", False, "status 1")
     failed = [Deactivated("web", 3, False, "ip: status 1")]
     assert track.handle_poll(1, app_states("online", "maintenance", "disabled")) == failed
-    assert not excused(track)
-    assert not track.finish_direct_stop(False, "ip: status 1")[0].ok and not excused(track)
+    assert not is_excused(track)
+    assert not track.finish_direct_stop(False, "ip: status 1")[0].ok and not is_excused(track)
 
 
-def test_a_command_that_smf_had_to_kill_has_stopped_when_nothing_of_it_is_left():
+def test_killed_command_has_stopped_when_no_process_is_left():
     track = GroupStateMachine(COMMAND)
     track.adopt(app_states("online", "online", "online"))
     track.deactivate(3)
@@ -304,7 +306,7 @@ def test_a_command_that_smf_had_to_kill_has_stopped_when_nothing_of_it_is_left()
     assert track.finish_direct_stop(True, "") == [Deactivated("web", 3, True)]
 
 
-def test_but_one_that_does_not_even_leave_its_maintenance_has_not():
+def test_killed_command_that_stays_in_maintenance_has_not_stopped():
     track = GroupStateMachine(COMMAND)
     track.adopt(app_states("online", "online", "online"))
     track.deactivate(3)
@@ -322,20 +324,20 @@ def test_but_one_that_does_not_even_leave_its_maintenance_has_not():
         ("disabled", "disabled", "partial", True),
     ],
 )
-def test_nor_is_one_that_a_run_before_has_failed_to_stop(data, seen, assigned, never):
+def test_command_that_an_earlier_daemon_failed_to_stop_is_not_excused(data, seen, assigned, never):
     track = GroupStateMachine(COMMAND)
     track.adopt(app_states(data, seen, "disabled"), assigned)
-    assert excused(track) is never
+    assert is_excused(track) is never
 
 
-def test_nor_is_one_whose_start_method_was_seen_to_run():
+def test_command_whose_start_method_was_seen_running_is_not_excused():
     """No outcome arrives if SMF kills the method at its timeout, or if the method cannot reach the coordinator."""
     runs = {**app_states("online", "offline", "offline"), APP: InstanceStatus("offline", True)}
     before = GroupStateMachine(COMMAND)
     meanwhile = GroupStateMachine(COMMAND)
     before.activate(3)
     before.handle_poll(0, runs)
-    assert not excused(before)
+    assert not is_excused(before)
     meanwhile.activate(3)
     meanwhile.handle_poll(0, app_states("online", "offline", "offline"))
     meanwhile.deactivate(3)
@@ -349,13 +351,17 @@ def test_nor_is_one_whose_start_method_was_seen_to_run():
     ("needs", "kinds", "stranded"),
     [("data", ("zpool", "exec"), True), ("data", ("floating-ip", "exec"), False), ("zone", ("zpool", "exec"), True)],
 )
-def test_only_what_needs_a_pool_may_have_gone_with_it(needs, kinds, stranded):
-    between = (Resource("zone", "zone", ("data",), Nothing()),) if needs == "zone" else ()
+def test_only_dependents_of_a_pool_may_have_left_with_it(needs, kinds, stranded):
+    between = (Resource("zone", "zone", ("data",), EmptyParams()),) if needs == "zone" else ()
     track = GroupStateMachine(
         Group(
             "web",
             ("n1",),
-            (Resource("data", kinds[0], (), Nothing()), *between, Resource("ip", kinds[1], (needs,), Nothing())),
+            (
+                Resource("data", kinds[0], (), EmptyParams()),
+                *between,
+                Resource("ip", kinds[1], (needs,), EmptyParams()),
+            ),
         )
     )
     track.activate(3)

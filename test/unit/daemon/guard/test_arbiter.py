@@ -47,7 +47,7 @@ def errors(text: str) -> list[str]:
     return [line for line in said(text) if ": error: " in line]
 
 
-def test_ping_for_two_nodes_is_good_and_its_risks_are_said() -> None:
+def test_ping_for_two_nodes_is_valid_and_warns_of_its_risks() -> None:
     assert not errors(GOOD)
     assert len([line for line in said(GOOD) if "risk: arbiter ping" in line]) == 2
     assert not [line for line in said(GOOD) if "2 votes" in line]
@@ -76,12 +76,12 @@ def test_ping_for_two_nodes_is_good_and_its_risks_are_said() -> None:
         ("n2: {", "arbiter: {", "the name arbiter is reserved for the tie-breaker"),
     ],
 )
-def test_what_ping_cannot_be_is_an_error(old: str, new: str, what: str) -> None:
+def test_invalid_ping_configuration_is_an_error(old: str, new: str, what: str) -> None:
     found = errors(GOOD.replace(old, new, 1))
     assert any(what in line for line in found), found
 
 
-def test_of_two_that_would_shoot_each_other_the_first_by_name_has_a_head_start() -> None:
+def test_first_node_by_name_has_a_head_start_in_a_fence_race() -> None:
     devices = (
         "fence: {n1: [{type: agent, trust: cuts-power, agent: fence_a}], "
         "n2: [{type: agent, trust: cuts-power, agent: fence_b}, {type: manual}]}\n"
@@ -120,7 +120,7 @@ def two(*targets: str) -> Cluster:
     )
 
 
-def test_the_targets_speak_only_after_silence_and_only_while_fresh() -> None:
+def test_targets_vote_only_after_peer_silence_and_only_while_fresh() -> None:
     peers = Membership(("n1", "n2"), 1.0)
     one = arbiter.ArbiterTracker(two(), "n1", peers)
     one.start(100.0)
@@ -136,7 +136,7 @@ def test_the_targets_speak_only_after_silence_and_only_while_fresh() -> None:
     assert not one.try_acknowledge(101.72, False), "the pings are too old"
 
 
-def test_a_new_ledger_is_chosen_alone_only_if_it_says_so() -> None:
+def test_ledger_is_chosen_alone_only_if_it_is_marked_so() -> None:
     assert not arbiter.may_choose(Ledger(version=5), "n1", 4)
     assert arbiter.may_choose(Ledger(version=5), "n1", 5)
     assert not arbiter.may_choose(Ledger(version=5, chosen_alone_by="n2"), "n1", 4)
@@ -146,7 +146,7 @@ def test_a_new_ledger_is_chosen_alone_only_if_it_says_so() -> None:
 
 
 @pytest.mark.parametrize("led", [(True, True), (True, False), (False, True), (False, False)])
-def test_of_two_exactly_one_gives_way(led: "tuple[bool, bool]") -> None:
+def test_exactly_one_of_two_nodes_loses_a_split_brain(led: "tuple[bool, bool]") -> None:
     votes = [arbiter.LED_ALONE if one else arbiter.ALONE for one in led]
     order = ("n1", "n2")
     ways = [fork.must_yield("n1", order, led[0], votes[1]), fork.must_yield("n2", order, led[1], votes[0])]
@@ -154,7 +154,7 @@ def test_of_two_exactly_one_gives_way(led: "tuple[bool, bool]") -> None:
     assert ways[1] == (led[0] or not led[1])
 
 
-def test_two_owners_are_those_that_both_say_they_run() -> None:
+def test_double_owners_are_the_groups_that_both_nodes_report_as_running() -> None:
     here = [GroupReport("web", 3, "online"), GroupReport("db", 2, "stopped"), GroupReport("mail", 1, "online")]
     there = [GroupReport("web", 2, "starting"), GroupReport("db", 2, "online")]
     assert fork.doubly_owned_groups("stop-both", here, there) == {"web"}
@@ -174,7 +174,7 @@ def test_an_echo_message_has_the_checksum_of_the_rfc() -> None:
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="raw sockets are root's")
 @pytest.mark.parametrize("targets", [("127.0.0.1",), ("127.0.0.1", "127.0.0.2"), ("::1",), ("127.0.0.1", "0::1")])
-def test_a_round_that_reaches_enough_targets_is_told_with_its_beginning(targets: "tuple[str, ...]") -> None:
+def test_round_that_reaches_enough_targets_is_reported_with_its_start_time(targets: "tuple[str, ...]") -> None:
     async def run() -> None:
         loop = asyncio.get_running_loop()
         first: "asyncio.Future[PingTargetsReached]" = loop.create_future()

@@ -31,21 +31,21 @@ def limited(limit, call):
     ).stdout.strip()
 
 
-def test_a_process_or_memory_that_cannot_be_had_is_said():
+def test_lack_of_processes_or_memory_is_reported():
     limit = "resource.setrlimit(resource.RLIMIT_AS, (512 << 20, 512 << 20))"
     assert limited(limit, "can_have(16 << 20)") == ""
     assert "1024 MiB of memory cannot be allocated" in limited(limit, "can_have(1 << 30)")
     assert check_process_start("/nowhere/true") == "no process can be started: No such file or directory"
 
 
-def test_a_disk_that_cannot_be_written_is_said(tmp_path):
+def test_unwritable_disk_is_reported(tmp_path):
     assert check_disk_write(str(tmp_path / "nowhere" / "probe")).endswith(
         "cannot be written: No such file or directory"
     )
     assert check_disk_write("/dev/full").endswith("cannot be written: No space left on device")
 
 
-def test_a_trouble_counts_from_its_first_look():
+def test_problem_is_timed_from_its_first_check():
     trouble = HostProblem("memory")
     assert trouble.record_result(10.0, "none") and not trouble.record_result(15.0, "none")
     assert not trouble.has_lasted(39.9, 30.0) and trouble.has_lasted(40.0, 30.0)
@@ -56,7 +56,7 @@ def scene(run):
     asyncio.run(asyncio.wait_for(run(), 20))
 
 
-def test_a_check_that_hangs_holds_up_nobody_and_is_waited_for():
+def test_hung_check_blocks_nothing_and_is_awaited():
     async def run():
         import threading
 
@@ -104,7 +104,7 @@ class Host:
 
 
 @pytest.mark.parametrize(("action", "active", "ends"), [("reset", True, 1), ("reset", False, 0), ("report", True, 0)])
-def test_only_a_host_that_runs_something_and_is_told_to_resets_itself(action, active, ends):
+def test_host_resets_only_with_active_groups_and_the_reset_action(action, active, ends):
     host = Host(action, active)
     for at in (0.0, 10.0, 29.0):
         host.look("processes", at, "no process can be started")
@@ -116,7 +116,7 @@ def test_only_a_host_that_runs_something_and_is_told_to_resets_itself(action, ac
     host.health.close()
 
 
-def test_a_trouble_that_passes_is_forgotten():
+def test_problem_that_passes_is_forgotten():
     host = Host("reset", True)
     host.look("memory", 0.0, "none")
     host.look("memory", 20.0, "")
@@ -125,7 +125,7 @@ def test_a_trouble_that_passes_is_forgotten():
     host.health.close()
 
 
-def test_a_full_root_disk_makes_a_host_unfit_and_resets_nobody():
+def test_full_root_disk_makes_the_host_not_ready_without_a_reset():
     """The disk would still be full after a reboot, and the same cause would fill the disk of the next host."""
     host = Host("reset", active=True)
     for now in (0.0, 30.0, 60.0):
@@ -134,7 +134,7 @@ def test_a_full_root_disk_makes_a_host_unfit_and_resets_nobody():
     assert host.health.unready_reason == "/dev/full cannot be written: No space left on device"
 
 
-def test_a_root_disk_that_hangs_is_not_written_about():
+def test_hung_root_disk_is_not_written_to_the_journal():
     host = Host("reset", True)
     host.look("root_disk", 0.0, None)
     host.look("root_disk", 30.0, None)
@@ -149,7 +149,7 @@ def test_a_root_disk_that_hangs_is_not_written_about():
     host.health.close()
 
 
-class Peer:
+class FakeFailfast:
     """Failfast as `FailfastSettings` sees it."""
 
     def __init__(self):
@@ -173,7 +173,7 @@ class Peer:
 
 def ordered(run):
     async def scene_of():
-        peer = Peer()
+        peer = FakeFailfast()
         orders = FailfastSettings(asyncio.get_running_loop(), "n1", peer.send, lambda code, *_: peer.told.append(code))
         await run(orders, peer)
         orders.close()
@@ -188,7 +188,7 @@ def acquainted(orders, peer):
     peer.answers(orders)
 
 
-def test_failfast_is_told_until_it_has_acknowledged_and_again_when_it_is_another_process():
+def test_settings_are_repeated_until_acknowledged_and_again_for_a_new_failfast():
     async def run(orders, peer):
         orders.configure(Protection(expiry="panic"))
         orders.poll()
@@ -206,7 +206,7 @@ def test_failfast_is_told_until_it_has_acknowledged_and_again_when_it_is_another
     ordered(run)
 
 
-def test_what_is_waited_for_is_said_again_where_failfast_was_away_for_a_moment():
+def test_awaited_setting_is_resent_if_failfast_was_briefly_away():
     """This is the last message of an exiting daemon: a deadline that is not withdrawn would reset the host."""
 
     async def run(orders, peer):
@@ -224,7 +224,7 @@ def test_what_is_waited_for_is_said_again_where_failfast_was_away_for_a_moment()
     ordered(run)
 
 
-def test_what_was_acknowledged_before_the_last_word_is_no_answer_to_it():
+def test_earlier_acknowledgement_does_not_count_for_the_latest_message():
     """Failfast stores the deadline and exits before it replies, so the message that withdraws the deadline is lost."""
 
     async def run(orders, peer):
@@ -239,7 +239,7 @@ def test_what_was_acknowledged_before_the_last_word_is_no_answer_to_it():
     ordered(run)
 
 
-def test_nor_is_an_answer_that_comes_late_to_the_same_word_said_before():
+def test_late_reply_to_an_earlier_identical_message_does_not_count():
     async def run(orders, peer):
         orders.poll()
         # including the message that there is no deadline
@@ -254,7 +254,7 @@ def test_nor_is_an_answer_that_comes_late_to_the_same_word_said_before():
     ordered(run)
 
 
-def test_an_answer_that_takes_its_time_counts():
+def test_slow_reply_counts():
     async def run(orders, peer):
         acquainted(orders, peer)
         orders.set_shutdown_deadline(5.0)
@@ -264,7 +264,7 @@ def test_an_answer_that_takes_its_time_counts():
     ordered(run)
 
 
-def test_an_old_failfast_is_told_of_once():
+def test_old_failfast_is_logged_once():
     async def run(orders, peer):
         for _ in range(3):
             orders.poll()
@@ -275,7 +275,7 @@ def test_an_old_failfast_is_told_of_once():
     ordered(run)
 
 
-def test_what_a_host_lacks_for_its_watchdog_is_said(tmp_path, monkeypatch):
+def test_missing_watchdog_prerequisites_are_reported(tmp_path, monkeypatch):
     password = tmp_path / "bmc"
     watchdog = Watchdog(20.0, "lanplus", "none", {"n1": "10.9.0.1"}, "sundog", str(password))
     monkeypatch.setattr(watchdog_module, "_IPMITOOL_PATHS", ("/nowhere/ipmitool",))
@@ -308,7 +308,7 @@ def test_what_a_host_lacks_for_its_watchdog_is_said(tmp_path, monkeypatch):
         (("bmc", "ipmi0"), "open", "open"),
     ],
 )
-def test_a_hosts_own_controller_is_reached_by_the_driver_that_it_has(tmp_path, monkeypatch, drivers, asked, used):
+def test_local_controller_is_reached_through_the_driver_that_the_host_has(tmp_path, monkeypatch, drivers, asked, used):
     """One configuration serves all nodes: Solaris has /dev/bmc, and illumos on x86 has /dev/ipmi0."""
     monkeypatch.setattr(watchdog_module, "DRIVERS", {"bmc": str(tmp_path / "bmc"), "open": str(tmp_path / "ipmi0")})
     for driver in drivers:
@@ -316,7 +316,7 @@ def test_a_hosts_own_controller_is_reached_by_the_driver_that_it_has(tmp_path, m
     assert watchdog_module.watchdog_command(Watchdog(20.0, asked), "n1")[1:] == ["-I", used]
 
 
-def test_a_watchdog_that_fails_is_told_of_and_when_it_is_back():
+def test_watchdog_failure_and_recovery_are_logged():
     async def run(orders, peer):
         watchdog = Watchdog(20.0, "lanplus", "none", {"n1": "10.9.0.1"}, "sundog", "/etc/bmc", 3)
         orders.configure(Protection(watchdog=watchdog))

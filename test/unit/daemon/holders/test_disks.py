@@ -13,7 +13,7 @@ def cluster(**devices: str) -> Cluster:
     return Cluster("shop", "key", {}, {}, {}, holders={name: DiskHolder(name, at) for name, at in devices.items()})
 
 
-class Worker:
+class FakeWorker:
     """Stands in for `QuorumDeviceWorker`, and records the calls."""
 
     def __init__(self, holder: DiskHolder) -> None:
@@ -29,7 +29,7 @@ class Worker:
         self.closed = True
 
 
-def test_a_holder_that_left_the_configuration_is_known_until_nothing_needs_it(tmp_path) -> None:
+def test_removed_device_stays_registered_while_needed(tmp_path) -> None:
     path = str(tmp_path / "holders")
     assert QuorumDeviceRegistry(path).with_retired(cluster(d1="/dev/a")).retired == {}
     retired = QuorumDeviceRegistry(path).with_retired(cluster()).retired
@@ -39,11 +39,11 @@ def test_a_holder_that_left_the_configuration_is_known_until_nothing_needs_it(tm
     assert QuorumDeviceRegistry(path).devices == {}
 
 
-def test_a_worker_is_begun_when_needed_replaced_with_its_device_and_ended_when_let_go(tmp_path) -> None:
-    made: list[Worker] = []
+def test_worker_is_created_on_demand_replaced_with_its_device_and_closed_when_unused(tmp_path) -> None:
+    made: list[FakeWorker] = []
 
-    def make(holder: DiskHolder) -> Worker:
-        made.append(Worker(holder))
+    def make(holder: DiskHolder) -> FakeWorker:
+        made.append(FakeWorker(holder))
         return made[-1]
 
     racks = QuorumDeviceRegistry(str(tmp_path / "holders"))
@@ -62,7 +62,7 @@ def test_a_worker_is_begun_when_needed_replaced_with_its_device_and_ended_when_l
     assert made[1].closed
 
 
-def test_every_kind_of_holder_is_remembered_as_it_was(tmp_path) -> None:
+def test_every_kind_of_device_is_restored_from_file(tmp_path) -> None:
     every = {
         "d1": DiskHolder("d1", "/dev/a"),
         "w1": WitnessHolder("w1", "10.9.0.9", 4000),

@@ -20,7 +20,7 @@ KEY = bytes(32)
 BLANK = bytes(1 << 17)
 
 
-class Scripted(QuorumDeviceClient):
+class ScriptedDevice(QuorumDeviceClient):
     """A quorum device with a scripted outcome for each exchange. `go` releases a hung exchange."""
 
     def __init__(self, *outcomes: Any) -> None:
@@ -42,7 +42,7 @@ class Scripted(QuorumDeviceClient):
         self.closed.set()
 
 
-class Bench:
+class WorkerFixture:
     def __init__(self, passive: QuorumDeviceClient, within_s: float = 30.0, kind: str = "witness") -> None:
         self.answers: "asyncio.Queue[DiskReplied]" = asyncio.Queue()
         self.told: list[tuple[str, str, str]] = []
@@ -73,10 +73,10 @@ def run(story: Callable[[], Any]) -> None:
     asyncio.run(story())
 
 
-def test_one_that_hangs_is_answered_as_failed_and_goes_on_when_it_comes_back() -> None:
+def test_hung_device_is_reported_as_failed_and_recovers() -> None:
     async def story() -> None:
-        passive = Scripted("hang", ("a", ()))
-        bench = Bench(passive, within_s=0.05)
+        passive = ScriptedDevice("hang", ("a", ()))
+        bench = WorkerFixture(passive, within_s=0.05)
         late = await bench.exchange(1)
         assert (late.request, late.blocks) == (1, None) and "no answer" in late.error
         bench.worker.timeout_s = 30.0
@@ -93,10 +93,10 @@ def test_one_that_hangs_is_answered_as_failed_and_goes_on_when_it_comes_back() -
     run(story)
 
 
-def test_failures_are_told_once_and_by_their_kind() -> None:
+def test_each_failure_is_logged_once_with_its_code() -> None:
     async def story() -> None:
-        bench = Bench(
-            Scripted(
+        bench = WorkerFixture(
+            ScriptedDevice(
                 QuorumDeviceFailed("gone"),
                 QuorumDeviceFailed("gone"),
                 QuorumDeviceRefused("wrong key", "copy it"),
@@ -112,7 +112,7 @@ def test_failures_are_told_once_and_by_their_kind() -> None:
     run(story)
 
 
-def test_a_disk_that_a_human_must_see_to_is_told_as_refused_and_one_that_fails_as_failed(tmp_path: Path) -> None:
+def test_foreign_disk_is_logged_as_refused_and_broken_disk_as_failed(tmp_path: Path) -> None:
     """A disk with another cluster's label, another key or foreign data must not send the operator looking for a broken
     cable.
     """
@@ -126,7 +126,7 @@ def test_a_disk_that_a_human_must_see_to_is_told_as_refused_and_one_that_fails_a
             other.close()
 
     async def story() -> None:
-        bench = Bench(QuorumDiskClient(str(device), "shop", ("n1",), "n1", KEY), kind="disk")
+        bench = WorkerFixture(QuorumDiskClient(str(device), "shop", ("n1",), "n1", KEY), kind="disk")
         await bench.exchange(0)
         for raw, cluster, key in (
             (b"UFS!" * (1 << 15), "", KEY),
@@ -152,11 +152,11 @@ def test_a_disk_that_a_human_must_see_to_is_told_as_refused_and_one_that_fails_a
     run(story)
 
 
-def test_a_defect_reaches_the_loop() -> None:
+def test_unexpected_exception_reaches_event_loop() -> None:
     async def story() -> None:
         found: "asyncio.Queue[Any]" = asyncio.Queue()
         asyncio.get_running_loop().set_exception_handler(lambda _, context: found.put_nowait(context["exception"]))
-        bench = Bench(Scripted(ZeroDivisionError()))
+        bench = WorkerFixture(ScriptedDevice(ZeroDivisionError()))
         bench.worker.write(WriteDisk("w1", 1, None))
         assert isinstance(await asyncio.wait_for(found.get(), 20), ZeroDivisionError)
         bench.worker.close()
@@ -189,7 +189,7 @@ asyncio.run(main())
 """
 
 
-def test_one_that_hangs_for_ever_does_not_keep_the_daemon_from_ending() -> None:
+def test_hung_device_does_not_keep_daemon_from_exiting() -> None:
     lib = Path(__file__).parents[4] / "lib"
     done = subprocess.run([sys.executable, "-c", HANGS], env={"PYTHONPATH": str(lib)}, timeout=60, check=False)
     assert done.returncode == 0

@@ -27,7 +27,7 @@ def block(number: int) -> Block:
     return Block("n1", (number, "n1/a"), (number, "n1/a"), Ledger(number), number, number)
 
 
-def write_hurriedly(holders: QuorumDevices, name: str, number: int) -> None:
+def write_with_short_timeout(holders: QuorumDevices, name: str, number: int) -> None:
     """Shorten the timeout only for a write that is meant to hang, because the disk of a loaded machine is slow too."""
     _, worker = holders._workers[name]
     worker.timeout_s = 0.1
@@ -40,7 +40,7 @@ class Racks:
 
 
 @pytest.mark.parametrize("name", ["d", "e"])
-def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(tmp_path: Path, name: str) -> None:
+def test_hung_write_never_overwrites_acknowledged_write(tmp_path: Path, name: str) -> None:
     """While a write hangs, the configuration gives the same partition another path or another name."""
     (tmp_path / "old").write_bytes(bytes(1 << 19))
     os.link(tmp_path / "old", tmp_path / "new")
@@ -75,7 +75,7 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
         racks.known = {"d": DiskHolder("d", str(tmp_path / "old"))}
         assert await acknowledged(1) and await acknowledged(2)
         hangs.set()
-        write_hurriedly(holders, "d", 3)
+        write_with_short_timeout(holders, "d", 3)
         assert (await answers.get()).blocks is None
         racks.known = {name: DiskHolder(name, path)}
         holders.retain([name])
@@ -95,7 +95,7 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
     asyncio.run(asyncio.wait_for(story(), 30))
 
 
-def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged(tmp_path: Path) -> None:
+def test_partition_with_two_names_has_one_vote_and_keeps_acknowledged_writes(tmp_path: Path) -> None:
     """Two controllers lead to the partition, as without MPxIO. An earlier write under the second name
     completes late.
     """
@@ -140,7 +140,7 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
 
         assert (await answer("c3", 1)).blocks is not None, "it is not yet known to be the same as c2"
         hangs.set()
-        write_hurriedly(holders, "c3", 2)
+        write_with_short_timeout(holders, "c3", 2)
         assert "no answer" in (await answers.get()).error
         assert is_hanging.wait(WITHIN_S)
         assert "has not finished" in (await answer("c2", 3)).error

@@ -13,7 +13,7 @@ from sundog.daemon.holders import reservations
 from sundog.daemon.holders.reservations import ScsiReservations
 from sundog.errors import NotPermitted
 from sundog.solaris import sgpersist
-from unit.fence.array import Array
+from unit.fence.array import FakeDiskArray
 from unit.pauses import run_without_pauses
 
 A = "/dev/rdsk/c0t3d0s2"
@@ -25,7 +25,7 @@ class World:
     """Node n1 of a cluster of two, whose disks are A and B."""
 
     def __init__(self, *disks: str) -> None:
-        self.array = Array(A, B)
+        self.array = FakeDiskArray(A, B)
         level = FenceLevel("scsi", Scsi(disks or (A, B), "shop"))
         self.cluster = Cluster("shop", "k", {}, {}, {}, timing=Timing(0.3), fence={"n1": (level,), "n2": (level,)})
         self.right = True
@@ -93,7 +93,7 @@ async def until(claim: Callable[[], Any]) -> None:
         await asyncio.sleep(0.002)
 
 
-async def ready(one: ScsiReservations, group: str) -> bool:
+async def ensure_registered(one: ScsiReservations, group: str) -> bool:
     """Call `ScsiReservations.ensure_registered` as the daemon does, while the core's steps continue."""
     asked = asyncio.ensure_future(one.ensure_registered(group))
     while not asked.done():
@@ -102,17 +102,17 @@ async def ready(one: ScsiReservations, group: str) -> bool:
     return asked.result()
 
 
-async def owning(world: World) -> ScsiReservations:
+async def start_web(world: World) -> ScsiReservations:
     """Register the keys of both nodes, and start web on n1."""
     world.other_joins()
     one = world.begin()
     world.running = {"web"}
-    await ready(one, "web")
+    await ensure_registered(one, "web")
     return one
 
 
 @contextlib.asynccontextmanager
-async def kept(one: ScsiReservations) -> AsyncIterator[None]:
+async def checking_disks(one: ScsiReservations) -> AsyncIterator[None]:
     """Check the disks periodically during the block, as the daemon does."""
     keeping = asyncio.ensure_future(one.check_periodically())
     try:
@@ -121,12 +121,12 @@ async def kept(one: ScsiReservations) -> AsyncIterator[None]:
         keeping.cancel()
 
 
-def test_a_node_claims_its_disks_when_it_has_a_right_and_not_before() -> None:
+def test_node_claims_disks_only_with_a_lease() -> None:
     async def scenario() -> None:
         world = World()
         world.right = False
         one = world.begin()
-        async with kept(one):
+        async with checking_disks(one):
             await until(lambda: world.rights > 3)
             assert not world.array.asked
             world.right = True
@@ -140,23 +140,23 @@ def test_a_node_claims_its_disks_when_it_has_a_right_and_not_before() -> None:
     run(scenario)
 
 
-def test_a_start_waits_for_the_key_and_puts_it_there() -> None:
+def test_start_registers_key_once_per_activation() -> None:
     async def scenario() -> None:
         world = World()
         one = world.begin()
         world.running = {"web"}
-        assert await ready(one, "web") and "n1" in world.array.disks[A]
+        assert await ensure_registered(one, "web") and "n1" in world.array.disks[A]
         asked = len(world.array.asked)
-        assert not await ready(one, "web") and len(world.array.asked) == asked, "once for each activation"
+        assert not await ensure_registered(one, "web") and len(world.array.asked) == asked, "once for each activation"
         world.running = set()
         one.before_step()
         world.running = {"web"}
-        assert await ready(one, "web") and len(world.array.asked) > asked
+        assert await ensure_registered(one, "web") and len(world.array.asked) > asked
 
     run(scenario)
 
 
-def test_a_start_that_put_its_key_there_needs_a_lease_from_after_that() -> None:
+def test_start_needs_lease_renewed_after_registration() -> None:
     """A node that was paused in between may have been fenced, which only the cluster knows."""
 
     async def scenario() -> None:
@@ -164,7 +164,7 @@ def test_a_start_that_put_its_key_there_needs_a_lease_from_after_that() -> None:
         world.last_lease = asyncio.get_running_loop().time() + LEASE_S
         world.running = {"web"}
         with pytest.raises(NotPermitted, match="lease has not been renewed since it registered its key"):
-            await ready(world.begin(), "web")
+            await ensure_registered(world.begin(), "web")
 
     run(scenario)
 
@@ -173,12 +173,12 @@ def test_a_node_without_disks_of_its_own_starts_at_once() -> None:
     async def scenario() -> None:
         world = World()
         world.cluster = Cluster("shop", "k", {}, {}, {})
-        assert not await ready(world.begin(), "web") and not world.array.asked
+        assert not await ensure_registered(world.begin(), "web") and not world.array.asked
 
     run(scenario)
 
 
-def test_no_key_is_put_where_something_may_write() -> None:
+def test_key_is_not_registered_while_a_group_may_write() -> None:
     async def scenario() -> None:
         world = World()
         world.other_joins()
@@ -188,20 +188,20 @@ def test_no_key_is_put_where_something_may_write() -> None:
         one.adopt(["db"])
         world.running = {"db", "web"}
         with pytest.raises(NotPermitted, match=f"no key on disk {A}, which is reserved for others"):
-            await ready(one, "web")
+            await ensure_registered(one, "web")
         assert "n1" not in world.array.disks[A] and not world.condemned, "it may never have had one"
         world.running = {"web"}
         one.before_step()
-        assert await ready(one, "web") and world.array.may_write("n1", A)
+        assert await ensure_registered(one, "web") and world.array.may_write("n1", A)
 
     run(scenario)
 
 
-def test_a_key_that_is_taken_away_ends_a_host_that_runs_something() -> None:
+def test_removed_key_resets_host_that_runs_a_group() -> None:
     async def scenario() -> None:
         world = World()
-        one = await owning(world)
-        async with kept(one):
+        one = await start_web(world)
+        async with checking_disks(one):
             world.other_takes(B)
             await until(lambda: world.condemned)
             assert world.told.count("SCSI-BARRED") == 1 and not world.array.may_write("n1", B)
@@ -209,12 +209,12 @@ def test_a_key_that_is_taken_away_ends_a_host_that_runs_something() -> None:
     run(scenario)
 
 
-def test_a_key_that_is_taken_from_an_idle_node_is_put_back() -> None:
+def test_removed_key_of_idle_node_is_registered_again() -> None:
     async def scenario() -> None:
         world = World()
         world.other_joins()
         one = world.begin()
-        async with kept(one):
+        async with checking_disks(one):
             await until(lambda: world.told.count("SCSI-HELD") == 2)
             world.other_takes(A)
             await until(lambda: world.array.may_write("n1", A))
@@ -223,11 +223,11 @@ def test_a_key_that_is_taken_from_an_idle_node_is_put_back() -> None:
     run(scenario)
 
 
-def test_a_disk_that_has_forgotten_all_ends_nobody_and_is_said() -> None:
+def test_disk_that_lost_all_keys_is_logged_and_resets_no_host() -> None:
     async def scenario() -> None:
         world = World()
-        one = await owning(world)
-        async with kept(one):
+        one = await start_web(world)
+        async with checking_disks(one):
             await until(lambda: world.told.count("SCSI-HELD") == 2)
             world.array.disks[A].clear()
             world.array.held.pop(A)
@@ -237,26 +237,26 @@ def test_a_disk_that_has_forgotten_all_ends_nobody_and_is_said() -> None:
     run(scenario)
 
 
-def test_half_a_mirror_that_is_away_stops_no_start_but_a_strangers_key_does() -> None:
+def test_unreachable_disk_blocks_no_start_but_foreign_key_does() -> None:
     async def scenario() -> None:
         world = World()
         world.array.silent = [B]
         one = world.begin()
         world.running = {"web"}
-        assert await ready(one, "web") and "SCSI-KEYLESS" in world.told
+        assert await ensure_registered(one, "web") and "SCSI-KEYLESS" in world.told
         assert one.start_problems() == []
         world.array.silent = []
         world.array.disks[B] = {"x": 0xABC}
         world.running = {"db"}
         one.before_step()
         with pytest.raises(NotPermitted, match="0xabc, which does not belong to this cluster"):
-            await ready(one, "db")
+            await ensure_registered(one, "db")
         assert "0xabc" in "".join(one.start_problems()), "the node's health report has it"
 
     run(scenario)
 
 
-def test_a_host_without_threads_starts_nothing_and_its_daemon_goes_on(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_thread_shortage_blocks_starts_but_does_not_end_daemon(monkeypatch: pytest.MonkeyPatch) -> None:
     def no_thread(thread: threading.Thread) -> None:
         raise RuntimeError("can't start new thread")
 
@@ -264,13 +264,13 @@ def test_a_host_without_threads_starts_nothing_and_its_daemon_goes_on(monkeypatc
         world = World()
         world.other_joins()
         one = world.begin()
-        async with kept(one):
+        async with checking_disks(one):
             with monkeypatch.context() as patch:
                 patch.setattr(threading.Thread, "start", no_thread)
                 await until(lambda: world.told.count("SCSI-KEYLESS") == 2)
                 world.running = {"web"}
                 with pytest.raises(NotPermitted, match="cannot start a thread"):
-                    await ready(one, "web")
-            assert await ready(one, "web") and world.array.may_write("n1", A)
+                    await ensure_registered(one, "web")
+            assert await ensure_registered(one, "web") and world.array.may_write("n1", A)
 
     run(scenario)

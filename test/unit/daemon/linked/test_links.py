@@ -13,7 +13,7 @@ from sundog.config.load import parse
 from sundog.daemon.linked import outbox, wire
 from sundog.daemon.linked.records import EventRecord, EventStore
 from sundog.errors import SundogError
-from unit.daemon.test_three import Machine, Task, Three
+from unit.daemon.test_three import Machine, Task, ThreeNodes
 from unit.pauses import run_without_pauses
 from unit.ports import free_port
 
@@ -42,7 +42,7 @@ def task(heading):
     return [line.partition("#")[0].strip() for line in block.strip().splitlines()]
 
 
-class Sides:
+class ClusterPair:
     """Two clusters: `data` sends events to `shop`."""
 
     def __init__(self, folder, net):
@@ -68,7 +68,7 @@ class Sides:
         for machine in machines:
             machine.boot()
             self.machines.append(machine)
-        side = Three(self.folder, machines, None)
+        side = ThreeNodes(self.folder, machines, None)
         await side.until(
             lambda: all(
                 side.entry(one.name).state == "online" and len(one.run.daemon.members()) == len(machines)
@@ -101,12 +101,12 @@ class Sides:
         run_without_pauses(whole(), 160)
 
 
-def said(side, code):
+def logged_texts(side, code):
     return [one["text"] for machine in side.machines for one in machine.run.journal.last(1000) if one["code"] == code]
 
 
-def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, capsys):
-    sides = Sides(tmp_path, 236)
+def test_owner_carries_out_event_once_whichever_node_receives_it(tmp_path, capsys):
+    sides = ClusterPair(tmp_path, 236)
 
     async def scene():
         shop = await sides.start(
@@ -122,8 +122,8 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
         data = await sides.start(
             "data", SINGLE, f"addresses: [{sides.net}.9, {sides.net}.3], send: {{db-moved: {{group: web}}}}"
         )
-        await data.until(lambda: said(data, "EVENT-SENT"), 40)
-        assert len(starts) == 1 and owner.runs() and not said(shop, "RESOURCE-ILL")
+        await data.until(lambda: logged_texts(data, "EVENT-SENT"), 40)
+        assert len(starts) == 1 and owner.runs() and not logged_texts(shop, "RESOURCE-ILL")
 
         async def typed(line):
             return await asyncio.to_thread(run, ["--control", data["data"].smf.control, *line.split()[1:]])
@@ -154,7 +154,7 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
         assert (await sides.send(3, "note", "one")).repeated
         with pytest.raises(SundogError, match="no signed answer"):
             await sides.send(3, "note", "two", bytes(32))
-        assert "not signed" in said(shop, "EVENT-REFUSED")[0]
+        assert "not signed" in logged_texts(shop, "EVENT-REFUSED")[0]
 
         await owner.ask(op="event-step", step="keep", link="data", event="note", id="cut", group="web", state="begun")
         assert "interrupted" in (await sides.send(3, "note", "cut")).text
@@ -166,17 +166,17 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
     sides.play(scene)
 
 
-def test_events_outlive_their_host_while_the_receiver_is_away_and_come_in_order(tmp_path, monkeypatch):
+def test_events_survive_their_node_while_receiver_is_down_and_arrive_in_order(tmp_path, monkeypatch):
     monkeypatch.setattr(outbox, "STANDBY_DELAY_S", 0.2)
     monkeypatch.setattr(outbox, "RETRY_DELAYS_S", (3600,))
-    sides = Sides(tmp_path, 237)
+    sides = ClusterPair(tmp_path, 237)
 
     async def scene():
         data = await sides.start("data", CLUSTER, f"addresses: [{sides.net}.9]")
         lost = next(one for one in data.machines if not one.runs() and one.name != one.run.node.leader)
         for number in "abc":
             assert (await lost.ask(op="event-send", link="shop", event="note", id=number))["ok"]
-        await data.until(lambda: said(data, "EVENT-WAITS"), 40)
+        await data.until(lambda: logged_texts(data, "EVENT-WAITS"), 40)
         await lost.kill()
         rest = [one.run.daemon.cluster_links.outbox for one in data.machines if one is not lost]
         await data.until(lambda: all(box.waiting("shop")[0].text for box in rest), 40)
@@ -199,7 +199,7 @@ def test_events_outlive_their_host_while_the_receiver_is_away_and_come_in_order(
     sides.play(scene)
 
 
-def test_a_signature_holds_for_one_connection_and_one_text():
+def test_signature_is_valid_for_one_connection_and_one_text():
     greeting = wire.make_greeting()
     line = wire.sign_message(KEY, greeting, {"name": "one"})
     assert wire.is_signed(KEY, greeting, line) and not wire.is_signed(KEY, wire.make_greeting(), line)
@@ -229,7 +229,7 @@ def test_old_records_are_removed(tmp_path):
         ("key_file: /k, receive: {a: {groups: [web], restart: ap}}", "has no resource 'ap'"),
     ],
 )
-def test_a_wrong_link_is_refused_with_its_cause(keys, error):
+def test_invalid_cluster_link_is_refused_with_reason(keys, error):
     with pytest.raises(SundogError, match=error):
         parse(
             SINGLE.format(name="shop", folder="/k") + f"cluster_links: {{data: {{{keys}}}}}\n",
@@ -239,7 +239,7 @@ def test_a_wrong_link_is_refused_with_its_cause(keys, error):
         )
 
 
-def test_an_event_behind_another_says_what_holds_that_up(monkeypatch, capsys):
+def test_queued_event_reports_why_earlier_event_waits(monkeypatch, capsys):
     rows = [
         {"direction": "to", "link": "shop", "state": "waiting", "event": event, "text": text}
         for event, text in (("first", "no key"), ("second", ""))

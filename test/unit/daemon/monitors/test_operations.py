@@ -15,7 +15,7 @@ MONITORS = "    monitors: {{sql: {{type: command, run: /bin/echo fine}}}}\nmonit
 SQL = {"group": "web", "monitor": "sql"}
 
 
-def test_any_host_answers_for_all_and_a_freeze_ends_by_itself(tmp_path, monkeypatch):
+def test_any_node_answers_for_the_cluster_and_a_suspension_expires(tmp_path, monkeypatch):
     monkeypatch.setattr(test_three, "SOURCE", test_three.SOURCE.replace("timeout: 2s", "timeout: 5s") + MONITORS)
     now = time.time()
     for node, samples in {
@@ -63,4 +63,4 @@ def test_any_host_answers_for_all_and_a_freeze_ends_by_itself(tmp_path, monkeypa
             30,
         )
 
-    test_three.play(tmp_path, 210, scene)
+    test_three.run_on_three_nodes(tmp_path, 210, scene)

@@ -44,7 +44,7 @@ def test_any_is_bad_when_its_last_member_is_and_members_do_not_act(monkeypatch):
 
 
 @pytest.mark.parametrize("frozen", ["web.page", "web.both"])
-def test_all_is_bad_with_one_member_once_nothing_is_frozen(monkeypatch, frozen):
+def test_all_is_bad_with_one_bad_member_once_nothing_is_suspended(monkeypatch, frozen):
     world = world_with(monkeypatch, "all")
     before = world.ledger
     world.ledger = replace(world.ledger, maintenance={record_key(frozen): WHY})
@@ -82,7 +82,7 @@ def test_a_silent_target_counts_only_while_another_host_reaches_it(here, there, 
     assert ("bad" in reported) == moves
 
 
-def own_course(verdicts, script="", suspended=(), journal=()):
+def host_monitor_steps(verdicts, script="", suspended=(), journal=()):
     """Return the steps that a host monitor with `final: reset-host` causes."""
 
     async def scene():
@@ -110,24 +110,32 @@ def own_course(verdicts, script="", suspended=(), journal=()):
     return asyncio.run(scene())
 
 
-def test_a_bad_monitor_of_the_host_runs_its_script_twice_and_then_resets_it(tmp_path):
+def test_bad_host_monitor_runs_its_script_twice_and_then_resets_the_host(tmp_path):
     (tmp_path / "mend").write_text(f"#!/bin/sh\necho $SUNDOG_STEP >> {tmp_path}/steps\n")
     (tmp_path / "mend").chmod(0o755)
-    assert own_course(["good", "bad"], str(tmp_path / "mend")) == ["BAD", "SCRIPT", "SCRIPT", "HOST-RESET", "reset"]
+    assert host_monitor_steps(["good", "bad"], str(tmp_path / "mend")) == [
+        "BAD",
+        "SCRIPT",
+        "SCRIPT",
+        "HOST-RESET",
+        "reset",
+    ]
     assert (tmp_path / "steps").read_text().split() == ["restart", "restart", "final"]
 
 
-def test_it_resets_nothing_if_it_was_never_good_or_is_suspended():
-    assert own_course(["good", "bad"])[-1] == "reset"
-    assert own_course(["bad"]) == own_course(["good", "bad"], suspended=[record_key()]) == ["BAD"]
-    assert own_course(["good", "bad"], suspended=[record_key(".disk")]) == []
+def test_host_monitor_resets_nothing_if_unverified_or_suspended():
+    assert host_monitor_steps(["good", "bad"])[-1] == "reset"
+    assert host_monitor_steps(["bad"]) == host_monitor_steps(["good", "bad"], suspended=[record_key()]) == ["BAD"]
+    assert host_monitor_steps(["good", "bad"], suspended=[record_key(".disk")]) == []
 
 
-def test_good_again_is_told_after_a_restart_of_the_coordinator():
-    assert own_course(["good"], journal=[{"code": "HOST-MONITOR-BAD", "text": "monitor disk: hung"}]) == ["GOOD"]
+def test_host_monitor_recovery_is_logged_after_a_coordinator_restart():
+    assert host_monitor_steps(["good"], journal=[{"code": "HOST-MONITOR-BAD", "text": "monitor disk: hung"}]) == [
+        "GOOD"
+    ]
 
 
-def test_a_host_monitor_counts_as_bad_until_it_has_answered_well():
+def test_host_monitor_counts_as_bad_until_it_has_a_good_result():
     own = HostMonitors(asyncio.new_event_loop(), dict, lambda *_, **__: None, lambda work: work.close(), lambda: None)
     own.recall([{"code": "HOST-MONITOR-BAD", "text": "monitor disk: hung"}])
     own.configure((QUICK,))

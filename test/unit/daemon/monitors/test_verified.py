@@ -64,13 +64,13 @@ async def until(claim):
         await asyncio.sleep(0.01)
 
 
-def test_the_key_is_that_of_the_question_and_not_of_its_name_timing_or_defaults():
+def test_key_ignores_the_name_timing_and_defaults_of_the_monitor():
     assert key() == key("front: {type: http, url: 'http://10.0.0.9/', every: 1m, tries: 5, certificate: any}")
     assert key() != key("page: {type: http, url: 'http://10.0.0.9/shop'}")
     assert key() != key("page: {type: http, url: 'http://10.0.0.9/', name: shop}")
 
 
-def test_a_node_that_was_down_learns_it_and_keeps_it_through_a_restart(tmp_path):
+def test_node_that_was_down_learns_the_key_and_keeps_it_through_a_restart(tmp_path):
     async def run():
         running = {}
         n1 = Node("n1", tmp_path, running)
@@ -112,7 +112,7 @@ def test_a_changed_monitor_is_not_verified_by_a_late_result_of_the_old_one(tmp_p
     asyncio.run(run())
 
 
-def test_a_link_is_verified_only_on_its_own_host(tmp_path):
+def test_datalink_monitor_is_verified_only_on_its_own_host(tmp_path):
     async def run():
         link = "link: {type: nic, link: net1}"
         running = {}

@@ -88,7 +88,7 @@ def world() -> World:
     return World()
 
 
-def test_what_is_online_here_is_to_be_looked_at_as_it_stands_in_smf(world: World) -> None:
+def test_online_resources_are_checked_with_their_smf_properties(world: World) -> None:
     assert world.watched.check_list() == {"node": "n1", "groups": {}}
     world.phase(ACTIVATING)
     assert world.watched.check_list()["groups"] == {}
@@ -106,7 +106,7 @@ def test_what_is_online_here_is_to_be_looked_at_as_it_stands_in_smf(world: World
     assert web["resources"]["db"]["params"] == {"start": "/opt/db start", "probe": "/usr/bin/test -e /tank/%24USER"}
 
 
-def test_a_monitor_hears_of_changes_and_of_nothing_else(world: World) -> None:
+def test_monitord_is_notified_only_of_changes(world: World) -> None:
     async def scene() -> None:
         changed = asyncio.Event()
         with world.watched.subscribe(changed):
@@ -122,7 +122,7 @@ def test_a_monitor_hears_of_changes_and_of_nothing_else(world: World) -> None:
     asyncio.run(scene())
 
 
-def test_the_core_hears_once_what_is_ill_and_when_it_is_well_again(world: World) -> None:
+def test_failure_and_recovery_are_each_reported_to_the_core_once(world: World) -> None:
     world.phase(ACTIVE)
     world.found("db", "good")
     world.found("db", "bad", "refused", cure="move")
@@ -148,7 +148,7 @@ def set_method_running(world: World, resource: str, running: bool) -> None:
     world.track.states[fmri] = InstanceStatus(ONLINE, running)
 
 
-def test_a_restart_by_svcadm_is_no_failure_of_the_resource_or_of_what_needs_it(world: World) -> None:
+def test_svcadm_restart_is_no_failure_of_the_resource_or_its_dependents(world: World) -> None:
     world.phase(ACTIVE)
     set_method_running(world, "data", True)
     world.found("data", "bad", "not imported")
@@ -174,7 +174,7 @@ def test_a_deferred_failure_counts_once_the_method_has_ended_or_hangs(
     assert [(type(event), event.resource) for event in world.happened] == [(ResourceUnhealthy, "data")]
 
 
-def test_a_method_defers_no_failure_of_what_its_resource_needs(world: World) -> None:
+def test_running_method_does_not_defer_the_failure_of_a_dependency(world: World) -> None:
     world.phase(ACTIVE)
     set_method_running(world, "db", True)
     world.found("data", "bad", "suspended")
@@ -183,7 +183,7 @@ def test_a_method_defers_no_failure_of_what_its_resource_needs(world: World) -> 
 
 
 @pytest.mark.parametrize("method_runs", [True, False])
-def test_a_failed_check_waits_for_a_look_at_smf_that_is_newer_than_itself(world: World, method_runs: bool) -> None:
+def test_failed_check_waits_for_a_newer_poll_of_smf(world: World, method_runs: bool) -> None:
     """The last poll may be from just before an operator's `svcadm restart`."""
     waiting: list[Any] = []
     world.watched._poll_if_older = lambda at, then: not waiting and not waiting.append(then)
@@ -195,7 +195,7 @@ def test_a_failed_check_waits_for_a_look_at_smf_that_is_newer_than_itself(world:
     assert world.happened == ([] if method_runs else [ResourceUnhealthy("web", "data", failed_check("not imported"))])
 
 
-def test_a_resource_whose_restart_was_refused_is_ill_until_it_starts_also_without_a_watch(world: World) -> None:
+def test_withheld_resource_is_unhealthy_until_it_starts_even_without_a_health_check(world: World) -> None:
     world.phase(ACTIVE)
     assert world.track.withhold("log", "it has stopped")
     world.watched.record_withheld("web", "log")
@@ -205,7 +205,7 @@ def test_a_resource_whose_restart_was_refused_is_ill_until_it_starts_also_withou
     assert world.happened[1:] == [ResourceHealthy("web", "log")]
 
 
-def test_what_is_ill_after_a_restart_is_said_again(world: World) -> None:
+def test_failure_after_a_restart_is_reported_again(world: World) -> None:
     world.phase(ACTIVE)
     world.found("db", "bad", "refused")
     world.phase("restarting")
@@ -219,7 +219,7 @@ def test_what_is_ill_after_a_restart_is_said_again(world: World) -> None:
     assert world.happened[2:] == [ResourceHealthy("web", "db")]
 
 
-def test_what_smf_starts_again_by_itself_is_judged_anew_and_nothing_else(world: World) -> None:
+def test_smf_restart_resets_only_the_affected_checks(world: World) -> None:
     world.watched.record_start("web", "log")
     assert world.watched.check_list()["groups"] == {}
     world.phase(ACTIVE)
@@ -238,7 +238,7 @@ def test_what_smf_starts_again_by_itself_is_judged_anew_and_nothing_else(world: 
     assert "again" not in world.watched.check_list()["groups"]["web"]
 
 
-def test_what_needs_a_resource_that_smf_starts_again_is_judged_anew_and_not_blamed(world: World) -> None:
+def test_dependents_of_an_smf_restart_are_reset_and_not_blamed(world: World) -> None:
     world.phase(ACTIVE)
     world.watched.record_start("web", "data")
     assert set(world.watched.check_list()["groups"]["web"]["again"]) == {"data", "db", "page"}
@@ -248,7 +248,7 @@ def test_what_needs_a_resource_that_smf_starts_again_is_judged_anew_and_not_blam
     assert [text.partition(":")[0] for _, text in world.journal] == ["data", "db"]
 
 
-def test_a_start_by_smf_is_in_the_journal_once_in_ten_minutes(world: World) -> None:
+def test_smf_restart_is_logged_once_in_ten_minutes(world: World) -> None:
     world.phase(ACTIVE)
     for _ in range(9):
         world.watched.record_start("web", "log")
@@ -260,14 +260,14 @@ def test_a_start_by_smf_is_in_the_journal_once_in_ten_minutes(world: World) -> N
     ]
 
 
-def test_the_status_marks_a_monitor_whose_answer_makes_nothing_ill(world: World) -> None:
+def test_status_marks_a_monitor_that_causes_no_recovery(world: World) -> None:
     assert "acts" not in world.watched.monitor_rows(world.track.group)["page"]
     world.ledger = replace(world.ledger, maintenance={record_key("web.page"): MaintenanceRecord("patches", "root", 0)})
     world.phase(ACTIVE)
     assert world.watched.monitor_rows(world.track.group)["page"]["acts"] is False
 
 
-def test_a_verdict_on_what_ran_before_is_of_no_use(world: World) -> None:
+def test_result_of_an_earlier_run_is_ignored(world: World) -> None:
     world.found("db", "bad")
     world.phase(ACTIVE)
     world.watched.record_result("web", 3, "db", CheckResult("bad", ""))
@@ -284,7 +284,7 @@ def test_identities_go_to_the_core_and_warnings_to_the_journal_once(world: World
     assert world.journal == [("RESOURCE-WARNING", "data: pool tank is 96 % full")]
 
 
-def test_the_status_says_what_is_known_and_who_is_missing(world: World) -> None:
+def test_status_shows_the_results_and_a_missing_monitord(world: World) -> None:
     assert world.states() == {"log": "off"}
     world.phase(ACTIVE)
     rows = world.watched.resource_rows(world.track.group)
@@ -306,7 +306,7 @@ def test_the_status_says_what_is_known_and_who_is_missing(world: World) -> None:
     assert world.states() == {"data": "waiting", "db": "waiting", "log": "off"}
 
 
-def test_a_monitor_that_stays_away_while_something_runs_is_missed(world: World) -> None:
+def test_missing_monitord_is_logged_while_groups_are_online(world: World) -> None:
     world.phase(ACTIVE)
     world.loop.call()
     assert world.journal[0][0] == "MONITOR-MISSED" and "svcadm enable" in world.journal[0][1]
@@ -320,7 +320,7 @@ def test_a_monitor_that_stays_away_while_something_runs_is_missed(world: World) 
     asyncio.run(scene())
 
 
-def test_a_monitor_makes_the_resource_ill_that_it_is_for_until_it_is_well_by_both(world: World) -> None:
+def test_monitor_makes_its_resource_unhealthy_until_both_checks_are_good(world: World) -> None:
     world.phase(ACTIVE)
     page = world.watched.check_list()["groups"]["web"]["monitors"]["page"]
     assert page == {
@@ -344,7 +344,7 @@ def test_a_monitor_makes_the_resource_ill_that_it_is_for_until_it_is_well_by_bot
     assert world.happened[2:] == [ResourceHealthy("web", "db")]
 
 
-def test_a_monitor_that_the_configuration_has_no_more_makes_nothing_ill(world: World) -> None:
+def test_removed_monitor_makes_nothing_unhealthy(world: World) -> None:
     world.phase(ACTIVE)
     world.found("page", "bad", "status 503")
     world.track.reconfigure(replace(world.track.group, monitors=()))
@@ -365,7 +365,7 @@ def watch(world: World, name: str, on: bool) -> None:
     world.phase(ACTIVE)
 
 
-def test_a_resource_whose_watch_is_switched_off_is_not_ill_by_what_was_found(world: World) -> None:
+def test_switching_a_health_check_off_clears_its_failure(world: World) -> None:
     world.phase(ACTIVE)
     world.found("db", "bad", "refused")
     watch(world, "db", False)
@@ -376,7 +376,7 @@ def test_a_resource_whose_watch_is_switched_off_is_not_ill_by_what_was_found(wor
     assert world.states()["db"] == "waiting"
 
 
-def test_a_resource_whose_watch_is_switched_off_stays_ill_by_its_monitor(world: World) -> None:
+def test_switching_a_health_check_off_keeps_a_monitor_failure(world: World) -> None:
     world.phase(ACTIVE)
     world.found("db", "bad", "refused")
     world.found("page", "bad", "status 503")
@@ -384,7 +384,7 @@ def test_a_resource_whose_watch_is_switched_off_stays_ill_by_its_monitor(world: 
     assert world.happened[1:] == [ResourceUnhealthy("web", "db", failed_check("status 503", "restart"), "page")]
 
 
-def test_what_smf_has_given_up_is_not_well_for_being_unwatched(world: World) -> None:
+def test_resource_that_smf_gave_up_on_stays_unhealthy_without_a_health_check(world: World) -> None:
     db = "svc:/system/sundog/resource/exec:web,db"
     world.phase(ACTIVE)
     world.found("db", "bad", "no process")
@@ -396,7 +396,7 @@ def test_what_smf_has_given_up_is_not_well_for_being_unwatched(world: World) -> 
     assert world.happened[1:] == [ResourceHealthy("web", "db")]
 
 
-def test_a_monitor_that_is_for_another_resource_now_leaves_the_first_one_well(world: World) -> None:
+def test_monitor_moved_to_another_resource_leaves_the_first_healthy(world: World) -> None:
     world.phase(ACTIVE)
     world.found("page", "bad", "status 503")
     group = world.track.group
@@ -405,7 +405,7 @@ def test_a_monitor_that_is_for_another_resource_now_leaves_the_first_one_well(wo
     assert world.happened[1:] == [ResourceHealthy("web", "db")]
 
 
-def test_the_first_good_answer_after_a_start_is_told_once(world: World) -> None:
+def test_first_good_result_after_a_start_is_logged_once(world: World) -> None:
     world.phase(ACTIVE, Activated("web", 4, True))
     for name, state in (("db", "good"), ("page", "unknown"), ("page", "good"), ("page", "good")):
         world.loop.now += 1

@@ -6,7 +6,7 @@ from sundog.daemon.reports.defects import HEALTH, HISTORY, InternalErrors
 from sundog.errors import SundogError
 
 
-def test_a_lasting_defect_is_logged_once_a_minute_and_its_problem_ends_after_it():
+def test_recurring_exception_is_logged_once_a_minute_and_its_problem_expires():
     now = 0
     logged = []
     defects = InternalErrors("n1", lambda: now, logged.append)
@@ -19,7 +19,7 @@ def test_a_lasting_defect_is_logged_once_a_minute_and_its_problem_ends_after_it(
     assert defects.problems() == []
 
 
-def test_a_refusal_is_no_defect_and_a_defect_becomes_a_refusal():
+def test_refusal_passes_through_and_unexpected_exception_becomes_refusal():
     defects = InternalErrors("n1", lambda: 0.0, lambda text: None)
     with pytest.raises(SundogError, match="no history yet"), defects.convert(HISTORY):
         raise SundogError("no history yet")

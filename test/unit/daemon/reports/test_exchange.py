@@ -14,7 +14,7 @@ from sundog.health import model, observe
 from sundog.resource.parts import instances
 from sundog.terminal.overview import render_overview
 from sundog.terminal.show import TerminalSize
-from unit.daemon.test_three import Task, play
+from unit.daemon.test_three import Task, run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -61,47 +61,52 @@ def keys(status):
     return {(one["code"], one["subject"]["name"], one["node"]) for one in status["problems"]}
 
 
-def ageless(status):
+def health_without_ages(status):
     return status["health"], [{**one, "since_s": None} for one in status["problems"]]
 
 
-async def agreed(cluster, health, problems=(), nodes=("n1", "n2", "n3")):
+async def wait_for_health(cluster, health, problems=(), nodes=("n1", "n2", "n3")):
     """Wait until the nodes report this health with exactly these problems, and the same times. Return the statuses."""
     until = asyncio.get_running_loop().time() + 60
     while True:
         seen = await statuses(cluster, nodes)
-        if all(ageless(one) == ageless(seen[0]) for one in seen) and (seen[0]["health"], keys(seen[0])) == (
+        if all(health_without_ages(one) == health_without_ages(seen[0]) for one in seen) and (
+            seen[0]["health"],
+            keys(seen[0]),
+        ) == (
             health,
             set(problems),
         ):
             return seen
-        assert asyncio.get_running_loop().time() < until, json.dumps([ageless(one) for one in seen], indent=1)
+        assert asyncio.get_running_loop().time() < until, json.dumps(
+            [health_without_ages(one) for one in seen], indent=1
+        )
         await asyncio.sleep(0.1)
 
 
-async def healthy(cluster):
+async def wait_until_healthy(cluster):
     """Wait until web runs on n1 and all nodes report ok. Return the monitord of each node."""
     await cluster.until(lambda: cluster.owner() == "n1", 60)
     monitords = {machine.name: Monitord(machine) for machine in cluster.machines}
-    await agreed(cluster, "ok")
+    await wait_for_health(cluster, "ok")
     await monitords["n1"].finds("good")
     return monitords
 
 
-def test_what_one_node_finds_is_the_verdict_of_all(tmp_path, monkeypatch):
+def test_problem_on_one_node_is_reported_by_all(tmp_path, monkeypatch):
     async def scene(cluster):
-        monitords = await healthy(cluster)
-        for status in await agreed(cluster, "ok"):
+        monitords = await wait_until_healthy(cluster)
+        for status in await wait_for_health(cluster, "ok"):
             assert status["groups"]["web"]["serving"] is True
             assert all(0 <= one["age_s"] < board.REPORT_LIFETIME_S for one in status["reports"].values())
             assert status["reports"]["n2"]["daemons"]["monitord"]["age_s"] >= 0
 
         await monitords["n1"].finds("unknown", "status 403 \x1b[31mForbidden")
-        for status in await agreed(cluster, "degraded", [("check-unknown", "web.app", "n1")]):
+        for status in await wait_for_health(cluster, "degraded", [("check-unknown", "web.app", "n1")]):
             assert status["problems"][0]["message"].endswith("status 403 Forbidden")
             assert status["groups"]["web"]["serving"] is None
         await monitords["n1"].finds("good")
-        await agreed(cluster, "ok")
+        await wait_for_health(cluster, "ok")
 
         with monkeypatch.context() as patch:
             patch.setattr(
@@ -109,72 +114,74 @@ def test_what_one_node_finds_is_the_verdict_of_all(tmp_path, monkeypatch):
             )
             hung = cluster["n1"].run.daemon.health_tracker.liveness
             monitords["n1"].hangs = True
-            on_owner, _, _ = await agreed(cluster, "degraded", [("monitord-hung", "monitord", "n1")])
+            on_owner, _, _ = await wait_for_health(cluster, "degraded", [("monitord-hung", "monitord", "n1")])
             check = on_owner["groups"]["web"]["watch"]["app"]
             assert check["state"] == "unknown" and check["age_s"] >= 0.5
         monitords["n1"].hangs = False
 
         with monkeypatch.context() as patch:
             patch.setattr(space, "space_state", lambda folder: space.FULL if folder == cluster["n2"].paths.var else "")
-            await agreed(cluster, "degraded", [("state-disk-full", "n2", "n2")])
+            await wait_for_health(cluster, "degraded", [("state-disk-full", "n2", "n2")])
 
         with monkeypatch.context() as patch:
             patch.setattr(cluster["n3"], "reply", lambda datagram, sender: None)
             cluster["n3"].run.daemon.failfast_settings.replied_at -= own.FAILFAST_TIMEOUT_S
-            _, _, on_n3 = await agreed(cluster, "degraded", [("failfast-down", "failfast", "n3")])
+            _, _, on_n3 = await wait_for_health(cluster, "degraded", [("failfast-down", "failfast", "n3")])
             assert "kill -9" in on_n3["problems"][0]["remedy"]
 
         alerting = cluster["n2"].run.daemon.alerting
         with monkeypatch.context() as patch:
             patch.setattr(alerting, "_alerts", lambda: ["pager"])
             alerting.receive({"channels": {"pager": {"failing": True, "error": "status 500"}}})
-            await agreed(cluster, "degraded", [("alert-channel-failed", "pager", "n2")])
+            await wait_for_health(cluster, "degraded", [("alert-channel-failed", "pager", "n2")])
             alerting._received_at -= 3600
             silent = ("alertd-down", "alertd", "n2")
             absent = ("monitord-down", "monitord", "n2")
-            await agreed(cluster, "degraded", [silent])
+            await wait_for_health(cluster, "degraded", [silent])
             monitords["n2"].task.cancel()
-            _, on_n2, _ = await agreed(cluster, "degraded", [silent, absent])
+            _, on_n2, _ = await wait_for_health(cluster, "degraded", [silent, absent])
             assert all(one["remedy"].startswith("run 'svcadm enable ") for one in on_n2["problems"])
-        await agreed(cluster, "degraded", [absent])
+        await wait_for_health(cluster, "degraded", [absent])
 
-    play(tmp_path, 216, scene)
+    run_on_three_nodes(tmp_path, 216, scene)
 
 
 def test_a_failed_resource_is_critical_on_every_node_and_planned_work_is_not(tmp_path, monkeypatch):
     monkeypatch.setattr(doing, "kill_timeout_s", lambda resource: 600.0)
 
     async def scene(cluster):
-        monitords = await healthy(cluster)
+        monitords = await wait_until_healthy(cluster)
         asked = await cluster["n2"].ask(op="maintain", request="suspend", group="web", reason="upgrade", for_s=600)
         assert asked["ok"]
         suspended = ("maintenance", "group web", None)
-        await agreed(cluster, "degraded", [suspended])
+        await wait_for_health(cluster, "degraded", [suspended])
         await monitords["n1"].finds("bad", "connection refused")
-        for status in await agreed(cluster, "degraded", [suspended, ("check-failed", "web.app", "n1")]):
+        for status in await wait_for_health(cluster, "degraded", [suspended, ("check-failed", "web.app", "n1")]):
             assert all(one["planned"] for one in status["problems"])
 
         # A restart that never ends keeps the group online, and the ledger does not show the failure.
         cluster["n1"].smf.disable = lambda fmris, lasting: None
         assert (await cluster["n2"].ask(op="maintain", request="resume", group="web"))["ok"]
-        for status in await agreed(cluster, "critical", [("group-unhealthy", "web", "n1")]):
+        for status in await wait_for_health(cluster, "critical", [("group-unhealthy", "web", "n1")]):
             assert status["groups"]["web"]["serving"] is False
 
-    play(tmp_path, 218, scene)
+    run_on_three_nodes(tmp_path, 218, scene)
 
 
-def test_a_problem_keeps_its_age_when_the_leader_dies_and_a_node_without_quorum_says_so(tmp_path):
+def test_problem_keeps_its_age_when_leader_dies_and_lone_node_reports_no_quorum(tmp_path):
     async def scene(cluster):
-        monitords = await healthy(cluster)
+        monitords = await wait_until_healthy(cluster)
         leader = cluster["n1"].run.node.leader
         first, second = (machine.name for machine in cluster.machines if machine.name != leader)
         monitords[first].task.cancel()
         absent = ("monitord-down", "monitord", first)
-        (before,) = (await agreed(cluster, "degraded", [absent]))[0]["problems"]
+        (before,) = (await wait_for_health(cluster, "degraded", [absent]))[0]["problems"]
 
         monitords[leader].task.cancel()
         await cluster[leader].power_off()
-        for status in await agreed(cluster, "degraded", [absent, ("node-down", leader, leader)], (first, second)):
+        for status in await wait_for_health(
+            cluster, "degraded", [absent, ("node-down", leader, leader)], (first, second)
+        ):
             after = next(one for one in status["problems"] if one["code"] == "monitord-down")
             assert after["since"] == before["since"] and after["since_s"] > before["since_s"] + 1
 
@@ -182,7 +189,7 @@ def test_a_problem_keeps_its_age_when_the_leader_dies_and_a_node_without_quorum_
         last = first if owner == second else second
         monitords[owner].task.cancel()
         await cluster[owner].power_off()
-        (status,) = await agreed(
+        (status,) = await wait_for_health(
             cluster,
             "critical",
             [
@@ -198,7 +205,7 @@ def test_a_problem_keeps_its_age_when_the_leader_dies_and_a_node_without_quorum_
         assert (status["groups"]["web"]["serving"], status["groups"]["web"]["resources"]) == (None, {"app": "unknown"})
         assert all("network" in one["remedy"] for one in status["problems"] if one["code"] == "node-down")
 
-    play(tmp_path, 222, scene)
+    run_on_three_nodes(tmp_path, 222, scene)
 
 
 def test_a_node_of_an_earlier_version_is_unknown_and_a_bad_message_is_refused(tmp_path, monkeypatch):
@@ -230,10 +237,10 @@ def test_a_node_of_an_earlier_version_is_unknown_and_a_bad_message_is_refused(tm
         assert not (await cluster["n1"].ask(op=exchange.OPERATION, node="n9", message=json.dumps(message)))["ok"]
         assert (await cluster["n1"].ask(op=exchange.OPERATION, node="n2", message=json.dumps(message)))["ok"]
 
-    play(tmp_path, 226, scene)
+    run_on_three_nodes(tmp_path, 226, scene)
 
 
-def defect(*_):
+def raise_defect(*_):
     raise ZeroDivisionError("a defect")
 
 
@@ -251,7 +258,7 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
             machine.run.daemon.defects._latest.clear()
 
     async def scene(cluster):
-        await healthy(cluster)
+        await wait_until_healthy(cluster)
         for where, name in (
             (model, "assess"),
             (own.LocalReportBuilder, "make"),
@@ -261,51 +268,51 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
             (exchange.HealthExchange, "_partners"),
         ):
             with monkeypatch.context() as patch:
-                patch.setattr(where, name, defect)
+                patch.setattr(where, name, raise_defect)
                 for machine in cluster.machines:
                     machine.run.daemon.exchange._sent.clear()
                 await reported(cluster, "health-failed")
                 assert all(one["groups"]["web"]["serving"] is None for one in await statuses(cluster, ("n1", "n2")))
             forget(cluster)
-            await agreed(cluster, "ok")
+            await wait_for_health(cluster, "ok")
 
         with monkeypatch.context() as patch:
-            patch.setattr(board.HealthAggregator, "as_status", defect)
+            patch.setattr(board.HealthAggregator, "as_status", raise_defect)
             for op in ("status", "watch"):
                 assert (await cluster["n1"].ask(op=op))["code"] == "internal-error"
         assert [one.code for one in cluster["n1"].run.daemon.defects.problems()] == ["health-failed"]
         forget(cluster)
 
         with monkeypatch.context() as patch:
-            patch.setattr(HistoryRecorder, "track_record", defect)
+            patch.setattr(HistoryRecorder, "track_record", raise_defect)
             cluster["n2"].run.daemon.log("HOST-MONITOR-GOOD", "notice", "monitor disk: good")
         assert [one.code for one in cluster["n2"].run.daemon.defects.problems()] == ["history-failed"]
         forget(cluster)
 
         with monkeypatch.context() as patch:
-            patch.setattr(HistoryStore, "digests", defect)
+            patch.setattr(HistoryStore, "digests", raise_defect)
             assert not (await cluster["n1"].ask(op="history-records", buckets=[], start=0, digest=""))["ok"]
             assert not (await cluster["n1"].ask(op="history-fetch", node="n2"))["ok"]
-            patch.setattr(HistoryStore, "add", defect)
+            patch.setattr(HistoryStore, "add", raise_defect)
             cluster["n2"].run.daemon.log("HOST-MONITOR-BAD", "error", "monitor disk: full")
             assert (await cluster["n2"].ask(op="incidents"))["ok"]
             await reported(cluster, "history-failed")
         assert cluster.owner() == "n1"
 
-    play(tmp_path, 216, scene)
+    run_on_three_nodes(tmp_path, 216, scene)
 
 
 def test_a_standby_whose_failfast_hangs_is_not_ready(tmp_path, monkeypatch):
     async def scene(cluster):
-        await healthy(cluster)
+        await wait_until_healthy(cluster)
         for node in ("n2", "n3"):
             monkeypatch.setattr(cluster[node], "reply", lambda datagram, sender: None)
             cluster[node].run.daemon.failfast_settings.replied_at -= own.FAILFAST_TIMEOUT_S
-        for status in await agreed(
+        for status in await wait_for_health(
             cluster,
             "degraded",
             [("no-standby", "web", None), ("failfast-down", "failfast", "n2"), ("failfast-down", "failfast", "n3")],
         ):
             assert "failfast does not answer" in status["problems"][0]["message"]
 
-    play(tmp_path, 218, scene)
+    run_on_three_nodes(tmp_path, 218, scene)

@@ -23,7 +23,7 @@ GIB = 1 << 30
         (16 * MIB, 8192, 9, FULL),
     ],
 )
-def test_the_state_follows_from_the_free_part_and_the_free_bytes(monkeypatch, size, free, free_inodes, state):
+def test_state_depends_on_free_fraction_and_free_bytes(monkeypatch, size, free, free_inodes, state):
     blocks = free // 512
     found = os.statvfs_result((4096, 512, size // 512, blocks, blocks, 1000, free_inodes, free_inodes, 0, 255))
     monkeypatch.setattr(os, "statvfs", lambda folder: found)

@@ -10,19 +10,19 @@ from sundog.core.group import placement
 from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.ledger import ONLINE, GroupEntry
 from sundog.daemon.reports.standbys import StandbySearch
-from unit.control.test_history import settled
+from unit.control.test_history import wait_until_settled
 from unit.core import large
-from unit.daemon.test_three import play
+from unit.daemon.test_three import run_on_three_nodes
 
 
 @pytest.mark.slow
-def test_the_leader_of_a_settled_cluster_answers_a_status_without_a_search(tmp_path, monkeypatch):
+def test_leader_of_stable_cluster_answers_status_without_search(tmp_path, monkeypatch):
     searches = []
     search = placement.groups_without_standby
     monkeypatch.setattr(placement, "groups_without_standby", lambda *given: searches.append(1) or search(*given))
 
     async def scene(cluster):
-        await settled(cluster)
+        await wait_until_settled(cluster)
         for _ in range(100):
             leader = cluster["n1"].run.node.leader
             before = len(searches)
@@ -32,7 +32,7 @@ def test_the_leader_of_a_settled_cluster_answers_a_status_without_a_search(tmp_p
                 return
         raise AssertionError("every status has caused a search")
 
-    play(tmp_path, 44, scene)
+    run_on_three_nodes(tmp_path, 44, scene)
 
 
 @pytest.mark.parametrize(("took_s", "pause_s"), [(0.01, 0.0), (0.25, 5.0), (3.0, 10.0)])

@@ -21,31 +21,31 @@ from sundog.link.tcp.connections import MAX_UNAUTHENTICATED_PER_ADDRESS
 from sundog.resource import parameters
 
 KEY = bytes(range(32))
-TOLD: list[Any] = []
+LOGGED: list[Any] = []
 ZONE = """\
 cluster: shop
 nodes: {n1: {addresses: [10.0.0.1]}, n2: {addresses: [10.0.0.2]}}
 links: {lan1: {type: lan, network: 10.0.0.0/24}}
 groups: {web: {nodes: [n1, n2], resources: {zone: {type: zone, zone: web1, config: keys/shop}}}}
 """
-OURS = Bundle("cluster: shop\n", {"zones/web1.cfg": "create -b\n"})
+BUNDLE = Bundle("cluster: shop\n", {"zones/web1.cfg": "create -b\n"})
 
 
-def serving(tmp_path) -> BundleServer:
+def make_server(tmp_path) -> BundleServer:
     shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
-    return BundleServer(asyncio.get_running_loop(), shelf, KEY, OURS, lambda *said: TOLD.append(said))
+    return BundleServer(asyncio.get_running_loop(), shelf, KEY, BUNDLE, lambda *said: LOGGED.append(said))
 
 
-def seat_of(server):
+def address_of(server):
     (listener,) = server._servers.values()
     return listener.sockets[0].getsockname()
 
 
-def fetched(tmp_path, digest: str, key: bytes = KEY) -> Bundle:
+def fetch_from_server(tmp_path, digest: str, key: bytes = KEY) -> Bundle:
     async def scene() -> Bundle:
-        server = serving(tmp_path)
+        server = make_server(tmp_path)
         await server.open([("127.0.3.1", 0)])
-        port = seat_of(server)[1]
+        port = address_of(server)[1]
         try:
             return await fetch_bundle([("127.0.3.1", port)], key, digest)
         finally:
@@ -54,20 +54,20 @@ def fetched(tmp_path, digest: str, key: bytes = KEY) -> Bundle:
     return asyncio.run(asyncio.wait_for(scene(), 10))
 
 
-def test_the_digest_is_the_one_that_the_ledger_names():
-    assert OURS.digest == Cluster("shop", "", {}, {}, {}, source=OURS.source, files=OURS.files).digest
+def test_bundle_digest_equals_cluster_digest():
+    assert BUNDLE.digest == Cluster("shop", "", {}, {}, {}, source=BUNDLE.source, files=BUNDLE.files).digest
 
 
-def test_a_node_gets_what_it_asks_for(tmp_path):
-    assert fetched(tmp_path, OURS.digest) == OURS
+def test_node_fetches_requested_bundle(tmp_path):
+    assert fetch_from_server(tmp_path, BUNDLE.digest) == BUNDLE
 
 
-def test_who_has_another_key_gets_nothing(tmp_path):
+def test_client_with_different_key_gets_nothing(tmp_path):
     with pytest.raises(FetchFailed):
-        fetched(tmp_path, OURS.digest, bytes(32))
+        fetch_from_server(tmp_path, BUNDLE.digest, bytes(32))
 
 
-async def read_along(seat: Any, heard: bytearray, ask: Callable[[Any], Awaitable[Any]]) -> Any:
+async def record_traffic(seat: Any, heard: bytearray, ask: Callable[[Any], Awaitable[Any]]) -> Any:
     """Run `ask` through a relay that appends all traffic to `heard`, and return its result."""
 
     async def carry(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -90,25 +90,25 @@ async def read_along(seat: Any, heard: bytearray, ask: Callable[[Any], Awaitable
         relay.close()
 
 
-def test_who_reads_along_learns_nothing_of_the_configuration(tmp_path):
+def test_eavesdropper_sees_neither_bundle_nor_digest(tmp_path):
     async def scene() -> None:
-        server = serving(tmp_path)
+        server = make_server(tmp_path)
         heard = bytearray()
         await server.open([("127.0.3.1", 0)])
-        seat = seat_of(server)
-        assert await read_along(seat, heard, lambda relay: fetch_bundle([relay], KEY, OURS.digest)) == OURS
-        assert len(heard) > len(OURS.packed())
-        assert OURS.packed() not in heard and bytes.fromhex(OURS.digest) not in heard
+        seat = address_of(server)
+        assert await record_traffic(seat, heard, lambda relay: fetch_bundle([relay], KEY, BUNDLE.digest)) == BUNDLE
+        assert len(heard) > len(BUNDLE.packed())
+        assert BUNDLE.packed() not in heard and bytes.fromhex(BUNDLE.digest) not in heard
         await server.close()
 
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
-def test_who_stands_in_between_with_a_certificate_of_his_own_is_told_nothing(tmp_path):
+def test_man_in_the_middle_with_own_certificate_receives_no_request(tmp_path):
     async def scene() -> None:
-        server = serving(tmp_path)
+        server = make_server(tmp_path)
         await server.open([("127.0.3.1", 0)])
-        seat = seat_of(server)
+        seat = address_of(server)
         own = create_certificate()
         asked = []
 
@@ -129,7 +129,7 @@ def test_who_stands_in_between_with_a_certificate_of_his_own_is_told_nothing(tmp
 
         relay = await asyncio.start_server(between, "127.0.3.1", 0)
         with pytest.raises(FetchFailed, match="the server has a different cluster key"):
-            await fetch_bundle([relay.sockets[0].getsockname()], KEY, OURS.digest)
+            await fetch_bundle([relay.sockets[0].getsockname()], KEY, BUNDLE.digest)
         while not asked:
             await asyncio.sleep(0.01)
         assert asked == [b""]
@@ -139,71 +139,71 @@ def test_who_stands_in_between_with_a_certificate_of_his_own_is_told_nothing(tmp
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
-def first_proof(challenge: bytes, digest: bytes) -> bytes:
+def first_release_proof(challenge: bytes, digest: bytes) -> bytes:
     """Compute the proof of the key as the first release does."""
     return hmac.digest(KEY, b"bundle" + challenge + digest, "sha256")
 
 
-def test_nodes_of_the_first_release_give_and_take_as_ever(tmp_path):
-    digest = bytes.fromhex(OURS.digest)
+def test_first_release_nodes_can_serve_and_fetch(tmp_path):
+    digest = bytes.fromhex(BUNDLE.digest)
 
     async def give(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         challenge = os.urandom(32)
         writer.write(challenge)
-        assert await reader.readexactly(64) == digest + first_proof(challenge, digest)
-        writer.write(len(OURS.packed()).to_bytes(4, "big") + OURS.packed())
+        assert await reader.readexactly(64) == digest + first_release_proof(challenge, digest)
+        writer.write(len(BUNDLE.packed()).to_bytes(4, "big") + BUNDLE.packed())
         writer.close()
 
     async def scene() -> None:
         old = await asyncio.start_server(give, "127.0.3.1", 0)
-        assert await fetch_bundle([old.sockets[0].getsockname()], KEY, OURS.digest) == OURS
+        assert await fetch_bundle([old.sockets[0].getsockname()], KEY, BUNDLE.digest) == BUNDLE
         old.close()
-        server = serving(tmp_path)
+        server = make_server(tmp_path)
         await server.open([("127.0.3.1", 0)])
-        reader, writer = await asyncio.open_connection(*seat_of(server))
+        reader, writer = await asyncio.open_connection(*address_of(server))
         challenge = await reader.readexactly(32)
-        writer.write(digest + first_proof(challenge, digest))
-        assert (await reader.read(1 << 20))[4:] == OURS.packed()
+        writer.write(digest + first_release_proof(challenge, digest))
+        assert (await reader.read(1 << 20))[4:] == BUNDLE.packed()
         writer.close()
         await server.close()
 
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
-def test_a_host_without_openssl_says_that_others_can_read_along(tmp_path, monkeypatch):
+def test_node_without_openssl_warns_of_unencrypted_transfer(tmp_path, monkeypatch):
     monkeypatch.setattr("sundog.link.tcp.certificate._OPENSSL", ("/nowhere/openssl",))
-    TOLD.clear()
-    assert fetched(tmp_path, OURS.digest) == OURS
-    assert TOLD[0][0] == "CONFIG-IN-CLEAR" and "pkg install openssl" in TOLD[0][2]
+    LOGGED.clear()
+    assert fetch_from_server(tmp_path, BUNDLE.digest) == BUNDLE
+    assert LOGGED[0][0] == "CONFIG-IN-CLEAR" and "pkg install openssl" in LOGGED[0][2]
 
 
-def test_what_is_not_there_is_said_to_be_not_there(tmp_path):
+def test_missing_bundle_is_reported(tmp_path):
     with pytest.raises(FetchFailed, match="does not have this configuration"):
-        fetched(tmp_path, "00" * 32)
+        fetch_from_server(tmp_path, "00" * 32)
 
 
-def test_another_bundle_than_asked_for_is_not_taken():
+def test_bundle_with_wrong_digest_is_rejected():
     with pytest.raises(FetchFailed, match="not the one that was requested"):
-        unpack_bundle(Bundle("cluster: bank\n").packed(), OURS.digest)
+        unpack_bundle(Bundle("cluster: bank\n").packed(), BUNDLE.digest)
 
 
-def test_an_installed_bundle_is_where_everybody_looks_for_it(tmp_path):
+def test_bundle_is_installed_privately_and_old_bundles_are_pruned(tmp_path):
     shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     shelf.put(Bundle("older"))
-    shelf.put(OURS)
+    shelf.put(BUNDLE)
     (tmp_path / "etc").mkdir()
-    shelf.install(OURS)
-    assert (tmp_path / "etc/cluster.yaml").read_text() == OURS.source
+    shelf.install(BUNDLE)
+    assert (tmp_path / "etc/cluster.yaml").read_text() == BUNDLE.source
     for path in ("etc/zones/web1.cfg", "etc/files/zones/web1.cfg"):
         assert (tmp_path / path).read_text() == "create -b\n"
     for path in ("etc/cluster.yaml", "etc/zones/web1.cfg", "etc/files/zones/web1.cfg"):
         assert (tmp_path / path).stat().st_mode & 0o777 == 0o600, "its commands may contain secrets"
-    shelf.prune(keep=[OURS.digest])
-    assert shelf.get(OURS.digest) == OURS
+    shelf.prune(keep=[BUNDLE.digest])
+    assert shelf.get(BUNDLE.digest) == BUNDLE
     assert shelf.get(Bundle("older").digest) is None
 
 
-def test_what_travels_takes_the_place_of_no_secret(tmp_path):
+def test_installed_file_does_not_overwrite_local_secret(tmp_path):
     """Any host may have a local file of the same name."""
     shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     secret = tmp_path / "etc/keys/shop"
@@ -223,14 +223,14 @@ def test_what_travels_takes_the_place_of_no_secret(tmp_path):
     assert secret.read_text() == "create\n", "no local file has that name"
 
 
-def test_nor_is_a_folder_in_the_way_of_what_travels(tmp_path):
+def test_local_directory_does_not_block_installed_file(tmp_path):
     shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     (tmp_path / "etc/keys/shop").mkdir(parents=True)
     shelf.install(Bundle(ZONE, {"keys/shop": "create -b\n"}))
     assert validate_file(str(tmp_path / "etc/cluster.yaml"), parameters()).cluster.files == {"keys/shop": "create -b\n"}
 
 
-def test_a_file_that_was_edited_in_its_place_counts_and_is_replaced_when_the_next_travels(tmp_path):
+def test_file_edited_in_place_is_read_and_replaced_by_next_bundle(tmp_path):
     """This also covers earlier versions, which keep a separate copy only of the files that resources read."""
     shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     edited = tmp_path / "etc/keys/shop"
@@ -247,19 +247,19 @@ def test_a_file_that_was_edited_in_its_place_counts_and_is_replaced_when_the_nex
     )
 
 
-def test_what_earlier_versions_let_everybody_read_is_closed(tmp_path):
+def test_world_readable_files_of_earlier_versions_become_private(tmp_path):
     shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
-    shelf.install(OURS)
-    install(OURS.source, OURS.files, str(tmp_path / "etc/before"))
+    shelf.install(BUNDLE)
+    install(BUNDLE.source, BUNDLE.files, str(tmp_path / "etc/before"))
     names = ("cluster.yaml", "zones/web1.cfg", "files/zones/web1.cfg", "before/cluster.yaml", "before/zones/web1.cfg")
     files = [tmp_path / "etc" / name for name in names]
     for file in files:
         file.chmod(0o644)
-    restrict_permissions(shelf.etc, OURS.files)
+    restrict_permissions(shelf.etc, BUNDLE.files)
     assert {file.stat().st_mode & 0o777 for file in files} == {0o600}
 
 
-def test_a_shelf_that_cannot_be_cleared_stands_in_nobodys_way(tmp_path):
+def test_prune_ignores_errors(tmp_path):
     shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     shelf.prune(keep=[])
     shelf.put(Bundle("older"))
@@ -267,24 +267,24 @@ def test_a_shelf_that_cannot_be_cleared_stands_in_nobodys_way(tmp_path):
     shelf.prune(keep=[])
 
 
-def test_an_address_that_comes_later_is_listened_on(tmp_path, monkeypatch):
+def test_server_listens_on_address_that_becomes_available_later(tmp_path, monkeypatch):
     monkeypatch.setattr("sundog.daemon.settings.bundle._BIND_RETRY_S", 0.02)
 
     async def scene() -> None:
-        server = serving(tmp_path)
+        server = make_server(tmp_path)
         with socket.create_server(("127.0.3.2", 0)) as other:
             seat = other.getsockname()
             await server.open([seat, ("127.0.3.3", seat[1])])
-            assert await fetch_bundle([("127.0.3.3", seat[1])], KEY, OURS.digest) == OURS
-        await until_fetched(seat)
+            assert await fetch_bundle([("127.0.3.3", seat[1])], KEY, BUNDLE.digest) == BUNDLE
+        await wait_until_fetched(seat)
         await server.close()
 
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
-def test_a_server_that_is_closed_waits_for_no_address(tmp_path):
+def test_closed_server_stops_retrying_addresses(tmp_path):
     async def scene() -> None:
-        server = serving(tmp_path)
+        server = make_server(tmp_path)
         with socket.create_server(("127.0.3.2", 0)) as other:
             before = asyncio.all_tasks()
             await server.open([other.getsockname()])
@@ -297,34 +297,34 @@ def test_a_server_that_is_closed_waits_for_no_address(tmp_path):
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
-async def until_fetched(seat) -> None:
+async def wait_until_fetched(seat) -> None:
     while True:
         try:
-            assert await fetch_bundle([seat], KEY, OURS.digest) == OURS
+            assert await fetch_bundle([seat], KEY, BUNDLE.digest) == BUNDLE
             return
         except FetchFailed:
             await asyncio.sleep(0.01)
 
 
 @pytest.mark.parametrize("name", ["../key", "/etc/passwd", "zones/../../x", ""])
-def test_a_file_name_cannot_lead_out_of_the_directory(tmp_path, name):
+def test_file_name_cannot_escape_directory(tmp_path, name):
     (tmp_path / "etc").mkdir()
     with pytest.raises(ConfigProblem, match="not a path inside"):
         BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc")).install(Bundle("x", {name: "text"}))
 
 
-def test_who_proves_nothing_takes_no_more_than_some_connections(tmp_path):
+def test_unauthenticated_connections_are_limited(tmp_path):
     async def scene() -> None:
-        server = serving(tmp_path)
+        server = make_server(tmp_path)
         await server.open([("127.0.3.1", 0)])
-        seat = seat_of(server)
+        seat = address_of(server)
         strangers = [await asyncio.open_connection(*seat) for _ in range(MAX_UNAUTHENTICATED_PER_ADDRESS)]
         for reader, _ in strangers:
             assert len(await reader.readexactly(32)) == 32
         with pytest.raises(FetchFailed):
-            await fetch_bundle([seat], KEY, OURS.digest)
+            await fetch_bundle([seat], KEY, BUNDLE.digest)
         strangers.pop()[1].close()
-        await until_fetched(seat)
+        await wait_until_fetched(seat)
         for _, writer in strangers:
             writer.close()
         await server.close()

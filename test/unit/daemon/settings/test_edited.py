@@ -8,14 +8,14 @@ import pytest
 
 from sundog.daemon.settings.bundle import Bundle, BundleStore
 from sundog.daemon.settings.edited import load_active_config
-from unit.daemon.test_three import SOURCE, Task, Three, play
+from unit.daemon.test_three import SOURCE, Task, ThreeNodes, run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
 TEXT = SOURCE.format(key="/etc/sundog/key", net=1, more=2, port=3121, start="/bin/true")
 
 
-def written(cluster: Three, text: str) -> None:
+def write_config(cluster: ThreeNodes, text: str) -> None:
     with open(os.path.join(cluster["n1"].paths.etc, "cluster.yaml"), "w") as file:
         file.write(text)
 
@@ -23,12 +23,12 @@ def written(cluster: Three, text: str) -> None:
 @pytest.mark.parametrize(
     ("net", "edit"), [(110, lambda text: text.replace("/bin/true", "/bin/false")), (120, lambda text: "cluster: [\n")]
 )
-def test_what_runs_goes_on_by_the_configuration_before(tmp_path, net: int, edit: Callable[[str], str]):
-    async def scene(cluster: Three) -> None:
+def test_running_groups_keep_previous_configuration(tmp_path, net: int, edit: Callable[[str], str]):
+    async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         await one.kill()
-        written(cluster, edit(cluster.text()))
+        write_config(cluster, edit(cluster.text()))
         one.start()
         await cluster.until(lambda: "CONFIG-EDITED" in {entry["code"] for entry in one.run.journal.last(100)})
         assert one.run.cluster.source == cluster.text() and cluster.owner() == "n1"
@@ -36,39 +36,39 @@ def test_what_runs_goes_on_by_the_configuration_before(tmp_path, net: int, edit:
         with open(aside) as file, open(os.path.join(one.paths.etc, "cluster.yaml")) as in_force:
             assert (file.read(), in_force.read()) == (edit(cluster.text()), cluster.text())
 
-    play(tmp_path, net, scene)
+    run_on_three_nodes(tmp_path, net, scene)
 
 
-def test_so_it_does_where_another_node_had_applied_that_one(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_previous_configuration_is_kept_if_another_node_applied_it(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         new = cluster.text() + "  db:\n    nodes: [n2, n3]\n    resources:\n      app: {type: task, start: /bin/true}\n"
         assert (await cluster["n2"].ask(op="apply", source=new, files={}))["ok"]
         await cluster.until(lambda: one.run.daemon.rollout.cluster.source == new)
         await one.kill()
-        written(cluster, new.replace("/bin/true", "/bin/false"))
+        write_config(cluster, new.replace("/bin/true", "/bin/false"))
         one.start()
         await cluster.until(lambda: "CONFIG-EDITED" in {entry["code"] for entry in one.run.journal.last(100)})
         assert one.run.cluster.source == new
 
-    play(tmp_path, 140, scene)
+    run_on_three_nodes(tmp_path, 140, scene)
 
 
-def test_where_nothing_runs_the_file_counts(tmp_path):
-    async def scene(cluster: Three) -> None:
+def test_edited_file_is_used_if_no_group_runs(tmp_path):
+    async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1")
         await one.power_off()
         new = cluster.text().replace("/bin/true", "/bin/false")
-        written(cluster, new)
+        write_config(cluster, new)
         one.boot()
         assert one.run.cluster.source == new
 
-    play(tmp_path, 130, scene)
+    run_on_three_nodes(tmp_path, 130, scene)
 
 
-def shelved(tmp_path: Any, laid_out: str, now: str) -> tuple[BundleStore, str]:
+def make_store(tmp_path: Any, laid_out: str, now: str) -> tuple[BundleStore, str]:
     """Store `laid_out` as a bundle, and write `now` to cluster.yaml. Return the store and the bundle's digest."""
     shelf = BundleStore(str(tmp_path / "kept"), str(tmp_path / "etc"))
     bundle = Bundle(laid_out)
@@ -80,14 +80,14 @@ def shelved(tmp_path: Any, laid_out: str, now: str) -> tuple[BundleStore, str]:
 
 
 @pytest.mark.parametrize("before", ["cluster: of an older version\n", TEXT.replace("3121", "3122")])
-def test_the_new_file_counts_where_the_one_before_is_read_no_more_or_means_the_same_work(tmp_path, before: str) -> None:
-    shelf, digest = shelved(tmp_path, before, TEXT)
+def test_edited_file_is_used_if_previous_is_unreadable_or_has_same_resources(tmp_path, before: str) -> None:
+    shelf, digest = make_store(tmp_path, before, TEXT)
     cluster, aside = load_active_config(shelf, digest, {"task": Task}, lambda: True)
     assert (cluster.source, aside) == (TEXT, "")
 
 
-def test_a_file_that_is_no_text_is_set_aside_whole(tmp_path) -> None:
-    shelf, digest = shelved(tmp_path, TEXT, "")
+def test_file_with_invalid_utf8_is_moved_aside_completely(tmp_path) -> None:
+    shelf, digest = make_store(tmp_path, TEXT, "")
     with open(os.path.join(shelf.etc, "cluster.yaml"), "wb") as file:
         file.write(b"cluster: caf\xe9\n")
     cluster, aside = load_active_config(shelf, digest, {"task": Task}, lambda: True)
@@ -96,17 +96,17 @@ def test_a_file_that_is_no_text_is_set_aside_whole(tmp_path) -> None:
 
 
 @pytest.mark.parametrize(("net", "half_applied"), [(200, False), (210, True)])
-def test_a_restart_renews_the_lease_before_the_instances_are_made_anew(tmp_path, net: int, half_applied: bool) -> None:
+def test_restart_renews_lease_before_instances_are_recreated(tmp_path, net: int, half_applied: bool) -> None:
     """svccfg may take longer than the lease. It runs after a comment was added, or after a restart during an apply."""
 
-    async def scene(cluster: Three) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         await one.kill()
         if half_applied:
             os.unlink(os.path.join(one.paths.run, "laid_out"))
         else:
-            written(cluster, cluster.text() + "# a comment\n")
+            write_config(cluster, cluster.text() + "# a comment\n")
         before = one.deadline.lease.at
         began = threading.Event()
         goes_on = threading.Event()
@@ -119,4 +119,4 @@ def test_a_restart_renews_the_lease_before_the_instances_are_made_anew(tmp_path,
         await cluster.until(lambda: os.path.exists(os.path.join(one.paths.run, "laid_out")))
         assert cluster.owner() == "n1" and cluster.entry("n2").epoch == 1
 
-    play(tmp_path, net, scene)
+    run_on_three_nodes(tmp_path, net, scene)

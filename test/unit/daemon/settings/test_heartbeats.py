@@ -20,7 +20,7 @@ def check(before, after, ledger=NEW, **states):
     check_heartbeat_change(old, new, diff(old, new), ledger, lambda peer: states if peer == "n3" else {})
 
 
-def test_the_link_that_stays_must_work_unless_its_host_is_off():
+def test_remaining_link_must_be_up_unless_its_node_is_down():
     check("127.0.2.3", "127.0.2.9", private="up", public="lost")
     check("127.0.2.3", "127.0.2.9", private="down", public="down")
     with pytest.raises(ConfigProblem, match="only private would stay between n1 and n3"):
@@ -35,6 +35,6 @@ def test_the_link_that_stays_must_work_unless_its_host_is_off():
         ("2s", "3s", Ledger(format=2, chosen_alone_by="n1"), "n1 runs without the other node"),
     ],
 )
-def test_a_refusal_says_why(before, after, ledger, said):
+def test_refusal_gives_reason(before, after, ledger, said):
     with pytest.raises(ConfigProblem, match=said):
         check(before, after, ledger)

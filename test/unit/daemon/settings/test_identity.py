@@ -10,7 +10,7 @@ import pytest
 from sundog.config.load import parse
 from sundog.daemon.settings.identity import NodeIdentity
 from sundog.errors import ConfigProblem
-from unit.daemon.test_three import SOURCE, Task, Three, play
+from unit.daemon.test_three import SOURCE, Task, ThreeNodes, run_on_three_nodes
 
 
 class Host:
@@ -26,17 +26,17 @@ class Host:
             types={"task": Task},
             files={},
         )
-        self.called("n1")
-        self.holds(1)
+        self.set_name("n1")
+        self.write_key(1)
 
-    def called(self, name: str) -> None:
+    def set_name(self, name: str) -> None:
         self.patch.setattr(os, "uname", lambda: SimpleNamespace(nodename=name))
 
-    def holds(self, byte: int, mode: int = 0o600) -> None:
+    def write_key(self, byte: int, mode: int = 0o600) -> None:
         self.key.write_bytes(base64.b64encode(bytes([byte]) * 32))
         self.key.chmod(mode)
 
-    def starts(self, runs: bool) -> NodeIdentity:
+    def start_coordinator(self, runs: bool) -> NodeIdentity:
         return NodeIdentity(str(self.folder), self.cluster, lambda: runs)
 
 
@@ -46,48 +46,46 @@ def host(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> Host:
 
 
 @pytest.mark.parametrize("runs", [False, True])
-def test_a_host_that_lost_its_name_or_its_key_goes_on_in_this_boot_and_says_so_until_it_is_mended(
-    host: Host, runs: bool
-) -> None:
-    assert not host.starts(runs).problems(host.cluster)
-    host.called("web7")
-    host.holds(1, 0o644)
-    found = host.starts(runs)
+def test_lost_name_or_key_is_kept_for_this_boot_and_reported_until_fixed(host: Host, runs: bool) -> None:
+    assert not host.start_coordinator(runs).problems(host.cluster)
+    host.set_name("web7")
+    host.write_key(1, 0o644)
+    found = host.start_coordinator(runs)
     assert (found.name, found.key) == ("n1", b"\x01" * 32)
     name, key = found.problems(host.cluster)
     assert "called web7" in name and "continues as n1" in name and "mode 0644" in key and "chmod 600" in key
-    host.called("n1.example.org")
-    host.holds(1)
+    host.set_name("n1.example.org")
+    host.write_key(1)
     assert not found.problems(host.cluster)
 
 
-def test_another_good_name_and_key_count_when_nothing_runs_here(host: Host) -> None:
-    host.starts(True)
-    host.called("n2")
-    host.holds(2)
-    assert (host.starts(True).name, host.starts(True).key[:1]) == ("n1", b"\x01")
-    assert len(host.starts(True).problems(host.cluster)) == 2
-    assert (host.starts(False).name, host.starts(False).key[:1]) == ("n2", b"\x02")
+def test_new_valid_name_and_key_are_used_if_no_group_runs(host: Host) -> None:
+    host.start_coordinator(True)
+    host.set_name("n2")
+    host.write_key(2)
+    assert (host.start_coordinator(True).name, host.start_coordinator(True).key[:1]) == ("n1", b"\x01")
+    assert len(host.start_coordinator(True).problems(host.cluster)) == 2
+    assert (host.start_coordinator(False).name, host.start_coordinator(False).key[:1]) == ("n2", b"\x02")
 
 
-def test_the_first_start_of_a_boot_needs_both(host: Host) -> None:
-    host.holds(1, 0o640)
+def test_first_start_of_boot_needs_name_and_key(host: Host) -> None:
+    host.write_key(1, 0o640)
     with pytest.raises(ConfigProblem, match="mode 0640"):
-        host.starts(False)
-    host.holds(1)
-    host.called("web7")
+        host.start_coordinator(False)
+    host.write_key(1)
+    host.set_name("web7")
     with pytest.raises(ConfigProblem, match="called web7"):
-        host.starts(False)
+        host.start_coordinator(False)
     assert not (host.folder / "name").exists()
 
 
-def test_what_is_kept_is_for_root_alone(host: Host) -> None:
-    host.starts(True)
+def test_saved_key_is_readable_only_by_root(host: Host) -> None:
+    host.start_coordinator(True)
     assert (host.folder / "key").stat().st_mode & 0o777 == 0o600
 
 
-def test_status_and_journal_say_it_while_the_group_runs_on(tmp_path: Any) -> None:
-    async def scene(cluster: Three) -> None:
+def test_status_and_journal_report_bad_key_file_while_group_keeps_running(tmp_path: Any) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         await one.kill()
@@ -98,4 +96,4 @@ def test_status_and_journal_say_it_while_the_group_runs_on(tmp_path: Any) -> Non
         await cluster.until(lambda: one.run.node.lease_until is not None)
         assert cluster.owner() == "n1"
 
-    play(tmp_path, 250, scene)
+    run_on_three_nodes(tmp_path, 250, scene)

@@ -22,7 +22,7 @@ from sundog.link.key import ClusterKey, accepted_keys, derive_witness_key, forma
 from sundog.link.partition.disk import IO_UNIT_BYTES, SLOT_BYTES, DiskUnusable, QuorumDiskClient
 from sundog.link.partition.initdisk import initialise
 from sundog.link.tcp import rekey
-from unit.daemon.test_three import Three, play
+from unit.daemon.test_three import ThreeNodes, run_on_three_nodes
 from unit.witness.witness_site import Site
 
 OLD = bytes(range(32))
@@ -43,7 +43,7 @@ def block(writer: str, counter: int = 1) -> Block:
     return Block(writer, (counter, writer), (counter, writer), Ledger(), 1, counter)
 
 
-def test_a_key_takes_three_steps_and_every_neighbour_of_a_step_is_understood() -> None:
+def test_key_change_has_three_steps_and_adjacent_steps_interoperate() -> None:
     way = [rekey.build_key(OLD)]
     while accepted_keys(rekey.next_step(way[-1], NEW)) != accepted_keys(way[-1]):
         way.append(rekey.next_step(way[-1], NEW))
@@ -56,7 +56,7 @@ def test_a_key_takes_three_steps_and_every_neighbour_of_a_step_is_understood() -
         decode_frame(encode_frame(frame, cluster_id("shop"), way[0]), cluster_id("shop"), way[3])
 
 
-def test_a_key_file_may_have_two_lines_and_no_third(tmp_path: Path) -> None:
+def test_key_file_has_at_most_two_keys(tmp_path: Path) -> None:
     file = tmp_path / "key"
     file.touch(0o600)
     file.write_bytes(format_key_file(FIRST).replace(b"\n", b"\r\n"))
@@ -66,8 +66,8 @@ def test_a_key_file_may_have_two_lines_and_no_third(tmp_path: Path) -> None:
         load_key(str(file))
 
 
-def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path: Path) -> None:
-    async def scene(cluster: Three) -> None:
+def test_rolling_key_change_moves_no_group(tmp_path: Path) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
         loop = asyncio.get_running_loop()
         key_file = tmp_path / "key"
         await cluster.until(lambda: all(cluster.entry(one.name).state == "online" for one in cluster.machines))
@@ -98,7 +98,7 @@ def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path:
         seats = [list(paths.lan_endpoints(config, one.name).values()) for one in cluster.machines]
         assert [await rekey.query_key_state(one, THIRD, OLD) for one in seats] == [rekey.REFUSES] * 3
 
-    play(tmp_path, 190, scene)
+    run_on_three_nodes(tmp_path, 190, scene)
 
 
 @pytest.fixture
@@ -119,7 +119,7 @@ def sundog(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Captu
     return call
 
 
-def test_the_command_makes_one_step_at_a_time_and_none_that_cuts_a_node_off(sundog: Any, tmp_path: Path) -> None:
+def test_command_makes_one_step_at_a_time_and_never_cuts_off_a_node(sundog: Any, tmp_path: Path) -> None:
     new = str(tmp_path / "new")
     away = ("--without", "n1", "--without", "n2")
     code, said = sundog("change", new)
@@ -137,7 +137,7 @@ def test_the_command_makes_one_step_at_a_time_and_none_that_cuts_a_node_off(sund
     assert (tmp_path / "key").stat().st_mode & 0o777 == 0o600
 
 
-def test_a_node_that_has_begun_with_a_key_of_its_own_is_told_the_way_back(sundog: Any, tmp_path: Path) -> None:
+def test_node_that_began_with_different_key_is_shown_how_to_revert(sundog: Any, tmp_path: Path) -> None:
     code, said = sundog("change", str(tmp_path / "none"))
     assert code == 2 and "copy it from the node that has it; create it only on the first node: (umask 077; " in said
     (tmp_path / "own").touch(0o600)
@@ -153,7 +153,7 @@ def test_a_node_that_has_begun_with_a_key_of_its_own_is_told_the_way_back(sundog
     assert sundog("change", new)[0] == 0
 
 
-def test_the_key_of_a_witness_is_written_once_and_for_nobody_else_to_read(sundog: Any, tmp_path: Path) -> None:
+def test_witness_key_is_written_once_and_privately(sundog: Any, tmp_path: Path) -> None:
     file = tmp_path / "w1"
     assert sundog("witness", "w1", str(file))[0] == 0
     assert load_key(str(file)) == derive_witness_key(OLD, "w1") and file.stat().st_mode & 0o777 == 0o600
@@ -165,7 +165,7 @@ def disk(path: Path, name: str, key: bytes) -> QuorumDiskClient:
     return QuorumDiskClient(str(path), "shop", ("n1", "n2"), name, key)
 
 
-def test_all_who_use_a_partition_have_the_key_of_its_label(tmp_path: Path) -> None:
+def test_all_users_of_quorum_disk_need_the_key_of_its_label(tmp_path: Path) -> None:
     """A node that could not read another node's slot would treat it as torn, and a vote would be lost."""
     path = tmp_path / "disk"
     path.write_bytes(bytes(IO_UNIT_BYTES + 4 * SLOT_BYTES))
@@ -189,7 +189,7 @@ def site(tmp_path: Path) -> Any:
 
 
 @pytest.mark.parametrize("keys", [(OLD, OLD), (OLD, FIRST), (NEW, FIRST), (OLD, SECOND)])
-def test_a_witness_with_the_clusters_key_or_its_own_serves_who_accepts_it(
+def test_witness_with_cluster_key_or_own_key_serves_nodes_that_accept_it(
     site: Site, keys: tuple[bytes, ClusterKey]
 ) -> None:
     for key in (keys[0], derive_witness_key(keys[0], "w1")):
@@ -206,7 +206,7 @@ def test_a_witness_with_the_clusters_key_or_its_own_serves_who_accepts_it(
         (site.store / "shop").rmdir()
 
 
-def test_a_witness_cannot_speak_as_a_node_nor_make_its_block(site: Site) -> None:
+def test_witness_cannot_forge_frames_or_blocks_of_a_node(site: Site) -> None:
     own = derive_witness_key(OLD, "w1")
     with pytest.raises(FrameError):
         decode_frame(

@@ -45,7 +45,7 @@ class Task(NamedTuple):
     start: str
 
 
-class Scene:
+class RolloutFixture:
     """Node n1, with the new configuration in its bundle store. `does` stands in for the update of SMF."""
 
     def __init__(self, tmp_path: Path, does: Callable[[], None] = lambda: None) -> None:
@@ -113,11 +113,11 @@ def play(scene: Callable[[], Any]) -> None:
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
-def test_a_configuration_that_cannot_be_written_is_told_and_tried_again(tmp_path: Path) -> None:
+def test_write_error_is_logged_and_retried(tmp_path: Path) -> None:
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
         (tmp_path / "etc/files").write_text("in the way")
-        one = Scene(tmp_path)
+        one = RolloutFixture(tmp_path)
         tried: list[Bundle] = []
         install = one.shelf.install
         one.shelf.install = lambda bundle: tried.append(bundle) or install(bundle)  # type: ignore[method-assign,func-returns-value]
@@ -137,7 +137,7 @@ def test_a_configuration_that_cannot_be_written_is_told_and_tried_again(tmp_path
     "trouble",
     [OSError(28, "No space left on device"), OSError(24, "Too many open files", "/tmp"), SundogError("svccfg failed")],
 )
-def test_whatever_goes_wrong_with_this_host_is_tried_again(tmp_path: Path, trouble: Exception) -> None:
+def test_local_errors_are_retried(tmp_path: Path, trouble: Exception) -> None:
     def does() -> None:
         if len(tries) < 2:
             tries.append(trouble)
@@ -147,7 +147,7 @@ def test_whatever_goes_wrong_with_this_host_is_tried_again(tmp_path: Path, troub
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        one = Scene(tmp_path, does)
+        one = RolloutFixture(tmp_path, does)
         one.settlement.start_rollout(one.order)
         await one.until(lambda: one.happened)
         assert [code for code, _ in one.told] == ["CONFIG-NOT-TAKEN", "CONFIGURED"]
@@ -156,13 +156,13 @@ def test_whatever_goes_wrong_with_this_host_is_tried_again(tmp_path: Path, troub
     play(scene)
 
 
-def test_a_defect_in_it_is_not_passed_over_in_silence(tmp_path: Path) -> None:
+def test_unexpected_exception_reaches_event_loop(tmp_path: Path) -> None:
     def does() -> None:
         raise LookupError("a defect")
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        one = Scene(tmp_path, does)
+        one = RolloutFixture(tmp_path, does)
         one.settlement.start_rollout(one.order)
         await one.until(lambda: one.failed)
         assert isinstance(one.failed[0]["exception"], LookupError)
@@ -170,9 +170,9 @@ def test_a_defect_in_it_is_not_passed_over_in_silence(tmp_path: Path) -> None:
     play(scene)
 
 
-def test_what_an_operator_applies_and_cannot_be_kept_is_refused_with_the_place(tmp_path: Path) -> None:
+def test_apply_that_cannot_be_stored_is_refused_with_the_path(tmp_path: Path) -> None:
     async def scene() -> None:
-        one = Scene(tmp_path)
+        one = RolloutFixture(tmp_path)
         one.shelf.directory = str(tmp_path / "etc/bundles")
         (tmp_path / "etc").write_text("in the way")
         with pytest.raises(SundogError, match="etc/bundles.*df -h"):
@@ -181,7 +181,7 @@ def test_what_an_operator_applies_and_cannot_be_kept_is_refused_with_the_place(t
     play(scene)
 
 
-def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) -> None:
+def test_bundle_proposed_during_another_rollout_is_not_pruned(tmp_path: Path) -> None:
     newer = NEW.replace("a.sh", "b.sh").replace("web", "db")
 
     async def scene() -> None:
@@ -193,7 +193,7 @@ def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) 
             one.loop.call_soon_threadsafe(began.set)
             assert goes_on.wait(10)
 
-        one = Scene(tmp_path, does)
+        one = RolloutFixture(tmp_path, does)
         one.shelf.put(Bundle("older"))
         one.settlement.start_rollout(one.order)
         await began.wait()
@@ -213,7 +213,7 @@ def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) 
 
 
 @pytest.mark.parametrize("trouble", ["", "no"])
-def test_the_starts_of_a_group_that_changes_wait_until_its_instances_are_made(tmp_path: Path, trouble: str) -> None:
+def test_starts_of_changed_group_wait_for_its_instances(tmp_path: Path, trouble: str) -> None:
     """The group is offline, so the change is allowed. An operator may bring it online during the rollout."""
 
     async def scene() -> None:
@@ -225,7 +225,7 @@ def test_the_starts_of_a_group_that_changes_wait_until_its_instances_are_made(tm
                 raise SundogError(trouble)
 
         (tmp_path / "etc").mkdir()
-        here = Scene(tmp_path, makes)
+        here = RolloutFixture(tmp_path, makes)
         here.settlement.start_rollout(here.order)
         await here.until(lambda: here.happened)
         changed = Bundle(NEW.replace("a.sh", "b.sh"), {"b.sh": "exit 1"})
@@ -237,9 +237,9 @@ def test_the_starts_of_a_group_that_changes_wait_until_its_instances_are_made(tm
     play(scene)
 
 
-def test_a_group_that_changes_while_it_is_active_here_is_waited_for(tmp_path: Path) -> None:
+def test_rollout_waits_while_changed_group_is_active(tmp_path: Path) -> None:
     async def scene() -> None:
-        here = Scene(tmp_path)
+        here = RolloutFixture(tmp_path)
         here.settlement.start_rollout(here.order)
         await here.until(lambda: here.happened)
         here.running = ("web",)
@@ -255,13 +255,13 @@ def test_a_group_that_changes_while_it_is_active_here_is_waited_for(tmp_path: Pa
     play(scene)
 
 
-def test_a_holder_that_votes_is_not_given_another_name(tmp_path: Path) -> None:
+def test_voting_quorum_device_cannot_be_renamed(tmp_path: Path) -> None:
     """Two names would be two writers of one partition while the voters change."""
     disk = "quorum: {{holders: {{{}: {{type: disk, device: /dev/rdsk/c0t5d0s6}}}}}}\n"
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        one = Scene(tmp_path)
+        one = RolloutFixture(tmp_path)
         one.settlement.cluster = parse(OLD + disk.format("disk1"), name="cluster.yaml", types={}, files={})
         assert (await one.apply(OLD + disk.format("disk2")))["ok"], "it has no vote yet"
         one.settlement.ledger = lambda: Ledger(voters={"disk1": "x"})
@@ -271,7 +271,7 @@ def test_a_holder_that_votes_is_not_given_another_name(tmp_path: Path) -> None:
     play(scene)
 
 
-def test_an_older_configuration_that_is_still_being_put_in_force_does_not_come_after_the_newer(tmp_path: Path) -> None:
+def test_older_configuration_is_never_written_after_newer(tmp_path: Path) -> None:
     goes_on = threading.Event()
     written = []
 
@@ -282,7 +282,7 @@ def test_an_older_configuration_that_is_still_being_put_in_force_does_not_come_a
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        one = Scene(tmp_path, does)
+        one = RolloutFixture(tmp_path, does)
         one.settlement.pool = ThreadPoolExecutor(4)
         one.settlement.start_rollout(one.order)
         await one.until(lambda: written)
@@ -298,7 +298,7 @@ def test_an_older_configuration_that_is_still_being_put_in_force_does_not_come_a
     play(scene)
 
 
-def test_files_that_are_being_put_in_place_are_waited_for_at_the_end_and_what_smf_makes_of_them_is_not(
+def test_close_waits_for_file_installation_but_not_for_smf(
     tmp_path: Path,
 ) -> None:
     began = threading.Event()
@@ -307,7 +307,7 @@ def test_files_that_are_being_put_in_place_are_waited_for_at_the_end_and_what_sm
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        one = Scene(tmp_path, lambda: hangs.wait(10) and None)
+        one = RolloutFixture(tmp_path, lambda: hangs.wait(10) and None)
         install = one.shelf.install
 
         def slowly(bundle: Bundle) -> None:
@@ -326,7 +326,7 @@ def test_files_that_are_being_put_in_place_are_waited_for_at_the_end_and_what_sm
     play(scene)
 
 
-def test_groups_whose_instances_are_yet_to_be_made_wait_for_them_also_while_another_configuration_comes(
+def test_groups_without_instances_stay_held_during_next_rollout(
     tmp_path: Path,
 ) -> None:
     """A coordinator that was restarted while groups ran has not yet set up the instances of its own configuration."""
@@ -340,7 +340,7 @@ def test_groups_whose_instances_are_yet_to_be_made_wait_for_them_also_while_anot
             held.append(here.held)
             goes_on.wait(10)
 
-        here = Scene(tmp_path, makes)
+        here = RolloutFixture(tmp_path, makes)
         here.settlement.catch_up(makes, ["db"])
         await here.until(lambda: held)
         here.settlement.start_rollout(here.order)
@@ -353,9 +353,9 @@ def test_groups_whose_instances_are_yet_to_be_made_wait_for_them_also_while_anot
     play(scene)
 
 
-def test_instances_that_cannot_be_made_are_tried_again_and_their_groups_wait(tmp_path: Path) -> None:
+def test_failed_instances_are_retried_while_their_groups_wait(tmp_path: Path) -> None:
     async def scene() -> None:
-        here = Scene(tmp_path)
+        here = RolloutFixture(tmp_path)
         tried = []
 
         def makes() -> None:
@@ -371,7 +371,7 @@ def test_instances_that_cannot_be_made_are_tried_again_and_their_groups_wait(tmp
     play(scene)
 
 
-def test_a_group_that_smf_refuses_is_held_and_logged_once_while_the_configuration_is_taken(tmp_path: Path) -> None:
+def test_group_refused_by_smf_is_held_and_logged_once_while_configuration_is_activated(tmp_path: Path) -> None:
     def does() -> None:
         tries.append(None)
         if len(tries) < 3:
@@ -381,7 +381,7 @@ def test_a_group_that_smf_refuses_is_held_and_logged_once_while_the_configuratio
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        here = Scene(tmp_path, does)
+        here = RolloutFixture(tmp_path, does)
         here.settlement.start_rollout(here.order)
         await here.until(lambda: here.happened)
         assert here.held == ["web"] and list(here.settlement.failures) == ["web"]
@@ -392,11 +392,9 @@ def test_a_group_that_smf_refuses_is_held_and_logged_once_while_the_configuratio
     play(scene)
 
 
-def test_a_configuration_that_smf_keeps_refusing_is_tried_less_and_less_often_and_at_once_for_an_operator(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_smf_failures_back_off_until_an_operator_asks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene() -> None:
-        here = Scene(tmp_path)
+        here = RolloutFixture(tmp_path)
         tries = []
         pauses = []
 
@@ -422,7 +420,7 @@ def test_a_configuration_that_smf_keeps_refusing_is_tried_less_and_less_often_an
     play(scene)
 
 
-def test_a_failing_layout_that_a_new_configuration_overtakes_does_not_end_the_daemon(tmp_path: Path) -> None:
+def test_failing_layout_overtaken_by_new_configuration_does_not_end_daemon(tmp_path: Path) -> None:
     def fails() -> None:
         begun.set()
         overtaken.wait(20)
@@ -433,7 +431,7 @@ def test_a_failing_layout_that_a_new_configuration_overtakes_does_not_end_the_da
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        here = Scene(tmp_path)
+        here = RolloutFixture(tmp_path)
         here.settlement.catch_up(fails, ())
         await here.until(begun.is_set)
         here.settlement.start_rollout(here.order)
@@ -449,7 +447,7 @@ def test_a_failing_layout_that_a_new_configuration_overtakes_does_not_end_the_da
 def test_a_value_that_svccfg_cannot_read_is_refused_on_the_control_socket_too(tmp_path: Path) -> None:
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        here = Scene(tmp_path)
+        here = RolloutFixture(tmp_path)
         with pytest.raises(SundogError, match="groups.web.resources.app.start is too long for SMF"):
             await here.apply(NEW.replace("a.sh", "a" * 1023))
         assert not here.asked
@@ -462,7 +460,7 @@ def test_monitors_wait_until_every_node_can_read_them(tmp_path: Path) -> None:
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        one = Scene(tmp_path)
+        one = RolloutFixture(tmp_path)
         with pytest.raises(SundogError, match="monitors, and not every node is known to run a version that has them"):
             await one.apply(watched)
         with pytest.raises(SundogError, match="there are alerts, and not every node.*just after a start, wait a few"):
@@ -473,9 +471,9 @@ def test_monitors_wait_until_every_node_can_read_them(tmp_path: Path) -> None:
     play(scene)
 
 
-def test_a_host_that_the_configuration_in_force_does_not_have_waits_and_says_what_to_do(tmp_path: Path) -> None:
+def test_node_missing_from_active_configuration_waits_and_logs_remedy(tmp_path: Path) -> None:
     async def scene() -> None:
-        one = Scene(tmp_path)
+        one = RolloutFixture(tmp_path)
         without = Bundle(without_node(OLD, "n1"))
         one.shelf.put(without)
         one.settlement.start_rollout(FetchConfig(4, without.digest, "n2"))
@@ -487,11 +485,11 @@ def test_a_host_that_the_configuration_in_force_does_not_have_waits_and_says_wha
     play(scene)
 
 
-def test_a_node_that_is_taken_out_gives_up_its_vote_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_removed_node_gives_up_its_vote_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(settle, "_COMMIT_TIMEOUT_S", 0.0)
 
     async def scene() -> None:
-        one = Scene(tmp_path)
+        one = RolloutFixture(tmp_path)
         without = without_node(OLD, "n2")
         one.settlement.ledger = lambda: Ledger(voters={"n1": "a", "n2": "b"})
         answer = await one.apply(without)
@@ -504,14 +502,14 @@ def test_a_node_that_is_taken_out_gives_up_its_vote_first(tmp_path: Path, monkey
     play(scene)
 
 
-def test_a_host_that_has_missed_who_came_does_not_throw_that_out(
+def test_node_with_outdated_configuration_does_not_remove_unknown_member(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Nothing would have checked whether that member has a group or a vote."""
     monkeypatch.setattr(settle, "_COMMIT_TIMEOUT_S", 0.0)
 
     async def scene() -> None:
-        one = Scene(tmp_path)
+        one = RolloutFixture(tmp_path)
         one.settlement.ledger = lambda: Ledger(5, 2, "newer", {"n3": Member("b", 1, "h")})
         with pytest.raises(ConfigProblem, match="n3 is a member of the cluster, but is in neither configuration"):
             await one.apply(OLD)
@@ -522,12 +520,10 @@ def test_a_host_that_has_missed_who_came_does_not_throw_that_out(
 
 
 @pytest.mark.parametrize("fails", [True, False], ids=["while it fails", "while it is written"])
-def test_a_configuration_that_is_rolled_back_before_this_host_has_it_does_not_come_into_force(
-    tmp_path: Path, fails: bool
-) -> None:
+def test_configuration_rolled_back_during_rollout_is_not_activated(tmp_path: Path, fails: bool) -> None:
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        here = Scene(tmp_path)
+        here = RolloutFixture(tmp_path)
         written = []
         old = here.settlement.cluster
 

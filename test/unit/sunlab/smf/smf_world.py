@@ -32,7 +32,7 @@ def needs(*names: str, grouping: str = "require_all", restart_on: str = "none") 
     return Dependency("needs", grouping, restart_on, entities)
 
 
-class World:
+class StartdHarness:
     """A state machine whose methods end when the test ends them. With `auto`, they succeed at once."""
 
     def __init__(
@@ -60,11 +60,11 @@ class World:
                     else:
                         self.pending.append(order)
 
-    def load(self, enabled: bool = True, **services: InstanceSpec) -> "World":
+    def load(self, enabled: bool = True, **services: InstanceSpec) -> "StartdHarness":
         self.feed(Loaded(tuple(Configured(fmri(n), s, enabled) for n, s in services.items())))
         return self
 
-    def done(self, code: int = 0, signal: int = 0, **more: bool) -> None:
+    def finish_method(self, code: int = 0, signal: int = 0, **more: bool) -> None:
         """End the oldest running method."""
         order = self.pending.pop(0)
         self.feed(MethodDone(order.fmri, order.method, code, signal, **more))
@@ -75,7 +75,7 @@ class World:
     def disable(self, name: str) -> None:
         self.feed(Enabled(fmri(name), False))
 
-    def ask(self, name: str, what: str, aux: str = "none", immediate: bool = False) -> None:
+    def request(self, name: str, what: str, aux: str = "none", immediate: bool = False) -> None:
         self.feed(ActionRequested(fmri(name), what, aux, immediate))
 
     def fault(self, name: str, kind: str = "exit") -> None:
@@ -88,7 +88,7 @@ class World:
     def aux(self, name: str) -> str:
         return self.machine.units[fmri(name)].aux
 
-    def forget(self) -> None:
+    def clear_history(self) -> None:
         self.ran.clear()
         self.orders.clear()
 

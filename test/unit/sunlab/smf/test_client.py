@@ -42,7 +42,7 @@ def door(folder):
     (folder / "door").unlink()
 
 
-def test_question_and_answer(folder, door):
+def test_request_is_sent_and_reply_is_printed_unchanged(folder, door):
     text = 'a "b" \\ \\u0041 \t\x01 é 犬 🐕 \udcff'
     reply = Reply()
     reply.out(text)
@@ -69,6 +69,6 @@ def test_question_and_answer(folder, door):
 
 
 @pytest.mark.parametrize("words", [["enable", "-ts", "a"], ["-z", "web", "enable", "a"], ["é"], ['"'], ["\\"]])
-def test_the_rest_is_left_to_python(folder, door, words):
+def test_complex_requests_are_passed_to_python(folder, door, words):
     done = subprocess.run([folder / "svcadm", *words], capture_output=True, timeout=30, check=True)
     assert done.stdout.decode().split()[:3] == ["in", "Python:", *words[0].split()]

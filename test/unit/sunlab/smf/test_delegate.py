@@ -10,23 +10,23 @@ from sunlab.smf.restarter.orders import (
     StateReported,
 )
 from sunlab.smf.restarter.spec import InstanceSpec
-from unit.sunlab.smf.smf_world import World, fmri, needs
+from unit.sunlab.smf.smf_world import StartdHarness, fmri, needs
 
 OURS = fmri("inetd")
 
 
-def told(world: World) -> list[str]:
+def take_sent_events(world: StartdHarness) -> list[str]:
     found = [f"{order.event} {order.fmri[10:-8]}" for order in world.orders if isinstance(order, NotifyRestarter)]
     world.orders.clear()
     return found
 
 
-def bound(**specs: InstanceSpec) -> World:
+def load_with_restarter(**specs: InstanceSpec) -> StartdHarness:
     """Load instances and connect the restarter `inetd`.
 
     It manages all of them except itself and those named `plain…`.
     """
-    world = World().load(
+    world = StartdHarness().load(
         inetd=InstanceSpec(),
         **{name: spec if name.startswith("plain") else spec._replace(restarter=OURS) for name, spec in specs.items()},
     )
@@ -34,33 +34,35 @@ def bound(**specs: InstanceSpec) -> World:
     return world
 
 
-def test_instances_are_uninitialized_until_their_restarter_listens_and_says_otherwise() -> None:
-    world = World().load(inetd=InstanceSpec(), a=InstanceSpec(restarter=OURS))
-    assert world.state("a") == "uninitialized" and told(world) == []
+def test_instances_stay_uninitialized_until_their_restarter_reports() -> None:
+    world = StartdHarness().load(inetd=InstanceSpec(), a=InstanceSpec(restarter=OURS))
+    assert world.state("a") == "uninitialized" and take_sent_events(world) == []
     world.feed(RestarterBound(OURS))
-    assert told(world) == ["add a"] and world.state("a") == "uninitialized"
+    assert take_sent_events(world) == ["add a"] and world.state("a") == "uninitialized"
     world.feed(StateReported(fmri("a"), "offline", "none", "none"))
-    assert told(world) == ["start a"] and world.ran == ["start inetd"]
+    assert take_sent_events(world) == ["start a"] and world.ran == ["start inetd"]
 
 
 def test_an_instance_is_started_when_its_dependencies_are_satisfied_and_not_before() -> None:
-    world = bound(a=InstanceSpec(dependencies=(needs("plain"),)), plain=InstanceSpec(dependencies=(needs("ghost"),)))
+    world = load_with_restarter(
+        a=InstanceSpec(dependencies=(needs("plain"),)), plain=InstanceSpec(dependencies=(needs("ghost"),))
+    )
     world.feed(StateReported(fmri("a"), "offline", "none", "none"))
-    assert told(world) == ["add a"]
+    assert take_sent_events(world) == ["add a"]
     world.load(ghost=InstanceSpec())
-    assert told(world) == ["start a"]
+    assert take_sent_events(world) == ["start a"]
 
 
-def test_an_instance_whose_dependency_is_taken_away_is_started() -> None:
-    world = bound(a=InstanceSpec(dependencies=(needs("ghost"),)))
+def test_instance_starts_when_its_unsatisfied_dependency_is_removed() -> None:
+    world = load_with_restarter(a=InstanceSpec(dependencies=(needs("ghost"),)))
     world.feed(StateReported(fmri("a"), "offline", "none", "none"))
-    told(world)
+    take_sent_events(world)
     world.load(a=InstanceSpec(restarter=OURS))
-    assert told(world)[-1] == "start a"
+    assert take_sent_events(world)[-1] == "start a"
 
 
-def test_its_states_are_those_of_the_graph() -> None:
-    world = bound(a=InstanceSpec(), plain=InstanceSpec(dependencies=(needs("a"),)))
+def test_reported_state_satisfies_dependents() -> None:
+    world = load_with_restarter(a=InstanceSpec(), plain=InstanceSpec(dependencies=(needs("a"),)))
     world.feed(StateReported(fmri("a"), "offline", "online", "none"))
     assert world.state("plain") == "offline"
     world.feed(StateReported(fmri("a"), "online", "none", "none"))
@@ -68,36 +70,36 @@ def test_its_states_are_those_of_the_graph() -> None:
 
 
 def test_disabling_takes_dependents_down_first() -> None:
-    world = bound(a=InstanceSpec(), plain=InstanceSpec(dependencies=(needs("a", restart_on="restart"),)))
+    world = load_with_restarter(a=InstanceSpec(), plain=InstanceSpec(dependencies=(needs("a", restart_on="restart"),)))
     world.feed(StateReported(fmri("a"), "online", "none", "none"))
     world.auto = False
-    told(world)
+    take_sent_events(world)
     world.feed(Enabled(fmri("a"), False))
-    assert told(world) == [] and world.ran[-1] == "stop plain"
-    world.done()
-    assert told(world) == ["disable a"]
+    assert take_sent_events(world) == [] and world.ran[-1] == "stop plain"
+    world.finish_method()
+    assert take_sent_events(world) == ["disable a"]
 
 
-def test_the_same_thing_is_told_once() -> None:
-    world = bound(a=InstanceSpec())
+def test_repeated_event_is_sent_once() -> None:
+    world = load_with_restarter(a=InstanceSpec())
     world.feed(StateReported(fmri("a"), "disabled", "none", "none"))
-    told(world)
+    take_sent_events(world)
     world.feed(Enabled(fmri("a"), True))
     world.feed(Enabled(fmri("a"), True))
-    assert told(world) == ["enable a"]
+    assert take_sent_events(world) == ["enable a"]
 
 
-def test_what_an_administrator_asks_for_is_passed_on() -> None:
-    world = bound(a=InstanceSpec())
+def test_administrative_requests_are_forwarded() -> None:
+    world = load_with_restarter(a=InstanceSpec())
     world.feed(StateReported(fmri("a"), "online", "none", "none"))
-    told(world)
+    take_sent_events(world)
     for what in ("restart", "refresh", "maintenance", "clear"):
         world.feed(ActionRequested(fmri("a"), what))
-    assert told(world) == ["restart a", "refresh a", "maintenance a", "clear a"]
+    assert take_sent_events(world) == ["restart a", "refresh a", "maintenance a", "clear a"]
 
 
-def test_a_restarter_that_dies_leaves_states_as_they_are_and_one_that_was_disabled_does_not() -> None:
-    world = bound(a=InstanceSpec())
+def test_states_survive_a_crash_of_the_restarter_but_not_its_disable() -> None:
+    world = load_with_restarter(a=InstanceSpec())
     world.feed(StateReported(fmri("a"), "online", "none", "none"))
     world.feed(RestarterUnbound(OURS))
     assert world.state("a") == "online"
@@ -108,20 +110,20 @@ def test_a_restarter_that_dies_leaves_states_as_they_are_and_one_that_was_disabl
 
 
 def test_a_failure_is_an_error_to_dependents() -> None:
-    world = bound(a=InstanceSpec(), plain=InstanceSpec(dependencies=(needs("a", restart_on="error"),)))
+    world = load_with_restarter(a=InstanceSpec(), plain=InstanceSpec(dependencies=(needs("a", restart_on="error"),)))
     world.feed(StateReported(fmri("a"), "online", "none", "none"))
     world.feed(StateReported(fmri("a"), "maintenance", "none", "method_failed"))
     assert world.ran[-1] == "stop plain"
 
 
-def test_an_instance_that_is_deleted_is_removed() -> None:
-    world = bound(a=InstanceSpec())
-    told(world)
+def test_deleted_instance_is_removed_from_its_restarter() -> None:
+    world = load_with_restarter(a=InstanceSpec())
+    take_sent_events(world)
     world.feed(Removed(fmri("a")))
-    assert told(world) == ["remove a"]
+    assert take_sent_events(world) == ["remove a"]
 
 
-def test_a_report_about_what_is_not_there_changes_nothing() -> None:
-    world = bound()
+def test_report_about_an_unknown_instance_is_ignored() -> None:
+    world = load_with_restarter()
     world.feed(StateReported(fmri("ghost"), "online", "none", "none"))
     assert "ghost" not in str(world.machine.units)

@@ -11,7 +11,7 @@ from sunlab.smf.restarter.orders import (
     Run,
 )
 from sunlab.smf.restarter.spec import InstanceSpec
-from unit.sunlab.smf.smf_world import World, fmri, needs
+from unit.sunlab.smf.smf_world import StartdHarness, fmri, needs
 
 # --- restart_on
 
@@ -26,44 +26,46 @@ STOPPED_BY = {
 
 @pytest.mark.parametrize("restart_on", list(STOPPED_BY))
 @pytest.mark.parametrize("cause", ["signal", "core", "exit", "restart", "refresh"])
-def test_a_stop_of_the_provider_stops_the_dependents_that_asked_for_it(restart_on: str, cause: str) -> None:
-    world = World().load(p=InstanceSpec(), d=InstanceSpec(dependencies=(needs("p", restart_on=restart_on),)))
-    world.forget()
+def test_dependents_stop_according_to_restart_on(restart_on: str, cause: str) -> None:
+    world = StartdHarness().load(p=InstanceSpec(), d=InstanceSpec(dependencies=(needs("p", restart_on=restart_on),)))
+    world.clear_history()
     if cause in ("restart", "refresh"):
-        world.ask("p", cause)
+        world.request("p", cause)
     else:
         world.fault("p", cause)
     assert ("stop d" in world.ran) == (cause in STOPPED_BY[restart_on])
     assert world.state("d") == "online"
 
 
-def test_a_crash_stops_the_provider_first_and_tells_its_dependents_then() -> None:
-    world = World().load(p=InstanceSpec(), d=InstanceSpec(dependencies=(needs("p", restart_on="restart"),)))
-    world.forget()
+def test_crashed_provider_stops_before_its_dependents() -> None:
+    world = StartdHarness().load(p=InstanceSpec(), d=InstanceSpec(dependencies=(needs("p", restart_on="restart"),)))
+    world.clear_history()
     world.fault("p")
     assert world.ran.index("stop p") < world.ran.index("stop d")
 
 
 def test_failing_to_maintenance_is_an_error_for_dependents() -> None:
-    world = World(auto=False).load(p=InstanceSpec(), d=InstanceSpec(dependencies=(needs("p", restart_on="error"),)))
-    world.done()
-    world.done()
-    world.forget()
-    world.ask("p", "refresh")
-    world.done(code=95)
+    world = StartdHarness(auto=False).load(
+        p=InstanceSpec(), d=InstanceSpec(dependencies=(needs("p", restart_on="error"),))
+    )
+    world.finish_method()
+    world.finish_method()
+    world.clear_history()
+    world.request("p", "refresh")
+    world.finish_method(code=95)
     assert "stop d" in world.ran
 
 
 def test_a_mark_by_an_administrator_is_no_error_for_dependents() -> None:
-    world = World().load(p=InstanceSpec(), d=InstanceSpec(dependencies=(needs("p", restart_on="error"),)))
-    world.forget()
-    world.ask("p", "maintenance", "administrative_request")
+    world = StartdHarness().load(p=InstanceSpec(), d=InstanceSpec(dependencies=(needs("p", restart_on="error"),)))
+    world.clear_history()
+    world.request("p", "maintenance", "administrative_request")
     assert world.ran == ["stop p"] and world.state("d") == "online"
 
 
 def test_a_dependent_with_require_any_restarts_on_another_provider() -> None:
     either = needs("p", "q", grouping="require_any", restart_on="restart")
-    world = World().load(p=InstanceSpec(), q=InstanceSpec(), d=InstanceSpec(dependencies=(either,)))
+    world = StartdHarness().load(p=InstanceSpec(), q=InstanceSpec(), d=InstanceSpec(dependencies=(either,)))
     world.disable("p")
     assert world.state("d") == "online" and world.ran.count("start d") == 2
 
@@ -71,25 +73,25 @@ def test_a_dependent_with_require_any_restarts_on_another_provider() -> None:
 # --- administrators
 
 
-def test_disable_takes_dependents_down_first_leaves_foremost() -> None:
-    world = World().load(
+def test_disable_stops_dependents_first_starting_with_the_leaves() -> None:
+    world = StartdHarness().load(
         a=InstanceSpec(),
         b=InstanceSpec(dependencies=(needs("a", restart_on="restart"),)),
         c=InstanceSpec(dependencies=(needs("b", restart_on="refresh"),)),
     )
-    world.forget()
+    world.clear_history()
     world.disable("a")
     assert world.ran == ["stop c", "stop b", "stop a"]
     assert [world.state(n) for n in "abc"] == ["disabled", "offline", "offline"]
 
 
-def test_leaves_stop_side_by_side() -> None:
-    world = World().load(
+def test_leaves_stop_in_parallel() -> None:
+    world = StartdHarness().load(
         a=InstanceSpec(),
         b=InstanceSpec(dependencies=(needs("a", restart_on="restart"),)),
         c=InstanceSpec(dependencies=(needs("a", restart_on="restart"),)),
     )
-    world.forget()
+    world.clear_history()
     world.auto = False
     world.disable("a")
     assert sorted(world.ran) == ["stop b", "stop c"]
@@ -97,97 +99,103 @@ def test_leaves_stop_side_by_side() -> None:
 
 @pytest.mark.parametrize("restart_on", ["none", "error"])
 def test_disable_leaves_dependents_with_none_or_error_up(restart_on: str) -> None:
-    world = World().load(a=InstanceSpec(), b=InstanceSpec(dependencies=(needs("a", restart_on=restart_on),)))
+    world = StartdHarness().load(a=InstanceSpec(), b=InstanceSpec(dependencies=(needs("a", restart_on=restart_on),)))
     world.disable("a")
     assert [world.state(n) for n in "ab"] == ["disabled", "online"]
-    world.ask("b", "restart")
+    world.request("b", "restart")
     assert world.state("b") == "offline"
 
 
 def test_disabling_a_whole_chain_at_once_goes_from_the_leaf_to_the_root() -> None:
-    world = World().load(
+    world = StartdHarness().load(
         a=InstanceSpec(),
         b=InstanceSpec(dependencies=(needs("a", restart_on="restart"),)),
         c=InstanceSpec(dependencies=(needs("b", restart_on="restart"),)),
     )
-    world.forget()
+    world.clear_history()
     world.auto = False
     for name in "abc":
         world.disable(name)
     while world.pending:
-        world.done()
+        world.finish_method()
     assert world.ran == ["stop c", "stop b", "stop a"]
     assert [world.state(n) for n in "abc"] == ["disabled"] * 3
 
 
-def test_an_enable_does_not_call_off_a_disable_on_its_way_down() -> None:
-    world = World(auto=False).load(a=InstanceSpec(), b=InstanceSpec(dependencies=(needs("a", restart_on="restart"),)))
-    world.done()
-    world.done()
-    world.forget()
+def test_enable_does_not_cancel_a_disable_in_progress() -> None:
+    world = StartdHarness(auto=False).load(
+        a=InstanceSpec(), b=InstanceSpec(dependencies=(needs("a", restart_on="restart"),))
+    )
+    world.finish_method()
+    world.finish_method()
+    world.clear_history()
     world.disable("a")
     world.enable("a")
     while world.pending:
-        world.done()
+        world.finish_method()
     assert world.ran == ["stop b", "stop a", "start a", "start b"]
     assert [world.state(n) for n in "ab"] == ["online"] * 2
 
 
 def test_a_disable_does_not_wait_for_a_dependent_that_starts_and_does_not_stop_it_afterwards() -> None:
-    world = World(auto=False).load(a=InstanceSpec(), b=InstanceSpec(dependencies=(needs("a", restart_on="restart"),)))
-    world.done()
+    world = StartdHarness(auto=False).load(
+        a=InstanceSpec(), b=InstanceSpec(dependencies=(needs("a", restart_on="restart"),))
+    )
+    world.finish_method()
     world.disable("a")
     assert world.ran == ["start a", "start b", "stop a"]
     world.pending.reverse()
-    world.done()
-    world.done()
+    world.finish_method()
+    world.finish_method()
     assert [world.state(n) for n in "ab"] == ["disabled", "online"]
 
 
 def test_the_disable_of_an_instance_in_maintenance_is_dropped_if_a_dependent_has_to_stop_first() -> None:
-    world = World(auto=False).load(a=InstanceSpec(), b=InstanceSpec(dependencies=(needs("a", restart_on="restart"),)))
-    world.done()
-    world.ask("a", "maintenance", "administrative_request", immediate=True)
-    world.done()
+    world = StartdHarness(auto=False).load(
+        a=InstanceSpec(), b=InstanceSpec(dependencies=(needs("a", restart_on="restart"),))
+    )
+    world.finish_method()
+    world.request("a", "maintenance", "administrative_request", immediate=True)
+    world.finish_method()
     world.disable("a")
-    world.done()
+    world.finish_method()
     assert [world.state(n) for n in "ab"] == ["maintenance", "offline"]
     world.disable("a")
     assert world.state("a") == "disabled"
 
 
-def test_a_disable_during_a_start_waits_until_the_start_is_through() -> None:
-    world = World(auto=False).load(a=InstanceSpec())
+def test_disable_during_a_start_waits_for_the_start_method() -> None:
+    world = StartdHarness(auto=False).load(a=InstanceSpec())
     world.disable("a")
     assert world.ran == ["start a"]
-    world.done()
+    world.finish_method()
     assert world.ran == ["start a", "stop a"]
-    world.done()
+    world.finish_method()
     assert world.state("a") == "disabled"
 
 
-def test_restart_of_what_does_not_run_does_nothing() -> None:
-    world = World().load(enabled=False, a=InstanceSpec())
-    world.forget()
-    world.ask("a", "restart")
+def test_restart_of_a_disabled_instance_does_nothing() -> None:
+    world = StartdHarness().load(enabled=False, a=InstanceSpec())
+    world.clear_history()
+    world.request("a", "restart")
     assert world.orders == []
 
 
 def test_refresh_runs_the_method_only_when_online() -> None:
-    world = World().load(a=InstanceSpec()).load(enabled=False, b=InstanceSpec())
-    world.forget()
-    world.ask("a", "refresh")
-    world.ask("b", "refresh")
+    world = StartdHarness().load(a=InstanceSpec()).load(enabled=False, b=InstanceSpec())
+    world.clear_history()
+    world.request("a", "refresh")
+    world.request("b", "refresh")
     assert world.ran == ["refresh a"] and world.states("a") == ["online*", "online"]
 
 
 def test_enable_does_not_leave_maintenance_but_disable_and_clear_do() -> None:
     for act, after in (("enable", "maintenance"), ("disable", "disabled"), ("clear", "online")):
-        world = World().load(a=InstanceSpec())
-        world.ask("a", "maintenance", "service_request")
+        world = StartdHarness().load(a=InstanceSpec())
+        world.request("a", "maintenance", "service_request")
         assert (world.state("a"), world.aux("a")) == ("maintenance", "service_request")
         if act == "clear":
-            world.ask("a", "clear")
+            world.request("a", "clear")
         else:
             world.feed(Enabled(fmri("a"), act == "enable"))
         assert world.state("a") == after
@@ -195,15 +203,15 @@ def test_enable_does_not_leave_maintenance_but_disable_and_clear_do() -> None:
 
 def test_mark_maintenance_runs_the_stop_method_unless_it_is_immediate() -> None:
     for immediate, ran in ((False, ["stop a"]), (True, [])):
-        world = World().load(a=InstanceSpec())
-        world.forget()
-        world.ask("a", "maintenance", "administrative_request", immediate)
+        world = StartdHarness().load(a=InstanceSpec())
+        world.clear_history()
+        world.request("a", "maintenance", "administrative_request", immediate)
         assert world.ran == ran and world.state("a") == "maintenance"
 
 
 def test_a_deleted_provider_restarts_its_dependents_and_leaves_its_processes() -> None:
-    world = World().load(p=InstanceSpec(), d=InstanceSpec(dependencies=(needs("p", restart_on="restart"),)))
-    world.forget()
+    world = StartdHarness().load(p=InstanceSpec(), d=InstanceSpec(dependencies=(needs("p", restart_on="restart"),)))
+    world.clear_history()
     world.feed(Removed(fmri("p")))
     assert world.ran == ["stop d"] and Abandon(fmri("p")) in world.orders
     assert world.state("d") == "offline"
@@ -211,7 +219,7 @@ def test_a_deleted_provider_restarts_its_dependents_and_leaves_its_processes() -
 
 def test_starting_an_excluded_service_stops_the_dependent() -> None:
     world = (
-        World()
+        StartdHarness()
         .load(enabled=False, a=InstanceSpec())
         .load(b=InstanceSpec(dependencies=(needs("a", grouping="exclude_all"),)))
     )
@@ -220,15 +228,15 @@ def test_starting_an_excluded_service_stops_the_dependent() -> None:
     assert (world.state("a"), world.state("b")) == ("online", "offline")
 
 
-def method_of(world: World, name: str) -> Optional[Run]:
+def find_pending_method(world: StartdHarness, name: str) -> Optional[Run]:
     return next((o for o in world.pending if o.fmri == fmri(name)), None)
 
 
-def test_a_kill_while_a_refresh_is_under_way_counts_when_that_has_ended() -> None:
-    world = World(auto=False).load(a=InstanceSpec())
-    world.done()
-    world.ask("a", "refresh")
+def test_kill_during_a_refresh_is_handled_after_the_refresh() -> None:
+    world = StartdHarness(auto=False).load(a=InstanceSpec())
+    world.finish_method()
+    world.request("a", "refresh")
     world.fault("a", "signal")
     assert world.ran == ["start a", "refresh a"]
-    world.done()
-    assert world.ran == ["start a", "refresh a", "stop a"] and method_of(world, "a") is not None
+    world.finish_method()
+    assert world.ran == ["start a", "refresh a", "stop a"] and find_pending_method(world, "a") is not None

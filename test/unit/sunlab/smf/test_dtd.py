@@ -15,7 +15,7 @@ MANIFESTS = sorted([*(ROOT / "lib/sunlab").rglob("*.xml"), *(ROOT / "smf").rglob
 WORDS = ("true", "maybe", "require_all", "astring", "service", "")
 
 
-def valid(text: str, tmp_path: Path) -> bool:
+def is_valid_for_xmllint(text: str, tmp_path: Path) -> bool:
     """Return whether xmllint accepts the manifest."""
     path = tmp_path / "m.xml"
     path.write_text(text)
@@ -30,12 +30,12 @@ def valid(text: str, tmp_path: Path) -> bool:
 
 
 @pytest.mark.parametrize("path", MANIFESTS, ids=lambda p: p.name)
-def test_a_shipped_manifest_has_no_fault(path: Path) -> None:
+def test_shipped_manifest_is_valid(path: Path) -> None:
     assert list(dtd.find_errors(ElementTree.fromstring(path.read_text()))) == []
     assert dtd.find_system_id(path.read_text()) == dtd.PATH
 
 
-def disturb(root: ElementTree.Element, rng: random.Random) -> None:
+def mutate(root: ElementTree.Element, rng: random.Random) -> None:
     """Make one random change, which may or may not invalidate the manifest."""
     element = rng.choice(list(root.iter()))
     children = list(element)
@@ -55,9 +55,9 @@ def disturb(root: ElementTree.Element, rng: random.Random) -> None:
 
 
 @pytest.mark.parametrize("seed", range(60))
-def test_a_disturbed_manifest_is_judged_as_by_libxml2(seed: int, tmp_path: Path) -> None:
+def test_validation_of_a_mutated_manifest_agrees_with_libxml2(seed: int, tmp_path: Path) -> None:
     chance = random.Random(seed)
     root = ElementTree.fromstring(chance.choice(MANIFESTS).read_text())
-    disturb(root, chance)
+    mutate(root, chance)
     text = ElementTree.tostring(root, encoding="unicode")
-    assert (not list(dtd.find_errors(ElementTree.fromstring(text)))) == valid(text, tmp_path)
+    assert (not list(dtd.find_errors(ElementTree.fromstring(text)))) == is_valid_for_xmllint(text, tmp_path)

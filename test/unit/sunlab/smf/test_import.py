@@ -51,18 +51,18 @@ BODY = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle
 </service></service_bundle>"""
 
 
-def text(enabled: str = "true", start: str = "/bin/a", pool: str = "tank", override: str = "") -> str:
+def manifest_text(enabled: str = "true", start: str = "/bin/a", pool: str = "tank", override: str = "") -> str:
     return BODY.format(enabled=enabled, start=start, pool=pool, override=override)
 
 
-def imported(repository: Repository, source: str) -> list[str]:
+def import_manifest(repository: Repository, source: str) -> list[str]:
     done = upgrade.import_services(repository, manifest.parse_bundle(source, SOURCE), SOURCE)
     for name in done.touched:
-        the(repository, name).take_snapshot("running")
+        get_instance(repository, name).take_snapshot("running")
     return done.warnings
 
 
-def the(repository: Repository, name: Fmri = A) -> Instance:
+def get_instance(repository: Repository, name: Fmri = A) -> Instance:
     found = repository.instance(name)
     assert found is not None
     return found
@@ -71,17 +71,17 @@ def the(repository: Repository, name: Fmri = A) -> Instance:
 def set_pool(repository: Repository, value: str, refresh: bool = True) -> None:
     repository.put(repository.services["site/a"], "sundog", "pool", Prop("astring", (value,)))
     if refresh:
-        the(repository).take_snapshot("running")
+        get_instance(repository).take_snapshot("running")
 
 
 def pool(repository: Repository) -> str:
-    return the(repository).current()["sundog"].props["pool"].values[0]
+    return get_instance(repository).current()["sundog"].props["pool"].values[0]
 
 
 def test_a_manifest_becomes_property_groups() -> None:
     repository = Repository()
-    imported(repository, text())
-    view = the(repository).current()
+    import_manifest(repository, manifest_text())
+    view = get_instance(repository).current()
     assert view["net"].props["entities"] == Prop("fmri", ("svc:/milestone/network", "svc:/site/b:x"))
     assert view["sundog"].props["ports"] == Prop("count", ("80", "443"))
     assert view["start"].type == "method" and view["start"].props["environment"].values == ("A=1", "B=2")
@@ -93,7 +93,7 @@ def test_a_manifest_becomes_property_groups() -> None:
 
 def test_a_dependent_becomes_a_dependency_of_the_other_service() -> None:
     repository = Repository()
-    imported(repository, text())
+    import_manifest(repository, manifest_text())
     group = repository.services["milestone/multi-user"].groups["a_mu"]
     assert group.type == "dependency" and group.props["entities"].values == ("svc:/site/a",)
     assert repository.services["site/a"].groups["dependents"].props["a_mu"].values == ("svc:/milestone/multi-user",)
@@ -101,17 +101,17 @@ def test_a_dependent_becomes_a_dependency_of_the_other_service() -> None:
 
 def test_svc_startd_reads_the_running_snapshot_into_a_spec() -> None:
     repository = Repository()
-    imported(repository, text())
-    spec = read_spec(the(repository).running())
+    import_manifest(repository, manifest_text())
+    spec = read_spec(get_instance(repository).running())
     assert {(d.name, d.grouping, d.restart_on, d.entities) for d in spec.dependencies} == {
         ("net", "require_all", "error", ("svc:/milestone/network", "svc:/site/b:x")),
         ("conf", "require_all", "none", ("file://localhost/etc/a.conf",)),
     }
     assert spec.duration == "contract" and not spec.invalid
-    assert [timeout_s(the(repository).running(), m) for m in ("start", "stop")] == [60.0, None]
+    assert [timeout_s(get_instance(repository).running(), m) for m in ("start", "stop")] == [60.0, None]
 
 
-def test_a_grouping_that_is_none_makes_the_dependency_invalid() -> None:
+def test_unknown_grouping_makes_the_dependency_invalid() -> None:
     group = Group(
         "dependency",
         {
@@ -126,34 +126,36 @@ def test_a_grouping_that_is_none_makes_the_dependency_invalid() -> None:
 
 def test_importing_the_same_again_changes_nothing() -> None:
     repository = Repository()
-    imported(repository, text())
-    imported(repository, text())  # takes the snapshot `previous`
-    before = dict(the(repository).current())
+    import_manifest(repository, manifest_text())
+    import_manifest(repository, manifest_text())  # takes the snapshot `previous`
+    before = dict(get_instance(repository).current())
     repository.changed = False
-    assert imported(repository, text()) == [] and the(repository).current() == before
+    assert import_manifest(repository, manifest_text()) == [] and get_instance(repository).current() == before
     assert not repository.changed
 
 
-def test_an_upgrade_takes_the_manifests_value_where_nobody_touched_it() -> None:
+def test_upgrade_replaces_unmodified_values() -> None:
     repository = Repository()
-    imported(repository, text())
-    assert imported(repository, text(start="/bin/a2", pool="dozer")) == []
-    assert pool(repository) == "dozer" and the(repository).running()["start"].props["exec"].values == ("/bin/a2",)
+    import_manifest(repository, manifest_text())
+    assert import_manifest(repository, manifest_text(start="/bin/a2", pool="dozer")) == []
+    assert pool(repository) == "dozer" and get_instance(repository).running()["start"].props["exec"].values == (
+        "/bin/a2",
+    )
 
 
-def test_an_upgrade_keeps_what_the_administrator_changed() -> None:
+def test_upgrade_keeps_customised_values() -> None:
     repository = Repository()
-    imported(repository, text())
+    import_manifest(repository, manifest_text())
     set_pool(repository, "mine")
-    assert imported(repository, text(start="/bin/a2")) == []
+    assert import_manifest(repository, manifest_text(start="/bin/a2")) == []
     assert pool(repository) == "mine"
 
 
-def test_changed_on_both_sides_is_a_conflict_that_the_administrator_wins() -> None:
+def test_conflict_keeps_the_customised_value_and_warns() -> None:
     repository = Repository()
-    imported(repository, text())
+    import_manifest(repository, manifest_text())
     set_pool(repository, "mine")
-    assert imported(repository, text(pool="dozer")) == [
+    assert import_manifest(repository, manifest_text(pool="dozer")) == [
         'Conflict upgrading svc:/site/a (property "sundog/pool" has different values).'
     ]
     assert pool(repository) == "mine"
@@ -161,9 +163,9 @@ def test_changed_on_both_sides_is_a_conflict_that_the_administrator_wins() -> No
 
 def test_a_change_that_was_never_refreshed_is_overwritten() -> None:
     repository = Repository()
-    imported(repository, text())
+    import_manifest(repository, manifest_text())
     set_pool(repository, "mine", refresh=False)
-    assert imported(repository, text(pool="dozer")) == [] and pool(repository) == "dozer"
+    assert import_manifest(repository, manifest_text(pool="dozer")) == [] and pool(repository) == "dozer"
 
 
 OVERRIDE = " override='true'"
@@ -172,25 +174,25 @@ OVERRIDE = " override='true'"
 @pytest.mark.parametrize(("pool_now", "kept"), [("dozer", "dozer"), ("tank", "mine")])
 def test_override_forces_the_manifests_value_where_the_manifest_has_changed(pool_now: str, kept: str) -> None:
     repository = Repository()
-    imported(repository, text())
+    import_manifest(repository, manifest_text())
     set_pool(repository, "mine")
-    assert imported(repository, text(pool=pool_now, override=OVERRIDE)) == []
+    assert import_manifest(repository, manifest_text(pool=pool_now, override=OVERRIDE)) == []
     assert pool(repository) == kept
 
 
-def test_previous_is_what_was_there_before_the_import() -> None:
+def test_previous_snapshot_holds_the_values_before_the_import() -> None:
     repository = Repository()
-    imported(repository, text())
+    import_manifest(repository, manifest_text())
     set_pool(repository, "mine")
-    imported(repository, text(pool="dozer", override=OVERRIDE))
-    assert the(repository).snapshots["previous"].service["sundog"].props["pool"].values == ("mine",)
+    import_manifest(repository, manifest_text(pool="dozer", override=OVERRIDE))
+    assert get_instance(repository).snapshots["previous"].service["sundog"].props["pool"].values == ("mine",)
 
 
 def group(kind: str = "application", **props: str) -> Group:
     return Group(kind, {name: Prop("astring", (value,)) for name, value in props.items()})
 
 
-def wanted(**props: str) -> manifest.GroupDef:
+def group_definition(**props: str) -> manifest.GroupDef:
     definition = manifest.GroupDef("application")
     for name, value in props.items():
         definition.put(name, "astring", value)
@@ -212,19 +214,21 @@ def wanted(**props: str) -> manifest.GroupDef:
         ({"a": "1"}, {"a": "1"}, {}, {}, ""),
     ],
 )
-def test_each_way_that_a_property_can_have_changed(
+def test_three_way_merge_of_a_property(
     last: dict[str, str], new: dict[str, str], now: dict[str, str], after: dict[str, str], warned: str
 ) -> None:
-    props, warnings = upgrade.merge_properties(A, "g", group(**last), wanted(**new), group(**now), group(**now))
+    props, warnings = upgrade.merge_properties(
+        A, "g", group(**last), group_definition(**new), group(**now), group(**now)
+    )
     assert props == group(**after).props
     assert warnings == ([f"Conflict upgrading {A} {warned}."] if warned else [])
 
 
 def test_enabled_is_set_at_the_first_import_and_never_upgraded() -> None:
     repository = Repository()
-    imported(repository, text(enabled="false"))
-    imported(repository, text(enabled="true", pool="dozer"))
-    assert the(repository).groups["general"].props["enabled"].values == ("false",)
+    import_manifest(repository, manifest_text(enabled="false"))
+    import_manifest(repository, manifest_text(enabled="true", pool="dozer"))
+    assert get_instance(repository).groups["general"].props["enabled"].values == ("false",)
 
 
 TIE = (
@@ -237,29 +241,29 @@ DEPENDENT = (
 )
 
 
-def test_a_dependent_that_the_manifest_has_no_more_is_taken_out_of_its_target() -> None:
+def test_dependent_dropped_from_the_manifest_is_removed_from_its_target() -> None:
     repository = Repository()
-    imported(repository, TIE.format("one", DEPENDENT))
+    import_manifest(repository, TIE.format("one", DEPENDENT))
     assert "tie" in repository.services["site/target"].groups
-    imported(repository, TIE.format("one", ""))
+    import_manifest(repository, TIE.format("one", ""))
     assert "tie" not in repository.services["site/target"].groups
     assert "tie" not in repository.services["site/one"].groups["dependents"].props
 
 
 def test_two_services_cannot_put_dependencies_of_one_name_into_a_target() -> None:
     repository = Repository()
-    imported(repository, TIE.format("one", DEPENDENT))
+    import_manifest(repository, TIE.format("one", DEPENDENT))
     with pytest.raises(manifest.ManifestInvalid, match='Could not create "tie" dependency in svc:/site/target'):
-        imported(repository, TIE.format("two", DEPENDENT))
+        import_manifest(repository, TIE.format("two", DEPENDENT))
 
 
-def test_of_a_service_made_by_hand_an_import_changes_nothing_but_what_it_is_compared_with() -> None:
+def test_import_over_a_manually_created_service_only_records_last_import() -> None:
     repository = Repository()
     repository.add_instance("site/a", "default").groups["general"] = Group(
         "framework", {"enabled": Prop("boolean", ("false",))}
     )
-    imported(repository, text())
-    assert "sundog" not in repository.services["site/a"].groups and "last-import" in the(repository).snapshots
+    import_manifest(repository, manifest_text())
+    assert "sundog" not in repository.services["site/a"].groups and "last-import" in get_instance(repository).snapshots
 
 
 BUNDLE = (
@@ -303,17 +307,17 @@ def test_a_nodes_manifests_can_be_read(path: Path) -> None:
 
 def test_the_repository_on_disk_is_the_one_in_memory_without_its_non_persistent_groups(tmp_path: Path) -> None:
     repository = Repository()
-    imported(repository, text())
-    the(repository).groups["restarter"] = Group("framework", {}, persistent=False)
+    import_manifest(repository, manifest_text())
+    get_instance(repository).groups["restarter"] = Group("framework", {}, persistent=False)
     store = Store(str(tmp_path / "repository"))
     store.commit(repository)
-    again = the(store.load())
+    again = get_instance(store.load())
     assert "restarter" not in again.groups
-    assert again.running() == {n: g for n, g in the(repository).running().items() if n != "restarter"}
-    assert again.snapshots["last-import"] == the(repository).snapshots["last-import"]
+    assert again.running() == {n: g for n, g in get_instance(repository).running().items() if n != "restarter"}
+    assert again.snapshots["last-import"] == get_instance(repository).snapshots["last-import"]
 
 
-def test_a_damaged_repository_says_what_to_do(tmp_path: Path) -> None:
+def test_damaged_repository_error_names_the_remedy(tmp_path: Path) -> None:
     (tmp_path / "repository").write_text("{}\n")
     with pytest.raises(RepositoryDamaged, match="remove the file"):
         Store(str(tmp_path / "repository")).load()

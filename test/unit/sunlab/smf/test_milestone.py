@@ -2,10 +2,10 @@
 
 from sunlab.smf.milestone import find_leaves
 from sunlab.smf.restarter.spec import InstanceSpec
-from unit.sunlab.smf.smf_world import World, fmri, needs
+from unit.sunlab.smf.smf_world import StartdHarness, fmri, needs
 
 
-def order_of(world: World) -> list[str]:
+def disable_in_order(world: StartdHarness) -> list[str]:
     """Disable the leaves step by step, and return the instances of each step."""
     steps = []
     outside = set(world.machine.units)
@@ -19,31 +19,31 @@ def order_of(world: World) -> list[str]:
     return steps
 
 
-def test_who_is_depended_on_is_disabled_last_whatever_its_dependents_do_when_it_restarts() -> None:
-    world = World().load(
+def test_dependency_is_disabled_after_its_dependents_regardless_of_restart_on() -> None:
+    world = StartdHarness().load(
         coordinator=InstanceSpec(),
         data=InstanceSpec(dependencies=(needs("coordinator"),)),
         group=InstanceSpec(dependencies=(needs("data", restart_on="restart"),)),
         alone=InstanceSpec(),
     )
-    assert order_of(world) == ["alone group", "data", "coordinator"]
+    assert disable_in_order(world) == ["alone group", "data", "coordinator"]
 
 
-def test_one_that_waits_is_disabled_before_what_it_waits_for_and_one_that_is_excluded_waits_for_nobody() -> None:
-    world = World().load(
+def test_offline_dependent_delays_the_disable_but_exclude_all_does_not() -> None:
+    world = StartdHarness().load(
         first=InstanceSpec(),
         waits=InstanceSpec(dependencies=(needs("first", "absent"),)),
         other=InstanceSpec(dependencies=(needs("never", grouping="exclude_all"),)),
         never=InstanceSpec(),
     )
     assert world.state("waits") == "offline"
-    assert order_of(world) == ["never other waits", "first"]
+    assert disable_in_order(world) == ["never other waits", "first"]
 
 
-def test_a_stop_that_takes_its_time_is_waited_for() -> None:
-    world = World().load(first=InstanceSpec(), second=InstanceSpec(dependencies=(needs("first"),)))
+def test_slow_stop_of_a_dependent_is_waited_for() -> None:
+    world = StartdHarness().load(first=InstanceSpec(), second=InstanceSpec(dependencies=(needs("first"),)))
     world.auto = False
     world.disable("second")
     assert find_leaves(world.machine.graph, {fmri("first")}) == []
-    world.done()
+    world.finish_method()
     assert find_leaves(world.machine.graph, {fmri("first")}) == [fmri("first")]

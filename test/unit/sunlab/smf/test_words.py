@@ -27,14 +27,14 @@ SENDMAIL = ("network/smtp", "sendmail")
         "network/smtp:s[e]ndmail",
     ],
 )
-def test_these_mean_the_instance(pattern: str) -> None:
+def test_pattern_matches_the_instance(pattern: str) -> None:
     assert matches_instance(pattern, *SENDMAIL)
 
 
 @pytest.mark.parametrize(
     "pattern", ["mail", "network", "network/smt", "smtp:", "svc:/smtp", "svc:/network/smtp:x", "*mail:x"]
 )
-def test_these_do_not(pattern: str) -> None:
+def test_pattern_does_not_match_the_instance(pattern: str) -> None:
     assert not matches_instance(pattern, *SENDMAIL)
 
 
@@ -51,7 +51,7 @@ def test_these_do_not(pattern: str) -> None:
         ("lrc:/etc/rc2", None),
     ],
 )
-def test_a_full_fmri_is_taken_apart(text: str, found: Optional[Fmri]) -> None:
+def test_full_fmri_is_parsed(text: str, found: Optional[Fmri]) -> None:
     assert parse(text) == found
 
 
@@ -59,7 +59,7 @@ def test_a_log_is_named_with_dashes() -> None:
     assert log_name("system/sundog/group", "web") == "system-sundog-group:web.log"
 
 
-def look(fmri: Optional[str], group: str, name: str) -> Optional[list[str]]:
+def lookup_property(fmri: Optional[str], group: str, name: str) -> Optional[list[str]]:
     return {
         (None, "sundog", "address"): ["10.0.0.1/24"],
         (None, "sundog", "many"): ["a b", "c;d"],
@@ -83,13 +83,13 @@ def look(fmri: Optional[str], group: str, name: str) -> Optional[list[str]]:
     ],
 )
 def test_tokens_are_expanded(text: str, expanded: str) -> None:
-    assert expand(text, method="start", service="a/b", instance="c", look=look) == expanded
+    assert expand(text, method="start", service="a/b", instance="c", look=lookup_property) == expanded
 
 
 @pytest.mark.parametrize("text", ["%z", "%", "%{sundog/absent}", "%{sundog/address"])
 def test_an_unknown_token_is_an_error(text: str) -> None:
     with pytest.raises(TokenInvalid):
-        expand(text, method="start", service="a", instance="b", look=look)
+        expand(text, method="start", service="a", instance="b", look=lookup_property)
 
 
 WRONG = [("boolean", "yes"), ("count", "-5"), ("integer", "1.5"), ("opaque", "0"), ("bogus", "")]

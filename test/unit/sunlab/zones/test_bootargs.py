@@ -23,6 +23,6 @@ def test_options_are_read_as_getopt_reads_them(text: str, init: str, milestone: 
     assert (found.init, found.milestone, found.unused, found.words) == (init, milestone, [], [])
 
 
-def test_what_nobody_knows_is_kept_apart() -> None:
+def test_unknown_arguments_are_collected_separately() -> None:
     found = parse("-v -s -m ghost extra words -s")
     assert (found.milestone, found.unused, found.words) == ("single-user", ["-v", "-m ghost"], ["extra", "words", "-s"])

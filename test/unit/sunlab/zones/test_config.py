@@ -75,7 +75,7 @@ add dedicated-cpu; set ncpus=1-2; set importance=3; end
 """
 
 
-def test_what_export_prints_makes_the_same_zone_on_another_host(node: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_export_recreates_the_zone_on_another_host(node: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (node / "first").write_text(FULL)
     assert zonecfg.main(["-z", "web1", "-f", str(node / "first")]) == 0
     assert zonecfg.main(["-z", "web1", "export", "-f", str(node / "second")]) == 0
@@ -123,7 +123,7 @@ def test_a_zone_of_the_system_default_has_an_automatic_interface_on_solaris(
     assert registry.index()["s1"].path == "/system/zones/s1"
 
 
-def test_what_stood_before_a_mistake_in_a_file_is_kept(node: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_commands_before_an_error_in_a_file_are_kept(node: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (node / "zone").write_text("create -b\nset zonepath=/tank/web1\nset autoboot=perhaps\nset autoboot=true\n")
     assert zonecfg.main(["-z", "web1", "-f", str(node / "zone")]) == 1
     assert capsys.readouterr().err == (f"On line 3 of {node}/zone:\nautoboot value must be 'true' or 'false'.\n")
@@ -132,18 +132,14 @@ def test_what_stood_before_a_mistake_in_a_file_is_kept(node: Path, capsys: pytes
     assert (kept.get("zonepath"), kept.get("autoboot")) == ("/tank/web1", "false")
 
 
-def test_a_resource_left_open_by_a_mistake_keeps_all_of_a_file_out(
-    node: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_resource_left_open_by_an_error_discards_the_whole_file(node: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (node / "zone").write_text("create -b\nset zonepath=/tank/web1\nadd net\nset speed=3\nend\n")
     assert zonecfg.main(["-z", "web1", "-f", str(node / "zone")]) == 1
     assert capsys.readouterr().err.startswith("syntax error on line 4 at '='\nCommands:\n")
     assert registry.index() == {}
 
 
-def test_on_the_command_line_a_mistake_does_not_keep_the_rest_from_being_done(
-    node: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_error_on_the_command_line_does_not_stop_later_commands(node: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert zonecfg.main(["-z", "web1", "create; set zonepath=x; set zonepath=/tank/web1; set autoboot=true"]) == 1
     assert capsys.readouterr().err == "x is not an absolute path.\n"
     kept = config.load("web1")
@@ -197,7 +193,7 @@ def test_on_the_command_line_a_mistake_does_not_keep_the_rest_from_being_done(
         ('create; set zonepath="/a', "syntax error at '\\n'", False),
     ],
 )
-def test_a_mistake_is_named(node: Path, capsys: pytest.CaptureFixture[str], text: str, said: str, kept: bool) -> None:
+def test_error_is_reported(node: Path, capsys: pytest.CaptureFixture[str], text: str, said: str, kept: bool) -> None:
     assert zonecfg.main(["-z", "web1", text]) == 1
     assert said in capsys.readouterr().err
     assert bool(registry.index()) is kept
@@ -240,7 +236,7 @@ def test_without_a_terminal_nothing_is_deleted_or_overwritten_unless_forced(
     assert zonecfg.main(["-z", "web1", "delete", "-F"]) == 1
 
 
-def test_a_zone_is_made_after_another_and_reverted(node: Path) -> None:
+def test_zone_is_created_from_another_zone_and_reverted(node: Path) -> None:
     zonecfg.main(["-z", "web1", "create; set zonepath=/a; set autoboot=true"])
     assert zonecfg.main(["-z", "web2", "create -t web1; set zonepath=/b"]) == 0
     assert zonecfg.main(["-z", "web2", "set zonepath=/c; revert -F"]) == 0
@@ -249,7 +245,7 @@ def test_a_zone_is_made_after_another_and_reverted(node: Path) -> None:
     assert (kept.get("zonepath"), kept.get("autoboot")) == ("/b", "true")
 
 
-def test_a_configuration_is_made_from_what_a_detached_zone_left(node: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_configuration_is_created_from_a_detached_zone(node: Path, capsys: pytest.CaptureFixture[str]) -> None:
     zonecfg.main(["-z", "web1", "create; set zonepath=/a; set bootargs=-v"])
     (node / "moved").mkdir()
     (node / "moved/SUNWdetached.xml").write_text((node / "web1.xml").read_text())
@@ -273,21 +269,21 @@ def test_some_refusals_do_not_count_as_errors(node: Path, capsys: pytest.Capture
 
 
 @pytest.mark.parametrize("name", ["-x", "global", "a/b", "SUNWx", "a b", "é", "a" * 64, ".."])
-def test_a_name_that_no_zone_may_have_is_refused(name: str) -> None:
+def test_invalid_zone_name_is_rejected(name: str) -> None:
     assert not registry.is_valid_name(name)
 
 
 @pytest.mark.parametrize("arguments", [["-z", "-x", "info"], ["-z", "web1", "-f"], [], ["info"]])
-def test_a_misuse_is_exit_status_2(node: Path, arguments: list[str]) -> None:
+def test_usage_error_exits_with_2(node: Path, arguments: list[str]) -> None:
     assert zonecfg.main(arguments) == 2
 
 
 @pytest.mark.parametrize("name", ["web1", "a-b_c.d", "0", "a" * 63])
-def test_a_plain_name_is_a_zones(name: str) -> None:
+def test_plain_name_is_a_valid_zone_name(name: str) -> None:
     assert registry.is_valid_name(name)
 
 
-def test_the_index_gives_a_uuid_at_the_installation_and_takes_it_at_the_end(node: Path) -> None:
+def test_uuid_is_assigned_at_install_and_cleared_when_the_zone_is_configured_again(node: Path) -> None:
     registry.save_index({"web1": IndexEntry("web1", "configured", "/tank/web:1", "")})
     registry.set_state("web1", "installed")
     first = registry.index()["web1"]
@@ -319,7 +315,7 @@ def test_a_run_file_of_a_dead_zone_does_not_make_it_running(node: Path) -> None:
     assert registry.running("web1") is None
 
 
-def test_a_zone_whose_init_is_dead_is_down_until_its_daemon_has_tidied_up(node: Path) -> None:
+def test_zone_with_a_dead_init_is_down_until_its_daemon_has_cleaned_up(node: Path) -> None:
     (node / "run").mkdir()
     (node / "run/web1").write_text("1 4194300 1 shutting_down\n")
     at = registry.running("web1")
@@ -338,9 +334,7 @@ def test_a_zone_whose_init_is_dead_is_down_until_its_daemon_has_tidied_up(node: 
         (b"~x", b"x", False),
     ],
 )
-def test_a_tilde_and_a_full_stop_at_the_beginning_of_a_line_leave_the_zone(
-    typed: bytes, passed: bytes, over: bool
-) -> None:
+def test_tilde_dot_at_the_start_of_a_line_disconnects(typed: bytes, passed: bytes, over: bool) -> None:
     assert EscapeFilter(b"~").filter_input(typed) == (passed, over)
 
 
@@ -354,6 +348,6 @@ def test_memory_is_shown_with_its_unit(size: int, text: str) -> None:
     assert schema.format_size(size) == text
 
 
-def test_the_platforms_differ_in_what_create_without_a_template_makes(solaris: Path) -> None:
+def test_default_template_differs_between_platforms(solaris: Path) -> None:
     blank: dict[str, str] = config.blank().scalars
     assert (blank["ip-type"], blank["zonepath"]) == ("exclusive", "/system/zones/%{zonename}")
