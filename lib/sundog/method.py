@@ -21,8 +21,8 @@ import time
 
 from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connection
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
+from sundog.method_args import build_params, parse_args
 from sundog.solaris.log import log, sanitize
-from sundog.words import build_params, parse_args
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from sundog import folders
+from sundog import directories
 from sunlab.standin.python import makedirs
 
 
@@ -13,7 +13,7 @@ def test_private_directory_does_not_restrict_its_new_parent(tmp_path, monkeypatc
     monkeypatch.setattr(os, "makedirs", makedirs)
     before = os.umask(umask)
     try:
-        folders.make_directory(str(tmp_path / "run/addresses"), 0o700)
+        directories.make_directory(str(tmp_path / "run/addresses"), 0o700)
     finally:
         os.umask(before)
     assert [(tmp_path / name).stat().st_mode & 0o777 for name in ("run", "run/addresses")] == [0o755, 0o700]
@@ -26,4 +26,4 @@ def test_links_and_pipes_are_not_accepted_as_own_files(tmp_path):
     os.symlink(tmp_path / "own", tmp_path / "soft")
     os.mkfifo(tmp_path / "pipe")
     names = ("own", "hard", "soft", "pipe", "gone")
-    assert [name for name in names if folders.is_own_file(str(tmp_path / name))] == ["own"]
+    assert [name for name in names if directories.is_own_file(str(tmp_path / name))] == ["own"]

@@ -18,9 +18,9 @@ from sundog.config.schema import PluginSections
 from sundog.errors import ConfigProblem
 from sundog.fence.parts.sequence import create_device
 from sundog.kinds import ALERTS, FENCES, MONITORS, Family
+from sundog.method_args import build_params, format_param, parse_args
 from sundog.resource import RESOURCES
 from sundog.resource.parts.instances import property_value
-from sundog.words import build_params, format_param, parse_args
 
 FAMILIES = (RESOURCES, MONITORS, ALERTS, FENCES)
 TYPES = [pytest.param(family, name, id=name) for family in FAMILIES for name in family.names()]

@@ -3,7 +3,7 @@
 import os
 import syslog
 
-from sundog.folders import make_directory
+from sundog.directories import make_directory
 from sundog.journal.audited import AuditedJournal
 from sundog.secret.store import VAR
 from sundog.solaris.log import log, sanitize

@@ -14,7 +14,7 @@ from sundog.config import install
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 from sundog.resource import parameters
 from sundog.resource.parts import restored
 from sundog.secret.store import SecretStore

@@ -9,7 +9,7 @@ from sundog.config.install import sync_directory
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.store import VoteStore
-from sundog.folders import RUN
+from sundog.directories import RUN
 from sundog.secret.store import VAR
 
 #: The votes, and the files whose numbering depends on the old ledger.

@@ -4,7 +4,7 @@ from typing import Any, Optional
 
 from sundog.config.fields import FileName
 from sundog.kinds import CARRIED
-from sundog.words import EXPANDED_BY_SHELL, encode_value, format_param
+from sundog.method_args import EXPANDED_BY_SHELL, encode_value, format_param
 
 #: svccfg's lexer reads at most 1024 bytes in one token, and two of them are the quotes.
 MAX_VALUE_BYTES = 1022

@@ -20,8 +20,8 @@ from sundog.config.problems import ERROR, ConfigError, Problem, SourcePosition
 from sundog.console import settings, tls, validity
 from sundog.console.login.checker import PasswordChecker
 from sundog.control.rights import CONSOLE_USER
+from sundog.directories import make_directory, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
-from sundog.folders import make_directory, make_run_directory
 from sundog.journal.audited import AuditedJournal
 from sundog.link.tcp.connections import raise_descriptor_limit
 from sundog.solaris.log import log

@@ -25,7 +25,7 @@ GROUP_REQUESTS = ("online", "offline", "move", "restart", "clear")
 CLUSTER_REQUESTS = ("offline-anyway", "move-anyway", "accept", "stop-cluster", "stop-cluster-anyway", "start-cluster")
 #: The only read-only request. Clients of the first release use it; the operation `explain` returns more.
 EXPLAIN_REQUEST = "explain"
-#: The limit for a request that one node forwards to another is slightly higher (`peers.MAX_TIMEOUT_S`).
+#: The limit for a request that one node forwards to another is slightly higher (`peer_requests.MAX_TIMEOUT_S`).
 MAX_RESTART_WAIT_S = 24 * 3600
 #: The code of the error for an operation that this version does not have.
 UNKNOWN_OP = "unknown-op"

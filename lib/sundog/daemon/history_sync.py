@@ -22,7 +22,7 @@ from sundog.errors import SundogError
 from sundog.incident.times import ClusterClockReading
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
-from sundog.peers import PeerClient, PeerTooOld
+from sundog.peer_requests import PeerClient, PeerTooOld
 
 #: The versions of one failover follow each other quickly, and are fetched together.
 _BATCH_DELAY_S = 0.3

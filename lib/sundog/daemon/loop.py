@@ -75,7 +75,7 @@ from sundog.journal.audited import AuditedJournal
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
 from sundog.link.lan import HeartbeatLinks
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 
 _FAILFAST_TIMEOUT_S = 1.0
 _MIN_TICK_DELAY_S = 0.001

@@ -71,14 +71,14 @@ from sundog.daemon.strays.probes import StandbyProbes
 from sundog.daemon.strays.scanner import StrayScanner
 from sundog.daemon.strays.survey import StraySurvey
 from sundog.daemon.tasks import is_abandoned_error
+from sundog.directories import PRIVATE, make_directory, make_files_private, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.ending import reset_host
-from sundog.folders import PRIVATE, make_directory, make_files_private, make_run_directory
 from sundog.journal.audited import AuditedJournal
 from sundog.link.lan import HeartbeatLinks
 from sundog.link.tcp.connections import is_accept_failure, raise_descriptor_limit
 from sundog.monitord import questions
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 from sundog.resource.parts.layout import SmfSyncFailed
 from sundog.secret.store import SecretStore
 from sundog.solaris import spawner

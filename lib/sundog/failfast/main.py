@@ -13,6 +13,7 @@ import os
 import signal
 import sys
 
+from sundog.directories import make_run_directory
 from sundog.failfast.ending import (
     IN_A_ZONE,
     USE_GLOBAL_ZONE,
@@ -32,7 +33,6 @@ from sundog.failfast.server import (
     now,
     serve,
 )
-from sundog.folders import make_run_directory
 
 OK = 0
 RETRY = 1

@@ -1,8 +1,8 @@
 """The failfast server: keeps the deadline of this host's lease, and resets the host if it is not renewed in time.
 
-The server is deliberately isolated. It imports only folders.py from the rest of Sundog, is locked in memory, and runs
-in the real-time class if the host allows it. Once a deadline has expired, nothing is written to a file or read from a
-disk (failfast/ending.py).
+The server is deliberately isolated. It imports only directories.py from the rest of Sundog, is locked in memory, and
+runs in the real-time class if the host allows it. Once a deadline has expired, nothing is written to a file or read
+from a disk (failfast/ending.py).
 
 Requests are datagrams of the form `VERB ID …`, and replies are `ok ID …` (docs/developer/architecture.md). Deadlines
 are kept in a mapped file, so that a restarted failfast restores them. failfast/main.py starts the server.

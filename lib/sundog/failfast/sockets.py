@@ -11,7 +11,7 @@ import os
 import socket
 import stat
 
-from sundog.folders import make_run_directory
+from sundog.directories import make_run_directory
 
 COORDINATOR = "coordinator"
 

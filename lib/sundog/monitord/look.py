@@ -11,6 +11,7 @@ from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
 from sundog import fmris
 from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
+from sundog.method_args import build_params, parse_args
 from sundog.monitor import ask
 from sundog.monitor.parts.reserve import ConnectionPool
 from sundog.monitord.answers import CommandCache
@@ -19,7 +20,6 @@ from sundog.monitord.watch import CheckOrder
 from sundog.resource import module
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandResult, Run, run
-from sundog.words import build_params, parse_args
 
 STATE_BY_CONDITION = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNKNOWN}
 

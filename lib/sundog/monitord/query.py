@@ -43,8 +43,8 @@ def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float,
 def tried(spec: Mapping[str, Any], verified: bool = False) -> Plain:
     """Test a monitor once. `spec` is its definition as in the control operation `watched`."""
     from sundog.kinds import MONITORS
+    from sundog.method_args import build_params, parse_args
     from sundog.monitord.trial import check_once
-    from sundog.words import build_params, parse_args
 
     params = build_params(
         MONITORS.module(spec["type"]).Params, parse_args([f"{key}={one}" for key, one in spec["params"].items()])

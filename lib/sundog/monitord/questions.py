@@ -10,7 +10,7 @@ import json
 
 from sundog.config.model import Monitor
 from sundog.kinds import MONITORS
-from sundog.words import format_param
+from sundog.method_args import format_param
 
 FILE = "verified-monitors"
 PATH = f"/var/sundog/{FILE}"

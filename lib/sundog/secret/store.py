@@ -22,8 +22,8 @@ from sundog.config.install import (
     write_atomically,
     write_failure_hint,
 )
+from sundog.directories import make_directory
 from sundog.errors import ConfigProblem, SundogError
-from sundog.folders import make_directory
 from sundog.secret.values import MAX_BYTES, is_name
 
 VAR = "/var/sundog"

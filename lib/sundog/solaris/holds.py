@@ -8,7 +8,7 @@ import contextlib
 import os
 from typing import Iterable
 
-from sundog.folders import RUN, make_directory
+from sundog.directories import RUN, make_directory
 from sundog.solaris import smf
 from sundog.solaris.run import Run
 

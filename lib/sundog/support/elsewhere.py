@@ -22,7 +22,7 @@ def fetch_status(node: str = "") -> Answer:
     """Return the status of `node` or, by default, of the first node that has a leader. Raises SundogError."""
     import asyncio
 
-    from sundog.peers import load_peer_client
+    from sundog.peer_requests import load_peer_client
 
     peers = load_peer_client(CLUSTER_FILE)
     request = {"op": "status"}
@@ -51,7 +51,7 @@ def query_all_peers(control: str, request: Mapping[str, Any]) -> dict[str, Answe
         return {}
     import asyncio
 
-    from sundog.peers import load_peer_client
+    from sundog.peer_requests import load_peer_client
 
     try:
         return asyncio.run(load_peer_client(CLUSTER_FILE).ask_all(request, within_s=TIMEOUT_S))

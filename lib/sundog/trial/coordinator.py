@@ -14,8 +14,8 @@ import time
 from typing import Any, Callable, Optional
 
 from sundog.config.install import DIRECTORY, FILE, FILES_SUBDIR, PREVIOUS_SUBDIR
+from sundog.directories import RUN
 from sundog.errors import SundogError
-from sundog.folders import RUN
 from sundog.resource.parts import instances
 from sundog.solaris import smf
 from sundog.solaris.run import CommandFailed, Run

@@ -9,8 +9,8 @@ import time
 from typing import Mapping, NamedTuple, Sequence
 
 from sundog.config.fields import ZoneName
+from sundog.directories import is_own_file
 from sundog.errors import SundogError
-from sundog.folders import is_own_file
 from sundog.kinds import Condition, Permit
 from sundog.resource import zone as resource
 from sundog.resource.parts import zoneedits

@@ -14,8 +14,8 @@ import struct
 from typing import Optional
 
 from sundog.config.install import sync_directory, write_atomically, write_failure_hint
+from sundog.directories import make_directory
 from sundog.errors import ConfigProblem, SundogError
-from sundog.folders import make_directory
 from sundog.link.witness_messages import STORE_ID_LENGTH, WitnessState
 
 SLOT_BYTES = 64 * 1024

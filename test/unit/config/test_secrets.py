@@ -4,8 +4,8 @@ import pytest
 
 from sundog.config.load import ValidationResult, validate
 from sundog.errors import ConfigProblem
+from sundog.method_args import parse_args
 from sundog.resource import parameters
-from sundog.words import parse_args
 
 SHOP = """\
 cluster: shop

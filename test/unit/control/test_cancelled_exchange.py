@@ -5,7 +5,7 @@ import gc
 
 import pytest
 
-from sundog import peers
+from sundog import peer_requests
 
 
 def test_a_connection_that_fails_while_its_request_is_cancelled_is_no_unhandled_error(monkeypatch):
@@ -21,11 +21,11 @@ def test_a_connection_that_fails_while_its_request_is_cancelled_is_no_unhandled_
             except asyncio.CancelledError:
                 raise ConnectionResetError from None
 
-        monkeypatch.setattr(peers, "_connect_first", fails_when_cancelled)
-        request = asyncio.ensure_future(peers.exchange("n2", [], b"", {"op": "status"}, 30))
+        monkeypatch.setattr(peer_requests, "_connect_first", fails_when_cancelled)
+        request = asyncio.ensure_future(peer_requests.exchange("n2", [], b"", {"op": "status"}, 30))
         await connecting.wait()
         request.cancel()
-        with pytest.raises((asyncio.CancelledError, peers.Unreachable)):
+        with pytest.raises((asyncio.CancelledError, peer_requests.Unreachable)):
             await request
         del request
         await asyncio.sleep(0)

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from sundog import peers
+from sundog import peer_requests
 from sundog.cli.main import run
 from sundog.cli.parts.session import Session
 from sundog.core.ledger import formats
@@ -80,7 +80,7 @@ def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path
         await three.kill()
         monkeypatch.setattr(elsewhere, "can_query_peers", lambda control: True)
         monkeypatch.setattr(elsewhere, "TIMEOUT_S", 20)
-        monkeypatch.setattr(peers, "load_peer_client", lambda path: three.run.daemon.peers)
+        monkeypatch.setattr(peer_requests, "load_peer_client", lambda path: three.run.daemon.peers)
         monkeypatch.setattr(entries, "JOURNAL", os.path.join(three.paths.var, "journal"))
         assert (await sundog(three, "log", "--grep", "backup"))[1].count("Backup") == 3
         assert "lines of n3 are missing" in (await sundog(one, "log"))[2]

@@ -265,7 +265,7 @@ def test_failfast_imports_only_the_standard_library_and_a_few_modules(tmp_path):
         "sundog.failfast.main",
         "sundog.failfast.server",
         "sundog.failfast.sockets",
-        "sundog.folders",
+        "sundog.directories",
     ]
 
 

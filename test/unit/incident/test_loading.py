@@ -9,7 +9,7 @@ from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.reports.defects import InternalErrors
 from sundog.journal.writer import make_entry
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 
 
 def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(tmp_path):

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Callable, Iterator, Mapping, NamedTuple
 
 from sundog.kinds import MONITORS, Condition, State
+from sundog.method_args import build_params
 from sundog.monitor import ask
-from sundog.words import build_params
 from unit.ports import free_port
 
 POSTGRES = max(Path("/usr/lib/postgresql").glob("*/bin"), default="/usr/lib/postgresql/absent")

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from sundog.kinds import MONITORS, Condition, State
+from sundog.method_args import build_params
 from sundog.monitor import ask
-from sundog.words import build_params
 from unit.ports import free_port
 from unit.talkers import Handler, fake_server, sends_forever, sends_lines, stays_silent
 

@@ -7,10 +7,10 @@ import signal
 import pytest
 
 from sundog.kinds import MONITORS, Condition
+from sundog.method_args import build_params
 from sundog.monitor import ask
 from sundog.monitor.parts import host
 from sundog.solaris.run import CommandResult
-from sundog.words import build_params
 from unit.monitor.real_servers import SERVERS, SOURCE, private_network
 from unit.monitor.test_databases import mysql_error
 from unit.monitor.test_servers import LISTED, pages

@@ -3,9 +3,9 @@
 import pytest
 
 from sundog.kinds import Condition, State
+from sundog.method_args import build_params
 from sundog.monitor import ask, http
 from sundog.monitor.parts.talk import MAX_REPLY_BYTES
-from sundog.words import build_params
 from unit.talkers import fake_server, http_response, sends_http_response
 
 GOOD = Condition.ONLINE

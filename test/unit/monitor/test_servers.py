@@ -14,6 +14,7 @@ from sundog.daemon.settings.resource_keys import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition
 from sundog.link.tcp.certificate import create_certificate
+from sundog.method_args import build_params
 from sundog.monitor import ask
 from sundog.monitor.odbc import Driver, OdbcSource
 from sundog.monitor.parts.rpc import pack_words
@@ -21,7 +22,6 @@ from sundog.monitor.parts.sql.levels import SqlErrorKind
 from sundog.monitor.parts.sql.words import TableName
 from sundog.monitor.parts.talk import CheckContext
 from sundog.resource import parameters
-from sundog.words import build_params
 from unit.ports import free_port
 from unit.talkers import closes_connection, fake_server, http_response, sends_forever, stays_silent
 from unit.two_nodes import TWO

@@ -8,8 +8,8 @@ import sys
 import pytest
 
 from sundog.kinds import Condition, State
+from sundog.method_args import build_params
 from sundog.monitor import ask, smb
-from sundog.words import build_params
 from unit.monitor.real_servers import SERVERS, smbd
 from unit.talkers import closes_connection, fake_server
 

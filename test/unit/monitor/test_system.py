@@ -6,10 +6,10 @@ from typing import Any
 import pytest
 
 from sundog.kinds import MONITORS, Condition, State
+from sundog.method_args import build_params
 from sundog.monitor import ask
 from sundog.monitor.parts import inside, talk
 from sundog.solaris.run import CommandResult
-from sundog.words import build_params
 from unit.talkers import Handler, fake_server, sends_forever, sends_lines
 
 GOOD = Condition.ONLINE

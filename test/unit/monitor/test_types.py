@@ -11,8 +11,8 @@ import pytest
 
 from sundog.kinds import MONITORS, Condition, State
 from sundog.link.tcp.certificate import create_certificate
+from sundog.method_args import build_params
 from sundog.monitor import ask
-from sundog.words import build_params
 from unit.ports import free_port
 from unit.talkers import (
     Handler,

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from sundog.kinds import MONITORS, Condition, State
+from sundog.method_args import build_params
 from sundog.monitor import ask
 from sundog.monitor.parts import inside
-from sundog.words import build_params
 from unit.ports import free_port
 from unit.talkers import Handler, closes_connection, fake_server, http_response, sends_http_response, stays_silent
 

@@ -10,9 +10,9 @@ from typing import Callable, Iterator
 import pytest
 
 from sundog.kinds import MONITORS, Condition, State
+from sundog.method_args import build_params
 from sundog.monitor import ask
 from sundog.monitor.parts import inside
-from sundog.words import build_params
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED

@@ -4,9 +4,9 @@ import pytest
 
 from sundog import resource
 from sundog.config.model import Resource
+from sundog.method_args import build_params
 from sundog.resource.parts.activity import check_resources, probe_command
 from sundog.solaris.storage import shares
-from sundog.words import build_params
 from unit.scripted import host
 
 KNOWN = {"pool tank": "42"}

@@ -9,10 +9,10 @@ from hypothesis import strategies as st
 
 from sundog.config.load import parse
 from sundog.config.model import Cluster
+from sundog.method_args import build_params, decode_value, encode_value, parse_args
 from sundog.resource import module, parameters
 from sundog.resource.parts.instances import cluster_batch, method_line
 from sundog.solaris.smf import quote_value
-from sundog.words import build_params, decode_value, encode_value, parse_args
 
 TEXT = """
 cluster: shop

@@ -12,7 +12,7 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.daemon.groups.host import LocalHostOperations
 from sundog.errors import ConfigProblem, SundogError
-from sundog.words import build_params
+from sundog.method_args import build_params
 from unit.scripted import host
 
 OWN = """from __future__ import annotations

@@ -13,8 +13,8 @@ import socket
 from contextlib import closing, suppress
 
 from sundog.console.login import pam
+from sundog.directories import make_directory
 from sundog.errors import SundogError
-from sundog.folders import make_directory
 from sundog.solaris.log import log
 from sundog.solaris.rbac import peer_uid
 

@@ -18,7 +18,8 @@ AskAll = Callable[..., Awaitable[Mapping[str, Plain]]]
 class MonitorQueries:
     """Runs monitor queries in child processes.
 
-    `ask_all` is the method of sundog.peers. `is_verified` returns whether a monitor of a group has had a good result.
+    `ask_all` is the method of sundog.peer_requests. `is_verified` returns whether a monitor of a group has had a good
+    result.
     """
 
     def __init__(

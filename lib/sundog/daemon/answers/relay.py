@@ -1,10 +1,10 @@
-"""Relays the requests of other nodes (sundog/peers.py) to this node's control socket, as an ordinary client."""
+"""Relays the requests of other nodes (sundog/peer_requests.py) to this node's control socket, as an ordinary client."""
 
 import asyncio
 import contextlib
 import json
 
-from sundog import peers
+from sundog import peer_requests
 from sundog.control.operations import METHOD, MONITOR, OPERATIONS
 from sundog.errors import SundogError
 from sundog.json_types import Answer
@@ -25,16 +25,18 @@ class PeerRelay:
         """Serve one request of a node that has proved that it has the cluster key."""
         self._active_requests += 1
         try:
-            with contextlib.suppress(*peers.CONNECTION_ERRORS):  # The requesting node reports a broken connection.
-                await peers.write(connection, {"ok": True})
-                request = await asyncio.wait_for(peers.read(connection), _TRANSFER_TIMEOUT_S)
+            with contextlib.suppress(
+                *peer_requests.CONNECTION_ERRORS
+            ):  # The requesting node reports a broken connection.
+                await peer_requests.write(connection, {"ok": True})
+                request = await asyncio.wait_for(peer_requests.read(connection), _TRANSFER_TIMEOUT_S)
                 refusal = self._refusal_reason(request)
                 reply = (
                     SundogError(refusal).answer()
                     if refusal
-                    else await asyncio.wait_for(self._forward(request), peers.MAX_TIMEOUT_S)
+                    else await asyncio.wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)
                 )
-                await asyncio.wait_for(peers.write(connection, reply), _TRANSFER_TIMEOUT_S)
+                await asyncio.wait_for(peer_requests.write(connection, reply), _TRANSFER_TIMEOUT_S)
         finally:
             self._active_requests -= 1
 
@@ -48,7 +50,7 @@ class PeerRelay:
         return ""
 
     async def _forward(self, request: Answer) -> Answer:
-        reader, writer = await asyncio.open_unix_connection(self._path, limit=peers.MAX_BYTES)
+        reader, writer = await asyncio.open_unix_connection(self._path, limit=peer_requests.MAX_BYTES)
         try:
             writer.write(json.dumps(request).encode() + b"\n")
             while True:

@@ -20,7 +20,7 @@ from sundog.daemon.linked.wire import ACTION_TIMEOUT_S, DONE, FAILED, WAITING, E
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.json_types import Answer
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 from sundog.solaris.run import CommandResult, run
 from sundog.text import clean, shorten_message
 

@@ -10,7 +10,7 @@ from sundog.daemon.linked.inbox import EventInbox
 from sundog.daemon.linked.listener import EventListener
 from sundog.daemon.linked.outbox import EventOutbox, triggered_events
 from sundog.daemon.linked.records import EventStore
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 
 
 class RemoteEventService:

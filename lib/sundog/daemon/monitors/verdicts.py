@@ -6,8 +6,8 @@ from sundog.config.model import Monitor
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.check_result import BAD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
+from sundog.method_args import encode_value, format_param
 from sundog.monitor.parts.combined import combine_results
-from sundog.words import encode_value, format_param
 
 #: States that only the status shows, besides those of a CheckResult.
 OFF = "off"

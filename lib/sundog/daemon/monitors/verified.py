@@ -15,7 +15,7 @@ from sundog.config.model import Cluster
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.monitord.questions import is_per_host, monitor_key, read_verified
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 
 #: The pause between attempts to save and to reach other nodes doubles from the first value up to the second.
 _FIRST_PAUSE_S = 0.5

@@ -40,7 +40,7 @@ from sundog.errors import SundogError
 from sundog.incident.facts import check_result_fields
 from sundog.json_types import Plain
 from sundog.monitord.questions import monitor_key
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 from sundog.resource.parts.instances import instance_properties
 
 MONITORD_MISSING = "health checks are not running on this node; run 'svcadm enable system/sundog/monitor'"

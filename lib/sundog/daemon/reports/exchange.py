@@ -15,7 +15,7 @@ from sundog.daemon.reports.board import REFRESH_S, HealthAggregator
 from sundog.daemon.reports.defects import HEALTH, InternalErrors
 from sundog.health import wire
 from sundog.health.problem import Problem
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 
 OPERATION = "health-exchange"
 #: The health is assessed at this interval, or less often if that would take more than `_CPU_SHARE` of the time.

@@ -24,7 +24,7 @@ from sundog.errors import SundogError
 from sundog.link.tcp import sealed
 from sundog.link.tcp.certificate import TemporaryCertificate, create_certificate
 from sundog.link.tcp.connections import HandshakeLimiter, peer_address
-from sundog.peers import REQUEST
+from sundog.peer_requests import REQUEST
 
 _MAX_BUNDLE_BYTES = MAX_MESSAGE_BYTES
 _TIMEOUT_S = 5.0
@@ -155,7 +155,7 @@ class BundleServer:
         self._addresses: list[tuple[str, int]] = []
         self._bind_retries = TaskSet(loop, "listening for configuration requests")
         self._limiter = HandshakeLimiter()
-        self.requests: Optional[Callable[[sealed.TlsStream], Awaitable[None]]] = None  # serves sundog/peers.py
+        self.requests: Optional[Callable[[sealed.TlsStream], Awaitable[None]]] = None  # serves sundog/peer_requests.py
 
     async def open(self, addresses: list[tuple[str, int]]) -> None:
         """Listen on exactly these addresses. An address that is not configured yet is retried every second."""

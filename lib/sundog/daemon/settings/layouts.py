@@ -8,7 +8,7 @@ import asyncio
 from typing import Any, Callable, Collection, Coroutine, Mapping, NamedTuple, Optional
 
 from sundog.daemon.settings.settle import LAYOUT_TIMEOUT_S, ConfigRollout
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 
 REPORT_INTERVAL_S = 10.0
 _REPORT_LIFETIME_S = 3.5 * REPORT_INTERVAL_S

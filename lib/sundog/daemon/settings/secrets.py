@@ -1,4 +1,4 @@
-"""Replicates the secrets (sundog/secret) to all nodes, over the encrypted connection of sundog/peers.py.
+"""Replicates the secrets (sundog/secret) to all nodes, over the encrypted connection of sundog/peer_requests.py.
 
 A node that has secrets offers their versions to each node that joins, and periodically to all nodes. The other node
 replies with the names that it needs, and receives those secrets. A cluster without secrets sends nothing.
@@ -12,7 +12,7 @@ from typing import Any, Callable, Mapping, NamedTuple, Optional, TypeVar
 from sundog.core.ledger.ledger import Member
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 from sundog.secret.store import SecretStore, SecretUpdate
 
 _POLL_S = 0.5

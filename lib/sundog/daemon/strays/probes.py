@@ -16,7 +16,7 @@ from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.strays.trust import LOCAL, ProbeTrust, is_file_test_probe, mentions_floating_address, probe_key
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 from sundog.resource.parts.activity import probe_command
 
 _MAX_PARALLEL = 8

@@ -7,7 +7,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.strays.scanner import StrayScanner
-from sundog.peers import PeerClient
+from sundog.peer_requests import PeerClient
 
 #: Including the leader's reply, this stays within the 30 s that a client waits.
 CHECK_S = 6.0

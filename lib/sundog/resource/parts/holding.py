@@ -7,12 +7,12 @@ failed stop, the caller passes `everybody` to list them all.
 from typing import Collection, Sequence
 
 from sundog.errors import SundogError
+from sundog.method_args import decode_value
 from sundog.solaris import contract, smf
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import mnttab, units, users
 from sundog.solaris.storage.pooldisks import is_below
-from sundog.words import decode_value
 
 SUNDOG_PREFIX = "svc:/system/sundog/"
 SERVICE_INSTANCES = SUNDOG_PREFIX + "resource/service:*"

@@ -10,8 +10,8 @@ import os
 from typing import Iterable, Mapping, Sequence
 
 from sundog.config.install import sync_directory, write_atomically
+from sundog.directories import make_directory
 from sundog.errors import ConfigProblem
-from sundog.folders import make_directory
 from sundog.kinds import Permit, Problem, accept
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool

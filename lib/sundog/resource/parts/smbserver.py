@@ -8,12 +8,12 @@ was started, and the health check compares that time.
 import contextlib
 import os
 
+from sundog.method_args import decode_value
 from sundog.solaris import smf
 from sundog.solaris.log import log
 from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage import shares
 from sundog.solaris.storage.pooldisks import is_below
-from sundog.words import decode_value
 
 SERVER = "svc:/network/smb/server:default"
 INSTANCES = "svc:/system/sundog/resource/smb-share:*"

@@ -13,8 +13,8 @@ import struct
 import time
 from typing import Any, Callable, Optional, Sequence
 
+from sundog.directories import make_directory
 from sundog.errors import SundogError
-from sundog.folders import make_directory
 from sundog.solaris.net import ipadm
 from sundog.solaris.run import Run
 

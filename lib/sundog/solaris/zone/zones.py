@@ -5,8 +5,8 @@ import os
 import re
 from typing import NamedTuple, Optional, Sequence
 
+from sundog.directories import is_own_file
 from sundog.errors import SundogError
-from sundog.folders import is_own_file
 from sundog.solaris.columns import split_fields
 from sundog.solaris.run import CommandFailed, Run
 

@@ -10,13 +10,13 @@ from abc import abstractmethod
 from typing import Any, Optional
 
 from sundog import version
+from sundog.method_args import format_param
 from sundog.monitor.parts import inside
 from sundog.monitor.parts.files import MAX_TOTAL_BYTES
 from sundog.monitor.parts.sql.levels import Database, DatabaseError, Rows, SqlErrorKind, statement_timeout_s
 from sundog.monitor.parts.talk import CheckContext
 from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
 from sundog.solaris.run import ENVIRONMENT, spawn
-from sundog.words import format_param
 
 LAUNCH = os.path.join(os.path.dirname(version.__file__), "launch.py")
 WORKER = (sys.executable, "-I", LAUNCH, "-m", "sundog.monitor.parts.sql.worker")

@@ -17,12 +17,12 @@ from contextlib import ExitStack, suppress
 from typing import Any, Optional
 
 from sundog.kinds import MONITORS
+from sundog.method_args import build_params
 from sundog.monitor.parts import inside
 from sundog.monitor.parts.sql.relay import relay
 from sundog.monitor.parts.talk import CheckContext
 from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
 from sundog.text import shorten
-from sundog.words import build_params
 
 LOGOUT_S = 0.3
 #: A driver may allocate any length that a server of another protocol appears to announce.
