@@ -16,9 +16,9 @@ class Params(NamedTuple):
 
 
 def send(params: Params, message: Message) -> None:
-    from sundog.alert.parts import commands, outgoing
+    from sundog.alert.parts import commands, sanitize
 
-    message = outgoing.sanitized(message)
+    message = sanitize.sanitized(message)
     variables = {
         "CLUSTER": message.cluster,
         "INCIDENT": message.incident,

@@ -103,9 +103,9 @@ def conflict(keys: Mapping[str, Any]) -> str:
 
 
 def send(params: Params, message: Message) -> None:
-    from sundog.alert.parts import mime, outgoing
+    from sundog.alert.parts import mime, sanitize
 
-    mail = mime.compose(outgoing.sanitized(message), _sender(params), params.to)
+    mail = mime.compose(sanitize.sanitized(message), _sender(params), params.to)
     if params.sendmail:
         _send_by_command(params, params.sendmail, mail)
     else:

@@ -156,7 +156,7 @@ def send(params: Params, message: Message) -> None:
 
     from pysnmp.error import PySnmpError
 
-    from sundog.alert.parts.outgoing import sanitized
+    from sundog.alert.parts.sanitize import sanitized
 
     try:
         address = str(socket.getaddrinfo(params.server, int(params.port), type=socket.SOCK_DGRAM)[0][4][0])

@@ -82,11 +82,11 @@ def hint(params: Params, cluster: str) -> str:
 
 
 def send(params: Params, message: Message) -> None:
-    from sundog.alert.parts import alertmanager, outgoing
+    from sundog.alert.parts import alertmanager, sanitize
 
     if params.format == "alertmanager":
         params = params._replace(url=SecretUrl(alertmanager.endpoint(params.url)))
-    message = outgoing.sanitized(message)
+    message = sanitize.sanitized(message)
     for body in _bodies(params, message):
         date = _post(params, body).date
         if params.format == "alertmanager" and date and alertmanager.would_expire_early(message, date - time.time()):

@@ -5,7 +5,7 @@ from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import alert
 from sundog.alert import Message
-from sundog.alert.parts.outgoing import sanitized
+from sundog.alert.parts.sanitize import sanitized
 from sundog.config.model import Alert
 from sundog.incident import words
 from sundog.incident.model import Incident, NodeFinding

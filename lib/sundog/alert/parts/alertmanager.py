@@ -15,7 +15,7 @@ from typing import Any, Optional
 from urllib.parse import urlencode, urlsplit
 
 from sundog.alert import Message
-from sundog.alert.parts.outgoing import json_size, truncate_to_fit
+from sundog.alert.parts.sanitize import json_size, truncate_to_fit
 
 PATH = "/api/v2/alerts"
 #: An alert whose end is never sent expires after this time.

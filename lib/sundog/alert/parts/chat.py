@@ -5,7 +5,7 @@ import re
 from typing import Any
 
 from sundog.alert import Message
-from sundog.alert.parts.outgoing import json_size, truncate_to_fit
+from sundog.alert.parts.sanitize import json_size, truncate_to_fit
 
 _ZERO_WIDTH_SPACE = "\u200b"
 #: Block Kit's limits, in characters.

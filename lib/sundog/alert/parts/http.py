@@ -18,7 +18,7 @@ from urllib.parse import SplitResult, urlsplit
 
 from sundog import alert
 from sundog.alert.parts import tls
-from sundog.alert.parts.limits import ANSWER_BYTES, AnswerCutOff, LimitedSocket
+from sundog.alert.parts.limited_socket import ANSWER_BYTES, AnswerCutOff, LimitedSocket
 from sundog.errors import SundogError
 
 #: A longer Retry-After is shortened to this, so that no receiver can silence an alert for days.

@@ -4,7 +4,7 @@ import hashlib
 from typing import Any
 
 from sundog.alert import Message
-from sundog.alert.parts.outgoing import truncate_to_fit
+from sundog.alert.parts.sanitize import truncate_to_fit
 
 _DEDUP_KEY_CHARACTERS = 255
 _SUMMARY_CHARACTERS = 1024

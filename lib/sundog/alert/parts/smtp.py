@@ -6,7 +6,7 @@ import ssl
 from typing import Optional
 
 from sundog import alert
-from sundog.alert.parts.limits import AnswerCutOff, LimitedSocket
+from sundog.alert.parts.limited_socket import AnswerCutOff, LimitedSocket
 
 _START_MAIL_INPUT = 354
 
