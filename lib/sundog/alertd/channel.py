@@ -5,13 +5,13 @@ from typing import Any, Collection, Mapping, Optional
 
 from sundog import alert
 from sundog.alert import Message
-from sundog.alertd import receipts
+from sundog.alertd import legacy_receipts
 from sundog.alertd.deliveries import Deliveries
-from sundog.alertd.duty import SenderElection
 from sundog.alertd.messages import DueMessage, is_wanted_by
-from sundog.alertd.outlet import LONGEST_PAUSE_S, PAUSES_S, SenderThread, SendResult, log_line, retry_delay
 from sundog.alertd.queue import MAX_MESSAGES, AlertQueue, QueuedMessage
-from sundog.alertd.repeats import RepeatLimiter, can_repeat, subjects
+from sundog.alertd.rate_limit import RepeatLimiter, can_repeat, subjects
+from sundog.alertd.sender_election import SenderElection
+from sundog.alertd.sender_thread import LONGEST_PAUSE_S, PAUSES_S, SenderThread, SendResult, log_line, retry_delay
 from sundog.config.model import Alert
 
 #: An incident's message that is undelivered for this long is dropped, unless it closes an alert.
@@ -166,7 +166,7 @@ class AlertChannel:
         self,
         states: Mapping[str, str],
         late: Collection[str],
-        peer_receipts: Collection[receipts.ReceiptTable],
+        peer_receipts: Collection[legacy_receipts.ReceiptTable],
         now: float,
     ) -> None:
         """Drop the messages that the receiver already has.
@@ -177,7 +177,7 @@ class AlertChannel:
         for item in self.items():
             key = item.message.key
             present = states.get(key, item.state)
-            earlier = {receipts.delivered_state(one, key, item.alert) for one in peer_receipts} - {None}
+            earlier = {legacy_receipts.delivered_state(one, key, item.alert) for one in peer_receipts} - {None}
             if earlier & {item.state, present} or (earlier and key in late and not item.closes):
                 self._deliveries.add(item.alert, item.message, item.state)
             if self._is_delivered(item, present, key in late):

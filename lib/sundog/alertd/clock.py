@@ -8,7 +8,7 @@ import os
 import time
 from typing import Callable, Optional
 
-from sundog.alertd.files import parse_rows, read_object, write_object
+from sundog.alertd.state_files import parse_rows, read_object, write_object
 
 FILE = "clock"
 _SAVE_EACH_S = 60.0

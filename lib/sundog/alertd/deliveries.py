@@ -8,7 +8,7 @@ import os
 from typing import Any, Collection, NamedTuple, Optional
 
 from sundog.alert import Message
-from sundog.alertd.files import parse_rows, read_object, write_object
+from sundog.alertd.state_files import parse_rows, read_object, write_object
 
 FILE = "deliveries"
 #: The maximum number of records for each alert.

@@ -8,10 +8,10 @@ import os
 import sys
 from typing import Any, Optional
 
+from sundog.alertd.dispatcher import AlertDispatcher
 from sundog.alertd.messages import is_wanted_by as is_wanted_by
-from sundog.alertd.outlet import log_line as log_line
 from sundog.alertd.queue import QUEUE_DIRECTORY
-from sundog.alertd.teller import AlertDispatcher
+from sundog.alertd.sender_thread import log_line as log_line
 from sundog.config.model import Cluster
 from sundog.control.client import CONTROL, Control
 from sundog.errors import ConfigProblem

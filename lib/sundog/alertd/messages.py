@@ -22,7 +22,7 @@ class DueMessage(NamedTuple):
     message: Message
     state: str
     only: Optional[Sequence[str]] = None  # the alerts that may get it; None: all
-    news: str = ""  # the incident's signature, for nodes of an earlier version (receipts.py)
+    news: str = ""  # the incident's signature, for nodes of an earlier version (legacy_receipts.py)
 
 
 def digest(text: str) -> str:

@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from typing import Any, Mapping, Optional
 
 from sundog.alert import STATE, Message
-from sundog.alertd import repeats
+from sundog.alertd import rate_limit
 from sundog.alertd.clock import SteadyClock
-from sundog.alertd.files import MALFORMED, read_object, write_object
+from sundog.alertd.state_files import MALFORMED, read_object, write_object
 from sundog.config.model import Alert
 from sundog.text import clean
 
@@ -148,7 +148,7 @@ def summarize_queue(folder: str, alerts: Mapping[str, Alert]) -> list[dict[str, 
     rows = []
     for name, config in alerts.items():
         items = queue.items(name)
-        limit = repeats.RepeatLimiter(folder, name, now)
+        limit = rate_limit.RepeatLimiter(folder, name, now)
         rows.append(
             {
                 "alert": name,
@@ -180,7 +180,7 @@ def _parse(path: str, stored: Mapping[str, Any], now: float) -> QueuedMessage:
         *message.kinds,
         *message.groups,
         *message.nodes,
-        *repeats.subjects(message),
+        *rate_limit.subjects(message),
     )
     if not all(isinstance(text, str) for text in texts):
         raise TypeError("not a text")

@@ -7,9 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Mapping, Optional
 
 from sundog import alert
-from sundog.alertd import report
-from sundog.alertd.outlet import describe_error
-from sundog.alertd.state import build_state_message
+from sundog.alertd import status_report
+from sundog.alertd.sender_thread import describe_error
+from sundog.alertd.state_message import build_state_message
 from sundog.config.fields import quoted
 from sundog.config.load import require_valid, validate_file
 from sundog.config.model import Alert, Cluster
@@ -71,9 +71,9 @@ def with_senders(results: list[dict[str, Any]], senders: Optional[Mapping[str, s
     """
     if senders is None:
         return {"alerts": results, "warnings": ["no coordinator answers on this host, so it sends no real alerts"]}
-    down = [node for node, state in senders.items() if state in (report.SILENT, report.FAILING)]
+    down = [node for node, state in senders.items() if state in (status_report.SILENT, status_report.FAILING)]
     remedy = "see 'sundog health', and run 'svcadm restart system/sundog/monitor' there"
-    if down and all(state == report.UNUSED for node, state in senders.items() if node not in down):
+    if down and all(state == status_report.UNUSED for node, state in senders.items() if node not in down):
         error = f"the test arrived, but no real alert would: alertd does not work on {', '.join(down)}; {remedy}"
         return {"alerts": [{**one, "ok": False, "error": one["error"] or error} for one in results], "warnings": []}
     warnings = [f"alertd does not work on {node}, so another node sends the alerts; {remedy}" for node in down]

@@ -5,7 +5,7 @@ from typing import Any, Optional
 
 import click
 
-from sundog.alertd import report
+from sundog.alertd import status_report
 from sundog.cli.parts import names
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import FENCE_TEST_TIMEOUT_S, Control, NoDaemon
@@ -66,7 +66,7 @@ def list_alerts(session: Session) -> None:
         [
             f"alertd is not working on {node}; see 'sundog health'"
             for node, state in answer.get("senders", {}).items()
-            if state in (report.SILENT, report.FAILING)
+            if state in (status_report.SILENT, status_report.FAILING)
         ],
     )
 

@@ -3,7 +3,7 @@
 import asyncio
 from typing import Any, Callable, Coroutine, Mapping, Optional, Protocol
 
-from sundog.alertd.report import LatestReport
+from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
 from sundog.core.ledger import events
 from sundog.core.ledger.requests import LeaderRequest

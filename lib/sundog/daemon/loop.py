@@ -12,7 +12,7 @@ from collections import deque
 from typing import Any, Callable, Coroutine, Mapping, Optional
 
 from sundog import fmris
-from sundog.alertd.report import LatestReport
+from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
 from sundog.control.replies.groups import GroupExplanation
 from sundog.control.replies.quorum import LinkMatrix, QuorumStatus

@@ -9,9 +9,9 @@ import time
 from sundog.alert import Message
 from sundog.alertd.channel import AlertChannel
 from sundog.alertd.deliveries import Deliveries
-from sundog.alertd.outlet import SenderThread
 from sundog.alertd.queue import AlertQueue
-from sundog.alertd.repeats import RepeatLimiter
+from sundog.alertd.rate_limit import RepeatLimiter
+from sundog.alertd.sender_thread import SenderThread
 from sundog.config.model import Alert
 
 

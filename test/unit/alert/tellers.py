@@ -4,9 +4,9 @@ import json
 import os
 
 from sundog import alert
-from sundog.alertd import receipts
-from sundog.alertd.report import LatestReport
-from sundog.alertd.teller import AlertDispatcher
+from sundog.alertd import legacy_receipts
+from sundog.alertd.dispatcher import AlertDispatcher
+from sundog.alertd.status_report import LatestReport
 from sundog.config.load import validate
 from sundog.errors import SundogError
 from sundog.health.problem import Problem
@@ -71,7 +71,7 @@ class Node:
             else [self]
         )
         return {
-            "receipts": {one.name: receipts.read_receipts(str(one.folder / "alerts")) for one in asked},
+            "receipts": {one.name: legacy_receipts.read_receipts(str(one.folder / "alerts")) for one in asked},
             "reports": {one.name: one.report.for_peer(keys) for one in asked if not one.is_older},
         }
 

@@ -6,9 +6,9 @@ import threading
 import pytest
 
 from sundog.alert import Refused, RetryLater
-from sundog.alertd import files
-from sundog.alertd.notes import OLD_S, CurrentTime
-from sundog.alertd.repeats import REPEAT_INTERVAL_S
+from sundog.alertd import state_files
+from sundog.alertd.incident_tracker import OLD_S, CurrentTime
+from sundog.alertd.rate_limit import REPEAT_INTERVAL_S
 from sundog.errors import SundogError
 from sundog.incident.read import FILE
 from sundog.incident.story import build_incidents
@@ -263,7 +263,7 @@ def test_on_a_full_disk_a_message_goes_out_once_although_alertd_restarts(site, m
     def full(*_):
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr(files, "write_atomically", full)
+    monkeypatch.setattr(state_files, "write_atomically", full)
     restart_quickly(site, 10)
     site["n2"].restart()
     site.until(100)

@@ -5,8 +5,8 @@ import threading
 
 import pytest
 
-from sundog.alertd import receipts
-from sundog.alertd.duty import TURN_S, UNREPORTED_TURN_S
+from sundog.alertd import legacy_receipts
+from sundog.alertd.sender_election import TURN_S, UNREPORTED_TURN_S
 from sundog.errors import SundogError
 from sundog.incident import words
 from sundog.incident.story import build_incidents
@@ -213,7 +213,7 @@ def test_a_leader_of_an_earlier_version_gets_time_to_send(site, waiting, senders
 
 def test_receipts_for_an_earlier_version_list_only_delivered_messages(site):
     def receipt():
-        (one,) = receipts.read_receipts(str(site["n2"].folder / "alerts")).values()
+        (one,) = legacy_receipts.read_receipts(str(site["n2"].folder / "alerts")).values()
         return one["alerts"], one["waiting"]
 
     site.refuse = away

@@ -3,7 +3,7 @@
 import errno
 import os
 
-from sundog.alertd.files import read_object, write_object
+from sundog.alertd.state_files import read_object, write_object
 
 
 def test_a_write_that_fails_keeps_the_old_file_and_leaves_no_other(tmp_path, monkeypatch):

@@ -6,7 +6,7 @@ import socket
 import pytest
 
 from sundog.alertd import testing
-from sundog.alertd.beacon import LIGHT_REFRESH_S
+from sundog.alertd.periodic import LIGHT_REFRESH_S
 from sundog.errors import SundogError
 from unit.alert.tellers import BACK, FALLS, SERVES, Site
 from unit.alert.test_types import tell

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.alertd.problems import MAX_PER_CODE
+from sundog.alertd.problem_tracker import MAX_PER_CODE
 from sundog.health.catalogue import PROBLEM_TYPES
 from unit.alert.tellers import BACK, FALLS, SERVES, Site, away, fails, serves
 

@@ -8,7 +8,7 @@ import pytest
 
 from sundog.alertd import main
 from sundog.alertd.main import ActiveConfigReader, run_alertd
-from sundog.alertd.report import FIRST_REPORT_S, SILENT_S, LatestReport
+from sundog.alertd.status_report import FIRST_REPORT_S, SILENT_S, LatestReport
 from sundog.alertd.testing import with_senders
 from sundog.errors import ConfigProblem
 from sundog.monitord.alerts import FIRST_RESTART_DELAY, HANGS_AFTER, AlertdSupervisor

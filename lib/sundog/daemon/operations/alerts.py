@@ -5,9 +5,9 @@ import json
 import os
 from functools import partial
 
-from sundog.alertd import queue, receipts
-from sundog.alertd.duty import STALE_S
-from sundog.alertd.report import SILENT, UNUSED
+from sundog.alertd import legacy_receipts, queue
+from sundog.alertd.sender_election import STALE_S
+from sundog.alertd.status_report import SILENT, UNUSED
 from sundog.control.operations import BadRequest
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.tasks import in_thread
@@ -94,7 +94,7 @@ async def send_test_alerts(call: ClientCall, alert: str, by: str) -> Answer:
 async def get_receipts(call: ClientCall, nodes: list[str], keys: list[str]) -> Answer:
     daemon = call.daemon
     if not nodes:
-        local = await in_thread(daemon.loop, partial(receipts.read_receipts, _queue_directory(call)))
+        local = await in_thread(daemon.loop, partial(legacy_receipts.read_receipts, _queue_directory(call)))
         wanted = set(keys)
         return {
             "ok": True,

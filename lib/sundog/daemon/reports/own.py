@@ -2,7 +2,7 @@
 
 from typing import Iterator, Optional
 
-from sundog.alertd import report as alerting
+from sundog.alertd import status_report
 from sundog.core.ledger.ledger import ONLINE
 from sundog.core.vote import voters
 from sundog.daemon.coordinator import Coordinator
@@ -214,9 +214,11 @@ class LocalReportBuilder:
     def _alert_problems(self) -> Iterator[Problem]:
         name = self._name
         summary = self._daemon.alerting.summary()
-        if summary["state"] in (alerting.SILENT, alerting.FAILING):
+        if summary["state"] in (status_report.SILENT, status_report.FAILING):
             condition = (
-                f"cannot work: {summary['error']}" if summary["state"] == alerting.FAILING else "is absent or hangs"
+                f"cannot work: {summary['error']}"
+                if summary["state"] == status_report.FAILING
+                else "is absent or hangs"
             )
             # alertd is a process of monitord's service, and a restart does nothing while that is disabled.
             remedy = (

@@ -8,8 +8,8 @@ import json
 import os
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.alertd.files import parse_rows, read_object, write_object
 from sundog.alertd.messages import DueMessage, closing_message, digest, incident_message
+from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.incident import words
 from sundog.incident.model import Incident
 from sundog.incident.times import ClusterClockReading, parse_timestamp

@@ -7,9 +7,9 @@ sent it.
 import os
 from typing import Any, Iterable, Optional
 
-from sundog.alertd.files import MALFORMED, read_object, write_object
 from sundog.alertd.messages import digest
 from sundog.alertd.queue import AlertQueue
+from sundog.alertd.state_files import MALFORMED, read_object, write_object
 
 FILE = "receipts"
 MAX_RECEIPTS = 200

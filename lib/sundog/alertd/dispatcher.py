@@ -8,19 +8,19 @@ import time
 from typing import Any, Callable, Mapping, Optional, Protocol, Union
 
 from sundog.alert import PING, Message
-from sundog.alertd.beacon import PeriodicAlert
 from sundog.alertd.channel import AlertChannel
 from sundog.alertd.clock import SteadyClock
 from sundog.alertd.deliveries import Deliveries
-from sundog.alertd.duty import SenderElection
+from sundog.alertd.incident_tracker import CurrentTime, IncidentTracker
+from sundog.alertd.legacy_receipts import Receipts
 from sundog.alertd.messages import DueMessage, is_queued, ping_message
-from sundog.alertd.notes import CurrentTime, IncidentTracker
-from sundog.alertd.outlet import SenderThread, log_line
-from sundog.alertd.problems import ProblemTracker
+from sundog.alertd.periodic import PeriodicAlert
+from sundog.alertd.problem_tracker import ProblemTracker
 from sundog.alertd.queue import QUEUE_DIRECTORY, AlertQueue
-from sundog.alertd.receipts import Receipts
-from sundog.alertd.repeats import RepeatLimiter
-from sundog.alertd.state import build_state_message
+from sundog.alertd.rate_limit import RepeatLimiter
+from sundog.alertd.sender_election import SenderElection
+from sundog.alertd.sender_thread import SenderThread, log_line
+from sundog.alertd.state_message import build_state_message
 from sundog.config.model import Alert, Cluster
 from sundog.errors import SundogError
 from sundog.incident.read import FILE, read_history

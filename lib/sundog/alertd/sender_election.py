@@ -8,7 +8,7 @@ claim. A claim counts only while its node's reports are fresh. If a node cannot 
 
 from typing import Any, Mapping, NamedTuple, Optional
 
-from sundog.alertd import report
+from sundog.alertd import status_report
 
 #: The time allowed for a node ahead that reports, and for one that does not (an earlier version, or no connection).
 TURN_S = 10.0
@@ -31,7 +31,7 @@ class PeerReport(NamedTuple):
 
     @property
     def is_working(self) -> bool:
-        return self.report is not None and self.report["state"] == report.OK and self.report["age_s"] < STALE_S
+        return self.report is not None and self.report["state"] == status_report.OK and self.report["age_s"] < STALE_S
 
     def channel(self, alert: str) -> Mapping[str, Any]:
         """Return the peer's report on an alert, or an empty one if its alertd does not work."""

@@ -5,8 +5,8 @@ from collections import Counter
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.alert import problem_key
-from sundog.alertd.files import parse_rows, read_object, write_object
 from sundog.alertd.messages import DueMessage, problem_message
+from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.config.model import Cluster
 from sundog.incident.story import Incident
 

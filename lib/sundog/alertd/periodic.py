@@ -3,7 +3,7 @@
 from typing import Any, Optional
 
 from sundog.alert import Message
-from sundog.alertd.outlet import SenderThread, log_line, retry_delay
+from sundog.alertd.sender_thread import SenderThread, log_line, retry_delay
 from sundog.config.model import Alert
 
 #: A signal tower is refreshed at this interval, because it may have lost power or been cleared by hand.

@@ -8,7 +8,7 @@ import os
 from typing import Any, NamedTuple, Optional
 
 from sundog.alert import Message
-from sundog.alertd.files import parse_rows, read_object, write_object
+from sundog.alertd.state_files import parse_rows, read_object, write_object
 
 #: A repeated message is sent at most once in this time.
 REPEAT_INTERVAL_S = 3600.0
