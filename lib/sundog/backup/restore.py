@@ -6,7 +6,8 @@ import os
 from dataclasses import dataclass, field
 from typing import Callable, Collection, Optional
 
-from sundog.backup import paths, placing, rights, state, verify, votes
+from sundog.backup import paths, rights, state, verify, votes
+from sundog.backup import staging as backup_staging
 from sundog.backup.contents import CONSOLE, KEY, HostFile
 from sundog.backup.verify import Backup
 from sundog.backup.votes import StaleQuorumDevice
@@ -70,8 +71,8 @@ def make_plan(
     cluster = backup.cluster
     has_key = verify.require_same_cluster(
         backup,
-        placing.current_data(os.path.join(install.DIRECTORY, install.FILE)),
-        placing.current_data(cluster.key_file),
+        backup_staging.current_data(os.path.join(install.DIRECTORY, install.FILE)),
+        backup_staging.current_data(cluster.key_file),
     )
     verify.require_inactive(coordinator_runs, run)
     plan = RestorePlan(backup, verify.node_name(cluster, options.force), cluster)
@@ -162,12 +163,14 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
     for file in files:
         if paths.is_system(os.path.realpath(os.path.dirname(file.path))):
             raise SundogError(f"{file.path} leads into a system directory on this host", "remove the symbolic link")
-    plan.files = [entry for entry in files if not placing.is_in_place(entry)]
-    plan.replaced = [entry.path for entry in plan.files if placing.current_data(entry.path) not in (None, entry.data)]
+    plan.files = [entry for entry in files if not backup_staging.is_in_place(entry)]
+    plan.replaced = [
+        entry.path for entry in plan.files if backup_staging.current_data(entry.path) not in (None, entry.data)
+    ]
     plan.warnings += [
         f"{entry.path} belongs to root, because this host lacks its owner {entry.owner}:{entry.group}"
         for entry in plan.files
-        if placing.owner_ids(entry) is None
+        if backup_staging.owner_ids(entry) is None
     ]
 
 
@@ -190,7 +193,7 @@ def _outdated_backup_warnings(plan: RestorePlan) -> list[str]:
 def execute_plan(plan: RestorePlan, run: Run, record_change: Callable[[bool], None]) -> None:
     """Carry out the plan. Failures that leave the rest usable are added to the plan's warnings. Raises SundogError."""
     contents = plan.backup.contents
-    with placing.Staging() as staging:
+    with backup_staging.Staging() as staging:
         staging.add(plan.files)
         votes.require_unchanged(plan.holders, plan.holders_snapshot)
         for holder in plan.holders:

@@ -129,7 +129,7 @@ def command(
 
 def _describe_losses(plan: "RestorePlan") -> list[str]:
     """Describe the files and votes of this node that the restore replaces."""
-    from sundog.backup.placing import REPLACED_SUFFIX
+    from sundog.backup.staging import REPLACED_SUFFIX
 
     losses = [f"replace {path}, and keep the old file as {path}{REPLACED_SUFFIX}" for path in plan.replaced]
     if plan.discards_own_votes:
