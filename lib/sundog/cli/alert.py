@@ -6,7 +6,7 @@ from typing import Any, Optional
 import click
 
 from sundog.alertd import status_report
-from sundog.cli.parts import names
+from sundog.cli.parts import completion
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import FENCE_TEST_TIMEOUT_S, Control, NoDaemon
 from sundog.incident.read import DIRECTORY
@@ -79,7 +79,7 @@ def list_alerts(session: Session) -> None:
     default=ACTIVE_CONFIG,
     show_default=True,
     type=click.Path(),
-    callback=names.resolve_config_path,
+    callback=completion.resolve_config_path,
     help="The configuration file that defines the alert. It need not be applied yet.",
 )
 @json_option

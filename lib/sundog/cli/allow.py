@@ -4,14 +4,14 @@ from typing import Any, Mapping
 
 import click
 
-from sundog.cli.parts import names
+from sundog.cli.parts import completion
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.asker import current_user_label
 
 
 @click.command(epilog=EXITS)
 @click.argument("user", required=False)
-@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.complete_groups)
+@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=completion.complete_groups)
 @click.option("--read", is_flag=True, help="Allow viewing the whole cluster.")
 @click.option(
     "--manage", is_flag=True, help="Allow starting, stopping, moving and suspending all groups, and draining nodes."

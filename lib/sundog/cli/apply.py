@@ -8,9 +8,9 @@ from typing import Optional
 
 import click
 
-from sundog.cli.parts import changes, names, stamp
-from sundog.cli.parts.causes import is_unknown_operation
-from sundog.cli.parts.comment import comment_option
+from sundog.cli.parts import completion, config_change, version_stamp
+from sundog.cli.parts.cause_codes import is_unknown_operation
+from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.config.install import DIRECTORY, files_to_write, install
 from sundog.config.model import Cluster
@@ -22,7 +22,7 @@ from sundog.solaris.log import sanitize
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), callback=names.resolve_config_path)
+@click.argument("file", type=click.Path(), callback=completion.resolve_config_path)
 @click.option(
     "--into",
     default=DIRECTORY,
@@ -41,8 +41,8 @@ from sundog.solaris.log import sanitize
     default=None,
     help="Undo the change if it makes a healthy group unhealthy. Default: on at a terminal, otherwise off.",
 )
-@changes.yes_option
-@changes.check_option
+@config_change.yes_option
+@config_change.check_option
 @comment_option
 @json_option
 @pass_session
@@ -78,7 +78,7 @@ def command(
       sundog apply cluster.yaml
       sundog apply new/cluster.yaml --yes --rollback
     """
-    cluster, exported = changes.load_file(session, file)
+    cluster, exported = config_change.load_file(session, file)
     try:
         change = preview_change(session, cluster, base or exported, check)
     except NoDaemon as error:
@@ -100,12 +100,12 @@ def command(
             },
         )
         return
-    stop = changes.confirm_change(session, change, file, yes)
-    should_verify = changes.is_interactive(session) if rollback is None else rollback
-    answer = changes.submit_change(
+    stop = config_change.confirm_change(session, change, file, yes)
+    should_verify = config_change.is_interactive(session) if rollback is None else rollback
+    answer = config_change.submit_change(
         session,
         op="apply",
-        **changes.source_texts(cluster),
+        **config_change.source_texts(cluster),
         base_version=change["version"] or None,
         stop=stop,
         comment=comment,
@@ -115,10 +115,10 @@ def command(
         click.echo("sundog: warning: the change was not verified: the coordinator runs an earlier version", err=True)
     if exported is not None and not answer.get("not_rolled_back"):
         try:
-            stamp.renew(file, answer["version"], cluster.name)
+            version_stamp.renew(file, answer["version"], cluster.name)
         except OSError as error:
             click.echo(sanitize(f"sundog: warning: {file} still names version {exported}: {error.strerror}"), err=True)
-    changes.report_result(session, answer)
+    config_change.report_result(session, answer)
 
 
 def is_installed(cluster: Cluster, directory: str) -> bool:
@@ -138,7 +138,9 @@ def preview_change(session: Session, cluster: Cluster, base: Optional[int], chec
     During an upgrade the coordinator may be too old to compute them. They are then estimated from its status.
     """
     try:
-        return changes.request_preview(session, **changes.source_texts(cluster), base_version=base, check=check)
+        return config_change.request_preview(
+            session, **config_change.source_texts(cluster), base_version=base, check=check
+        )
     except Refused as refused:
         if not is_unknown_operation(refused):
             raise
@@ -161,8 +163,8 @@ def apply_configuration(
 
     Return the reply's text and the new version. Raises SundogError.
     """
-    answer = changes.submit_change(
-        session, op="apply", **changes.source_texts(cluster), comment=comment, base_version=base
+    answer = config_change.submit_change(
+        session, op="apply", **config_change.source_texts(cluster), comment=comment, base_version=base
     )
     return str(answer.get("text", "")), int(answer.get("version", 0))
 

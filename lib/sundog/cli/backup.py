@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING, Optional
 
 import click
 
-from sundog.cli.parts.backups import describe_backup, passphrase_option, require_root
-from sundog.cli.parts.prompts import read_hidden
+from sundog.cli.parts.backup_common import describe_backup, passphrase_option, require_root
+from sundog.cli.parts.password_prompt import read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.asker import current_user_label
 from sundog.control.client import NO_CLUSTER_REMEDY, NoDaemon, Refused
@@ -65,19 +65,17 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
 
 def _load_configuration(session: Session, warnings: list[str]) -> "Cluster":
     """Return the active configuration, or this node's cluster.yaml if the coordinator does not supply it."""
-    from sundog.cli.here import configuration
+    from sundog.cli.local import config_file
     from sundog.config.load import parse
     from sundog.resource import parameters
 
     try:
         export = session.control.ask(op="export")
     except (NoDaemon, Refused) as error:
-        if not os.path.exists(configuration.path()):
+        if not os.path.exists(config_file.path()):
             raise Failed("there is nothing to back up", NO_CLUSTER_REMEDY) from None
-        warnings.append(
-            f"the backup has {configuration.path()}, which may not be the active configuration: {error.what}"
-        )
-        return configuration.load_from_disk()
+        warnings.append(f"the backup has {config_file.path()}, which may not be the active configuration: {error.what}")
+        return config_file.load_from_disk()
     return parse(export["source"], name="cluster.yaml", types=parameters(), files=export["files"])
 
 

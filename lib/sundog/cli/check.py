@@ -5,7 +5,7 @@ from typing import Optional, Sized
 
 import click
 
-from sundog.cli.parts import names
+from sundog.cli.parts import completion
 from sundog.cli.parts.session import BAD, EXITS, Session, json_option, pass_session
 from sundog.config.load import ValidationResult
 from sundog.config.model import Cluster, ZooKeeperHolder
@@ -18,7 +18,7 @@ from sundog.support.host_check import ACTIVE_CONFIG, HostCheckResult, check_host
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), required=False, callback=names.resolve_config_path)
+@click.argument("file", type=click.Path(), required=False, callback=completion.resolve_config_path)
 @click.option(
     "--here", is_flag=True, help="Also check this host: its operating system, cluster key, name, links and devices."
 )
@@ -95,13 +95,13 @@ def check_on_nodes(session: Session, cluster: Cluster) -> tuple[list[str], list[
 
     Both lists are empty if no coordinator of that cluster runs on this host.
     """
-    from sundog.cli.parts import changes, stamp
+    from sundog.cli.parts import config_change, version_stamp
 
     try:
         if session.control.status()["cluster"] != cluster.name:
             return [], []
-        source, _ = stamp.split(cluster.source, cluster.name)
-        hosts = changes.request_preview(session, source=source, files=dict(cluster.files))["hosts"]
+        source, _ = version_stamp.split(cluster.source, cluster.name)
+        hosts = config_change.request_preview(session, source=source, files=dict(cluster.files))["hosts"]
     except SundogError as error:
         if isinstance(error, NoDaemon) and error.absent:
             return [], []

@@ -2,14 +2,14 @@
 
 import click
 
-from sundog.cli.parts import changes, names
+from sundog.cli.parts import completion, config_change
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), callback=names.resolve_config_path)
+@click.argument("file", type=click.Path(), callback=completion.resolve_config_path)
 @click.option("-u", "--unified", is_flag=True, help="Also show the lines that differ.")
-@changes.check_option
+@config_change.check_option
 @json_option
 @pass_session
 def command(session: Session, file: str, unified: bool, check: bool) -> int:
@@ -23,6 +23,8 @@ def command(session: Session, file: str, unified: bool, check: bool) -> int:
       sundog diff new/cluster.yaml -u
       sundog diff new/cluster.yaml --json | jq .interrupts
     """
-    cluster, base = changes.load_file(session, file)
-    change = changes.request_preview(session, **changes.source_texts(cluster), base_version=base, check=check)
-    return changes.print_preview(session, change, unified)
+    cluster, base = config_change.load_file(session, file)
+    change = config_change.request_preview(
+        session, **config_change.source_texts(cluster), base_version=base, check=check
+    )
+    return config_change.print_preview(session, change, unified)

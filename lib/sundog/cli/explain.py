@@ -2,13 +2,13 @@
 
 import click
 
-from sundog.cli.parts import names
+from sundog.cli.parts import completion
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.terminal import show
 
 
 @click.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.complete_groups)
+@click.argument("group", shell_complete=completion.complete_groups)
 @json_option
 @pass_session
 def command(session: Session, group: str) -> None:

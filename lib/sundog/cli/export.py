@@ -6,7 +6,7 @@ from typing import Mapping, Optional
 
 import click
 
-from sundog.cli.parts import changes, names, stamp
+from sundog.cli.parts import completion, config_change, version_stamp
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue
 from sundog.config.install import FILE, PRIVATE_MODE, path_inside, write_atomically
@@ -26,7 +26,7 @@ from sundog.terminal import show
     "origin",
     type=click.Path(),
     metavar="FILE",
-    callback=names.resolve_config_path,
+    callback=completion.resolve_config_path,
     help="Read the configuration from this file; no cluster is needed.",
 )
 @click.option("--force", is_flag=True, help="Overwrite files in DIRECTORY.")
@@ -59,7 +59,7 @@ def command(
     if origin and version:
         raise click.UsageError("--from and --version exclude each other")
     exported = (
-        changes.source_texts(changes.load_file(session, origin)[0])
+        config_change.source_texts(config_change.load_file(session, origin)[0])
         if origin
         else session.control.ask(op="export", version=version)
     )
@@ -71,7 +71,7 @@ def command(
         status = session.control.status()
         base = status["config_version"] if version else exported["version"]
         name = status["cluster"]
-        source = f"{stamp.format_stamp(base, name)}\n{stamp.split(source, name)[0]}"
+        source = f"{version_stamp.format_stamp(base, name)}\n{version_stamp.split(source, name)[0]}"
     answer = {"ok": True, "version": exported.get("version"), "source": source, "files": files}
     if directory:
         written = write_files(directory, {**files, FILE: source}, force)

@@ -4,7 +4,7 @@ from typing import Any, Mapping, Optional
 
 import click
 
-from sundog.cli.parts import names
+from sundog.cli.parts import completion
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.terminal import show
 
@@ -36,7 +36,7 @@ def command() -> None:
 
 
 @command.command("off", epilog=EXITS)
-@click.argument("node", shell_complete=names.complete_nodes)
+@click.argument("node", shell_complete=completion.complete_nodes)
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation. Everything that runs on NODE is killed.")
 @click.option("--force", is_flag=True, help="Fence NODE even if the cluster loses quorum without it.")
 @json_option
@@ -64,7 +64,7 @@ def off(session: Session, node: str, yes: bool, force: bool) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("node", shell_complete=names.complete_nodes)
+@click.argument("node", shell_complete=completion.complete_nodes)
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation. You have verified that NODE is powered off.")
 @json_option
 @pass_session
@@ -108,7 +108,7 @@ def list_devices(session: Session) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("node", required=False, default="", shell_complete=names.complete_nodes)
+@click.argument("node", required=False, default="", shell_complete=completion.complete_nodes)
 @json_option
 @pass_session
 def test(session: Session, node: str) -> int:

@@ -6,14 +6,13 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.parts import causes, losses, maintenance, names
-from sundog.cli.parts.causes import code_of, has_older_leader
+from sundog.cli.parts import cause_codes, completion, data_loss, maintenance
+from sundog.cli.parts.cause_codes import code_of, has_older_leader
+from sundog.cli.parts.dry_run import show_previews, warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
-from sundog.cli.parts.patterns import is_pattern, match_groups
-from sundog.cli.parts.previews import show_previews, warn_of_unverified_monitors
+from sundog.cli.parts.group_patterns import is_pattern, match_groups
 from sundog.cli.parts.progress import Progress
-from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.cli.parts.wait import (
+from sundog.cli.parts.request_outcome import (
     Entry,
     GoalOutcome,
     GroupGoal,
@@ -24,6 +23,7 @@ from sundog.cli.parts.wait import (
     placement_failure,
     with_owner,
 )
+from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.control.asker import current_user_label
 from sundog.control.client import Refused, ReplyStream
 from sundog.terminal import show
@@ -76,9 +76,9 @@ def group_arguments(handler: Callable[..., Any]) -> Callable[..., Any]:
         is_flag=True,
         help="Only show what would stop and start, how long that took before, and what could block it.",
     )(handler)
-    return click.argument("groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=names.complete_groups)(
-        handler
-    )
+    return click.argument(
+        "groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=completion.complete_groups
+    )(handler)
 
 
 def force_option(handler: Callable[..., Any]) -> Callable[..., Any]:
@@ -93,7 +93,7 @@ def force_option(handler: Callable[..., Any]) -> Callable[..., Any]:
 
 
 @command.command("list", epilog=EXITS)
-@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.complete_groups)
+@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=completion.complete_groups)
 @json_option
 @pass_session
 def list_groups(session: Session, groups: Sequence[str]) -> None:
@@ -119,7 +119,7 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
     "--node",
     default="",
     metavar="NODE",
-    shell_complete=names.complete_nodes,
+    shell_complete=completion.complete_nodes,
     help="Start the group on this node, instead of the node that the cluster would choose.",
 )
 @click.option(
@@ -158,12 +158,12 @@ def start_with_loss(session: Session, group: str, node: str, dry_run: bool, time
     Raises Failed, TimedOut.
     """
     before = session.control.status()["groups"].get(group)
-    loss = losses.accept(session, group, node, dry_run)
+    loss = data_loss.accept(session, group, node, dry_run)
     if not loss.stale or before is None:
         return False
     session.record_change(not dry_run)
     session.facts.update(group=group, node=loss.node, stale=loss.stale)
-    lines = losses.describe(group, loss, dry_run)
+    lines = data_loss.describe(group, loss, dry_run)
     if timeout is not None and not dry_run:
         goal = GroupGoal("online", group, loss.node, before)
         with session.control.open(op="watch") as changes, continues_after_interrupt(f"{group}: online"):
@@ -201,7 +201,7 @@ def offline(session: Session, groups: Sequence[str], dry_run: bool, wait: bool, 
     "--node",
     default="",
     metavar="NODE",
-    shell_complete=names.complete_nodes,
+    shell_complete=completion.complete_nodes,
     help="The target node. Default: the next best node.",
 )
 @force_option
@@ -225,12 +225,12 @@ def move(
 
 
 @command.command(epilog=EXITS)
-@click.argument("groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=names.complete_groups)
+@click.argument("groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=completion.complete_groups)
 @click.option(
     "--node",
     default="",
     metavar="NODE",
-    shell_complete=names.complete_nodes,
+    shell_complete=completion.complete_nodes,
     help="Clear only the failures on this node.",
 )
 @json_option
@@ -288,7 +288,7 @@ def has_failures(group: Entry, node: str) -> bool:
 
 
 @command.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.complete_groups)
+@click.argument("group", shell_complete=completion.complete_groups)
 @json_option
 @pass_session
 def accept(session: Session, group: str) -> None:
@@ -309,7 +309,7 @@ def accept(session: Session, group: str) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.complete_groups)
+@click.argument("group", shell_complete=completion.complete_groups)
 @wait_options
 def restart(session: Session, group: str, wait: bool, timeout: float) -> None:
     """Restart GROUP, on the same node if possible.
@@ -325,7 +325,7 @@ def restart(session: Session, group: str, wait: bool, timeout: float) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.complete_groups)
+@click.argument("group", shell_complete=completion.complete_groups)
 @maintenance.suspend_options
 def suspend(session: Session, group: str, reason: str, for_s: int, fail_over: bool) -> None:
     """Put GROUP into maintenance for a limited time.
@@ -341,7 +341,7 @@ def suspend(session: Session, group: str, reason: str, for_s: int, fail_over: bo
 
 
 @command.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.complete_groups)
+@click.argument("group", shell_complete=completion.complete_groups)
 @json_option
 @pass_session
 def resume(session: Session, group: str) -> None:
@@ -364,10 +364,10 @@ def send_request(session: Session, request: str, group: str, node: str, anyway: 
     try:
         return session.control.request(f"{request}-anyway" if anyway else request, group, node)
     except Refused as refused:
-        if code_of(refused) == causes.IN_MAINTENANCE:
+        if code_of(refused) == cause_codes.IN_MAINTENANCE:
             remedy = maintenance.resume_remedy(session.control.status(), [group], node)
             raise Refused(
-                refused.what, remedy or refused.remedy, code=causes.IN_MAINTENANCE, fields=refused.fields
+                refused.what, remedy or refused.remedy, code=cause_codes.IN_MAINTENANCE, fields=refused.fields
             ) from refused
         if not anyway or not has_older_leader(refused, group):
             raise
@@ -516,7 +516,7 @@ def run_request(
         earlier = session.control.status()["groups"]
         before = earlier.get(group)
         if before is None:
-            raise Failed(f"there is no group {group}", "see 'sundog status'", code=causes.UNKNOWN_GROUP)
+            raise Failed(f"there is no group {group}", "see 'sundog status'", code=cause_codes.UNKNOWN_GROUP)
         goal = GroupGoal(request, group, node, before)
         send_request(session, request, group, node, anyway)
         session.record_change(is_change(goal, anyway))

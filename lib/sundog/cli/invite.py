@@ -4,7 +4,7 @@ import time
 
 import click
 
-from sundog.cli.here.configuration import new_warnings
+from sundog.cli.local.config_file import new_warnings
 from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.config.model import Cluster
 from sundog.errors import SundogError

@@ -8,7 +8,7 @@ from typing import Collection, Iterator, Optional, Sequence
 
 import click
 
-from sundog.cli.parts import names
+from sundog.cli.parts import completion
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session, until_interrupted
 from sundog.config.fields import BadValue
 from sundog.errors import SundogError
@@ -42,7 +42,7 @@ def parse_time_option(context: click.Context, option: click.Parameter, value: st
     "groups",
     multiple=True,
     metavar="GROUP",
-    shell_complete=names.complete_groups,
+    shell_complete=completion.complete_groups,
     help="Only entries about this group.",
 )
 @click.option(
@@ -50,7 +50,7 @@ def parse_time_option(context: click.Context, option: click.Parameter, value: st
     "nodes",
     multiple=True,
     metavar="NODE",
-    shell_complete=names.complete_nodes,
+    shell_complete=completion.complete_nodes,
     help="Only entries about this node.",
 )
 @click.option(
@@ -72,7 +72,7 @@ def parse_time_option(context: click.Context, option: click.Parameter, value: st
     "files",
     multiple=True,
     metavar="FILE",
-    shell_complete=names.complete_files,
+    shell_complete=completion.complete_files,
     help="Read this journal file. May be repeated; the files are merged by time.",
 )
 @click.option(
@@ -80,7 +80,7 @@ def parse_time_option(context: click.Context, option: click.Parameter, value: st
     "hosts",
     multiple=True,
     metavar="NODE",
-    shell_complete=names.complete_nodes,
+    shell_complete=completion.complete_nodes,
     help="Only entries written by this node.",
 )
 @click.option("--grep", default="", metavar="TEXT", help="Only entries that contain this text, ignoring case.")

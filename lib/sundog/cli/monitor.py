@@ -7,7 +7,7 @@ from typing import Any, Optional
 
 import click
 
-from sundog.cli.parts import freezing, names
+from sundog.cli.parts import completion, recovery_suspension
 from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
@@ -38,7 +38,7 @@ def command() -> None:
 
 
 @command.command("list", epilog=EXITS)
-@click.argument("group", default="", shell_complete=names.complete_groups)
+@click.argument("group", default="", shell_complete=completion.complete_groups)
 @json_option
 @pass_session
 def list_monitors(session: Session, group: str) -> None:
@@ -83,7 +83,7 @@ def list_monitors(session: Session, group: str) -> None:
             if rows
             else "no monitors are configured; see docs/reference/monitors.md for examples",
             *(
-                f"warning: {freezing.label(monitor['group'], monitor['monitor'])} on {monitor['node']}: "
+                f"warning: {recovery_suspension.label(monitor['group'], monitor['monitor'])} on {monitor['node']}: "
                 f"{show.printable(monitor['warning'])}"
                 for monitor in monitors
                 if monitor.get("warning")
@@ -93,18 +93,18 @@ def list_monitors(session: Session, group: str) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor", shell_complete=names.complete_monitors)
+@click.argument("monitor", shell_complete=completion.complete_monitors)
 @click.option(
     "--file",
     "-f",
     type=click.Path(),
-    callback=names.resolve_config_path,
+    callback=completion.resolve_config_path,
     help=f"The configuration file that defines the monitor. It need not be applied yet.  [default: {ACTIVE_CONFIG}]",
 )
 @click.option(
     "--node",
     metavar="NODE",
-    shell_complete=names.complete_nodes,
+    shell_complete=completion.complete_nodes,
     help="Run the check on this node, with the active configuration.",
 )
 @json_option
@@ -169,7 +169,7 @@ def _test_from_file(file: str, wanted: str) -> Plain:
     cluster = require_valid(validate_file(file, parameters()))
     monitors = {(name, member.name): member for name, group in cluster.groups.items() for member in group.monitors}
     monitors.update({("", member.name): member for member in cluster.monitors})
-    group, name = freezing.resolve_name(wanted, list(monitors), "monitor", file)
+    group, name = recovery_suspension.resolve_name(wanted, list(monitors), "monitor", file)
     members = [monitors[group, member] for member in monitors[group, name].members or (name,)]
     verified = questions.read_verified()
     results = {
@@ -186,7 +186,7 @@ def _test_from_file(file: str, wanted: str) -> Plain:
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor", shell_complete=names.complete_monitors)
+@click.argument("monitor", shell_complete=completion.complete_monitors)
 @click.option(
     "--since",
     "since_s",
@@ -241,7 +241,7 @@ def _parse_check_timeout(context: click.Context, option: click.Parameter, value:
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor", shell_complete=names.complete_monitors)
+@click.argument("monitor", shell_complete=completion.complete_monitors)
 @click.option(
     "--within", "within_s", metavar="DURATION", callback=_parse_check_timeout, help="The timeout of one check to try."
 )
@@ -298,8 +298,8 @@ def _format_replay(title: str, setting: Plain) -> list[str]:
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor", shell_complete=names.complete_monitors)
-@freezing.suspension_options
+@click.argument("monitor", shell_complete=completion.complete_monitors)
+@recovery_suspension.suspension_options
 def freeze(session: Session, monitor: str, reason: str, for_s: int) -> None:
     """Stop MONITOR from triggering recovery for a limited time.
 
@@ -310,11 +310,11 @@ def freeze(session: Session, monitor: str, reason: str, for_s: int) -> None:
     Example:
       sundog monitor freeze db.sql --for 2h --reason "bulk load"
     """
-    freezing.send_request(session, "suspend", "monitor", monitor, reason=reason, for_s=for_s)
+    recovery_suspension.send_request(session, "suspend", "monitor", monitor, reason=reason, for_s=for_s)
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor", shell_complete=names.complete_monitors)
+@click.argument("monitor", shell_complete=completion.complete_monitors)
 @json_option
 @pass_session
 def thaw(session: Session, monitor: str) -> None:
@@ -326,11 +326,11 @@ def thaw(session: Session, monitor: str) -> None:
     Example:
       sundog monitor thaw db.sql
     """
-    freezing.send_request(session, "resume", "monitor", monitor)
+    recovery_suspension.send_request(session, "resume", "monitor", monitor)
 
 
 def _query(session: Session, op: str, wanted: str, **params: Any) -> Plain:
-    group, monitor = freezing.resolve_active_name(session, "monitor", wanted)
+    group, monitor = recovery_suspension.resolve_active_name(session, "monitor", wanted)
     control = session.control
     control.answer_s = REPLY_TIMEOUT_S
     return {"group": group, "monitor": monitor, **control.ask(op=op, group=group, monitor=monitor, **params)}
@@ -344,7 +344,7 @@ def _print_result(session: Session, answer: Plain, lines: list[str]) -> None:
 
 
 def _monitor_label(answer: Plain) -> str:
-    return freezing.label(answer["group"], answer["monitor"])
+    return recovery_suspension.label(answer["group"], answer["monitor"])
 
 
 def _format_duration(took_s: Optional[float]) -> str:

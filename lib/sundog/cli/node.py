@@ -5,8 +5,9 @@ from typing import Any, Callable, Optional
 import click
 
 from sundog.cli.group import continues_after_interrupt, wait_options
-from sundog.cli.parts import maintenance, names, previews
-from sundog.cli.parts.comment import comment_option
+from sundog.cli.parts import completion, maintenance
+from sundog.cli.parts import dry_run as dry_run_module
+from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.control.asker import current_user_label
 from sundog.control.client import START_COMMAND, STOP_COMMAND
@@ -70,7 +71,7 @@ def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -
       sundog node add n3 --address 10.0.0.3 --address 192.168.7.3
     """
     from sundog.cli.apply import apply_configuration
-    from sundog.cli.here.configuration import load_active, new_warnings, parse_with_nodes
+    from sundog.cli.local.config_file import load_active, new_warnings, parse_with_nodes
     from sundog.config.edit import CannotEdit, with_node
     from sundog.config.install import DIRECTORY
 
@@ -93,7 +94,7 @@ def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -
 
 
 @command.command(epilog=EXITS)
-@click.argument("name", shell_complete=names.complete_nodes)
+@click.argument("name", shell_complete=completion.complete_nodes)
 @comment_option
 @json_option
 @pass_session
@@ -110,7 +111,7 @@ def remove(session: Session, name: str, comment: str) -> None:
       sundog node remove n3
     """
     from sundog.cli.apply import apply_configuration
-    from sundog.cli.here.configuration import load_active, parse_with_nodes, removal_warnings
+    from sundog.cli.local.config_file import load_active, parse_with_nodes, removal_warnings
     from sundog.config.edit import without_node
 
     base = session.control.status()["config_version"]
@@ -127,7 +128,7 @@ def remove(session: Session, name: str, comment: str) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("name", shell_complete=names.complete_nodes)
+@click.argument("name", shell_complete=completion.complete_nodes)
 @click.option("--port", type=click.IntRange(1, 65535), help="The TCP port to listen on, as for 'sundog invite'.")
 @click.option(
     "--invite/--no-invite",
@@ -194,7 +195,7 @@ def invite_replacement(session: Session, name: str, port: Optional[int], revoke:
 
 
 @command.command(epilog=EXITS)
-@click.argument("name", shell_complete=names.complete_nodes)
+@click.argument("name", shell_complete=completion.complete_nodes)
 @click.option(
     "--reason",
     metavar="TEXT",
@@ -227,7 +228,7 @@ def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, w
     """
     if dry_run:
         session.record_change(False)
-        previews.show_drain(session, name)
+        dry_run_module.show_drain(session, name)
         return
     if not reason:
         raise click.UsageError("Missing option '--reason'.")
@@ -236,7 +237,7 @@ def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, w
 
 
 @command.command(epilog=EXITS)
-@click.argument("name", shell_complete=names.complete_nodes)
+@click.argument("name", shell_complete=completion.complete_nodes)
 @json_option
 @pass_session
 def resume(session: Session, name: str) -> None:

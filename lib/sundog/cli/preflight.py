@@ -4,9 +4,9 @@ from typing import Sequence
 
 import click
 
-from sundog.cli.parts import names
-from sundog.cli.parts.patterns import match_groups
-from sundog.cli.parts.previews import warn_of_unverified_monitors
+from sundog.cli.parts import completion
+from sundog.cli.parts.dry_run import warn_of_unverified_monitors
+from sundog.cli.parts.group_patterns import match_groups
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import FENCE_TEST_TIMEOUT_S
 from sundog.terminal import show
@@ -14,8 +14,10 @@ from sundog.terminal.overview import move_blocking_maintenance_lines
 
 
 @click.command(epilog=EXITS)
-@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.complete_groups)
-@click.option("--node", default="", metavar="NODE", shell_complete=names.complete_nodes, help="Check only this node.")
+@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=completion.complete_groups)
+@click.option(
+    "--node", default="", metavar="NODE", shell_complete=completion.complete_nodes, help="Check only this node."
+)
 @json_option
 @pass_session
 def command(session: Session, groups: Sequence[str], node: str) -> int:

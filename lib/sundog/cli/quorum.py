@@ -5,8 +5,8 @@ from typing import Any, Callable, Optional
 
 import click
 
-from sundog.cli.parts import forcing
-from sundog.cli.parts.comment import comment_option
+from sundog.cli.parts import forced_quorum
+from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.terminal import show
 
@@ -172,7 +172,7 @@ def change_quorum_devices(
     session: Session, edit: Edit, added: tuple[str, ...], removed: tuple[str, ...], comment: str
 ) -> None:
     """Edit and apply the active configuration, and wait until the voters in the ledger have changed accordingly."""
-    from sundog.cli.here.configuration import load_active, new_warnings, parse_with_quorum_devices, require_usable_disk
+    from sundog.cli.local.config_file import load_active, new_warnings, parse_with_quorum_devices, require_usable_disk
     from sundog.config.limits import require_coordinator_accepts
 
     old = load_active(session)
@@ -228,21 +228,21 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
       sundog quorum force --yes --json
     """
     session.record_change(False)
-    plan = forcing.request_plan(session, dry_run or not yes)
+    plan = forced_quorum.request_plan(session, dry_run or not yes)
     if dry_run:
         session.print_result(
-            f"{forcing.format_plan(plan)}\n\ndry run: nothing was changed",
-            {"ok": True, "dry_run": True, **plan, "risks": forcing.describe_risks(plan)},
+            f"{forced_quorum.format_plan(plan)}\n\ndry run: nothing was changed",
+            {"ok": True, "dry_run": True, **plan, "risks": forced_quorum.describe_risks(plan)},
         )
         return
     if not yes:
-        forcing.confirm(session, plan)
-        plan = forcing.request_plan(session, False, plan["lost_nodes"])
-    leader = forcing.wait_for_leader(session, plan)
+        forced_quorum.confirm(session, plan)
+        plan = forced_quorum.request_plan(session, False, plan["lost_nodes"])
+    leader = forced_quorum.wait_for_leader(session, plan)
     done = f"quorum is forced: the cluster continues with {', '.join(plan['survivors'])}; leader: {leader}"
     session.print_result(
-        f"{forcing.format_plan(plan)}\n\n{done}" if yes else done,
-        {"ok": True, "dry_run": False, **plan, "risks": forcing.describe_risks(plan), "leader": leader},
+        f"{forced_quorum.format_plan(plan)}\n\n{done}" if yes else done,
+        {"ok": True, "dry_run": False, **plan, "risks": forced_quorum.describe_risks(plan), "leader": leader},
     )
 
 
@@ -271,7 +271,7 @@ def init_disk(session: Session, device: str, force: str) -> None:
       sundog quorum init-disk /dev/rdsk/c0t5d0s6 --force ufs
       sundog quorum init-disk /dev/rdsk/c0t5d0s6 --force sundog:shop
     """
-    from sundog.cli.here.configuration import load_from_disk
+    from sundog.cli.local.config_file import load_from_disk
     from sundog.link.key import load_key
     from sundog.link.partition.initdisk import initialise
 

@@ -5,9 +5,9 @@ from typing import Any, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.parts import changes, names
+from sundog.cli.parts import completion, config_change
+from sundog.cli.parts.dry_run import format_estimate
 from sundog.cli.parts.durations import parse_seconds
-from sundog.cli.parts.previews import format_estimate
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.errors import ConfigProblem
@@ -24,7 +24,7 @@ _REPLY_TIMEOUT_S = 180.0
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), required=False, callback=names.resolve_config_path)
+@click.argument("file", type=click.Path(), required=False, callback=completion.resolve_config_path)
 @click.option("--faults", type=click.IntRange(1), default=2000, show_default=True, help="Number of faults to simulate.")
 @click.option(
     "--for",
@@ -83,7 +83,7 @@ def rehearse_file(
 ) -> dict[str, Any]:
     from sundog.rehearsal.report import rehearse
 
-    cluster, _ = changes.load_file(session, file)
+    cluster, _ = config_change.load_file(session, file)
     try:
         entries = read.read_history(directory or read.DIRECTORY)
     except ConfigProblem as error:

@@ -7,9 +7,9 @@ from typing import Sequence
 import click
 
 from sundog.cli.group import continues_after_interrupt, wait_options
-from sundog.cli.parts import freezing, names, resources
+from sundog.cli.parts import completion, recovery_suspension, resource_table
 from sundog.cli.parts.durations import timeout_extension_s
-from sundog.cli.parts.patterns import match_groups
+from sundog.cli.parts.group_patterns import match_groups
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.control.asker import current_user_label
 from sundog.control.operations import MAX_RESTART_WAIT_S
@@ -29,7 +29,7 @@ def command() -> None:
 
 
 @command.command("list", epilog=EXITS)
-@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.complete_groups)
+@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=completion.complete_groups)
 @json_option
 @pass_session
 def list_resources(session: Session, groups: Sequence[str]) -> None:
@@ -44,14 +44,14 @@ def list_resources(session: Session, groups: Sequence[str]) -> None:
       sundog resource list shop 'web*'
       sundog resource list --json | jq '.resources[] | select(.health == "bad")'
     """
-    answer = resources.fetch_resources(
+    answer = resource_table.fetch_resources(
         session, match_groups(groups, session.control.status()["groups"]) if groups else ()
     )
-    session.print_result(resources.format_table(answer), answer)
+    session.print_result(resource_table.format_table(answer), answer)
 
 
 @command.command(epilog=EXITS)
-@click.argument("resource", shell_complete=names.complete_resources)
+@click.argument("resource", shell_complete=completion.complete_resources)
 @wait_options
 def restart(session: Session, resource: str, wait: bool, timeout: float) -> None:
     """Restart RESOURCE and its dependents on their current node.
@@ -71,13 +71,13 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
             f"at most {MAX_RESTART_WAIT_S // 3600}h; for a longer restart use --no-wait and 'sundog status --watch'",
             param_hint="'--timeout'",
         )
-    group, name = freezing.resolve_active_name(session, "resource", resource)
+    group, name = recovery_suspension.resolve_active_name(session, "resource", resource)
     if wait:
         timeout = min(timeout + timeout_extension_s([session.control.status()["groups"][group]]), MAX_RESTART_WAIT_S)
-    label = freezing.label(group, name)
+    label = recovery_suspension.label(group, name)
     begin = time.monotonic()
     with continues_after_interrupt(f"the restart of {label}"):
-        answer = resources.send_request(
+        answer = resource_table.send_request(
             session,
             f"sundog group restart {group}",
             math.ceil(timeout) if wait else 0,
@@ -106,8 +106,8 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
 
 
 @command.command(epilog=EXITS)
-@click.argument("resource", shell_complete=names.complete_resources)
-@freezing.suspension_options
+@click.argument("resource", shell_complete=completion.complete_resources)
+@recovery_suspension.suspension_options
 def suspend(session: Session, resource: str, reason: str, for_s: int) -> None:
     """Put RESOURCE into maintenance for a limited time.
 
@@ -118,11 +118,11 @@ def suspend(session: Session, resource: str, reason: str, for_s: int) -> None:
     Example:
       sundog resource suspend shop.db --for 1h --reason "index rebuild"
     """
-    freezing.send_request(session, "suspend", "resource", resource, reason=reason, for_s=for_s)
+    recovery_suspension.send_request(session, "suspend", "resource", resource, reason=reason, for_s=for_s)
 
 
 @command.command(epilog=EXITS)
-@click.argument("resource", shell_complete=names.complete_resources)
+@click.argument("resource", shell_complete=completion.complete_resources)
 @json_option
 @pass_session
 def resume(session: Session, resource: str) -> None:
@@ -134,4 +134,4 @@ def resume(session: Session, resource: str) -> None:
     Example:
       sundog resource resume shop.db
     """
-    freezing.send_request(session, "resume", "resource", resource)
+    recovery_suspension.send_request(session, "resume", "resource", resource)

@@ -6,8 +6,8 @@ from typing import Optional
 
 import click
 
-from sundog.cli.parts import changes
-from sundog.cli.parts.comment import comment_option
+from sundog.cli.parts import config_change
+from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.terminal import show
 
@@ -18,8 +18,8 @@ _CHANGE_COLUMNS = 32
 @click.argument("version", type=click.IntRange(1), required=False)
 @click.option("--list", "listed", is_flag=True, help="List the stored versions, with author and comment.")
 @click.option("-n", "--dry-run", is_flag=True, help="Only show what would change.")
-@changes.yes_option
-@changes.check_option
+@config_change.yes_option
+@config_change.check_option
 @comment_option
 @json_option
 @pass_session
@@ -57,12 +57,14 @@ def command(
     if version is None and base < 2:
         raise Failed("there is no earlier configuration: the first one is active")
     params = {"version": version or history.get("previous", base - 1), "base_version": base}
-    change = changes.request_preview(session, **params, check=check)
+    change = config_change.request_preview(session, **params, check=check)
     if dry_run:
         session.record_change(False)
-        return changes.print_preview(session, change, unified=True)
-    stop = changes.confirm_change(session, change, f"configuration {params['version']}", yes)
-    changes.report_result(session, changes.submit_change(session, op="rollback", **params, stop=stop, comment=comment))
+        return config_change.print_preview(session, change, unified=True)
+    stop = config_change.confirm_change(session, change, f"configuration {params['version']}", yes)
+    config_change.report_result(
+        session, config_change.submit_change(session, op="rollback", **params, stop=stop, comment=comment)
+    )
     if not session.json and not change["same"]:
         session.print_result(
             f"it is a copy of configuration {params['version']}; another 'sundog rollback' returns to {base}", None

@@ -5,7 +5,7 @@ from typing import Any, Optional
 
 import click
 
-from sundog.cli.parts.prompts import read_hidden
+from sundog.cli.parts.password_prompt import read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.asker import current_user_label
 from sundog.control.client import CONTROL, NoDaemon
@@ -107,11 +107,11 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
 def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool) -> dict[str, Any]:
     """Change the secret while no coordinator runs. The coordinator distributes it when it starts."""
     from sundog.backup.audit import record
-    from sundog.cli.here import configuration
+    from sundog.cli.local import config_file
     from sundog.secret.named import check_against
     from sundog.secret.store import SecretStore
 
-    cluster = configuration.load_from_disk() if os.path.exists(configuration.path()) else None
+    cluster = config_file.load_from_disk() if os.path.exists(config_file.path()) else None
     check_against(cluster, name, value is None, force)
     store = SecretStore()
     here = os.uname().nodename.split(".")[0]

@@ -4,8 +4,8 @@ from typing import Any, Mapping
 
 import click
 
-from sundog.cli.parts import names
-from sundog.cli.parts.loads import format_load
+from sundog.cli.parts import completion
+from sundog.cli.parts.node_load import format_load
 from sundog.cli.parts.session import FAILED, Session, json_option, pass_session
 from sundog.config.load import require_valid
 from sundog.control.client import Refused
@@ -25,14 +25,14 @@ Exit status: 0 every group would run; 1 a group would have no node to run on;
     "--fail",
     multiple=True,
     metavar="NAME",
-    shell_complete=names.complete_nodes,
+    shell_complete=completion.complete_nodes,
     help="A node, a link, a quorum device, or one node's connection to a link as NODE:LINK. May be repeated.",
 )
 @click.option(
     "--config",
     type=click.Path(),
     metavar="FILE",
-    callback=names.resolve_config_path,
+    callback=completion.resolve_config_path,
     help="Simulate a new cluster with this configuration, instead of the running cluster.",
 )
 @json_option

@@ -5,8 +5,8 @@ from typing import Any, Mapping, Sequence
 
 import click
 
-from sundog.cli.parts import names, resources
-from sundog.cli.parts.patterns import match_groups
+from sundog.cli.parts import completion, resource_table
+from sundog.cli.parts.group_patterns import match_groups
 from sundog.cli.parts.session import EXITS, NO_DAEMON, Failed, Session, json_option, pass_session, until_interrupted
 from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
@@ -21,7 +21,7 @@ STANDBYS_TIMEOUT_S = 2.0
 
 
 @click.command(epilog=EXITS)
-@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.complete_groups)
+@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=completion.complete_groups)
 @click.option("--watch", "-w", is_flag=True, help="Refresh the display at every change, until Ctrl-C.")
 @click.option("--all", "every", is_flag=True, help="List every group and problem, however many there are.")
 @click.option(
@@ -29,7 +29,7 @@ STANDBYS_TIMEOUT_S = 2.0
     "node",
     default="",
     metavar="NODE",
-    shell_complete=names.complete_nodes,
+    shell_complete=completion.complete_nodes,
     help="Show the status as that node sees it. Requires root.",
 )
 @click.option("--local", is_flag=True, help="Do not ask other nodes.")
@@ -112,7 +112,7 @@ def show_once(session: Session, groups: Sequence[str], every: bool, local: bool)
 def format_resource_section(session: Session, groups: Sequence[str]) -> str:
     """Return the table of resources, or "" if the coordinator is too old to list them."""
     try:
-        return "\n\n" + resources.format_table(resources.fetch_resources(session, groups))
+        return "\n\n" + resource_table.format_table(resource_table.fetch_resources(session, groups))
     except Failed:
         return ""
 

@@ -5,8 +5,8 @@ from typing import Any, Optional, Sequence, Union
 
 import click
 
-from sundog.cli.parts import names
-from sundog.cli.parts.causes import is_unknown_operation
+from sundog.cli.parts import completion
+from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.client import NoDaemon, Refused
 from sundog.incident import queries
@@ -22,7 +22,7 @@ _TIME_WIDTH = 9
 
 
 @click.command(epilog=EXITS)
-@click.argument("group", shell_complete=names.complete_groups)
+@click.argument("group", shell_complete=completion.complete_groups)
 @click.option(
     "-n",
     "--moves",
@@ -44,7 +44,7 @@ _TIME_WIDTH = 9
     "files",
     multiple=True,
     metavar="FILE",
-    shell_complete=names.complete_files,
+    shell_complete=completion.complete_files,
     help="Also read this journal file from another node.",
 )
 @json_option

@@ -2,10 +2,10 @@
 
 import click
 
-from sundog.cli.parts import names
+from sundog.cli.parts import completion
 from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
-from sundog.cli.parts.stretch import FACTOR, find_multiplier, set_multiplier, timeouts_of
+from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.terminal.overview import maintenance_lines
 
 
@@ -22,7 +22,7 @@ def command() -> None:
 
 @command.command(epilog=EXITS)
 @click.argument("factor", type=FACTOR)
-@click.argument("group", default="", shell_complete=names.complete_groups)
+@click.argument("group", default="", shell_complete=completion.complete_groups)
 @click.option(
     "--for",
     "for_s",
@@ -57,7 +57,7 @@ def stretch(session: Session, factor: float, group: str, for_s: int, reason: str
 
 
 @command.command(epilog=EXITS)
-@click.argument("group", default="", shell_complete=names.complete_groups)
+@click.argument("group", default="", shell_complete=completion.complete_groups)
 @json_option
 @pass_session
 def reset(session: Session, group: str) -> None:

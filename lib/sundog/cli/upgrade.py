@@ -8,12 +8,12 @@ from typing import Any, Iterator, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.parts import causes, names
-from sundog.cli.parts.causes import cause_of
+from sundog.cli.parts import cause_codes, completion
+from sundog.cli.parts.cause_codes import cause_of
 from sundog.cli.parts.maintenance import parse_duration_option
+from sundog.cli.parts.request_outcome import is_online
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.cli.parts.stretch import FACTOR, find_multiplier, set_multiplier, timeouts_of
-from sundog.cli.parts.wait import is_online
+from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.control.client import NoDaemon, Refused
 from sundog.solaris.log import sanitize
 
@@ -42,7 +42,7 @@ def _parse_via_option(context: click.Context, option: click.Parameter, value: st
 
 
 @click.command(epilog=EXITS)
-@click.argument("nodes", metavar="[NODE]...", nargs=-1, shell_complete=names.complete_nodes)
+@click.argument("nodes", metavar="[NODE]...", nargs=-1, shell_complete=completion.complete_nodes)
 @click.option(
     "--run",
     "line",
@@ -145,7 +145,7 @@ def find_upgrade_blockers(status: Status, before: Status) -> list[str]:
 
 
 def _is_serving(group: Optional[Status]) -> bool:
-    return group is not None and is_online(group) and cause_of(group)["code"] != causes.UNHEALTHY
+    return group is not None and is_online(group) and cause_of(group)["code"] != cause_codes.UNHEALTHY
 
 
 def _require_ready(status: Status, order: Sequence[str]) -> None:

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from sundog.cli.parts import causes
-from sundog.cli.parts.wait import GroupGoal, find_outcome, with_owner
+from sundog.cli.parts import cause_codes
+from sundog.cli.parts.request_outcome import GroupGoal, find_outcome, with_owner
 from sundog.core.cause import codes, legacy
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.coordinator import group, status
@@ -82,5 +82,5 @@ def test_the_code_of_an_earlier_refusal_is_derived(text, code):
 
 
 def test_the_codes_of_the_commands_are_those_of_the_core():
-    known = {name: value for name, value in vars(causes).items() if name.isupper()}
+    known = {name: value for name, value in vars(cause_codes).items() if name.isupper()}
     assert known and known == {name: getattr(codes, name) for name in known}

@@ -11,7 +11,7 @@ import pytest
 
 from sundog.cli import apply, check
 from sundog.cli.main import run
-from sundog.cli.parts import changes
+from sundog.cli.parts import config_change
 from sundog.config.fields import Cidr, FileName, ZoneName
 from sundog.config.install import install
 from sundog.config.load import load, validate_file
@@ -54,7 +54,7 @@ groups:
 @pytest.fixture(autouse=True)
 def few_types(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the command use the resource types of this test."""
-    for module in (host_check, changes):
+    for module in (host_check, config_change):
         monkeypatch.setattr(module, "examine_file", lambda file, _: validate_file(file, TYPES))
     monkeypatch.setattr(table, "check_requirements", lambda host, types: [])  # the test host is not Solaris
 

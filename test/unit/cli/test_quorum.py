@@ -7,7 +7,7 @@ from typing import Iterator
 
 import pytest
 
-from sundog.cli.here import configuration
+from sundog.cli.local import config_file
 from sundog.cli.main import run
 from sundog.link.partition.initdisk import initialise
 from unit.coordinator import Coordinator
@@ -26,14 +26,14 @@ links: {{public: {{type: lan, network: 10.0.0.0/24}}}}
 @pytest.fixture
 def coordinator(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Coordinator]:
     """A coordinator whose cluster has the voter disk1 as soon as the configuration lists it."""
-    monkeypatch.setattr(configuration, "DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(config_file, "DIRECTORY", str(tmp_path))
     (tmp_path / "key").touch(0o600)
     (tmp_path / "key").write_bytes(base64.b64encode(KEY))
     text = CLUSTER.format(folder=tmp_path)
     (tmp_path / "cluster.yaml").write_text(text)
     server = Coordinator(str(tmp_path / "control"))
     server.quorum = {
-        "config_digest": configuration.read(text, "").digest,
+        "config_digest": config_file.read(text, "").digest,
         "holders": {"disk1": {"votes": 1}},
         "changing": False,
         "waits": "",
@@ -110,7 +110,7 @@ def test_a_second_path_to_a_partition_that_votes_is_refused(
     initialise(str(tmp_path / "c2"), "shop", ("n1", "n2"), KEY, "")
     text = CLUSTER.format(folder=tmp_path) + f"quorum: {{holders: {{disk0: {{type: disk, device: {tmp_path}/c2}}}}}}\n"
     (tmp_path / "cluster.yaml").write_text(text)
-    coordinator.quorum["config_digest"] = configuration.read(text, "").digest
+    coordinator.quorum["config_digest"] = config_file.read(text, "").digest
     assert add(coordinator, tmp_path / "c3") == 2
     assert f"{tmp_path}/c3 is the same partition as {tmp_path}/c2, which votes as disk0" in capsys.readouterr().err
     assert applied(coordinator) == []
@@ -119,7 +119,7 @@ def test_a_second_path_to_a_partition_that_votes_is_refused(
 def test_change_prints_its_new_warnings(tmp_path: Path) -> None:
     two = CLUSTER.format(folder=tmp_path)
     three = two.replace("links:", "  n3: {addresses: [10.0.0.3]}\nlinks:")
-    before = configuration.read(three, "")
-    after = configuration.read(two, "")
-    assert [one.partition(":")[2][:8] for one in configuration.new_warnings(before, after)] == [" 2 votes"]
-    assert configuration.new_warnings(after, before) == configuration.new_warnings(after, after) == []
+    before = config_file.read(three, "")
+    after = config_file.read(two, "")
+    assert [one.partition(":")[2][:8] for one in config_file.new_warnings(before, after)] == [" 2 votes"]
+    assert config_file.new_warnings(after, before) == config_file.new_warnings(after, after) == []

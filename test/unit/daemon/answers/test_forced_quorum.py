@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from sundog.cli.parts import forcing as steps
+from sundog.cli.parts import forced_quorum
 from sundog.control.rights import Denied, Rights, check_permission
 from sundog.daemon.operations import forcing
 from sundog.errors import NotPermitted
@@ -129,8 +129,11 @@ def test_each_further_risk_is_stated():
         "config_version": 3,
         "redundant_pools": [],
     }
-    assert len(steps.describe_risks(plan)) == 2
-    assert "without its coordinator" in steps.describe_risks({**plan, "detached": ["n1"]})[1]
-    assert "mirrors or raidz: data, logs." in steps.describe_risks({**plan, "redundant_pools": ["data", "logs"]})[-1]
-    assert "configuration 3" in steps.describe_risks({**plan, "config_replaced": True})[-1]
-    assert "version of Sundog on n1 is unknown" in steps.describe_risks({**plan, "ledger": 0})[-1]
+    assert len(forced_quorum.describe_risks(plan)) == 2
+    assert "without its coordinator" in forced_quorum.describe_risks({**plan, "detached": ["n1"]})[1]
+    assert (
+        "mirrors or raidz: data, logs."
+        in forced_quorum.describe_risks({**plan, "redundant_pools": ["data", "logs"]})[-1]
+    )
+    assert "configuration 3" in forced_quorum.describe_risks({**plan, "config_replaced": True})[-1]
+    assert "version of Sundog on n1 is unknown" in forced_quorum.describe_risks({**plan, "ledger": 0})[-1]

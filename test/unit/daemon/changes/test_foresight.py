@@ -7,7 +7,7 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from sundog.cli.parts.previews import format_preview
+from sundog.cli.parts.dry_run import format_preview
 from sundog.config.diff import diff
 from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.core.place.forecast import stable_ledger

@@ -5,8 +5,8 @@ The functions are pure: they compare the group's status before the request with 
 
 from typing import Any, Mapping, NamedTuple, Optional
 
-from sundog.cli.parts import causes
-from sundog.cli.parts.causes import cause_of
+from sundog.cli.parts import cause_codes
+from sundog.cli.parts.cause_codes import cause_of
 from sundog.terminal.show import is_unconfirmed
 
 Entry = Mapping[str, Any]  # a group in the status; see docs/reference/control.md
@@ -31,12 +31,12 @@ class GoalOutcome(NamedTuple):
 
 
 def is_restarting(entry: Entry) -> bool:
-    return cause_of(entry)["code"] == causes.RESTART_REQUESTED
+    return cause_of(entry)["code"] == cause_codes.RESTART_REQUESTED
 
 
 def is_in_use(entry: Entry) -> bool:
     """Return whether the group's graceful stop was aborted because of blocking processes."""
-    return cause_of(entry)["code"] == causes.STOP_ABORTED
+    return cause_of(entry)["code"] == cause_codes.STOP_ABORTED
 
 
 def with_owner(status: Mapping[str, Any], entry: Entry) -> Entry:
@@ -53,7 +53,7 @@ def has_lost_owner(entry: Entry) -> bool:
     The ledger lists the group as online until the dead owner is fenced, or until its lease has expired.
     """
     return entry["state"] != "offline" and (
-        cause_of(entry)["code"] == causes.WAITS_FOR_FENCE or bool(entry.get("owner_lost"))
+        cause_of(entry)["code"] == cause_codes.WAITS_FOR_FENCE or bool(entry.get("owner_lost"))
     )
 
 
@@ -88,7 +88,7 @@ def find_outcome(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]
         return None
     if now["state"] == "stop-failed":
         return GoalOutcome(
-            False, f"{goal.group} could not be stopped on {now['owner']}: {now['why']}", code=causes.STOP_FAILED
+            False, f"{goal.group} could not be stopped on {now['owner']}: {now['why']}", code=cause_codes.STOP_FAILED
         )
     if goal.request != "offline" and now["wanted"] == "offline" and not is_restarting(now):
         return GoalOutcome(False, f"{goal.group} was taken offline meanwhile: {now['why']}")
@@ -106,7 +106,7 @@ def fencing_failure(goal: GroupGoal, now: Entry) -> Optional[GoalOutcome]:
     Such a group cannot start anywhere while the fence devices keep failing.
     """
     cause = cause_of(now)
-    if cause["code"] != causes.WAITS_FOR_FENCE or not cause.get("detail"):
+    if cause["code"] != cause_codes.WAITS_FOR_FENCE or not cause.get("detail"):
         return None
     node = cause.get("node") or now["owner"]
     return GoalOutcome(
@@ -114,7 +114,7 @@ def fencing_failure(goal: GroupGoal, now: Entry) -> Optional[GoalOutcome]:
         f"{goal.group} is not serving: its owner {node} is down and could not be fenced: {cause['detail']}",
         f"it starts elsewhere when fencing succeeds; if {node} is verified to be off, run 'sundog fence "
         f"confirm {node}'",
-        causes.WAITS_FOR_FENCE,
+        cause_codes.WAITS_FOR_FENCE,
     )
 
 
@@ -134,7 +134,7 @@ def aborted_stop(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]
         False,
         f"{goal.group} stays online on {now['owner']}: {cause_of(now).get('detail', '')}",
         f"end the blocking processes, or run: sundog group {verb} {goal.group}{node} --force",
-        causes.STOP_ABORTED,
+        cause_codes.STOP_ABORTED,
     )
 
 
@@ -161,5 +161,5 @@ def placement_failure(explanation: Mapping[str, Any]) -> Optional[GoalOutcome]:
         f"{explanation['group']} stays offline, no node can run it ({reasons})",
         f"it starts automatically as soon as one can, unless you run 'sundog group offline {explanation['group']}'; "
         f"see 'sundog explain {explanation['group']}' and 'sundog log'",
-        causes.NO_NODE,
+        cause_codes.NO_NODE,
     )

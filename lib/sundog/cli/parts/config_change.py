@@ -7,8 +7,8 @@ from typing import Any, Callable, Mapping, Optional
 
 import click
 
-from sundog.cli.parts import stamp
-from sundog.cli.parts.previews import format_estimate
+from sundog.cli.parts import version_stamp
+from sundog.cli.parts.dry_run import format_estimate
 from sundog.cli.parts.session import FAILED, Failed, Session, TimedOut
 from sundog.config.install import DIRECTORY
 from sundog.config.limits import require_coordinator_accepts
@@ -55,7 +55,7 @@ def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
         raise ConfigError(reading.problems)
     for problem in reading.problems:
         click.echo(sanitize(str(problem)), err=True)
-    source, base = stamp.split(reading.cluster.source, reading.cluster.name)
+    source, base = version_stamp.split(reading.cluster.source, reading.cluster.name)
     return replace(reading.cluster, source=source), base
 
 
