@@ -11,10 +11,10 @@ from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
 from sundog.codes.fencing import FENCING
 from sundog.codes.groups import GROUPS
 from sundog.codes.host_monitors import HOST_MONITORS
-from sundog.codes.hosts import HOSTS
+from sundog.codes.maintenance import MAINTENANCE
 from sundog.codes.messages import MESSAGES
+from sundog.codes.nodes import HOSTS
 from sundog.codes.placement import PLACEMENT
-from sundog.codes.upkeep import MAINTENANCE
 
 __all__ = ["CODES", "ERROR", "NOTICE", "SECTIONS", "WARNING", "Code"]
 
