@@ -12,7 +12,7 @@ from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, TypeVa
 
 from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.config.model import Cluster
-from sundog.config.sections import paths
+from sundog.config.sections import heartbeat_links
 from sundog.control.client import CLUSTER_FILE, Refused
 from sundog.errors import SundogError
 from sundog.json_types import Answer
@@ -120,8 +120,8 @@ class PeerClient:
         cluster = self.cluster()
         if node not in cluster.nodes:
             raise Unreachable(f"there is no node {node}", "sundog status lists the nodes")
-        own = paths.lan_endpoints(cluster, self.name) if self.name in cluster.nodes else cluster.links
-        addresses = [endpoint for link, endpoint in paths.lan_endpoints(cluster, node).items() if link in own]
+        own = heartbeat_links.lan_endpoints(cluster, self.name) if self.name in cluster.nodes else cluster.links
+        addresses = [endpoint for link, endpoint in heartbeat_links.lan_endpoints(cluster, node).items() if link in own]
         return await exchange(node, addresses, self._key, request, within_s)
 
 

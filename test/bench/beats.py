@@ -24,7 +24,7 @@ import scale  # noqa: E402
 from sundog import resource  # noqa: E402
 from sundog.config.load import load  # noqa: E402
 from sundog.config.model import Cluster  # noqa: E402
-from sundog.config.sections import paths  # noqa: E402
+from sundog.config.sections import heartbeat_links  # noqa: E402
 from sundog.core.ledger.effects import Activate, Send, SendEmptyFrame, VoteState  # noqa: E402
 from sundog.core.ledger.events import Activated, Adopted, Boot, Event, Tick  # noqa: E402
 from sundog.core.node import Node  # noqa: E402
@@ -78,7 +78,7 @@ class Wire:
             lambda *events: self.happen(name, *events),
             lambda code, severity, text: None,
         )
-        for link, (own, _) in paths.lan_endpoints(self.cluster, name).items():
+        for link, (own, _) in heartbeat_links.lan_endpoints(self.cluster, name).items():
             lan._sockets[link] = Socket(self, link, own)  # type: ignore[assignment]
         return lan
 

@@ -7,11 +7,11 @@ import click
 
 from sundog.cli.parts import completion
 from sundog.cli.parts.session import BAD, EXITS, Session, json_option, pass_session
+from sundog.config.fault_tolerance import describe_fault_tolerance, voters
 from sundog.config.load import ValidationResult
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.config.problems import ERROR, RISK, WARNING
 from sundog.config.sections.fencing import describe_protection
-from sundog.config.survival import describe_fault_tolerance, voters
 from sundog.control.client import NoDaemon
 from sundog.errors import SundogError
 from sundog.support.host_check import ACTIVE_CONFIG, HostCheckResult, check_host, read_configuration

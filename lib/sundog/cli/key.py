@@ -13,7 +13,7 @@ from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_opti
 from sundog.config.install import DIRECTORY, write_atomically, write_synced
 from sundog.config.load import read_text_file
 from sundog.config.model import Cluster, DiskHolder, DiskLink, WitnessHolder
-from sundog.config.sections import paths
+from sundog.config.sections import heartbeat_links
 from sundog.control.client import NoDaemon
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.key import ClusterKey, accepted_keys, derive_witness_key, format_key_file, load_key
@@ -94,7 +94,7 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
             raise Failed("; ".join(blockers), f"then repeat here: sundog key change {file}")
         write_atomically(cluster.key_file, format_key_file(step), 0o600)
         session.record_change()
-        restart_coordinator(session, list(paths.lan_endpoints(cluster, here).values()), own, step, new)
+        restart_coordinator(session, list(heartbeat_links.lan_endpoints(cluster, here).values()), own, step, new)
     session.record_change(False)
     if step != new:
         name = "accepts"
@@ -118,7 +118,7 @@ def find_blockers(cluster: Cluster, here: str, own: ClusterKey, new: ClusterKey,
         key_state = (
             rekey.SPEAKS
             if node in away
-            else asyncio.run(rekey.query_key_state(paths.lan_endpoints(cluster, node).values(), own, new))
+            else asyncio.run(rekey.query_key_state(heartbeat_links.lan_endpoints(cluster, node).values(), own, new))
         )
         if key_state == rekey.SILENT:
             blockers.append(

@@ -11,7 +11,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
 
-from sundog.config import limits, schema, secrets, workload
+from sundog.config import group_checks, limits, schema, secrets
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE, resolve_file, shadowed_files
 from sundog.config.limits import MAX_FILE_BYTES
@@ -22,17 +22,17 @@ from sundog.config.sections import (
     arbiter,
     cluster_links,
     fencing,
-    holders,
+    heartbeat_links,
     monitors,
-    paths,
     placement,
     protection,
+    quorum_devices,
     recovery,
-    single,
+    single_mode,
 )
 from sundog.config.shape import TOP, ParsedSection, ProblemCollector
 from sundog.config.topology import Topology, check_votes
-from sundog.config.tree import compose
+from sundog.config.yaml_parser import compose
 
 DEFAULT_KEY_FILE = "/etc/sundog/key"
 
@@ -92,7 +92,7 @@ def validate_file(path: str, types: Mapping[str, type], in_force: bool = False) 
 
 
 def validate(
-    text: str, *, name: str, types: Mapping[str, type], fetch: workload.Fetch, in_force: bool = False
+    text: str, *, name: str, types: Mapping[str, type], fetch: group_checks.Fetch, in_force: bool = False
 ) -> ValidationResult:
     """Validate `text`, and build the model if there is no error.
 
@@ -103,19 +103,19 @@ def validate(
     report = ProblemCollector(name, lru_cache(None)(lambda: schema.key_locations(shape)), in_force)
     try:
         tree = compose(text, name)
-        top = single.shape_for(tree, shape).read(tree, report, TOP)
+        top = single_mode.shape_for(tree, shape).read(tree, report, TOP)
     except ConfigError as error:
         return ValidationResult(None, error.problems)
     files: Mapping[str, str] = {}
     if top is not None:
-        single.add_implicit_node(top, report)
+        single_mode.add_implicit_node(top, report)
         placement.expand_any_nodes(top)
         placement.check(top, report)
         topology = Topology(top)
         topology.check(report)
-        paths.check(top, report)
+        heartbeat_links.check(top, report)
         try:
-            files = workload.check(top, topology, with_size_limits(fetch, text, in_force), report)
+            files = group_checks.check(top, topology, with_size_limits(fetch, text, in_force), report)
         except limits.TooLarge as error:
             return ValidationResult(None, (Problem(ERROR, name, SourcePosition(1, 1), error.what, error.remedy),))
         check_votes(top, report)
@@ -133,7 +133,7 @@ def validate(
     return ValidationResult(build_cluster(top, types, text, files), problems)
 
 
-def with_size_limits(fetch: workload.Fetch, source: str, in_force: bool) -> workload.Fetch:
+def with_size_limits(fetch: group_checks.Fetch, source: str, in_force: bool) -> group_checks.Fetch:
     """Wrap `fetch` so that it enforces the size limits, wherever the files come from.
 
     The wrapper also raises TooLarge.
@@ -186,17 +186,17 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
     return Cluster(
         name=model_value(top.value("cluster")),
         key_file=model_value(top.value("key_file", DEFAULT_KEY_FILE)),
-        nodes=holders.build_nodes(top),
-        links=paths.build(top.record("links")),
+        nodes=quorum_devices.build_nodes(top),
+        links=heartbeat_links.build(top.record("links")),
         groups=placement.resolve_rules(
             {name: build_group(name, spec, types, steps) for name, spec in top.record("groups").records()}
         ),
         timing=timing,
-        holders=holders.build_quorum_devices(top),
+        holders=quorum_devices.build_quorum_devices(top),
         recovery=Recovery(
             section.value("window").seconds if "window" in section else Recovery.window_s,
             model_value(
-                section.value("on_stop_failed", "block" if single.is_single_mode(top) else Recovery.on_stop_failed)
+                section.value("on_stop_failed", "block" if single_mode.is_single_mode(top) else Recovery.on_stop_failed)
             ),
             model_value(section.value("fencing", Recovery.fencing)),
         ),
@@ -208,7 +208,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         cluster_links=cluster_links.build(top.record("cluster_links")),
         alerts=alerts.build(top.record("alerts")),
         monitors=monitors.build(top.record("monitors")),
-        single=single.is_single_mode(top),
+        single=single_mode.is_single_mode(top),
         source=text,
         files=files,
     )

@@ -9,7 +9,7 @@ from typing import Mapping, NamedTuple, Optional, Union
 
 from yaml.nodes import MappingNode, Node, ScalarNode
 
-from sundog.config.tree import compose
+from sundog.config.yaml_parser import compose
 from sundog.errors import ConfigProblem
 
 KEYS = ("cluster", "names", "addresses")

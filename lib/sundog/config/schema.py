@@ -15,14 +15,14 @@ from sundog.config.sections import (
     arbiter,
     cluster_links,
     fencing,
+    heartbeat_links,
     monitors,
-    paths,
     placement,
     protection,
     recovery,
-    single,
+    single_mode,
 )
-from sundog.config.sections.holders import QUORUM_DEVICE, ZOOKEEPER, LedgerBackend
+from sundog.config.sections.quorum_devices import QUORUM_DEVICE, ZOOKEEPER, LedgerBackend
 from sundog.config.shape import Integer, Key, ListOf, Named, Scalar, Section, Shape, Switch, Typed
 from sundog.kinds import ALERTS, FENCES, MONITORS, ByType, Family, usable
 
@@ -99,7 +99,7 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "key_file": Key(Scalar(AbsPath)),
             "timing": Key(TIMING),
             "nodes": Key(Named(NODE, least=1), required=True),
-            "links": Key(Named(paths.LINK, least=1), required=True),
+            "links": Key(Named(heartbeat_links.LINK, least=1), required=True),
             "networks": Key(Named(Scalar(Network))),
             "quorum": Key(QUORUM),
             "recovery": Key(RECOVERY),
@@ -109,7 +109,7 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "zookeeper": Key(ZOOKEEPER),
             "fence": Key(Named(ListOf(Typed(PluginSections(FENCES, fencing.common_keys)), least=1))),
             "on_double_owner": Key(Scalar(arbiter.OnDoubleOwner)),
-            "mode": Key(Scalar(single.Mode)),
+            "mode": Key(Scalar(single_mode.Mode)),
             "monitors": Key(Named(monitor)),
             "cluster_links": Key(cluster_links.SECTION),
             "alerts": Key(Named(Typed(PluginSections(ALERTS, lambda _: alerts.KEYS)))),

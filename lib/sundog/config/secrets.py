@@ -6,10 +6,10 @@ import re
 from typing import Any, Iterator
 
 from sundog.config.fields import AbsPath, Command, FileName, quoted
+from sundog.config.group_checks import ResourceValue, resource_values, values_of_resource
 from sundog.config.install import DIRECTORY
 from sundog.config.problems import WARNING
 from sundog.config.shape import LocatedValue, ParsedSection, ProblemCollector
-from sundog.config.workload import ResourceValue, resource_values, values_of_resource
 
 _SECRET_NAME = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|api[-_]?key)"
 #: The start of a literal value. A variable, a command substitution or a file reference is not a secret itself.

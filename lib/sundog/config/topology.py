@@ -8,8 +8,8 @@ from itertools import combinations
 from typing import NamedTuple, Optional, Union
 
 from sundog.config.problems import WARNING, SourcePosition
-from sundog.config.sections import arbiter, paths
-from sundog.config.sections.holders import check_quorum_devices, count_votes, uses_zookeeper
+from sundog.config.sections import arbiter, heartbeat_links
+from sundog.config.sections.quorum_devices import check_quorum_devices, count_votes, uses_zookeeper
 from sundog.config.shape import ParsedSection, ProblemCollector
 
 Net = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
@@ -118,7 +118,7 @@ class Topology:
                     "give both an address in one link's network",
                 )
         if "links" in self.top:
-            paths.check_redundancy(self.top, report, len(links))
+            heartbeat_links.check_redundancy(self.top, report, len(links))
 
 
 def check_votes(top: ParsedSection, report: ProblemCollector) -> None:

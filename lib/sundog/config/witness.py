@@ -15,9 +15,9 @@ from typing import Mapping, Optional
 from sundog.config.fields import AbsPath, BadValue
 from sundog.config.load import read_text_file
 from sundog.config.problems import ERROR, ConfigError, Problem, SourcePosition
-from sundog.config.sections.holders import Server
+from sundog.config.sections.quorum_devices import Server
 from sundog.config.shape import TOP, Key, Named, ParsedSection, ProblemCollector, Scalar, Section
-from sundog.config.tree import compose
+from sundog.config.yaml_parser import compose
 
 DIRECTORY = "/var/sundog/witness"
 MAX_CLUSTERS = 256

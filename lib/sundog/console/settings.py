@@ -15,9 +15,9 @@ from urllib.parse import urlsplit
 from sundog.config.fields import AbsPath, Address, BadValue, Duration, Field, Word
 from sundog.config.load import read_text_file
 from sundog.config.problems import ERROR, WARNING, ConfigError, Problem, SourcePosition
-from sundog.config.sections.holders import Server
+from sundog.config.sections.quorum_devices import Server
 from sundog.config.shape import TOP, Key, ListOf, Named, ParsedSection, ProblemCollector, Scalar, Section, read_mapping
-from sundog.config.tree import compose
+from sundog.config.yaml_parser import compose
 from sundog.console import tls, validity
 from sundog.console.endpoints import PORT, Endpoint, LocalEndpoint, RemoteEndpoint
 from sundog.control.client import CLUSTER_FILE, CONTROL

@@ -6,8 +6,8 @@ is missing, so status 2 means off only together with the line that all agents pr
 """
 
 from sundog.config.model import FenceLevel
-from sundog.config.sections import agents
-from sundog.config.sections.agents import (
+from sundog.config.sections import fence_agents
+from sundog.config.sections.fence_agents import (
     HAVE_POWER_TIMEOUT,
     REPORT_PAUSED_AS_OFF,
     Agent,
@@ -22,15 +22,15 @@ from sundog.solaris.run import CommandResult, Run, run
 TITLE = "ClusterLabs fence agent"
 EXAMPLE = "{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1}, password_file: /etc/sundog/bmc}"
 Params = Agent
-KEYS = agents.KEYS
-check = agents.check
+KEYS = fence_agents.KEYS
+check = fence_agents.check
 
 AGENT_DIRECTORIES = ("/usr/sbin", "/usr/local/sbin", "/opt/local/sbin", "/opt/sundog/sbin")
 _OFF_LINE = "Status: OFF"
 
 
 def build(spec: ParsedSection, cluster: str) -> Agent:
-    return agents.build(spec)
+    return fence_agents.build(spec)
 
 
 def identity(spec: ParsedSection) -> tuple[str, ...]:
@@ -38,7 +38,7 @@ def identity(spec: ParsedSection) -> tuple[str, ...]:
         return ()
     agent = str(spec.value("agent"))
     options = {name: option.value for name, option in spec.record("options").items()}
-    controller = agents.controller_address(agent, options)
+    controller = fence_agents.controller_address(agent, options)
     return (controller, "") if controller else (agent, *sorted(f"{name}={value}" for name, value in options.items()))
 
 

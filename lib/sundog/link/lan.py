@@ -13,7 +13,7 @@ from collections import Counter
 from typing import Any, Callable, Iterator, Mapping, Optional
 
 from sundog.config.model import Cluster, NodeSpec, SerialLink
-from sundog.config.sections import paths
+from sundog.config.sections import heartbeat_links
 from sundog.core.ledger.events import FrameReceived
 from sundog.core.ledger.frames import Body, Refused, Write
 from sundog.link.cluster_ids import ClusterIdSelector
@@ -113,7 +113,7 @@ class HeartbeatLinks:
             self._lines.pop(name).close()
         lines = set(self._lines)
         self._load_lines_and_peers()
-        self._rebind(paths.lan_endpoints(old, self.name), paths.lan_endpoints(cluster, self.name))
+        self._rebind(heartbeat_links.lan_endpoints(old, self.name), heartbeat_links.lan_endpoints(cluster, self.name))
         for name in self._lines.keys() - lines:
             self._lines[name].open()
         for peer, peer_links in self._peers.items():
@@ -145,8 +145,8 @@ class HeartbeatLinks:
 
     def _paths(self, peer: NodeSpec) -> Iterator[tuple[str, Any]]:
         """Yield each link to `peer` with its destination: an address, or the device of a serial line."""
-        endpoints = paths.lan_endpoints(self.cluster, peer.name)
-        for name in paths.links_between(self.cluster, self.name, peer.name):
+        endpoints = heartbeat_links.lan_endpoints(self.cluster, peer.name)
+        for name in heartbeat_links.links_between(self.cluster, self.name, peer.name):
             link = self.cluster.links[name]
             yield name, link.devices[self.name] if isinstance(link, SerialLink) else endpoints[name]
 
@@ -157,7 +157,7 @@ class HeartbeatLinks:
 
     def open(self) -> None:
         """Bind every link's socket and greet all peers. An address that does not exist yet is retried every second."""
-        for name, endpoint in paths.lan_endpoints(self.cluster, self.name).items():
+        for name, endpoint in heartbeat_links.lan_endpoints(self.cluster, self.name).items():
             self._bind(name, endpoint)
         for line in self._lines.values():
             line.open()

@@ -13,7 +13,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, FenceLevel, Group, LanLink, SerialLink, WitnessHolder, ZooKeeperHolder
-from sundog.config.sections import paths
+from sundog.config.sections import heartbeat_links
 from sundog.core.ledger.frames import Block
 from sundog.incident.experience import GroupDurations
 from sundog.kinds import FENCES
@@ -120,7 +120,7 @@ class SimulatedEnvironment:
 def frame_links_of(cluster: Cluster, node: str) -> list[str]:
     """Return the node's links that carry frames."""
     return [
-        *paths.lan_endpoints(cluster, node),
+        *heartbeat_links.lan_endpoints(cluster, node),
         *(name for name, link in cluster.links.items() if isinstance(link, SerialLink) and node in link.devices),
     ]
 

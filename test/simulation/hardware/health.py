@@ -23,7 +23,7 @@ from itertools import combinations
 from typing import TYPE_CHECKING, Sequence
 
 from simulation.drawn.rules import allowed_nodes
-from sundog.config.sections.holders import ENSEMBLE
+from sundog.config.sections.quorum_devices import ENSEMBLE
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import ONLINE, STOP_FAILED
 from sundog.core.ledger.upkeep import find_drain, find_failover_block

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.config.load import ValidationResult, validate
 from sundog.config.model import FenceLevel
-from sundog.config.sections.agents import Agent
+from sundog.config.sections.fence_agents import Agent
 
 TEXT = """cluster: shop
 nodes:

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from sundog.config.fault_tolerance import describe_fault_tolerance
 from sundog.config.load import validate
-from sundog.config.survival import describe_fault_tolerance
 
 TOP = Path(__file__).parents[3]
 

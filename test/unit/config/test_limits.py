@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from sundog.config import edit, limits, textdiff, yaml_editor
+from sundog.config import edit, limits, text_diff, yaml_editor
 from sundog.config.load import parse, validate_file
 from sundog.config.problems import ConfigError
 from sundog.resource import parameters
@@ -78,7 +78,7 @@ def test_parse_count_of_node_removal_is_independent_of_group_count(monkeypatch):
 
 def test_the_difference_of_large_texts_has_only_the_changed_lines():
     old = full_groups(2000)[0]
-    lines = list(textdiff.unified_diff(old, old.replace(", n3]", "]"), "old", "new"))[2:]
+    lines = list(text_diff.unified_diff(old, old.replace(", n3]", "]"), "old", "new"))[2:]
     assert [line for line in lines if line[0] in "+-"] == ["-    nodes: [n1, n2, n3]", "+    nodes: [n1, n2]"] * 2000
 
 
@@ -89,13 +89,13 @@ def test_a_difference_turns_the_old_text_into_the_new(seed, monkeypatch):
     new = [line for line in old if draw.random() < 0.9]
     for _ in range(draw.randrange(8)):
         new.insert(draw.randint(0, len(new)), str(draw.randrange(60)))
-    assert list(textdiff.unified_diff("\n".join(old), "\n".join(new), "a", "b")) == list(
+    assert list(text_diff.unified_diff("\n".join(old), "\n".join(new), "a", "b")) == list(
         difflib.unified_diff(old, new, "a", "b", lineterm="")
     )
-    monkeypatch.setattr(textdiff, "_SMALL_TEXTS", 0)
-    monkeypatch.setattr(textdiff, "_SMALL_PIECES", 9)
+    monkeypatch.setattr(text_diff, "_SMALL_TEXTS", 0)
+    monkeypatch.setattr(text_diff, "_SMALL_PIECES", 9)
     assert [
         line
-        for kind, begin, end, first, last in textdiff.LineMatcher(old, new).get_opcodes()
+        for kind, begin, end, first, last in text_diff.LineMatcher(old, new).get_opcodes()
         for line in (old[begin:end] if kind == "equal" else new[first:last])
     ] == new

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from sundog.config.survival import describe_fault_tolerance
+from sundog.config.fault_tolerance import describe_fault_tolerance
 from unit.two_nodes import TWO, WITNESS, cluster, read
 
 THREE = TWO.replace("links:", "  n3: {addresses: [10.0.0.3, 10.1.0.3]}\nlinks:")

@@ -9,7 +9,7 @@ from typing import Any, Callable, Coroutine
 import pytest
 
 from sundog.config.model import FenceLevel
-from sundog.config.sections.agents import Agent
+from sundog.config.sections.fence_agents import Agent
 from sundog.core.ledger.effects import Fence
 from sundog.daemon import fencing
 from sundog.errors import SundogError

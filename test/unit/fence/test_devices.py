@@ -6,7 +6,7 @@ from typing import Any, Callable, Optional, Sequence
 import pytest
 
 from sundog.config.model import FenceLevel
-from sundog.config.sections.agents import Agent
+from sundog.config.sections.fence_agents import Agent
 from sundog.fence import agent as agents
 from sundog.fence.agent import AgentDevice
 from sundog.fence.ipmi import IpmiDevice

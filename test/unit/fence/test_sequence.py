@@ -6,7 +6,7 @@ from typing import Any, Optional, Sequence
 import pytest
 
 from sundog.config.model import FenceLevel
-from sundog.config.sections.agents import Agent
+from sundog.config.sections.fence_agents import Agent
 from sundog.fence.manual import Params as Manual
 from sundog.fence.parts.device import (
     OFF,

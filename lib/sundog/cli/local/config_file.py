@@ -8,11 +8,11 @@ from pathlib import Path
 
 from sundog.cli.parts.session import Session
 from sundog.config.edit import CannotEdit
+from sundog.config.fault_tolerance import no_redundancy_warnings
 from sundog.config.install import DIRECTORY, resolve_file
 from sundog.config.load import ValidationResult, read_text_file, validate
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder
 from sundog.config.problems import WARNING, ConfigError
-from sundog.config.survival import no_redundancy_warnings
 
 
 def path() -> str:

@@ -6,7 +6,7 @@ from typing import Any, Mapping, Sequence
 from sundog.config.fields import Command, Duration, Fmri, Name, ZoneName, quoted
 from sundog.config.model import Monitor, Resource, Steps, Watch
 from sundog.config.problems import WARNING
-from sundog.config.sections import recovery, single
+from sundog.config.sections import recovery, single_mode
 from sundog.config.shape import Integer, Key, ParsedSection, ProblemCollector, Scalar, closest_match
 from sundog.kinds import MONITORS
 
@@ -105,7 +105,7 @@ def _check_host_monitors(top: ParsedSection, report: ProblemCollector) -> None:
                 f"monitor {name} is a host monitor, so it cannot act on a resource or group",
                 "move it to groups.NAME.monitors",
             )
-        if steps.value("final") == "reset-host" and not single.is_single_mode(top):
+        if steps.value("final") == "reset-host" and not single_mode.is_single_mode(top):
             report.say(
                 steps["final"].mark,
                 f"monitor {name} runs on every host, and could reset all of them at once",

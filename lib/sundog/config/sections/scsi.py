@@ -9,7 +9,7 @@ from typing import Any, Mapping, NamedTuple, Sequence
 
 from sundog.config.fields import AbsPath, Word, quoted
 from sundog.config.model import Cluster, FenceLevel
-from sundog.config.sections import devices
+from sundog.config.sections import disk_paths
 from sundog.config.shape import Key, ListOf, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar
 from sundog.kinds import FENCES
 
@@ -122,7 +122,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
     nodes = top.record("nodes").names
     unfenceable = _quorum_and_link_disks(top)
     for node, level in levels:
-        devices.check(f"fence.{node}", level, nodes, report, "disks")
+        disk_paths.check(f"fence.{node}", level, nodes, report, "disks")
         by_node = level.record("devices")
         if len({len(found.value) for found in by_node.values()}) > 1:
             report.say(
@@ -139,7 +139,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
 
 
 def _check_disks(
-    node: str, where: str, disks: LocatedValue, unfenceable: dict[devices.NodeDevice, str], report: ProblemCollector
+    node: str, where: str, disks: LocatedValue, unfenceable: dict[disk_paths.NodeDevice, str], report: ProblemCollector
 ) -> None:
     """Check a level's disks by their paths on node `where`, or on all nodes if `where` is empty."""
     seen: set[str] = set()
@@ -160,15 +160,15 @@ def _check_disks(
             )
 
 
-def _quorum_and_link_disks(top: ParsedSection) -> dict[devices.NodeDevice, str]:
+def _quorum_and_link_disks(top: ParsedSection) -> dict[disk_paths.NodeDevice, str]:
     """Return the quorum device or link that uses each disk, by node and disk."""
-    users: dict[devices.NodeDevice, str] = {}
+    users: dict[disk_paths.NodeDevice, str] = {}
     holders = top.record("quorum").record("holders")
     links = top.record("links")
     for section, records in (("quorum.holders", holders), ("links", links)):
         for name, record in records.records():
             if record.value("type") == "disk":
-                for node, device in devices.node_devices(record, top.record("nodes").names):
+                for node, device in disk_paths.node_devices(record, top.record("nodes").names):
                     users.setdefault((node, whole_disk(device)), f"{section}.{name}")
     return users
 

@@ -10,7 +10,7 @@ from starlette.routing import BaseRoute, Route
 
 from sundog.config import json_schema, schema, yaml_editor
 from sundog.config.install import FILE
-from sundog.config.tree import MAX_DEPTH
+from sundog.config.yaml_parser import MAX_DEPTH
 from sundog.console.builder import archive, drafts, members
 from sundog.console.state import read_json_body
 from sundog.control.operations import TEXT, TEXT_MAPPING, BadRequest, RequestField, parse_field

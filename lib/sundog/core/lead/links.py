@@ -8,7 +8,7 @@ interval, and greets one of the other nodes in turn. Every pair of nodes therefo
 from typing import Iterator, Mapping, Optional
 
 from sundog.config.model import Cluster
-from sundog.config.sections import paths
+from sundog.config.sections import heartbeat_links
 from sundog.core.lead.draft import LeaderView
 from sundog.core.ledger.effects import JournalMessage
 from sundog.core.ledger.findings import Findings
@@ -49,7 +49,7 @@ class LinkMonitor:
         self._links = cluster.links
         self._nodes = cluster.nodes
         self.links_by_peer: Mapping[str, tuple[str, ...]] = {
-            node: paths.links_between(cluster, self.me, node) for node in cluster.nodes if node != self.me
+            node: heartbeat_links.links_between(cluster, self.me, node) for node in cluster.nodes if node != self.me
         }
         self._pause_s = cluster.timing.timeout_s / _CHECKS_PER_TIMEOUT
         self.patience_s = (

@@ -8,7 +8,7 @@ from typing import AbstractSet, Iterable, Mapping, Optional
 
 from sundog.config.fields import quoted
 from sundog.config.model import Cluster, SerialLink
-from sundog.config.sections import paths
+from sundog.config.sections import heartbeat_links
 from sundog.config.shape import closest_match
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.vote import voters
@@ -119,7 +119,10 @@ def _reachable_nodes(
     links = {
         node: {
             link
-            for link in (*paths.lan_endpoints(cluster, node), *(line.name for line in lines if node in line.devices))
+            for link in (
+                *heartbeat_links.lan_endpoints(cluster, node),
+                *(line.name for line in lines if node in line.devices),
+            )
             if _is_path_up(node, link, failed)
         }
         for node in alive

@@ -2,7 +2,7 @@
 
 from typing import Optional
 
-from sundog.config.sections import paths
+from sundog.config.sections import heartbeat_links
 from sundog.control.replies.quorum import LinkDirection, LinkMatrix
 from sundog.core.lead import links
 from sundog.core.ledger.requests import QueryLinks
@@ -30,7 +30,10 @@ async def build_link_matrix(daemon: Coordinator) -> LinkMatrix:
     for node in daemon.cluster.nodes:
         for peer in daemon.cluster.nodes:
             if node != peer:
-                shared = (*paths.links_between(daemon.cluster, node, peer), *pulses.disk_links(daemon.cluster))
+                shared = (
+                    *heartbeat_links.links_between(daemon.cluster, node, peer),
+                    *pulses.disk_links(daemon.cluster),
+                )
                 rows += [_build_row(daemon, reported, node, peer, link) for link in shared]
     return {"leader": leader, "node": daemon.name, "links": rows}
 

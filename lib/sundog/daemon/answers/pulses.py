@@ -12,7 +12,7 @@ Points in time are seconds on this node's clock.
 from typing import Callable, Mapping, Optional
 
 from sundog.config.model import Cluster
-from sundog.config.sections import paths
+from sundog.config.sections import heartbeat_links
 from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
 
@@ -26,7 +26,7 @@ Log = Callable[[str, str, str, str, str], None]  # code, severity, text, group, 
 
 def disk_links(cluster: Cluster) -> tuple[str, ...]:
     """Return the link names of the configuration's heartbeat partitions."""
-    return tuple(DISK_PREFIX + name for name in paths.disk_heartbeat_names(cluster))
+    return tuple(DISK_PREFIX + name for name in heartbeat_links.disk_heartbeat_names(cluster))
 
 
 class DiskHeartbeatWatch:

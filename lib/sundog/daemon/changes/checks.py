@@ -10,8 +10,8 @@ from functools import partial
 from typing import Any, Callable, Mapping
 
 from sundog import alert
+from sundog.config.fault_tolerance import no_redundancy_warnings
 from sundog.config.model import Cluster, Group, Resource, ZooKeeperHolder
-from sundog.config.survival import no_redundancy_warnings
 from sundog.core.cause import legacy
 from sundog.core.group.ills import transitive_dependencies
 from sundog.core.lead import whole

@@ -5,7 +5,7 @@ from typing import Collection, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster, Group
-from sundog.config.textdiff import unified_diff
+from sundog.config.text_diff import unified_diff
 from sundog.core.group.objections import NodeConditions
 from sundog.core.lead import failback, upkeep, whole
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger

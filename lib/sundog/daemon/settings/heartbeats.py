@@ -8,7 +8,7 @@ from typing import Callable, Mapping
 
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
-from sundog.config.sections import paths
+from sundog.config.sections import heartbeat_links
 from sundog.core.lead.links import UP
 from sundog.core.lead.upkeep import VERSION_REFUSAL
 from sundog.core.ledger import formats
@@ -36,7 +36,7 @@ def check_heartbeat_change(old: Cluster, new: Cluster, change: ConfigDiff, ledge
     failed = {node: _failed_links(states(node)) for node in staying}
     for first, second in combinations(staying, 2):
         links = unchanged_links(old, new, first, second)
-        if not links and paths.links_between(old, first, second):
+        if not links and heartbeat_links.links_between(old, first, second):
             raise ConfigProblem(
                 f"{sections}: no heartbeat link between {first} and {second} stays unchanged",
                 "apply it in two steps: add the new link, wait until 'sundog link list' shows it up, then remove "
@@ -58,7 +58,9 @@ def unchanged_links(old: Cluster, new: Cluster, *pair: str) -> list[str]:
     """Return the links that carry frames between two nodes, whichever of the two configurations each node has."""
 
     def is_unchanged(link: str) -> bool:
-        endpoints = [[paths.lan_endpoints(cluster, node).get(link) for node in pair] for cluster in (old, new)]
+        endpoints = [
+            [heartbeat_links.lan_endpoints(cluster, node).get(link) for node in pair] for cluster in (old, new)
+        ]
         return endpoints[0] == endpoints[1] and (None not in endpoints[0] or old.links[link] == new.links.get(link))
 
-    return [link for link in paths.links_between(old, *pair) if is_unchanged(link)]
+    return [link for link in heartbeat_links.links_between(old, *pair) if is_unchanged(link)]

@@ -25,7 +25,7 @@ from sundog.config.edit import with_node_retired
 from sundog.config.install import PREVIOUS_SUBDIR, install
 from sundog.config.load import parse
 from sundog.config.model import Cluster
-from sundog.config.sections import paths
+from sundog.config.sections import heartbeat_links
 from sundog.config.sections.placement import uses_placement_rules
 from sundog.config.smf_values import length_problem
 from sundog.control.client import STOP_COMMAND
@@ -143,7 +143,7 @@ class ConfigRollout:
 
     async def open(self) -> None:
         """Serve bundles on this node's addresses."""
-        await self.server.open(list(paths.lan_endpoints(self.cluster, self.name).values()))
+        await self.server.open(list(heartbeat_links.lan_endpoints(self.cluster, self.name).values()))
 
     async def close(self) -> None:
         self._tasks.cancel()
@@ -645,8 +645,8 @@ class ConfigRollout:
     def _peer_addresses(self, peer: str) -> list[tuple[str, int]]:
         if peer not in self.cluster.nodes or peer == self.name:
             return []
-        endpoints = paths.lan_endpoints(self.cluster, peer)
-        own_endpoints = paths.lan_endpoints(self.cluster, self.name)
+        endpoints = heartbeat_links.lan_endpoints(self.cluster, peer)
+        own_endpoints = heartbeat_links.lan_endpoints(self.cluster, self.name)
         return [endpoint for link, endpoint in endpoints.items() if link in own_endpoints]
 
 

@@ -4,7 +4,7 @@ import os
 from typing import Optional
 
 from sundog.config.model import Cluster, DiskHolder, LanLink, PassiveHolder, SerialLink, WitnessHolder
-from sundog.config.sections.paths import Link, address_on
+from sundog.config.sections.heartbeat_links import Link, address_on
 
 PARTITION_REMEDY = "check the disk's path with 'format', and run this as root"
 SERIAL_PORT_REMEDY = "'ls -lL /dev/cua /dev/term' shows the ports and their owners; run this as root"

@@ -11,7 +11,7 @@ import pytest
 
 from sundog.cli.key import find_blockers
 from sundog.cli.main import run
-from sundog.config.sections import paths
+from sundog.config.sections import heartbeat_links
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem
@@ -95,7 +95,7 @@ def test_rolling_key_change_moves_no_group(tmp_path: Path) -> None:
                         "n3 has not done the previous step",
                     ]
             assert (cluster.owner(), cluster.entry("n3").epoch) == ("n1", 1)
-        seats = [list(paths.lan_endpoints(config, one.name).values()) for one in cluster.machines]
+        seats = [list(heartbeat_links.lan_endpoints(config, one.name).values()) for one in cluster.machines]
         assert [await rekey.query_key_state(one, THIRD, OLD) for one in seats] == [rekey.REFUSES] * 3
 
     run_on_three_nodes(tmp_path, 190, scene)

@@ -6,7 +6,7 @@ from typing import Any, ClassVar, Mapping, Optional, Union
 from sundog.config.fields import AbsPath, Name, Network
 from sundog.config.model import Cluster, DiskHolder, DiskLink, LanLink, NodeSpec, SerialLink
 from sundog.config.problems import RISK, SourcePosition
-from sundog.config.sections import devices as of_disks
+from sundog.config.sections import disk_paths
 from sundog.config.shape import Integer, Key, ListOf, Named, ParsedSection, ProblemCollector, Scalar, Section, Typed
 
 Link = Union[LanLink, SerialLink, DiskLink]
@@ -47,7 +47,7 @@ LINK = Typed(
                 "speed": Key(SerialSpeed()),
             }
         ),
-        "disk": Section({"type": Key(Scalar(Name), required=True), **of_disks.KEYS}),
+        "disk": Section({"type": Key(Scalar(Name), required=True), **disk_paths.KEYS}),
     }
 )
 
@@ -60,15 +60,15 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
     holders = {
         place: name
         for name, holder in top.record("quorum").record("holders").records()
-        for place in of_disks.node_devices(holder, nodes)
+        for place in disk_paths.node_devices(holder, nodes)
     }
     for name, link in top.record("links").records():
         kind = str(link.value("type", ""))
         if kind == "serial":
             _check_serial(name, link, top, lines, report)
         elif kind == "disk":
-            of_disks.check(f"links.{name}", link, nodes, report)
-            for place, found in of_disks.node_devices(link, nodes).items():
+            disk_paths.check(f"links.{name}", link, nodes, report)
+            for place, found in disk_paths.node_devices(link, nodes).items():
                 if _report_if_taken(disks, place, name, found.mark, report):
                     break  # the other nodes would report the same error
             _check_name(name, link, holders, top, report)
@@ -77,7 +77,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
 def _check_name(
     name: str,
     link: ParsedSection,
-    holders: dict[of_disks.NodeDevice, str],
+    holders: dict[disk_paths.NodeDevice, str],
     top: ParsedSection,
     report: ProblemCollector,
 ) -> None:
@@ -86,14 +86,14 @@ def _check_name(
     Partitions are identified by name, so a link must not be mistaken for a voter or node.
     """
     mark = top.record("links").names[name]
-    overlapping = {holders.get(place) for place in of_disks.node_devices(link, top.record("nodes").names)}
+    overlapping = {holders.get(place) for place in disk_paths.node_devices(link, top.record("nodes").names)}
     holder = next(
         (candidate for candidate in overlapping if candidate not in (None, name)), name if name in overlapping else None
     )
     if holder not in (None, name):
         report.say(
             mark,
-            f"device {of_disks.describe_device(link)} of link {name} is already used by quorum disk {holder}",
+            f"device {disk_paths.describe_device(link)} of link {name} is already used by quorum disk {holder}",
             f"give both the same name, or remove the link: quorum disk {holder} already carries the disk heartbeat",
         )
     elif holder and None in overlapping:
@@ -108,8 +108,8 @@ def _check_name(
 
 
 def _report_if_taken(
-    known: dict[of_disks.NodeDevice, tuple[str, SourcePosition]],
-    at: of_disks.NodeDevice,
+    known: dict[disk_paths.NodeDevice, tuple[str, SourcePosition]],
+    at: disk_paths.NodeDevice,
     name: str,
     mark: SourcePosition,
     report: ProblemCollector,
@@ -206,7 +206,7 @@ def build(links: ParsedSection) -> Mapping[str, Link]:
 def _build_link(name: str, link: ParsedSection) -> Link:
     kind = str(link.value("type"))
     if kind == "disk":
-        return DiskLink(name, *of_disks.build_paths(link))
+        return DiskLink(name, *disk_paths.build_paths(link))
     if kind == "serial":
         ends = [str(node.value) for node in link.value("nodes")]
         devices = {node: str(found.value) for node, found in link.record("devices").items()}

@@ -6,15 +6,15 @@ Each check reports all problems that it finds.
 import ipaddress
 from typing import Callable, Iterator, NamedTuple, Sequence
 
-from sundog.config import shares
+from sundog.config import nested_shares
 from sundog.config.fields import BadValue, Cidr, Command, Field, FileName, Fmri, ZoneName, quoted
+from sundog.config.implied_dependencies import implied_uses
 from sundog.config.problems import RISK, WARNING, SourcePosition
 from sundog.config.schema import COMMON_RESOURCE_KEYS
-from sundog.config.sections import devices, single
+from sundog.config.sections import disk_paths, single_mode
 from sundog.config.shape import LocatedValue, ParsedSection, ProblemCollector, closest_match
 from sundog.config.smf_values import length_problem
 from sundog.config.topology import Topology
-from sundog.config.uses import implied_uses
 from sundog.config.zone_description import ZoneDescription
 
 #: Returns the contents of a file that the configuration references. Raises BadValue.
@@ -60,8 +60,8 @@ def check(top: ParsedSection, topology: Topology, fetch: Fetch, report: ProblemC
     check_exclusive(top, report)
     check_partitions(top, report)
     check_implied_dependencies(top, texts, report)
-    shares.check_nesting(top, mount_points(top), all_dependencies, report)
-    if not single.is_single_mode(top):
+    nested_shares.check_nesting(top, mount_points(top), all_dependencies, report)
+    if not single_mode.is_single_mode(top):
         check_floating_addresses(top, topology, texts, report)
         check_unfenced_storage(top, report)
     return texts
@@ -193,7 +193,7 @@ def check_partitions(top: ParsedSection, report: ProblemCollector) -> None:
         place: f"{section}.{name}"
         for section, named in sections.items()
         for name, spec in named.records()
-        for place in devices.node_devices(spec, top.record("nodes").names)
+        for place in disk_paths.node_devices(spec, top.record("nodes").names)
     }
     for place in resource_values(top):
         for node, _, _ in top.record("groups").record(place.group).value("nodes", ()):

@@ -6,7 +6,7 @@ from typing import Any, Mapping
 from sundog.config.fields import AbsPath, Address, Field, Name, Word, strangers
 from sundog.config.model import DiskHolder, NodeSpec, PassiveHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.problems import RISK, WARNING, SourcePosition
-from sundog.config.sections import devices
+from sundog.config.sections import disk_paths
 from sundog.config.sections.placement import amounts
 from sundog.config.sections.scsi import whole_disk
 from sundog.config.shape import Integer, Key, ListOf, ParsedSection, ProblemCollector, Scalar, Section, Typed
@@ -61,7 +61,7 @@ class ZnodePath(AbsPath):
 
 QUORUM_DEVICE = Typed(
     {
-        "disk": Section({"type": Key(Scalar(Name), required=True), **devices.KEYS}),
+        "disk": Section({"type": Key(Scalar(Name), required=True), **disk_paths.KEYS}),
         "witness": Section(
             {
                 "type": Key(Scalar(Name), required=True),
@@ -111,7 +111,7 @@ def build_quorum_devices(top: ParsedSection) -> dict[str, PassiveHolder]:
 def build_quorum_device(name: str, spec: ParsedSection) -> PassiveHolder:
     if spec.value("type") == "witness":
         return WitnessHolder(name, str(spec.value("address")), spec.value("port", WitnessHolder.port))
-    return DiskHolder(name, *devices.build_paths(spec))
+    return DiskHolder(name, *disk_paths.build_paths(spec))
 
 
 def build_ensemble(spec: ParsedSection) -> ZooKeeperHolder:
@@ -144,7 +144,7 @@ def check_quorum_devices(top: ParsedSection, report: ProblemCollector) -> None:
     check_distinct_locations(holders, top.record("nodes").names, report)
     for name, spec in holders.records():
         if spec.value("type") == "disk":
-            devices.check(f"quorum.holders.{name}", spec, top.record("nodes").names, report)
+            disk_paths.check(f"quorum.holders.{name}", spec, top.record("nodes").names, report)
         if "address" in spec:
             check_witness(top, name, spec["address"].value, spec["address"].mark, report)
             check_witness_timeout(top, name, report)
@@ -170,7 +170,7 @@ def check_distinct_locations(
                 report,
             )
         taken = {name}
-        for (node, device), found in devices.node_devices(spec, nodes).items():
+        for (node, device), found in disk_paths.node_devices(spec, nodes).items():
             other = disks.setdefault((node, whole_disk(device)), name) if device.startswith("/dev/rdsk/") else name
             if _report_if_taken(
                 seen,
