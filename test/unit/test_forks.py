@@ -25,7 +25,7 @@ MAY_FORK = {
     "solaris/spawner_main.py": "has no threads",
     "monitord/main.py": "the supervising process has no threads",
     "console/main.py": "before the first thread",
-    "console/login/checker.py": "before the first thread, then in a process that has none",
+    "console/login/password_checker.py": "before the first thread, then in a process that has none",
 }
 #: The packages that never run in a daemon with threads.
 NO_THREADED_DAEMON = ("cli/", "trial/", "failfast/")

@@ -20,7 +20,14 @@ from sundog.console.builder.drafts import find_tolerated_error
 from sundog.console.endpoints import EndpointUnreachable, LocalEndpoint, RequestNotSent, wait_with_timeout
 from sundog.console.login.sessions import Session
 from sundog.console.openapi import api_operations, build_description
-from sundog.console.state import ConsoleState, HttpRefusal, client_address, get_console, json_response, read_json_body
+from sundog.console.request_context import (
+    ConsoleState,
+    HttpRefusal,
+    client_address,
+    get_console,
+    json_response,
+    read_json_body,
+)
 from sundog.control.operations import OPERATIONS, READ, BadRequest, parse_request
 from sundog.json_types import Answer
 from sundog.text import clean

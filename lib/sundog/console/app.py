@@ -17,8 +17,8 @@ from sundog.console import api_routes as api
 from sundog.console import login_routes as login
 from sundog.console import metrics, pages
 from sundog.console.builder import routes as builder
-from sundog.console.guard import SECURITY_HEADERS, SecurityMiddleware
-from sundog.console.state import ConsoleState, HttpRefusal
+from sundog.console.middleware import SECURITY_HEADERS, SecurityMiddleware
+from sundog.console.request_context import ConsoleState, HttpRefusal
 
 MAX_CONNECTIONS = 512
 MAX_CONNECTIONS_PER_ADDRESS = 128

@@ -10,8 +10,15 @@ from starlette.responses import PlainTextResponse, RedirectResponse, Response
 from starlette.routing import Route
 
 from sundog.console.login import oidc
+from sundog.console.request_context import (
+    HttpRefusal,
+    client_address,
+    get_console,
+    json_response,
+    read_json_body,
+    secrets_match,
+)
 from sundog.console.settings import PASSWORD
-from sundog.console.state import HttpRefusal, client_address, get_console, json_response, read_json_body, secrets_match
 from sundog.control.rights import Rights
 from sundog.errors import SundogError
 from sundog.solaris.rbac import is_user_name

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Optional
 
 from sundog.config.problems import ERROR, ConfigError, Problem, SourcePosition
-from sundog.console import settings, tls, validity
-from sundog.console.login.checker import PasswordChecker
+from sundog.console import certificate_dates, settings, tls
+from sundog.console.login.password_checker import PasswordChecker
 from sundog.control.rights import CONSOLE_USER
 from sundog.directories import make_directory, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
@@ -94,14 +94,14 @@ def check_self_signed() -> list[Problem]:
         return []
     renewal = f"remove {path} and run 'svcadm restart sundog/console'; clients that trust it need the new one"
     try:
-        findings = validity.check_server_chain(path, time.time(), renewal)
+        findings = certificate_dates.check_server_chain(path, time.time(), renewal)
     except ConfigProblem as error:
-        findings = [validity.CertificateIssue(error.what, error.remedy, ERROR)]
+        findings = [certificate_dates.CertificateIssue(error.what, error.remedy, ERROR)]
     return [Problem(finding.severity, path, SourcePosition(1, 1), finding.text, finding.remedy) for finding in findings]
 
 
 def print_description(grafana: bool) -> int:
-    from sundog.console.dashboard import build_dashboard
+    from sundog.console.grafana_dashboard import build_dashboard
     from sundog.console.openapi import build_description
 
     sys.stdout.write(json.dumps(build_dashboard() if grafana else build_description(), indent=1) + "\n")
@@ -167,7 +167,7 @@ def serve(path: str, background: bool) -> int:
     checker = PasswordChecker(f"{RUN_DIRECTORY}/console.{config.port}/passwords", user.pw_uid, listener)
     # Imported here, so that the process that stays root does not load the web server.
     from sundog.console.app import ConsoleServer
-    from sundog.console.state import ConsoleState
+    from sundog.console.request_context import ConsoleState
 
     raise_descriptor_limit()
     certificate = config.certificate or tls.self_signed_context(tls.DIRECTORY, tls.listening_addresses(config.address))

@@ -11,10 +11,10 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from sundog.console import earlier
+from sundog.console import legacy_replies
+from sundog.console.cluster_feed import UNKNOWN, ClusterFeed
 from sundog.console.endpoints import EndpointUnreachable, wait_with_timeout
-from sundog.console.feed import UNKNOWN, ClusterFeed
-from sundog.console.state import HttpRefusal, get_console
+from sundog.console.request_context import HttpRefusal, get_console
 from sundog.json_types import Answer
 
 #: Prometheus's default scrape timeout is 10 s.
@@ -203,7 +203,7 @@ def _online_groups(status: Answer) -> set[str]:
 def _unhealthy_groups(status: Answer) -> set[str]:
     if "problems" in status:
         return _problem_subjects(status, "group-unhealthy")
-    return {name for name, group in status["groups"].items() if earlier.is_unhealthy(group)}
+    return {name for name, group in status["groups"].items() if legacy_replies.is_unhealthy(group)}
 
 
 def _age_samples(status: Answer) -> Samples:

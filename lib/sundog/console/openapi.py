@@ -4,7 +4,7 @@ from typing import Any, Mapping, Optional
 
 from sundog.console.endpoints import PORT
 from sundog.console.login.sessions import COOKIE
-from sundog.console.summaries import SUMMARIES
+from sundog.console.operation_summaries import SUMMARIES
 from sundog.control.operations import COMMAND, OPERATIONS, REQUIRED, ROOT, Operation, RequestField
 from sundog.control.replies.access import UserRights
 from sundog.control.replies.common import ErrorReply, Reply

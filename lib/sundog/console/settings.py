@@ -18,7 +18,7 @@ from sundog.config.problems import ERROR, WARNING, ConfigError, Problem, SourceP
 from sundog.config.sections.quorum_devices import Server
 from sundog.config.shape import TOP, Key, ListOf, Named, ParsedSection, ProblemCollector, Scalar, Section, read_mapping
 from sundog.config.yaml_parser import compose
-from sundog.console import tls, validity
+from sundog.console import certificate_dates, tls
 from sundog.console.endpoints import PORT, Endpoint, LocalEndpoint, RemoteEndpoint
 from sundog.control.client import CLUSTER_FILE, CONTROL
 from sundog.errors import ConfigProblem
@@ -199,7 +199,9 @@ def _check_certificates(top: ParsedSection, path: str) -> tuple[Problem, ...]:
     report = ProblemCollector(path, dict)
     now = time.time()
 
-    def check(section: ParsedSection, key: str, checker: Callable[[str], list[validity.CertificateIssue]]) -> None:
+    def check(
+        section: ParsedSection, key: str, checker: Callable[[str], list[certificate_dates.CertificateIssue]]
+    ) -> None:
         try:
             for finding in checker(section.value(key)) if key in section else ():
                 report.say(section.names[key], *finding)
@@ -207,9 +209,9 @@ def _check_certificates(top: ParsedSection, path: str) -> tuple[Problem, ...]:
             report.say(section.names[key], error.what, error.remedy, WARNING)
 
     renewal = "install a new certificate and run 'svcadm restart sundog/console'"
-    check(top.record("tls"), "certificate_file", lambda file: validity.check_server_chain(file, now, renewal))
+    check(top.record("tls"), "certificate_file", lambda file: certificate_dates.check_server_chain(file, now, renewal))
     for section in (top.record("oidc"), *(cluster for _, cluster in top.record("clusters").records())):
-        check(section, "ca_file", lambda file: validity.check_trusted(file, now))
+        check(section, "ca_file", lambda file: certificate_dates.check_trusted(file, now))
     return tuple(report.problems)
 
 

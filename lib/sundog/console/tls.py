@@ -10,7 +10,7 @@ import time
 from ipaddress import ip_address
 from typing import Sequence
 
-from sundog.console.validity import read_validities
+from sundog.console.certificate_dates import read_validities
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.key import require_private_file
 from sundog.link.tcp.certificate import write_certificate

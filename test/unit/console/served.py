@@ -14,8 +14,8 @@ from sundog.console import tls
 from sundog.console.app import ConsoleServer
 from sundog.console.endpoints import Endpoint, LocalEndpoint
 from sundog.console.main import listen
+from sundog.console.request_context import ConsoleState
 from sundog.console.settings import ConsoleSettings
-from sundog.console.state import ConsoleState
 from sundog.journal.writer import JournalWriter
 
 #: Every user has this password. A coordinator gives root all rights.

@@ -10,9 +10,9 @@ import jsonschema
 import pytest
 
 from sundog.console import api_routes as api
-from sundog.console import app, feed, tls
+from sundog.console import app, cluster_feed, tls
 from sundog.console.endpoints import RemoteEndpoint
-from sundog.console.login import attempts, pam
+from sundog.console.login import pam, rate_limit
 from sundog.console.login.sessions import Sessions
 from sundog.console.settings import ApiToken
 from sundog.control.operations import COMMAND, OPERATIONS, READ, Operation, RequestField
@@ -31,8 +31,8 @@ MOVE = {"request": "move", "group": "web"}
 
 @pytest.fixture
 def shop(tmp_path, monkeypatch):
-    monkeypatch.setattr(feed, "RIGHTS_CACHE_S", 0)
-    monkeypatch.setattr(feed, "_RETRY_INTERVAL_S", 0.05)
+    monkeypatch.setattr(cluster_feed, "RIGHTS_CACHE_S", 0)
+    monkeypatch.setattr(cluster_feed, "_RETRY_INTERVAL_S", 0.05)
     with coordinator(tmp_path) as made:
         made.held = install_users(monkeypatch)
         yield made
@@ -142,7 +142,7 @@ def test_logins_through_two_ports_of_localhost_keep_a_cookie_each(console):
 
 
 def test_another_node_is_followed_when_one_is_partitioned_or_hangs(shop, tmp_path, monkeypatch):
-    monkeypatch.setattr(feed, "LIVENESS_TIMEOUT_S", 0.5)
+    monkeypatch.setattr(cluster_feed, "LIVENESS_TIMEOUT_S", 0.5)
 
     def shown():
         return console.console.feeds["shop"].status["node"]
@@ -244,10 +244,10 @@ def test_idle_connection_is_closed(console, monkeypatch):
 
 def test_login_attempts_count_by_network_and_expire():
     now = [0.0]
-    limit = attempts.LoginRateLimiter(lambda: now[0])
-    assert not any(limit.begin(f"user{number}", f"fd00::{number}") for number in range(attempts.MAX_PER_ADDRESS))
-    assert (limit.begin("ann", "fd00::ff"), limit.begin("ann", "10.0.0.1")) == (attempts.WINDOW_S, 0)
-    now[0] += attempts.WINDOW_S
+    limit = rate_limit.LoginRateLimiter(lambda: now[0])
+    assert not any(limit.begin(f"user{number}", f"fd00::{number}") for number in range(rate_limit.MAX_PER_ADDRESS))
+    assert (limit.begin("ann", "fd00::ff"), limit.begin("ann", "10.0.0.1")) == (rate_limit.WINDOW_S, 0)
+    now[0] += rate_limit.WINDOW_S
     assert limit.begin("ann", "fd00::ff") == 0
 
 

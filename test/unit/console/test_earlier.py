@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.console.earlier import add_missing_fields
+from sundog.console.legacy_replies import add_missing_fields
 from sundog.core.ledger import upkeep
 from unit.coordinator import group, status
 

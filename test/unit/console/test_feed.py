@@ -1,14 +1,14 @@
 """The API reports the coordinator's health while the coordinator responds, and unknown otherwise."""
 
-from sundog.console import feed
+from sundog.console import cluster_feed
 from unit.console.scrapes import problem
 from unit.console.served import serve, until
 from unit.control.desk import coordinator
 
 
 def test_the_health_follows_even_without_a_watch_event_and_is_unknown_without_a_coordinator(tmp_path, monkeypatch):
-    monkeypatch.setattr(feed, "PROBE_INTERVAL_S", 0.02)
-    monkeypatch.setattr(feed, "REFRESH_INTERVAL_S", 0.05)
+    monkeypatch.setattr(cluster_feed, "PROBE_INTERVAL_S", 0.02)
+    monkeypatch.setattr(cluster_feed, "REFRESH_INTERVAL_S", 0.05)
     with coordinator(tmp_path) as shop, serve({"shop": [shop.path]}, tmp_path) as console:
         browser = console.browser()
 

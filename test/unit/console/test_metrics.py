@@ -9,7 +9,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 from sundog.console import main
-from sundog.console.dashboard import build_dashboard
+from sundog.console.grafana_dashboard import build_dashboard
 from sundog.console.metrics import METRICS, ScrapeCollector
 from sundog.console.settings import ApiToken
 from sundog.daemon.operations import history

@@ -11,8 +11,8 @@ from urllib.parse import parse_qsl, urlsplit
 import pytest
 
 from sundog.console import tls
-from sundog.console.login.attempts import LoginRateLimiter
 from sundog.console.login.oidc import OidcClient
+from sundog.console.login.rate_limit import LoginRateLimiter
 from sundog.console.main import listen
 from sundog.console.settings import OidcProvider
 from unit.console.served import serve

@@ -3,7 +3,7 @@
 import jsonschema
 
 from sundog.console.openapi import api_operations, build_description
-from sundog.console.summaries import SUMMARIES
+from sundog.console.operation_summaries import SUMMARIES
 from unit.console.typed import type_errors
 from unit.coordinator import group, status
 
@@ -11,7 +11,7 @@ from unit.coordinator import group, status
 def test_every_operation_has_a_summary_and_a_typed_reply():
     described = build_description()
     names = {method["operationId"] for path in described["paths"].values() for method in path.values()}
-    assert set(SUMMARIES) == names, "add the operation to console/summaries.py"
+    assert set(SUMMARIES) == names, "add the operation to console/operation_summaries.py"
     for name in api_operations():
         reply = described["paths"][f"/api/v1/clusters/{{cluster}}/{name}"]["post"]["responses"]["200"]
         component = reply["content"]["application/json"]["schema"]["$ref"].rpartition("/")[2]

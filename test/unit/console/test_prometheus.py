@@ -9,7 +9,7 @@ import yaml
 from prometheus_client.exposition import generate_latest
 
 from sundog.console import main
-from sundog.console.dashboard import build_dashboard
+from sundog.console.grafana_dashboard import build_dashboard
 from sundog.console.metrics import ScrapeCollector
 from unit.console.scrapes import make_replies, problem, samples
 

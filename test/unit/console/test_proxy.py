@@ -7,7 +7,7 @@ import pytest
 from starlette.requests import Request
 
 from sundog.console import pages, settings
-from sundog.console.state import client_address
+from sundog.console.request_context import client_address
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from sundog.config import json_schema, schema, yaml_editor
 from sundog.config.install import FILE
 from sundog.config.yaml_parser import MAX_DEPTH
 from sundog.console.builder import archive, drafts, members
-from sundog.console.state import read_json_body
+from sundog.console.request_context import read_json_body
 from sundog.control.operations import TEXT, TEXT_MAPPING, BadRequest, RequestField, parse_field
 from sundog.errors import SundogError
 from sundog.json_types import Answer

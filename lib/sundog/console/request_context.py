@@ -10,9 +10,9 @@ from typing import Any, Awaitable, Callable, Mapping, Optional
 from starlette.requests import Request
 from starlette.responses import Response
 
-from sundog.console.feed import ClusterFeed
-from sundog.console.login.attempts import LoginRateLimiter
+from sundog.console.cluster_feed import ClusterFeed
 from sundog.console.login.oidc import OidcClient
+from sundog.console.login.rate_limit import LoginRateLimiter
 from sundog.console.login.sessions import Sessions
 from sundog.console.settings import ConsoleSettings
 from sundog.control.rights import Rights

@@ -8,8 +8,8 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.console.login.sessions import Session, cookie_name
+from sundog.console.request_context import HttpRefusal, client_address, get_console, secrets_match
 from sundog.console.settings import CONSOLE, METRICS, USER, ApiToken
-from sundog.console.state import HttpRefusal, client_address, get_console, secrets_match
 
 MAX_BODY_BYTES = 8 << 20
 MAX_ANONYMOUS_BODY_BYTES = 8 << 10
