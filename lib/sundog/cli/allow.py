@@ -6,7 +6,7 @@ import click
 
 from sundog.cli.parts import completion
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.control.asker import current_user_label
+from sundog.control.user_label import current_user_label
 
 
 @click.command(epilog=EXITS)

@@ -6,7 +6,7 @@ import click
 
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.control.asker import current_user_label
+from sundog.control.user_label import current_user_label
 from sundog.terminal import show
 from sundog.terminal.overview import format_time
 

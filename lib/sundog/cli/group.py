@@ -24,8 +24,8 @@ from sundog.cli.parts.request_outcome import (
     with_owner,
 )
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.control.asker import current_user_label
 from sundog.control.client import Refused, ReplyStream
+from sundog.control.user_label import current_user_label
 from sundog.terminal import show
 from sundog.terminal.show import describe_progress
 

@@ -9,8 +9,8 @@ from sundog.cli.parts import completion, maintenance
 from sundog.cli.parts import dry_run as dry_run_module
 from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
-from sundog.control.asker import current_user_label
 from sundog.control.client import START_COMMAND, STOP_COMMAND
+from sundog.control.user_label import current_user_label
 from sundog.terminal import show
 
 _REPLACE_TIMEOUT_S = 60.0

@@ -11,8 +11,8 @@ from sundog.cli.parts import completion, recovery_suspension, resource_table
 from sundog.cli.parts.durations import timeout_extension_s
 from sundog.cli.parts.group_patterns import match_groups
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.control.asker import current_user_label
 from sundog.control.operations import MAX_RESTART_WAIT_S
+from sundog.control.user_label import current_user_label
 
 
 @click.group(epilog=EXITS)

@@ -7,8 +7,8 @@ import click
 
 from sundog.cli.parts.password_prompt import read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.control.asker import current_user_label
 from sundog.control.client import CONTROL, NoDaemon
+from sundog.control.user_label import current_user_label
 from sundog.secret.values import parse_name
 from sundog.terminal import show
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from sundog.control.asker import current_user_label
+from sundog.control.user_label import current_user_label
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.requests import EndMaintenance
 from sundog.core.ledger.upkeep import MaintenanceRecord

@@ -15,7 +15,7 @@ from sundog.config.limits import require_coordinator_accepts
 from sundog.config.load import validate_file
 from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
-from sundog.control.asker import current_user_label
+from sundog.control.user_label import current_user_label
 from sundog.json_types import Plain
 from sundog.solaris.log import sanitize
 from sundog.terminal import show

@@ -4,8 +4,8 @@ from datetime import datetime, timezone
 from typing import Any, Mapping, NamedTuple
 
 from sundog.cli.parts.session import Session
-from sundog.control.asker import current_user_label
 from sundog.control.client import Control
+from sundog.control.user_label import current_user_label
 from sundog.terminal import show
 
 #: The request is slow because every node reads the labels of all its disks.

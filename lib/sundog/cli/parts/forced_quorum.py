@@ -7,7 +7,7 @@ from typing import Any, Optional
 import click
 
 from sundog.cli.parts.session import Failed, Session, TimedOut
-from sundog.control.asker import current_user_label
+from sundog.control.user_label import current_user_label
 from sundog.terminal import show
 
 ForcedQuorumPlan = dict[str, Any]

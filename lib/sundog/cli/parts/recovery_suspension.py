@@ -7,7 +7,7 @@ import click
 from sundog.cli.parts import maintenance
 from sundog.cli.parts.session import Session, json_option, pass_session
 from sundog.config.fields import quoted
-from sundog.control.asker import current_user_label
+from sundog.control.user_label import current_user_label
 from sundog.errors import ConfigProblem
 
 QualifiedName = tuple[str, str]  # group and name; a host monitor has no group

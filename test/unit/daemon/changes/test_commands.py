@@ -6,8 +6,8 @@ import json
 import pytest
 
 from sundog.cli.main import run
-from sundog.control.asker import current_user_label
 from sundog.control.client import Control
+from sundog.control.user_label import current_user_label
 from sundog.daemon.changes import preflight, restart
 from sundog.daemon.groups.findings import InstanceStatus
 from sundog.daemon.settings.bundle import ConfigStoreError
