@@ -25,8 +25,8 @@ from sundog import resource  # noqa: E402
 from sundog.config.load import load  # noqa: E402
 from sundog.config.model import Cluster  # noqa: E402
 from sundog.config.sections import heartbeat_links  # noqa: E402
-from sundog.core.ledger.effects import Activate, Send, SendEmptyFrame, VoteState  # noqa: E402
-from sundog.core.ledger.events import Activated, Adopted, Boot, Event, Tick  # noqa: E402
+from sundog.core.messages.effects import Activate, Send, SendEmptyFrame, VoteState  # noqa: E402
+from sundog.core.messages.events import Activated, Adopted, Boot, Event, Tick  # noqa: E402
 from sundog.core.node import Node  # noqa: E402
 from sundog.link.lan import HeartbeatLinks  # noqa: E402
 

@@ -31,13 +31,13 @@ from pathlib import Path
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
-from sundog.core.group.objections import NodeConditions  # noqa: E402
-from sundog.core.lead import placing  # noqa: E402
+from sundog.core.lead import group_starts  # noqa: E402
 from sundog.core.lead.draft import LeaderView, PlanDraft  # noqa: E402
 from sundog.core.ledger import formats  # noqa: E402
-from sundog.core.ledger.events import FrameReceived  # noqa: E402
-from sundog.core.ledger.frames import GroupReport, Heartbeat  # noqa: E402
 from sundog.core.member.membership import Membership  # noqa: E402
+from sundog.core.messages.events import FrameReceived  # noqa: E402
+from sundog.core.messages.frames import GroupReport, Heartbeat  # noqa: E402
+from sundog.core.placement.constraints import NodeConditions  # noqa: E402
 from sundog.daemon import main as daemon_main  # noqa: E402
 from sundog.link.codec import pack  # noqa: E402
 from sunlab.demo.shop import write_key  # noqa: E402
@@ -78,7 +78,7 @@ def placement_ms(cluster, ledger, lost=0):
     ledger = large.without(ledger, down)
     peers = Membership(cluster.nodes, 2.0)
     return cpu_ms(
-        lambda: placing.start_due_groups(
+        lambda: group_starts.start_due_groups(
             LeaderView(0.0, "n32", cluster, peers, 0.0, 0.0), PlanDraft(ledger), NodeConditions(down)
         )
     )

@@ -6,8 +6,8 @@ a higher ballot (Gafni & Lamport, 2003: phase 2). A value that a majority of vot
 
 from typing import Callable, Iterable, Mapping, Optional
 
-from sundog.core.ledger.frames import Ballot, Block
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.frames import Ballot, Block
 from sundog.core.vote import voters
 
 

@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Union
 
 from sundog.config.diff import resources_to_stop
 from sundog.config.model import Cluster, Resource, Steps
-from sundog.core.ledger import causes
-from sundog.core.ledger.effects import AnswerRestart, Restart
+from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry
+from sundog.core.messages.effects import AnswerRestart, Restart
 from sundog.kinds import RESET
 
 if TYPE_CHECKING:
@@ -74,7 +74,9 @@ class RecoveryChecker:
         } and self.world.now < self.cleared_at.get(name, float("-inf")) + _CLEAR_DELAY_S:
             self._moves.pop(name, None)
         explained = {
-            failure.node for failure in new.failures if failure.cause in (*causes.EXPLAINED, causes.HOST_MONITOR)
+            failure.node
+            for failure in new.failures
+            if failure.cause in (*failure_causes.EXPLAINED, failure_causes.HOST_MONITOR)
         }
         if explained and name in self._moves:
             self._moves[name] = [move for move in self._moves[name] if move[1] not in explained]
@@ -103,7 +105,7 @@ class RecoveryChecker:
         world = self.world
         owner = entry.owner or ""
         world.repair_checker.check_failover_rate(name, owner, self.cleared_at.get(name, float("-inf")) + _CLEAR_DELAY_S)
-        if any(failure.node == owner and failure.cause == causes.HOST_FAULT for failure in entry.failures):
+        if any(failure.node == owner and failure.cause == failure_causes.HOST_FAULT for failure in entry.failures):
             return
         since = world.now - _SHORTEST_WINDOW * world.cluster.recovery.window_s
         version = world.invariants.latest.config_version

@@ -12,12 +12,12 @@ the simulated operator therefore powers such a host off before it acts, as docs/
 from typing import TYPE_CHECKING, Optional, Sequence
 
 from simulation.ballots import LedgerChain
-from sundog.core.generation import generation_of
-from sundog.core.lead import forcing
+from sundog.core.generation_filter import generation_of
+from sundog.core.lead import forced_quorum
 from sundog.core.ledger import generations
-from sundog.core.ledger.events import QuorumForced
-from sundog.core.ledger.frames import Ballot, Body
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.events import QuorumForced
+from sundog.core.messages.frames import Ballot, Body
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -54,15 +54,15 @@ class ForcedQuorums:
             and any({(link, at, key), (link, key, at)}.isdisjoint(wire.cuts) for link in wire.qualities)
         ]
 
-    def force(self, at: str) -> Optional[forcing.ForceRefusal]:
+    def force(self, at: str) -> Optional[forced_quorum.ForceRefusal]:
         """Run `sundog quorum force --yes` on host `at`. Return the reason for a refusal, or None."""
         machine = self.world.machines[at]
         machines = self.reachable_machines(at)
         survivors = [survivor.node.build_survivor_report(survivor.clock.read()) for survivor in machines]
-        objection = forcing.check_force(machine.node.cluster, survivors)
+        objection = forced_quorum.check_force(machine.node.cluster, survivors)
         if objection is None:
             now_us = int((_EPOCH_S + self.world.now) * 1_000_000)
-            ledger = forcing.build_first_ledger(machine.node.cluster, survivors, now_us, "an operator")
+            ledger = forced_quorum.build_first_ledger(machine.node.cluster, survivors, now_us, "an operator")
             self._begin(ledger, machines)
             machine.handle_event(QuorumForced(ledger))
         return objection

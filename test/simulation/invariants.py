@@ -34,9 +34,6 @@ from simulation.hardware.storage import Pool, SimulatedQuorumDevice
 from simulation.script import Script
 from sundog.config.model import Timing
 from sundog.core.cause import codes
-from sundog.core.ledger import effects, frames
-from sundog.core.ledger.effects import Permit, VoteState
-from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import (
     LEGAL_TRANSITIONS,
     OFFLINE,
@@ -47,7 +44,10 @@ from sundog.core.ledger.ledger import (
     GroupEntry,
     Ledger,
 )
-from sundog.core.ledger.upkeep import find_failover_block
+from sundog.core.ledger.maintenance import find_failover_block
+from sundog.core.messages import effects, frames
+from sundog.core.messages.effects import Permit, VoteState
+from sundog.core.messages.frames import Block
 from sundog.core.node import Node
 
 if TYPE_CHECKING:

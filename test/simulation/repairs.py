@@ -8,7 +8,7 @@
 from typing import TYPE_CHECKING
 
 from sundog.config.model import Group
-from sundog.core.ledger import causes
+from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import ONLINE, GroupEntry
 from sundog.kinds import MOVE
 
@@ -70,13 +70,13 @@ class RepairChecker:
             and entry.repairs.get(machine.name, 0) < len(_WAITS_S)
         ]
         failures = {failure.node: failure.cause for failure in entry.failures}
-        unconfirmed = {node for node, cause in failures.items() if cause == causes.HOST_FAULT}
+        unconfirmed = {node for node, cause in failures.items() if cause == failure_causes.HOST_FAULT}
         if any(node in entry.repairs or node not in [machine.name for machine in repaired] for node in unconfirmed):
             return []  # the fault may be on every host
         return [
             machine
             for machine in repaired
-            if failures.get(machine.name) in (causes.HOST_FAULT, causes.PREFLIGHT)
+            if failures.get(machine.name) in (failure_causes.HOST_FAULT, failure_causes.PREFLIGHT)
             or (machine.name in entry.repairs and machine.name not in failures)
         ]
 

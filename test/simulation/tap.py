@@ -6,7 +6,7 @@ from typing import Callable, Iterator, Optional
 from simulation.hardware.machine import Machine
 from simulation.hardware.wire import Frame
 from simulation.world import World
-from sundog.core.ledger.frames import Body
+from sundog.core.messages.frames import Body
 
 FrameFilter = Callable[[Machine, str, Body], bool]  # arguments: sender, name of the receiver, body
 

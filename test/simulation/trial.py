@@ -14,7 +14,7 @@ from simulation.script import Fault, Script
 from simulation.truthful import HealthChecker
 from simulation.world import World
 from sundog.config.model import DiskHolder
-from sundog.core.ledger.requests import EndMaintenance, ResetTimeouts
+from sundog.core.messages.requests import EndMaintenance, ResetTimeouts
 
 #: Time to recover after the last fault: reboots (23 s), an election, placement, and slow methods (20 x 0.3 s each).
 CALM_S = 120.0

@@ -16,9 +16,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Iterator, NamedTuple, Optional
 
 from simulation.hardware.ills import CHECK_INTERVAL_S
-from sundog.core.ledger.devices import PoolDevices
 from sundog.core.ledger.ledger import ONLINE, Ledger
-from sundog.core.ledger.upkeep import find_drain
+from sundog.core.ledger.maintenance import find_drain
+from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.vote import voters
 from sundog.health import checks, model, observe
 from sundog.health.catalogue import OK

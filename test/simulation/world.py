@@ -21,12 +21,13 @@ from simulation.invariants import InvariantViolation
 from simulation.repairs import RepairChecker
 from sundog.config.diff import diff, resources_to_stop
 from sundog.config.model import Cluster
-from sundog.core.group import holdings
-from sundog.core.ledger import effects, formats, frames, request_codec
-from sundog.core.ledger.effects import Effect
-from sundog.core.ledger.events import Configured, Event, FrameReceived
+from sundog.core.group import exclusive_resources
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, Ledger
-from sundog.core.ledger.requests import ApplyConfiguration, ClearFailures, ConfirmFence, FenceNode, LeaderRequest
+from sundog.core.messages import effects, frames, request_codec
+from sundog.core.messages.effects import Effect
+from sundog.core.messages.events import Configured, Event, FrameReceived
+from sundog.core.messages.requests import ApplyConfiguration, ClearFailures, ConfirmFence, FenceNode, LeaderRequest
 from sundog.core.node import Node
 from sundog.core.vote import voters
 
@@ -220,7 +221,7 @@ class World(WorldView):
         names = () if same else voters.configured_names(new)
         change = diff(cluster_before, new)
         asked = self.machines[at].node
-        extends = holdings.live_groups(change, new, asked.ledger) if asked is not None else {}
+        extends = exclusive_resources.live_groups(change, new, asked.ledger) if asked is not None else {}
         request = ApplyConfiguration(
             new.digest,
             change.removed + change.changed,
@@ -347,7 +348,7 @@ class World(WorldView):
         spreads = machine.timeout_s is None and machine.stored.ledger.timeouts is not None
         live = change.changed if machine.node.ledger.format >= formats.THIRD else change.extended
         replaced = {*change.removed, *change.changed} - {
-            name for name in live if holdings.holds_all(machine.node.ledger, new.groups[name])
+            name for name in live if exclusive_resources.holds_all(machine.node.ledger, new.groups[name])
         }
         return (
             machine.key not in self.lagging

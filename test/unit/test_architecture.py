@@ -4,7 +4,8 @@ import dataclasses
 import re
 from pathlib import Path
 
-from sundog.core.ledger import formats, frames, ledger
+from sundog.core.ledger import formats, ledger
+from sundog.core.messages import frames
 
 TOP = Path(__file__).parents[2]
 PAGE = (TOP / "docs/developer/architecture.md").read_text(encoding="utf-8")

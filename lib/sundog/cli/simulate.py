@@ -9,8 +9,8 @@ from sundog.cli.parts.node_load import format_load
 from sundog.cli.parts.session import FAILED, Session, json_option, pass_session
 from sundog.config.load import require_valid
 from sundog.control.client import Refused
-from sundog.core.group.objections import NodeConditions
-from sundog.core.place import forecast, outage, whatif
+from sundog.core.placement import forecast, outage, what_if
+from sundog.core.placement.constraints import NodeConditions
 from sundog.errors import ConfigProblem
 from sundog.support.host_check import read_configuration
 from sundog.terminal import show
@@ -58,7 +58,7 @@ def command(session: Session, fail: tuple[str, ...], config: str) -> None:
 
 def simulate_file(path: str, failing: list[str]) -> dict[str, Any]:
     cluster = require_valid(read_configuration(path))
-    return whatif.simulate_failures(
+    return what_if.simulate_failures(
         cluster, NodeConditions(), forecast.stable_ledger(cluster), outage.ClusterCondition(), failing
     )
 

@@ -79,7 +79,7 @@ class DiskHolder:
     """A quorum disk: a shared raw partition that votes and carries disk heartbeats. Every node has a slot on it."""
 
     kind: ClassVar[str] = "disk"
-    # how a node that is neither leader nor candidate uses the device: core/vote/watching.py
+    # how a node that is neither leader nor candidate uses the device: core/vote/device_polling.py
     idle: ClassVar[str] = "pulse"
     name: str
     device: str  # the path on every node; empty if `devices` is used
@@ -140,7 +140,9 @@ class Steps:
 
 @dataclass(frozen=True)
 class Watch:
-    """The health check settings of a resource. Its repr is part of a stored checksum (core/lead/repairs.py)."""
+    """The health check settings of a resource. Its repr is part of a stored checksum
+    (core/lead/failure_clearing.py).
+    """
 
     on: bool = True
     every_s: float = 10.0

@@ -25,13 +25,13 @@ Rule 4, self-fencing:
 * `lease.failfast_deadline`: a node with an active group has a failfast deadline.
 
 Rule 5, failover after a node failure:
-* `takeover.check_leases_expired`: a node must be silent on all links for the timeout before its groups move.
+* `lease_expiry.check_leases_expired`: a node must be silent on all links for the timeout before its groups move.
 * `fencing.check_fenced`: where fencing is required, a device must confirm that the boot has ended.
-* `proofs.boot_key`: the proof for one boot applies to no other.
-* `proofs.is_leasable`: a node that is only fenced from its disks gets no further lease.
+* `fence_status.boot_key`: the proof for one boot applies to no other.
+* `fence_status.is_leasable`: a node that is only fenced from its disks gets no further lease.
 * `fencing.refute_wrong_device`: a device that reports a live node as off is not believed.
 * `fence_requests.check_confirmation`: an operator's confirmation is refused for a node that is alive.
-* `retiming.next_timeouts`: a failover waits for the longest lease that may be valid.
+* `timeout_change.next_timeouts`: a failover waits for the longest lease that may be valid.
 * `fencing.runs_detached`: silence frees no group that runs without a lease.
 
 Rule 6, switchover:
@@ -42,7 +42,7 @@ Rule 7, permits:
 * `permits.permit_refusal`: no resource starts without a permit.
 
 Rule 8, coordinator restart:
-* `agent.adopted_state`: groups that are already running are adopted.
+* `group_agent.adopted_state`: groups that are already running are adopted.
 
 Rule 9, the ping arbiter and split brain:
 * `arbiter.is_entitled`: the ping targets vote in place of a node only after it has fallen silent.
@@ -50,11 +50,11 @@ Rule 9, the ping arbiter and split brain:
 * `arbiter.acknowledgement_time`: their vote is as old as the pings.
 * `arbiter.may_choose`: a ledger that was chosen alone is marked as such.
 * `arbiter.mark_alone`: a ledger that is inherited alone gets a new version.
-* `retiming.is_known_to_both`: timeouts change only with the votes of both nodes.
-* `fork.is_split_brain`: a split brain is detected.
-* `fork.must_yield`: exactly one of the two nodes yields.
-* `fork.doubly_owned_groups`: a group that had two owners is stopped on both.
-* `fork.held_groups`: a group that the other node may still run is not started.
+* `timeout_change.is_known_to_both`: timeouts change only with the votes of both nodes.
+* `split_brain.is_split_brain`: a split brain is detected.
+* `split_brain.must_yield`: exactly one of the two nodes yields.
+* `split_brain.doubly_owned_groups`: a group that had two owners is stopped on both.
+* `split_brain.held_groups`: a group that the other node may still run is not started.
 
 Rule 10, failed stops:
 * `moves.should_self_fence`: a failed stop blocks the group, or fences its owner.
@@ -63,25 +63,25 @@ Rule 11, joining:
 * `join.unassigned_groups`: an evicted node rejoins only without unassigned active groups.
 
 Rule 12, clock jumps:
-* `clocks.measure_jump`: a jump of the wall clock counts as a pause until the next grant.
+* `clock_jumps.measure_jump`: a jump of the wall clock counts as a pause until the next grant.
 
 Rule 13, no failover loops:
-* `recovery.failure_objection`: a group does not start again on a node where it failed.
-* `repairs.find_evidence`: the exception is a failure whose cause is gone.
-* `repairs.required_evidence_s`: each further repair has to last longer.
+* `failures.failure_objection`: a group does not start again on a node where it failed.
+* `failure_clearing.find_evidence`: the exception is a failure whose cause is gone.
+* `failure_clearing.required_evidence_s`: each further repair has to last longer.
 
 Rule 14, strays:
-* `objections.stray_objection`: no group starts while another node reports one of its resources as active.
+* `constraints.stray_objection`: no group starts while another node reports one of its resources as active.
 * `strays.is_kept`: a report outlasts a short silence of its node.
 * `strays.has_expired`: the report of a dead node expires.
 
 Rule 15, stale mirrors:
-* `mirrors.record_devices`: the ledger has the owner's report of a pool's current devices.
-* `staleness.is_current`: no pool is imported from stale devices alone.
+* `device_records.record_devices`: the ledger has the owner's report of a pool's current devices.
+* `stale_devices.is_current`: no pool is imported from stale devices alone.
 
 Rule 16, forced quorum:
 * `generations.is_outdated`: nothing from an earlier generation counts.
 * `generations.supersedes`: a node that hears of a later generation leaves its own.
-* `forcing.newest_ledger`: the survivors continue from the newest ledger that they have.
-* `forcing.listens_until`: a leader that has just started listens for survivors.
+* `forced_quorum.newest_ledger`: the survivors continue from the newest ledger that they have.
+* `forced_quorum.listens_until`: a leader that has just started listens for survivors.
 """

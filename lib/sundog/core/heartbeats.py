@@ -4,10 +4,10 @@ from typing import Mapping, Optional
 
 from sundog.core.group import rechecks
 from sundog.core.ledger import formats
-from sundog.core.ledger.causes import Recheck
-from sundog.core.ledger.effects import Send, SendEmptyFrame
-from sundog.core.ledger.frames import Heartbeat, StrayReport
+from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.member import join
+from sundog.core.messages.effects import Send, SendEmptyFrame
+from sundog.core.messages.frames import Heartbeat, StrayReport
 from sundog.core.state import NodeState
 
 

@@ -10,23 +10,25 @@ from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.dispatch import build_dispatch_table
-from sundog.core.generation import GenerationFilter
-from sundog.core.group import mirrors, placement
-from sundog.core.group.placement import Placement
-from sundog.core.hearing import FrameHandlers
+from sundog.core.frame_handlers import FrameHandlers
+from sundog.core.generation_filter import GenerationFilter
+from sundog.core.group import device_records
+from sundog.core.group_handlers import GroupHandlers
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import fencing, plan
 from sundog.core.lead.draft import LeaderView
-from sundog.core.lead.forcing import Survivor
-from sundog.core.leading import LeaderHandlers
-from sundog.core.ledger import events, formats
-from sundog.core.ledger.effects import DiscardVoteFile, Effect, Send, Store, VoteState
-from sundog.core.ledger.frames import Ask, Heartbeat
+from sundog.core.lead.forced_quorum import Survivor
+from sundog.core.leader_handlers import LeaderHandlers
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.core.ledger.requests import OfflineGroup, OnlineGroup, RequestEnvelope
-from sundog.core.member import clocks
+from sundog.core.member import clock_jumps
+from sundog.core.messages import events
+from sundog.core.messages.effects import DiscardVoteFile, Effect, Send, Store, VoteState
+from sundog.core.messages.frames import Ask, Heartbeat
+from sundog.core.messages.requests import OfflineGroup, OnlineGroup, RequestEnvelope
+from sundog.core.placement import group_placement
+from sundog.core.placement.group_placement import Placement
 from sundog.core.state import NodeState
-from sundog.core.tending import GroupHandlers
 
 _DISK_LINK_PREFIX = "disk:"  # a disk heartbeat is recorded as traffic on the link with this prefix
 
@@ -115,7 +117,7 @@ class Node:
         return self._peers.last_heard_by_link(node)
 
     def link_states(self, now: float, node: str) -> Mapping[str, str]:
-        """Return the state of each link to `node`: up, lost, down or never (core/lead/links.py).
+        """Return the state of each link to `node`: up, lost, down or never (core/lead/link_health.py).
 
         Disk heartbeats appear as links named "disk:NAME".
         """
@@ -136,13 +138,13 @@ class Node:
         nodes = (
             plan.node_availability(view, self.ledger)
             if view is not None
-            else placement.conditions_from_ledger(self.cluster, self.ledger, {self.name: self._heartbeats.unfit})
+            else group_placement.conditions_from_ledger(self.cluster, self.ledger, {self.name: self._heartbeats.unfit})
         )
-        return placement.place_group(self.cluster.groups[group], nodes, self.ledger)
+        return group_placement.place_group(self.cluster.groups[group], nodes, self.ledger)
 
     def resource_identities(self, group: str) -> Mapping[str, str]:
         """Return the identities of the group's resources, for example "pool tank" -> its GUID."""
-        return mirrors.identities_with_devices(self.ledger.groups.get(group, GroupEntry()))
+        return device_records.identities_with_devices(self.ledger.groups.get(group, GroupEntry()))
 
     def build_survivor_report(self, now: float) -> Survivor:
         """Return this node's state, as `sundog quorum force` needs it."""
@@ -301,7 +303,7 @@ class Node:
         self._heartbeats.strays = event.reports
 
     def on_clock_jumped(self, now: float, event: events.ClockJumped) -> None:
-        self._state.log("CLOCK-JUMPED", "warning", clocks.describe_jump(self.name, event.by_s))
+        self._state.log("CLOCK-JUMPED", "warning", clock_jumps.describe_jump(self.name, event.by_s))
         self._following.handle_clock_jump()
         self.voting.handle_clock_jump(now)
         self._heartbeats.next_at = now

@@ -4,17 +4,18 @@ from dataclasses import replace
 from typing import Optional
 
 from sundog.config.model import Cluster
-from sundog.core.group.agent import GroupAgent
-from sundog.core.lead.fork import SplitBrainResolver
+from sundog.core.group.group_agent import GroupAgent
 from sundog.core.lead.leadership import Leadership
-from sundog.core.lead.links import LinkMonitor
-from sundog.core.ledger import events, incarnation
-from sundog.core.ledger.effects import Deactivate, Effect, JournalMessage, VoteState
+from sundog.core.lead.link_health import LinkMonitor
+from sundog.core.lead.split_brain import SplitBrainResolver
+from sundog.core.ledger import incarnation
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
-from sundog.core.member.following import FollowerState
+from sundog.core.member.follower import FollowerState
 from sundog.core.member.membership import Membership
 from sundog.core.member.open_requests import OpenRequests
+from sundog.core.messages import events
+from sundog.core.messages.effects import Deactivate, Effect, JournalMessage, VoteState
 from sundog.core.vote.voting import Voting
 
 

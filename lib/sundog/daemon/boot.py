@@ -12,7 +12,7 @@ from typing import Optional
 
 from sundog.config.install import sync_directory, temp_path, write_atomically, write_synced
 from sundog.core.ledger import incarnation
-from sundog.core.ledger.effects import VoteState
+from sundog.core.messages.effects import VoteState
 from sundog.core.vote.voters import AFTER_LOSS_SUFFIX
 from sundog.daemon.reserve import DISK_FULL_ERRNOS
 from sundog.daemon.store import VoteStore

@@ -13,10 +13,10 @@ from typing import Any, Callable, Collection, Iterable, Iterator, Mapping, Optio
 
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
-from sundog.core.lead import told, whole
-from sundog.core.ledger import upkeep
-from sundog.core.ledger.effects import JournalMessage as Line
+from sundog.core.lead import cluster_stop, journal_entries
+from sundog.core.ledger import maintenance as ledger_maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING, GroupEntry, Ledger
+from sundog.core.messages.effects import JournalMessage as Line
 from sundog.incident import facts
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.read import FILE
@@ -79,7 +79,7 @@ class HistoryRecorder:
         self._down_since: dict[str, tuple[float, int]] = {}  # group -> start of its downtime, and its epoch before
         self._failed_checks: dict[str, dict[str, Mapping[str, Any]]] = {}  # group -> resource -> RESOURCE-ILL
         self._resumed: dict[
-            str, tuple[upkeep.MaintenanceRecord, float]
+            str, tuple[ledger_maintenance.MaintenanceRecord, float]
         ] = {}  # maintenance that has ended, with its end time
         self._withheld: dict[tuple[str, str], Entry] = {}  # (group, resource) -> failure during a suspension
 
@@ -107,7 +107,8 @@ class HistoryRecorder:
         resumed = [
             now - at
             for name, (maintenance, at) in self._resumed.items()
-            if upkeep.find_suspension({name: maintenance}, group) or upkeep.suspended_parts({name: maintenance}, group)
+            if ledger_maintenance.find_suspension({name: maintenance}, group)
+            or ledger_maintenance.suspended_parts({name: maintenance}, group)
         ]
         return max(min([self.failing_for_s(group, resource), *resumed]), 0.0)
 
@@ -308,7 +309,7 @@ class HistoryRecorder:
             self._log("NO-LEADER", "error", text)
         if speaks():
             self._reported_leaderless = True
-            planned = {"planned": 1} if whole.is_stopped(self._ledger()) else {}
+            planned = {"planned": 1} if cluster_stop.is_stopped(self._ledger()) else {}
             self._write_local(
                 {**make_entry("NO-LEADER", "error", text, "", self._node), "silent_s": round(silent_s, 3), **planned}
             )
@@ -344,10 +345,10 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
             yield Line("NODE-REMOVED", "notice", f"{name} is removed from the cluster", "", name)
         elif member.joined and not after.members[name].joined:
             yield _describe_node_down(name, after, leaving)
-    entries = [line for line in told.describe_changes(before, after) if line.code not in _IGNORED_CODES]
+    entries = [line for line in journal_entries.describe_changes(before, after) if line.code not in _IGNORED_CODES]
     yield from entries
     reported_offline = {line.group for line in entries if line.code == "OFFLINE"}
-    cluster_stops = whole.is_stopped(after) and not whole.is_stopped(before)
+    cluster_stops = cluster_stop.is_stopped(after) and not cluster_stop.is_stopped(before)
     for name, entry in after.groups.items():
         old_entry = before.groups.get(name, NEW_ENTRY)
         if (
@@ -385,7 +386,7 @@ def _describe_node_down(name: str, ledger: Ledger, leaving: Collection[str]) -> 
         # Earlier versions recognise a planned shutdown by this wording (core/cause/legacy.py).
         text = f"{name} has left the cluster: its coordinator was ended"
         cause = codes.SHUTDOWN
-    elif upkeep.find_drain(ledger.maintenance, name) is not None:
+    elif ledger_maintenance.find_drain(ledger.maintenance, name) is not None:
         text = f"{name} is down while it is drained"
         cause = codes.DRAINED
     else:
@@ -400,13 +401,13 @@ def _describe_offline(name: str, entry: GroupEntry, cause: Cause) -> Line:
     )
 
 
-def _is_suspended(entry: Entry, entries: upkeep.MaintenanceRecords) -> bool:
+def _is_suspended(entry: Entry, entries: ledger_maintenance.MaintenanceRecords) -> bool:
     """Return whether the cluster, or the group, resource or monitor of this entry, is suspended."""
     group = entry["group"]
     finding = facts.entry_check_result(entry)
-    return upkeep.find_suspension(entries, group) is not None or not upkeep.suspended_parts(entries, group).isdisjoint(
-        (finding.resource, finding.monitor)
-    )
+    return ledger_maintenance.find_suspension(entries, group) is not None or not ledger_maintenance.suspended_parts(
+        entries, group
+    ).isdisjoint((finding.resource, finding.monitor))
 
 
 def _serving_node(entry: GroupEntry) -> str:

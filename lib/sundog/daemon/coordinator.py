@@ -5,8 +5,8 @@ from typing import Any, Callable, Coroutine, Mapping, Optional, Protocol
 
 from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
-from sundog.core.ledger import events
-from sundog.core.ledger.requests import LeaderRequest
+from sundog.core.messages import events
+from sundog.core.messages.requests import LeaderRequest
 from sundog.core.node import Node
 from sundog.daemon.ages.presence import NodeTimestamps
 from sundog.daemon.ages.since import GroupTimestamps

@@ -2,8 +2,8 @@
 
 from typing import Any, Callable
 
-from sundog.core.ledger import effects, events
-from sundog.core.ledger.frames import Body
+from sundog.core.messages import effects, events
+from sundog.core.messages.frames import Body
 from sundog.daemon.answers.requests import LeaderClient
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.methods.permits import Permits

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Awaitable, Callable, Iterator, Union
 
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.requests import EndMaintenance, ResetTimeouts
+from sundog.core.messages.requests import EndMaintenance, ResetTimeouts
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 

@@ -15,8 +15,8 @@ from typing import Any, Callable, Coroutine, Mapping, NamedTuple, Optional
 from sundog.config.model import Cluster, FenceLevel
 from sundog.config.sections.fencing import level_label
 from sundog.control.replies.common import FenceDeviceStatus
-from sundog.core.ledger.effects import Fence
-from sundog.core.ledger.events import Event, FenceDone
+from sundog.core.messages.effects import Fence
+from sundog.core.messages.events import Event, FenceDone
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.fence.parts.device import OFF, Device, FenceFailed, NoAnswer

@@ -17,10 +17,10 @@ from sundog.config.model import Cluster
 from sundog.control.replies.groups import GroupExplanation
 from sundog.control.replies.quorum import LinkMatrix, QuorumStatus
 from sundog.control.replies.status import ClusterStatus
-from sundog.core.ledger import events
-from sundog.core.ledger.requests import ConfirmFence, FenceNode, LeaderRequest, QueryStandbys
 from sundog.core.member import join
-from sundog.core.member.clocks import ClockJumpDetector
+from sundog.core.member.clock_jumps import ClockJumpDetector
+from sundog.core.messages import events
+from sundog.core.messages.requests import ConfirmFence, FenceNode, LeaderRequest, QueryStandbys
 from sundog.core.node import Node
 from sundog.daemon.ages.presence import NodeTimestamps
 from sundog.daemon.ages.since import GroupTimestamps

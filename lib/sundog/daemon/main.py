@@ -21,8 +21,8 @@ from sundog.alert.syslog import Syslog
 from sundog.config.install import restrict_permissions, write_atomically
 from sundog.config.model import Cluster
 from sundog.core.ledger import formats, incarnation
-from sundog.core.ledger.events import Boot
 from sundog.core.member.join import is_member
+from sundog.core.messages.events import Boot
 from sundog.core.node import Node
 from sundog.daemon.answers.child import ChildRunner
 from sundog.daemon.answers.queries import MonitorQueries

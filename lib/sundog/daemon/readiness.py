@@ -11,8 +11,8 @@ from functools import partial
 from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Resource
-from sundog.core.lead import parting
-from sundog.core.ledger.events import PreflightChecked
+from sundog.core.lead import vote_handover
+from sundog.core.messages.events import PreflightChecked
 from sundog.daemon.groups.host import HostOperations
 from sundog.daemon.groups.rechecks import FailureRechecker
 from sundog.daemon.groups.standby import StandbyWarnings
@@ -176,9 +176,9 @@ class Readiness:
         active = self.daemon.execution.active()
         shutdown_mark = {}
         if self.handed_over:
-            host_problem = parting.SHUTDOWN_REASON
+            host_problem = vote_handover.SHUTDOWN_REASON
             active = ()
-            shutdown_mark = {parting.MARK: parting.SHUTDOWN_REASON}
+            shutdown_mark = {vote_handover.MARK: vote_handover.SHUTDOWN_REASON}
         groups = self.daemon.rollout.cluster.groups if host_problem else {}
         blocked = {
             name: host_problem for name, group in groups.items() if self.name in group.nodes and name not in active

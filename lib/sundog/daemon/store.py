@@ -13,7 +13,7 @@ from functools import partial
 from typing import Optional
 
 from sundog.config.install import sync_directory, write_failure_hint
-from sundog.core.ledger.effects import VoteState
+from sundog.core.messages.effects import VoteState
 from sundog.daemon.reserve import DiskReserve
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.codec import FrameError, pack, unpack

@@ -5,7 +5,7 @@ import time
 from sundog.config.sections.placement import is_window_open
 from sundog.core.lead import failback
 from sundog.core.ledger.ledger import ONLINE
-from sundog.core.ledger.requests import OpenFailbackWindow
+from sundog.core.messages.requests import OpenFailbackWindow
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 

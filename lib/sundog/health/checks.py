@@ -3,7 +3,7 @@
 from typing import Any, Iterator, Mapping, Optional, Union
 
 from sundog.config.model import Cluster, Group, Monitor, Resource
-from sundog.core.ledger import upkeep
+from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import Ledger
 from sundog.health.problem import Problem
 
@@ -22,8 +22,8 @@ def find_group_check_problems(
 
     `states` has the SMF states of its resources, and `rows` the check results by resource or monitor.
     """
-    frozen = upkeep.suspended_parts(ledger.maintenance, group.name)
-    is_suspended = upkeep.find_suspension(ledger.maintenance, group.name) is not None
+    frozen = maintenance.suspended_parts(ledger.maintenance, group.name)
+    is_suspended = maintenance.find_suspension(ledger.maintenance, group.name) is not None
     not_online = {
         name: state for name, state in states.items() if state != "online" and name not in frozen and not is_suspended
     }
@@ -71,7 +71,7 @@ def find_host_monitor_problems(
     cluster: Cluster, node: str, ledger: Ledger, rows: Mapping[str, Row]
 ) -> Iterator[Problem]:
     """Yield the problems that the host monitors report."""
-    frozen = upkeep.suspended_parts(ledger.maintenance, "")
+    frozen = maintenance.suspended_parts(ledger.maintenance, "")
     members = {name for monitor in cluster.monitors for name in monitor.members}
     for monitor in (one for one in cluster.monitors if one.name in rows):
         name = monitor.name

@@ -4,10 +4,10 @@ from typing import Iterator, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
-from sundog.core.group.load import LoadIndex
-from sundog.core.group.objections import violated_constraint
-from sundog.core.ledger import upkeep
+from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry, Ledger
+from sundog.core.placement.constraints import violated_constraint
+from sundog.core.placement.node_load import LoadIndex
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names
 
@@ -90,7 +90,7 @@ def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[P
             name,
         )
     if entry.state == ONLINE:
-        if not entry.is_unhealthy or upkeep.find_suspension(evidence.ledger.maintenance, name) is not None:
+        if not entry.is_unhealthy or maintenance.find_suspension(evidence.ledger.maintenance, name) is not None:
             return None
         return Problem("group-unhealthy", name, owner, f"group {name} is unhealthy: {entry.reason}", explain, name)
     if entry.wanted != ONLINE and not entry.restarter:
@@ -129,7 +129,7 @@ def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, loa
     owner = entry.owner or ""
     if entry.state != ONLINE:
         return
-    if upkeep.find_drain(evidence.ledger.maintenance, owner) is not None:
+    if maintenance.find_drain(evidence.ledger.maintenance, owner) is not None:
         yield Problem(
             "group-on-drained-node",
             name,

@@ -2,8 +2,8 @@
 
 from typing import Iterator, NamedTuple
 
-from sundog.core.lead import whole
-from sundog.core.ledger import timeouts, upkeep
+from sundog.core.lead import cluster_stop
+from sundog.core.ledger import maintenance, timeouts
 from sundog.health import groups, redundancy
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names, sort_worst_first
@@ -40,7 +40,7 @@ def assess_health(evidence: Evidence) -> list[Problem]:
 
 def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
     name = evidence.cluster.name
-    is_stopped = whole.is_stopped(evidence.ledger)
+    is_stopped = cluster_stop.is_stopped(evidence.ledger)
     if is_stopped:
         yield Problem(
             "cluster-stopped",
@@ -73,7 +73,7 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
 def _node_problems(evidence: Evidence) -> Iterator[Problem]:
     ledger = evidence.ledger
     view = evidence.view
-    is_stopped = whole.is_stopped(ledger)
+    is_stopped = cluster_stop.is_stopped(ledger)
     for node in evidence.cluster.nodes:
         if node in ledger.detached:
             yield Problem(
@@ -91,7 +91,7 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 node,
                 f"{node} is down or not in the cluster",
                 f"boot {node} if it is off, else check the network and run 'svcs -x sundog' there; see 'sundog log'",
-                planned=is_stopped or upkeep.find_drain(ledger.maintenance, node) is not None,
+                planned=is_stopped or maintenance.find_drain(ledger.maintenance, node) is not None,
             )
         elif node in evidence.older:
             yield Problem(
@@ -146,8 +146,8 @@ def _layout_problems(evidence: Evidence) -> Iterator[Problem]:
 
 def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
     for key, entry in evidence.ledger.maintenance.items():
-        subject = upkeep.describe_subject(key)
-        node = next((name for name in evidence.cluster.nodes if key == upkeep.record_key(node=name)), None)
+        subject = maintenance.describe_subject(key)
+        node = next((name for name in evidence.cluster.nodes if key == maintenance.record_key(node=name)), None)
         name = key.partition(" ")[2]
         group = None if node else name.partition(".")[0] or None
         if node:
@@ -161,7 +161,7 @@ def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
             "maintenance",
             subject,
             node,
-            f"{subject} is {upkeep.describe_state(key)}: {entry}",
+            f"{subject} is {maintenance.describe_state(key)}: {entry}",
             f"to end it, run '{command}'",
             group,
             planned=True,

@@ -3,13 +3,13 @@
 from typing import Callable, Mapping
 
 from sundog.config.model import Cluster
-from sundog.core.group import placement
-from sundog.core.group.objections import NodeConditions
-from sundog.core.lead import links, plan
+from sundog.core.lead import link_health, plan
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
-from sundog.core.vote import voters, watching
+from sundog.core.placement import group_placement
+from sundog.core.placement.constraints import NodeConditions
+from sundog.core.vote import device_polling, voters
 from sundog.health.evidence import DISTRUSTED, NOT_ADMITTED, REINITIALISED, SILENT, ClusterView, NodeReport
 
 # Multiples of timing.timeout, the time after which the leader counts a vote as lost. At that moment no report lists a
@@ -38,7 +38,7 @@ def heard_nodes(node: Node, now: float) -> list[str]:
 
 def groups_without_standby(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Mapping[str, str]:
     """Return the running groups that no other node could take over, each with the reasons."""
-    return placement.groups_without_standby(cluster.groups.values(), nodes, ledger)
+    return group_placement.groups_without_standby(cluster.groups.values(), nodes, ledger)
 
 
 def cluster_view(
@@ -94,7 +94,7 @@ def core_report(node: Node, now: float) -> NodeReport:
     reached = []
     unreached = []
     for name, disk in node.voting.disks.by_name.items():
-        if node.voting.roll.idle.get(name) == watching.WAIT and node.leader != node.name:
+        if node.voting.roll.idle.get(name) == device_polling.WAIT and node.leader != node.name:
             continue  # this node does not read the device while another node is the leader
         age_s = now - (NEVER if disk.read_at is None else disk.read_at)
         if age_s <= _REACHED_WITHIN * timeout_s:
@@ -115,5 +115,5 @@ def _silent_links(node: Node, now: float) -> tuple[tuple[str, str], ...]:
         member = node.ledger.members.get(peer)
         if member is not None and member.joined:
             states = node.link_states(now, peer)
-            silent += [(peer, link) for link in shared if states.get(link) != links.UP]
+            silent += [(peer, link) for link in shared if states.get(link) != link_health.UP]
     return (*silent, *sorted(node.links.lost_disk_heartbeats))

@@ -2,7 +2,7 @@
 
 from typing import Iterator, Mapping
 
-from sundog.core.ledger import upkeep
+from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.vote import voters
 from sundog.health import groups
@@ -177,4 +177,6 @@ def _standby_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem
 
 def _are_in_maintenance(evidence: Evidence, nodes: list[str]) -> bool:
     ledger = evidence.ledger
-    return all(upkeep.find_drain(ledger.maintenance, node) is not None or node in ledger.detached for node in nodes)
+    return all(
+        maintenance.find_drain(ledger.maintenance, node) is not None or node in ledger.detached for node in nodes
+    )

@@ -18,8 +18,9 @@ from dataclasses import MISSING, fields, is_dataclass
 from functools import lru_cache
 from typing import Any, Callable, Mapping, Optional, Sequence
 
-from sundog.core.ledger import formats, frames
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
+from sundog.core.messages import frames
 from sundog.errors import SundogError
 
 Decode = Callable[[Any], Any]
@@ -99,7 +100,7 @@ def _serialize(plain: Any) -> bytes:
 
 
 def unpack_body(packed: bytes) -> frames.Body:
-    """Decode one of the frame bodies of core/ledger/frames.py. Raises FrameError."""
+    """Decode one of the frame bodies of core/messages/frames.py. Raises FrameError."""
     beat = _HEARTBEAT_PATTERN.fullmatch(packed)
     if beat is not None:
         kind, seq, sent_at, rest = beat.groups()

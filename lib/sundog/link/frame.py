@@ -13,7 +13,7 @@ import struct
 from functools import lru_cache
 from typing import NamedTuple, Optional
 
-from sundog.core.ledger.frames import Body
+from sundog.core.messages.frames import Body
 from sundog.link.codec import FrameError, malformed_frame_error, unpack_body
 from sundog.link.key import accepted_keys
 

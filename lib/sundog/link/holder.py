@@ -2,7 +2,7 @@
 
 from typing import Optional
 
-from sundog.core.ledger.frames import Block
+from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
 
 

@@ -14,8 +14,8 @@ from typing import Any, Callable, Iterator, Mapping, Optional
 
 from sundog.config.model import Cluster, NodeSpec, SerialLink
 from sundog.config.sections import heartbeat_links
-from sundog.core.ledger.events import FrameReceived
-from sundog.core.ledger.frames import Body, Refused, Write
+from sundog.core.messages.events import FrameReceived
+from sundog.core.messages.frames import Body, Refused, Write
 from sundog.link.cluster_ids import ClusterIdSelector
 from sundog.link.codec import BodyPacker, FrameError
 from sundog.link.frame import NO_SESSION, Frame, claimed_cluster_id, decode_frame, encode_frame

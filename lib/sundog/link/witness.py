@@ -8,7 +8,7 @@ import socket
 import time
 from typing import Optional
 
-from sundog.core.ledger.frames import Block
+from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
 from sundog.link import witness_messages
 from sundog.link.codec import FrameError, pack, unpack

@@ -17,7 +17,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Optional
 
 from sundog.config.model import ZooKeeperHolder
-from sundog.core.ledger.frames import Block
+from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
 from sundog.errors import ConfigProblem
 from sundog.link.codec import FrameError, pack, unpack

@@ -7,7 +7,7 @@ A result obtained while monitord itself was starved of CPU never counts against 
 
 from typing import NamedTuple
 
-from sundog.core.ledger import check_result
+from sundog.core.messages import check_result
 from sundog.kinds import RESTART
 from sundog.text import clean, shorten_message
 

@@ -12,7 +12,7 @@ from binascii import crc32
 from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
 from sundog import fmris
-from sundog.core.ledger.check_result import CheckResult, to_request
+from sundog.core.messages.check_result import CheckResult, to_request
 from sundog.kinds import RESTART
 from sundog.monitor import PATIENT
 from sundog.monitord import history

@@ -2,9 +2,10 @@
 
 from typing import Any, Callable, Mapping, Optional
 
-from sundog.core.ledger import effects, events, incarnation
-from sundog.core.ledger.check_result import failed_check
-from sundog.core.ledger.frames import Body
+from sundog.core.ledger import incarnation
+from sundog.core.messages import effects, events
+from sundog.core.messages.check_result import failed_check
+from sundog.core.messages.frames import Body
 from sundog.core.node import Node
 from sundog.core.vote import paxos
 from sundog.kinds import FENCES, MOVE

@@ -14,7 +14,7 @@ from typing import Any, Callable, Mapping, Optional, Sequence
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, FenceLevel, Group, LanLink, SerialLink, WitnessHolder, ZooKeeperHolder
 from sundog.config.sections import heartbeat_links
-from sundog.core.ledger.frames import Block
+from sundog.core.messages.frames import Block
 from sundog.incident.experience import GroupDurations
 from sundog.kinds import FENCES
 

@@ -6,8 +6,8 @@ from random import Random
 from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
-from sundog.core.ledger.events import Requested
-from sundog.core.ledger.requests import OnlineGroup
+from sundog.core.messages.events import Requested
+from sundog.core.messages.requests import OnlineGroup
 from sundog.incident.experience import GroupDurations
 from sundog.rehearsal.faults import COORDINATOR, HOST, RESOURCE, Fault
 from sundog.rehearsal.host import RehearsalHost

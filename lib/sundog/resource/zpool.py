@@ -52,7 +52,9 @@ def identity_key(params: Params) -> str:
 
 
 def make_device_check(host: Host, params: Params, known: Mapping[str, str]) -> Optional["StaleDeviceCheck"]:
-    """Return the check for stale devices, or None if the ledger records no current devices (core/ledger/devices.py)."""
+    """Return the check for stale devices, or None if the ledger records no current devices
+    (core/ledger/pool_devices.py).
+    """
     if f"current {identity_key(params)}" not in known:
         return None
     # imported late, so that a pool without redundancy starts sooner

@@ -21,7 +21,7 @@ from simulation.hardware.machine import Machine
 from simulation.hardware.memory import VoterFaults
 from simulation.script import Fault, FaultNotApplicable, RecordingRandom, prepare_replay
 from simulation.world import World
-from sundog.core.ledger.events import PreflightChecked
+from sundog.core.messages.events import PreflightChecked
 
 
 class Storm(

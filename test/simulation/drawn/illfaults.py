@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING
 
 from simulation.hardware.ills import ResourceFault
 from simulation.hardware.part import FaultKind, FaultMixin
-from sundog.core.ledger.events import PreflightChecked
+from sundog.core.messages.events import PreflightChecked
 from sundog.kinds import MOVE, RESET, RESTART
 
 if TYPE_CHECKING:

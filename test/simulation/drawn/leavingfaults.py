@@ -2,12 +2,12 @@
 
 from typing import TYPE_CHECKING, Callable
 
-from sundog.core.lead import parting
-from sundog.core.ledger.effects import Deactivate
-from sundog.core.ledger.events import PreflightChecked
+from sundog.core.lead import vote_handover
 from sundog.core.ledger.ledger import OFFLINE
-from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance, LeaderRequest, QueryShutdown
-from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.effects import Deactivate
+from sundog.core.messages.events import PreflightChecked
+from sundog.core.messages.requests import BeginMaintenance, EndMaintenance, LeaderRequest, QueryShutdown
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -54,7 +54,7 @@ class ShutdownFaults:
         """
 
         def begin(machine: "Machine") -> None:
-            self._report_preflight(machine, parting.SHUTDOWN_REASON)
+            self._report_preflight(machine, vote_handover.SHUTDOWN_REASON)
             assert machine.smf is not None
             for group in machine.smf.active:
                 self.world.ask("leave", group, at=machine.key)
@@ -63,7 +63,7 @@ class ShutdownFaults:
         return self._on_a_machine(begin)
 
     def _report_preflight(self, machine: "Machine", reason: str = "") -> None:
-        machine.unfit = dict.fromkeys((*self.world.cluster.groups, parting.MARK), reason) if reason else {}
+        machine.unfit = dict.fromkeys((*self.world.cluster.groups, vote_handover.MARK), reason) if reason else {}
         machine.handle_event(PreflightChecked(dict(machine.unfit)))
 
     def _await_groups_stopped(self, machine: "Machine", run: int, until: float) -> None:

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from simulation.hardware.part import FaultKind, FaultMixin
 from sundog.config.model import Cluster, NodeSpec
-from sundog.core.lead import requests
-from sundog.core.ledger.requests import PrepareRemoval, VacateNodes
+from sundog.core.lead import operator_requests
+from sundog.core.messages.requests import PrepareRemoval, VacateNodes
 from sundog.core.vote import voters
 
 _MIN_NODES = 2
@@ -89,7 +89,7 @@ class MemberFaults(FaultMixin):
         at = self.pick_machine()
         if name not in world.cluster.nodes or world.now > until or len(world.cluster.nodes) <= _MIN_NODES:
             return
-        free = not requests.removal_obstacle(name, world.invariants.latest)
+        free = not operator_requests.removal_obstacle(name, world.invariants.latest)
         if at is not None and not in_steps:
             staying = tuple(node for node in world.cluster.nodes if node != name)
             world.submit(

@@ -5,9 +5,9 @@ from typing import TYPE_CHECKING
 
 from simulation.hardware.part import FaultKind, FaultMixin
 from sundog.config.model import Timing
-from sundog.core.ledger.requests import BeginMaintenance, DetachNode, EndMaintenance, ResetTimeouts, StretchTimeouts
+from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
-from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.messages.requests import BeginMaintenance, DetachNode, EndMaintenance, ResetTimeouts, StretchTimeouts
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine

@@ -8,7 +8,7 @@ from simulation.layout import with_group
 from simulation.world import World
 from sundog.config.fields import PoolName
 from sundog.config.model import Cluster, DiskHolder, Group, PingArbiter, Resource
-from sundog.core.ledger.events import PreflightChecked
+from sundog.core.messages.events import PreflightChecked
 from sundog.core.vote import voters
 
 

@@ -5,9 +5,9 @@ import pytest
 from simulation.groups.test_ill import has_moved, make_unhealthy, three_nodes
 from simulation.invariants import InvariantViolation
 from simulation.world import World
-from sundog.core.group.ills import LocalRecovery
-from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
-from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
+from sundog.core.recovery.local import LocalRecovery
 
 
 def crash(world: World, times: int) -> World:

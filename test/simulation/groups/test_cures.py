@@ -7,10 +7,11 @@ from simulation.groups import test_repairs as repaired
 from simulation.hardware.health import LivenessChecker
 from simulation.invariants import InvariantViolation
 from simulation.world import World
-from sundog.core.group import agent, recovery
-from sundog.core.lead import relief, repairs
-from sundog.core.ledger.effects import Restart
-from sundog.core.ledger.events import PreflightChecked
+from sundog.core.group import group_agent
+from sundog.core.lead import failover, failure_clearing
+from sundog.core.messages.effects import Restart
+from sundog.core.messages.events import PreflightChecked
+from sundog.core.recovery import failures
 from sundog.kinds import MOVE, RESET
 
 
@@ -21,7 +22,7 @@ def checked_world(seed: int = 1) -> World:
 
 
 def test_r1_detects_an_offline_group_that_a_host_could_start(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(recovery, "last_resort_nodes", lambda *_: [])
+    monkeypatch.setattr(failures, "last_resort_nodes", lambda *_: [])
     world = checked_world()
     world.failing |= {(host, "web", "start") for host in ("n2", "n3")}
     ills.make_unhealthy(world, MOVE, "n1")
@@ -32,20 +33,20 @@ def test_r1_detects_an_offline_group_that_a_host_could_start(monkeypatch: pytest
 
 def test_r2_detects_endless_failovers(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        relief, "_choose_failover_target", lambda draft, group, entry, *_: ("n3" if entry.owner == "n2" else "n2", "")
+        failover, "_choose_failover_target", lambda draft, group, entry, *_: ("n3" if entry.owner == "n2" else "n2", "")
     )
     with pytest.raises(InvariantViolation, match="^R2: web fails over 2 times"):
         ills.make_unhealthy(checked_world()).run(60)
 
 
 def test_r6_detects_a_group_without_a_link_beside_a_repaired_host(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(repairs, "find_evidence", lambda *_: None)
+    monkeypatch.setattr(failure_clearing, "find_evidence", lambda *_: None)
     with pytest.raises(InvariantViolation, match="^R6: web stays on n2"):
         repaired.link_drops_on_one_node_and_later_on_the_other()
 
 
 def test_r7_detects_a_group_that_bounces_between_two_hosts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(repairs, "required_evidence_s", lambda _: 0.0)
+    monkeypatch.setattr(failure_clearing, "required_evidence_s", lambda _: 0.0)
     with pytest.raises(InvariantViolation, match="^R7: web leaves n1 9 times"):
         repaired.check_errs_on_every_node()
 
@@ -61,14 +62,14 @@ def test_r3_detects_a_restart_beyond_the_limit() -> None:
 def test_r4_detects_a_group_that_is_not_online_after_an_aborted_stop(monkeypatch: pytest.MonkeyPatch) -> None:
     world = checked_world()
     world.blocked_stops.add(("n1", "web"))
-    monkeypatch.setattr(agent.GroupAgent, "handle_deactivated", lambda *_: [])
+    monkeypatch.setattr(group_agent.GroupAgent, "handle_deactivated", lambda *_: [])
     world.ask("move", "web", "n2")
     with pytest.raises(InvariantViolation, match="^R4: the stop of web on n1 was aborted"):
         world.run(30)
 
 
 def test_r5_detects_a_useless_reset(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(relief, "_choose_failover_target", lambda *_: ("n2", ""))
+    monkeypatch.setattr(failover, "_choose_failover_target", lambda *_: ("n2", ""))
     world = checked_world()
     for host in ("n2", "n3"):
         world.machines[host].unfit = {"web": "a device of the pool is not visible"}
@@ -78,7 +79,7 @@ def test_r5_detects_a_useless_reset(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_final_check_detects_resources_that_were_never_restarted(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(agent.GroupAgent, "recover", lambda *_: [])
+    monkeypatch.setattr(group_agent.GroupAgent, "recover", lambda *_: [])
     world = ills.make_unhealthy(ills.three_nodes(), until_restart=True).run(5)
     world.smf("n2").fail("db")
     wrong = world.run(5).invariants.unmet_expectations()

@@ -3,7 +3,7 @@
 import pytest
 
 from simulation.world import World
-from sundog.core.ledger.requests import ConfirmFence
+from sundog.core.messages.requests import ConfirmFence
 
 
 @pytest.fixture

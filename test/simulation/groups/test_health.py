@@ -10,8 +10,9 @@ from simulation.trial import run_seed
 from simulation.truthful import HealthChecker, problems_of
 from simulation.world import World
 from sundog.config.model import Steps
-from sundog.core.ledger.events import PreflightChecked
-from sundog.core.ledger.requests import (
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.events import PreflightChecked
+from sundog.core.messages.requests import (
     BeginMaintenance,
     LeaderRequest,
     MoveGroup,
@@ -21,7 +22,6 @@ from sundog.core.ledger.requests import (
     StartCluster,
     StopCluster,
 )
-from sundog.core.ledger.upkeep import MaintenanceRecord
 from sundog.health import checks, groups, redundancy
 from sundog.health.problem import overall_health
 

@@ -10,8 +10,8 @@ import pytest
 from simulation.hardware.host_monitors import HostMonitors
 from simulation.world import World
 from sundog.config.model import Monitor, Steps, Watch
-from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
-from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 
 RESETS = Steps(restarts=2, restart_window_s=20.0, final="reset-host", script="/opt/fix")
 #: One step takes 1 s for the script and a pause of 3 s.

@@ -5,9 +5,9 @@ import pytest
 from simulation.hardware.ills import ResourceFault
 from simulation.world import World
 from sundog.config.model import Steps
-from sundog.core.ledger.events import PreflightChecked
-from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
-from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.events import PreflightChecked
+from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 from sundog.kinds import MOVE, RESET, RESTART
 
 NEVER = float("-inf")

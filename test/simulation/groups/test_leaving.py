@@ -3,9 +3,9 @@
 import pytest
 
 from simulation.world import World
-from sundog.core.lead import parting
-from sundog.core.ledger.events import PreflightChecked
-from sundog.core.ledger.requests import QueryShutdown
+from sundog.core.lead import vote_handover
+from sundog.core.messages.events import PreflightChecked
+from sundog.core.messages.requests import QueryShutdown
 
 
 def shut_down(world: World, key: str) -> None:
@@ -14,7 +14,7 @@ def shut_down(world: World, key: str) -> None:
     """
     machine = world.machines[key]
     machine.handle_event(
-        PreflightChecked(dict.fromkeys((*world.cluster.groups, parting.MARK), parting.SHUTDOWN_REASON))
+        PreflightChecked(dict.fromkeys((*world.cluster.groups, vote_handover.MARK), vote_handover.SHUTDOWN_REASON))
     )
     world.run(0.05)
     for group in world.smf(key).active:
@@ -100,7 +100,7 @@ def test_nodes_that_shut_down_together_hand_over_no_votes() -> None:
     world.slowness = 15.0
     for key in ("n2", "n3", "n1"):
         world.machines[key].handle_event(
-            PreflightChecked(dict.fromkeys(("web", parting.MARK), parting.SHUTDOWN_REASON))
+            PreflightChecked(dict.fromkeys(("web", vote_handover.MARK), vote_handover.SHUTDOWN_REASON))
         )
     world.run(0.5).ask("leave", "web", at="n1")
     asked = world.submit(QueryShutdown("n3"), at="n3")

@@ -8,8 +8,8 @@ from simulation.layout import with_group
 from simulation.scenarios import backup, three_nodes
 from simulation.tap import capture_frames
 from simulation.world import World
-from sundog.core.ledger import effects
-from sundog.core.ledger.frames import Body, Told
+from sundog.core.messages import effects
+from sundog.core.messages.frames import Body, Told
 
 
 def test_start_that_the_owner_never_received_can_be_cancelled() -> None:

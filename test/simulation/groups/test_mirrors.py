@@ -2,7 +2,7 @@
 
 from simulation.trial import run_seed
 from simulation.world import World
-from sundog.core.ledger.events import PreflightChecked
+from sundog.core.messages.events import PreflightChecked
 
 
 def degraded(seed=0):

@@ -10,7 +10,7 @@ from simulation.layout import with_address
 from sundog.config.fields import Cidr
 from sundog.core.lead import probation
 from sundog.core.ledger import formats
-from sundog.core.ledger.requests import BeginProbation, EndProbation
+from sundog.core.messages.requests import BeginProbation, EndProbation
 
 NEW = Cidr("fd00::9/64")
 

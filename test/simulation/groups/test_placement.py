@@ -7,12 +7,12 @@ from simulation.invariants import InvariantViolation
 from simulation.trial import run_seed
 from simulation.world import World
 from sundog.core.cause import codes
-from sundog.core.group.load import LoadIndex
-from sundog.core.group.objections import NodeConditions
-from sundog.core.ledger.request_codec import parse_command
-from sundog.core.ledger.requests import BeginMaintenance
-from sundog.core.ledger.upkeep import MaintenanceRecord
-from sundog.core.place import outage, whatif
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.request_codec import parse_command
+from sundog.core.messages.requests import BeginMaintenance
+from sundog.core.placement import outage, what_if
+from sundog.core.placement.constraints import NodeConditions
+from sundog.core.placement.node_load import LoadIndex
 
 ONE = {"cpu": 1}
 NEVER = float("-inf")
@@ -157,7 +157,7 @@ def test_forecast_matches_the_real_failover(node):
         web={"uses": ONE, "together": ["db"], "after": ["db"]},
         **{f"g{number}": {"nodes": "any", "uses": ONE, "priority": number} for number in range(4)},
     )
-    forecast = whatif.simulate_failures(
+    forecast = what_if.simulate_failures(
         world.cluster, NodeConditions(), world.invariants.latest, outage.ClusterCondition(), [node]
     )
     assert hosts(world.power_off(node).run(15)) == [one["to"] for one in forecast["groups"].values()]

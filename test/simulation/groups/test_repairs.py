@@ -8,8 +8,8 @@ from simulation.hardware.health import LivenessChecker
 from simulation.hardware.ills import ResourceFault
 from simulation.world import World
 from sundog.config.model import Rules, Steps, Watch
-from sundog.core.ledger import causes
-from sundog.core.ledger.events import PreflightChecked
+from sundog.core.ledger import failure_causes
+from sundog.core.messages.events import PreflightChecked
 from sundog.kinds import MOVE, RESET, RESTART
 
 
@@ -48,7 +48,7 @@ def link_drops_on_one_node_and_later_on_the_other(down_s: float = 18.0) -> None:
     link = fault(world.run(25), "n1")
     await_online(world, "n2").run(down_s).resource_faults.end(link)
     fault(world.run(60), "n2")
-    assert world.run(30).online("web") == "n1" and failures(world) == {"n2": causes.PREFLIGHT}
+    assert world.run(30).online("web") == "n1" and failures(world) == {"n2": failure_causes.PREFLIGHT}
 
 
 def check_errs_on_every_node() -> None:
@@ -78,7 +78,9 @@ def test_a_group_without_a_link_waits_for_the_other_nodes_link_and_goes_at_once(
 def test_a_node_that_was_reset_for_a_lost_disk_takes_the_group_when_it_sees_the_disk_again() -> None:
     world = two()
     disk = fault(world, "n1", RESET, "data")
-    assert failures(await_online(world, "n2").run(60)) == {"n1": causes.PREFLIGHT}, "the boot alone is no evidence"
+    assert failures(await_online(world, "n2").run(60)) == {"n1": failure_causes.PREFLIGHT}, (
+        "the boot alone is no evidence"
+    )
     world.resource_faults.end(disk)
     fault(world, "n2", RESET, "data")
     assert await_online(world, "n1", 25).resets == 2
@@ -88,12 +90,12 @@ def test_a_preflight_that_passed_all_along_is_no_evidence() -> None:
     world = crashed_on_n1(two())
     link = fault(world, "n1")
     world.run(10).resource_faults.end(link)
-    assert failures(world.run(120)) == {"n1": causes.UNEXPLAINED}
+    assert failures(world.run(120)) == {"n1": failure_causes.UNEXPLAINED}
 
 
 def test_a_boot_ends_a_failure_and_a_restart_of_the_daemon_does_not() -> None:
     world = crashed_on_n1(three())
-    assert failures(world.kill_daemon("n1").run(20)) == {"n1": causes.UNEXPLAINED}
+    assert failures(world.kill_daemon("n1").run(20)) == {"n1": failure_causes.UNEXPLAINED}
     assert failures(world.power_off("n1").run(10).boot("n1").run(20)) == {}
 
 
@@ -102,7 +104,7 @@ def test_a_failed_start_ends_when_the_preflight_that_failed_after_it_passes() ->
     world.failing.add(("n2", "web", "start"))
     world.machines["n2"].unfit = {"web": "the pool is on no device that this host sees"}  # not reported to the leader
     world.ask("move", "web", "n2")
-    assert failures(world.run(20)) == {"n2": causes.PREFLIGHT}
+    assert failures(world.run(20)) == {"n2": failure_causes.PREFLIGHT}
     world.machines["n2"].unfit = {}
     assert failures(world.run(8)) == {}
 
@@ -110,12 +112,12 @@ def test_a_failed_start_ends_when_the_preflight_that_failed_after_it_passes() ->
 def test_a_failure_ends_when_a_host_monitor_that_was_bad_then_is_good_again() -> None:
     world = two()
     world.machines["n1"].bad_monitors = ("disk-space", "memory")
-    assert failures(crashed_on_n1(world).run(30)) == {"n1": causes.HOST_MONITOR}
+    assert failures(crashed_on_n1(world).run(30)) == {"n1": failure_causes.HOST_MONITOR}
     world.machines["n1"].bad_monitors = ("disk-space",)
     assert failures(world.run(8)) == {}
 
 
-@pytest.mark.parametrize("changed, left", [("ip", {}), ("data", {}), ("", {"n1": causes.UNEXPLAINED})])
+@pytest.mark.parametrize("changed, left", [("ip", {}), ("data", {}), ("", {"n1": failure_causes.UNEXPLAINED})])
 def test_a_failure_ends_when_the_resource_or_one_that_it_needs_is_configured_differently(changed, left) -> None:
     world = crashed_on_n1(three())
     web = world.cluster.groups["web"]
@@ -251,7 +253,7 @@ def test_failed_start_is_cleared_when_the_required_group_recovers() -> None:
     broken = fault(world, "", RESTART, group="db")
     world.failing |= {(host, "web", "start") for host in ("n1", "n2")}
     world.run(5).ask("move", "web", "n2")
-    assert failures(world.run(15)) == dict.fromkeys(("n1", "n2"), causes.DEPENDENCY)
+    assert failures(world.run(15)) == dict.fromkeys(("n1", "n2"), failure_causes.DEPENDENCY)
     world.failing.clear()
     world.resource_faults.end(broken)
     await_online(world, "n1", 10)

@@ -7,8 +7,8 @@ import pytest
 from simulation.drawn.placed import with_rules
 from simulation.drawn.shapes import FAULTS, SHAPES
 from simulation.world import World
-from sundog.core.ledger.requests import BeginMaintenance
-from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.requests import BeginMaintenance
 
 
 @pytest.mark.parametrize("fault", FAULTS)

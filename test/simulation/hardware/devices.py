@@ -3,8 +3,8 @@
 from typing import TYPE_CHECKING
 
 from sundog.config.model import FenceLevel
-from sundog.core.ledger import effects
-from sundog.core.ledger.events import FenceDone
+from sundog.core.messages import effects
+from sundog.core.messages.events import FenceDone
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine

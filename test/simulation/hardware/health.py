@@ -26,7 +26,7 @@ from simulation.drawn.rules import allowed_nodes
 from sundog.config.sections.quorum_devices import ENSEMBLE
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import ONLINE, STOP_FAILED
-from sundog.core.ledger.upkeep import find_drain, find_failover_block
+from sundog.core.ledger.maintenance import find_drain, find_failover_block
 from sundog.core.vote import voters
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from simulation.hardware.ills import SimulatedMonitord
 from simulation.hardware.smf import SimulatedSmf
 from simulation.timeline import Clock
 from sundog.config.model import Cluster, DiskHolder
-from sundog.core.ledger.effects import VoteState
+from sundog.core.messages.effects import VoteState
 from sundog.core.node import Node
 from sundog.core.vote.voters import AFTER_LOSS_SUFFIX
 

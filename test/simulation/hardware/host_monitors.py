@@ -7,9 +7,9 @@ from typing import Optional
 
 from simulation.world import World
 from sundog.config.model import Monitor
-from sundog.core.ledger.check_result import GOOD, CheckResult, failed_check
-from sundog.core.ledger.effects import JournalMessage
-from sundog.core.ledger.events import Tick
+from sundog.core.messages.check_result import GOOD, CheckResult, failed_check
+from sundog.core.messages.effects import JournalMessage
+from sundog.core.messages.events import Tick
 from sundog.core.recovery.host import (
     HostChecked,
     HostEffect,

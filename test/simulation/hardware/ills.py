@@ -7,8 +7,8 @@ give the same result.
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Optional, Union
 
-from sundog.core.ledger.check_result import failed_check
-from sundog.core.ledger.events import ResourceHealthy, ResourceUnhealthy
+from sundog.core.messages.check_result import failed_check
+from sundog.core.messages.events import ResourceHealthy, ResourceUnhealthy
 from sundog.kinds import RESTART
 
 if TYPE_CHECKING:

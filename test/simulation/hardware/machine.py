@@ -13,11 +13,12 @@ from simulation.hardware.rechecks import Rechecker
 from simulation.hardware.wire import Frame
 from simulation.timeline import Clock
 from sundog.config.model import Timing
-from sundog.core.ledger import effects, events, incarnation
-from sundog.core.ledger.effects import Effect
-from sundog.core.ledger.events import Boot, Event
-from sundog.core.ledger.requests import AttachNode, LeaderRequest
-from sundog.core.member.clocks import ClockJumpDetector
+from sundog.core.ledger import incarnation
+from sundog.core.member.clock_jumps import ClockJumpDetector
+from sundog.core.messages import effects, events
+from sundog.core.messages.effects import Effect
+from sundog.core.messages.events import Boot, Event
+from sundog.core.messages.requests import AttachNode, LeaderRequest
 from sundog.core.node import Node
 
 if TYPE_CHECKING:

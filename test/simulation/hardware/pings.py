@@ -7,7 +7,7 @@ heartbeat interval. If `honest` is False both may, which is the case that this w
 from random import Random
 from typing import TYPE_CHECKING, Optional
 
-from sundog.core.ledger.events import PingTargetsReached
+from sundog.core.messages.events import PingTargetsReached
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine

@@ -3,9 +3,9 @@
 from typing import TYPE_CHECKING, Optional
 
 from sundog.core.group import rechecks
-from sundog.core.ledger.causes import Recheck
-from sundog.core.ledger.events import Rechecked
+from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Failure
+from sundog.core.messages.events import Rechecked
 from sundog.kinds import RESTART
 
 if TYPE_CHECKING:

@@ -28,9 +28,9 @@ from simulation.hardware.instance import (
     with_dependents,
 )
 from sundog.config.model import Group, Resource
-from sundog.core.ledger import events
-from sundog.core.ledger.check_result import failed_check
-from sundog.core.ledger.effects import Activate, AnswerPermit, AnswerRestart, Deactivate, Permit, Restart
+from sundog.core.messages import events
+from sundog.core.messages.check_result import failed_check
+from sundog.core.messages.effects import Activate, AnswerPermit, AnswerRestart, Deactivate, Permit, Restart
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine

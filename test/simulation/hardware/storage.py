@@ -8,9 +8,9 @@ from random import Random
 from typing import TYPE_CHECKING, Callable, Optional
 
 from simulation.timeline import Timeline
-from sundog.core.ledger.effects import WriteDisk
-from sundog.core.ledger.events import DiskReplied
-from sundog.core.ledger.frames import Block
+from sundog.core.messages.effects import WriteDisk
+from sundog.core.messages.events import DiskReplied
+from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
 
 if TYPE_CHECKING:

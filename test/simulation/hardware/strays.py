@@ -11,9 +11,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from sundog.core.ledger import formats
-from sundog.core.ledger.events import StraysFound
-from sundog.core.ledger.frames import StrayReport
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
+from sundog.core.messages.events import StraysFound
+from sundog.core.messages.frames import StrayReport
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine

@@ -9,7 +9,7 @@ from random import Random
 from typing import TYPE_CHECKING, Optional
 
 from simulation.timeline import Timeline
-from sundog.core.ledger.frames import Body
+from sundog.core.messages.frames import Body
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine

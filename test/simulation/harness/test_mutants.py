@@ -55,7 +55,7 @@ from simulation.scenarios import (
 from simulation.votes import test_forced as forced
 from simulation.votes import test_stretch as stretch
 from simulation.votes import test_timeouts as timeouts
-from sundog.core.lead.retiming import next_timeouts
+from sundog.core.lead.timeout_change import next_timeouts
 
 
 @dataclass(frozen=True)
@@ -116,22 +116,22 @@ MUTANTS = [
     Mutant(
         4, "lease.failfast_deadline", lambda active, until, standing: until + 5 if active else None, (owner_stalls,)
     ),
-    Mutant(5, "takeover.check_leases_expired", lambda *_: None, (*storms(first=2), owner_cut_off, owner_freezes)),
+    Mutant(5, "lease_expiry.check_leases_expired", lambda *_: None, (*storms(first=2), owner_cut_off, owner_freezes)),
     Mutant(5, "fencing.check_fenced", lambda *_: None, (owner_freezes_with_a_dead_device, *storms())),
-    Mutant(5, "proofs.boot_key", lambda node, boot_id: (node, ""), (fenced_twice,)),
-    Mutant(5, "proofs.is_leasable", lambda course: True, (running_owner_is_fenced_from_disks,)),
+    Mutant(5, "fence_status.boot_key", lambda node, boot_id: (node, ""), (fenced_twice,)),
+    Mutant(5, "fence_status.is_leasable", lambda course: True, (running_owner_is_fenced_from_disks,)),
     Mutant(5, "fencing.refute_wrong_device", lambda *_: None, (device_of_another_host,)),
     Mutant(5, "fence_requests.check_confirmation", lambda *_: None, (fencing_is_confirmed_too_early,)),
     Mutant(
         5,
-        "retiming.next_timeouts",
+        "timeout_change.next_timeouts",
         lambda old, timeout_s, times, age_s: next_timeouts(old, timeout_s, times, float("inf")),
         (lambda: stretch.test_failover_waits_for_a_long_lease_after_the_multiplier_has_ended(False),),
     ),
     Mutant(5, "fencing.runs_detached", lambda *_: False, (lambda: stretch.detached(stretch.site(), "n1"),)),
     Mutant(
         9,
-        "retiming.is_known_to_both",
+        "timeout_change.is_known_to_both",
         lambda *_: True,
         (stretch.test_node_running_alone_gives_itself_no_longer_lease,),
     ),
@@ -144,12 +144,12 @@ MUTANTS = [
     ),
     Mutant(
         6,
-        "holdings.has_released",
+        "exclusive_resources.has_released",
         lambda *_: True,
         (partial_restart.test_another_group_gets_the_old_address_only_when_it_is_down,),
     ),
     Mutant(7, "permits.permit_refusal", lambda *_: None, (start_by_hand,)),
-    Mutant(8, "agent.adopted_state", lambda found: "stop-failed", (coordinator_restarts,)),
+    Mutant(8, "group_agent.adopted_state", lambda found: "stop-failed", (coordinator_restarts,)),
     Mutant(10, "moves.should_self_fence", lambda *_: False, (stop_fails,)),
     Mutant(11, "join.unassigned_groups", lambda *_: None, (host_boots_with_active_group,)),
     Mutant(9, "arbiter.is_entitled", lambda *_: True, (ping_targets_with_both_nodes_up,)),
@@ -161,20 +161,22 @@ MUTANTS = [
     ),
     Mutant(9, "arbiter.acknowledgement_time", lambda now, reached_at: now, (lone_node_loses_ping_targets,)),
     Mutant(9, "arbiter.mark_alone", lambda ledger, me: ledger, (split_brain_heals, nodes_run_alone_in_turn)),
-    Mutant(9, "fork.is_split_brain", lambda *_: False, (split_brain_heals,)),
-    Mutant(9, "fork.must_yield", lambda *_: False, (split_brain_heals,)),
-    Mutant(9, "fork.must_yield", lambda *_: True, (split_brain_heals,)),
-    Mutant(9, "fork.held_groups", lambda *_: {}, (split_brain_with_visible_addresses,)),
-    Mutant(9, "fork.doubly_owned_groups", lambda *_: frozenset(), (split_brain_with_two_owners,)),
-    Mutant(12, "clocks.measure_jump", lambda *_: 0.0, (owner_is_suspended, *storms())),
-    Mutant(13, "recovery.failure_objection", lambda *_: None, (group_fails_on_preferred_node,)),
-    Mutant(13, "repairs.find_evidence", lambda *_: None, (repairs.link_drops_on_one_node_and_later_on_the_other,)),
-    Mutant(13, "repairs.required_evidence_s", lambda _: 0.0, (repairs.check_errs_on_every_node,)),
-    Mutant(14, "objections.stray_objection", lambda *_: None, (strays.blocked,)),
+    Mutant(9, "split_brain.is_split_brain", lambda *_: False, (split_brain_heals,)),
+    Mutant(9, "split_brain.must_yield", lambda *_: False, (split_brain_heals,)),
+    Mutant(9, "split_brain.must_yield", lambda *_: True, (split_brain_heals,)),
+    Mutant(9, "split_brain.held_groups", lambda *_: {}, (split_brain_with_visible_addresses,)),
+    Mutant(9, "split_brain.doubly_owned_groups", lambda *_: frozenset(), (split_brain_with_two_owners,)),
+    Mutant(12, "clock_jumps.measure_jump", lambda *_: 0.0, (owner_is_suspended, *storms())),
+    Mutant(13, "failures.failure_objection", lambda *_: None, (group_fails_on_preferred_node,)),
+    Mutant(
+        13, "failure_clearing.find_evidence", lambda *_: None, (repairs.link_drops_on_one_node_and_later_on_the_other,)
+    ),
+    Mutant(13, "failure_clearing.required_evidence_s", lambda _: 0.0, (repairs.check_errs_on_every_node,)),
+    Mutant(14, "constraints.stray_objection", lambda *_: None, (strays.blocked,)),
     Mutant(14, "strays.is_kept", lambda *_: False, (strays.test_a_report_outlasts_its_coordinator_and_the_leader,)),
     Mutant(14, "strays.has_expired", lambda *_: False, (strays.test_the_report_of_a_dead_node_expires,)),
-    Mutant(15, "mirrors.record_devices", lambda entry, report, ledger: entry, (mirrors.site_lost,)),
-    Mutant(15, "staleness.is_current", lambda *_: True, (mirrors.site_lost,)),
+    Mutant(15, "device_records.record_devices", lambda entry, report, ledger: entry, (mirrors.site_lost,)),
+    Mutant(15, "stale_devices.is_current", lambda *_: True, (mirrors.site_lost,)),
     Mutant(
         16,
         "generations.is_outdated",
@@ -193,13 +195,13 @@ MUTANTS = [
     ),
     Mutant(
         16,
-        "forcing.newest_ledger",
+        "forced_quorum.newest_ledger",
         lambda survivors: min(((one.ledger, one.node) for one in survivors), key=lambda pair: pair[0].version),
         (forced.test_newest_ledger_of_any_survivor_is_used_with_its_operator_settings,),
     ),
     Mutant(
         16,
-        "forcing.listens_until",
+        "forced_quorum.listens_until",
         lambda started_at, _: started_at,
         (forced.test_a_returning_majority_listens_for_the_survivor_before_it_starts_a_group,),
     ),

@@ -10,7 +10,7 @@ from simulation.invariants import InvariantViolation
 from simulation.script import FaultNotApplicable, RecordingRandom, Script
 from simulation.shrink import shortest
 from simulation.trial import replay, run_seed
-from sundog.core.member import takeover
+from sundog.core.member import lease_expiry
 
 
 @pytest.mark.parametrize("profile", ["mixed", "partitions", "disks", "pings", "forks"])
@@ -35,7 +35,7 @@ def first_violation_after(faults: int) -> InvariantViolation:
 
 def test_a_failure_is_shrunk_to_the_few_faults_that_it_needs(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        takeover, "check_leases_expired", lambda now, heard, led, timeout_s: "" if now < heard + 0.5 else None
+        lease_expiry, "check_leases_expired", lambda now, heard, led, timeout_s: "" if now < heard + 0.5 else None
     )
     first = first_violation_after(10)
     script, again = shortest(first, within_s=30.0)

@@ -5,8 +5,8 @@ import pytest
 from simulation.hardware import smf
 from simulation.hardware.machine import Machine
 from simulation.world import World
-from sundog.core.ledger.effects import Activate, Deactivate, Permit, Restart
-from sundog.core.ledger.events import Activated, Deactivated, Event, GroupFailed, Restarted
+from sundog.core.messages.effects import Activate, Deactivate, Permit, Restart
+from sundog.core.messages.events import Activated, Deactivated, Event, GroupFailed, Restarted
 
 UP = {"data": "on", "ip": "on"}
 

@@ -11,8 +11,8 @@ from simulation.trial import replay, run_seed
 from simulation.world import World
 from sundog.config.model import DiskHolder
 from sundog.config.sections.fencing import HEAD_START_S
-from sundog.core.ledger.events import FrameReceived, PingTargetsReached, PreflightChecked
-from sundog.core.ledger.frames import Heartbeat
+from sundog.core.messages.events import FrameReceived, PingTargetsReached, PreflightChecked
+from sundog.core.messages.frames import Heartbeat
 from sundog.core.vote.arbiter import LED_ALONE
 
 

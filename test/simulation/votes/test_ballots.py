@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from simulation.ballots import LedgerChain, LedgerDiverged
-from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.frames import Block
 
 ONE = Ledger(version=1, config_version=1)
 OTHER = Ledger(version=1, config_version=2)

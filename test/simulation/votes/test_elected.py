@@ -7,7 +7,7 @@ import pytest
 from simulation.hardware.wire import Frame, LinkQuality
 from simulation.tap import deliver_frame
 from simulation.world import World
-from sundog.core.ledger.frames import Block, Blocks
+from sundog.core.messages.frames import Block, Blocks
 
 FIVE = ("n1", "n2", "n3", "n4", "n5")
 

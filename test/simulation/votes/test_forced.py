@@ -9,10 +9,10 @@ from simulation.hardware.wire import LinkQuality
 from simulation.trial import run_seed
 from simulation.world import World
 from sundog.config.model import Timing
-from sundog.core.lead import forcing
+from sundog.core.lead import forced_quorum
 from sundog.core.ledger import formats
-from sundog.core.ledger.requests import BeginMaintenance
-from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.requests import BeginMaintenance
 
 L = 2.0
 #: For each kind of cluster: how it is built, and the nodes that survive the loss of all other votes.
@@ -46,7 +46,7 @@ def try_force(world: World, at: str) -> str:
     """Run the command, and wait while it listens. Return the cause of its refusal, or "" if quorum was forced."""
     while True:
         objection = world.run(until=lambda: world.is_up(at)).invariants.generations.force(at)
-        if objection is None or objection.cause != forcing.LISTENING:
+        if objection is None or objection.cause != forced_quorum.LISTENING:
             return "" if objection is None else objection.cause
         world.run(objection.seconds + 0.1)
 
@@ -232,24 +232,24 @@ def test_quorum_can_be_forced_after_all_nodes_have_lost_their_vote_files(older: 
 
 def test_force_is_refused_while_there_is_quorum_or_an_election_may_succeed() -> None:
     world = three()
-    assert try_force(world, "n3") == try_force(world.power_off("n1").run(L), "n3") == forcing.HAS_QUORUM
+    assert try_force(world, "n3") == try_force(world.power_off("n1").run(L), "n3") == forced_quorum.HAS_QUORUM
     lose_all_but(world).boot("n2").boot("n3")
-    assert try_force(world, "n3") == forcing.HAS_QUORUM and world.invariants.latest.forced is None
+    assert try_force(world, "n3") == forced_quorum.HAS_QUORUM and world.invariants.latest.forced is None
 
 
 def test_force_is_refused_while_another_node_is_heard_on_a_link_or_a_disk() -> None:
     world = lose_all_but(three(), "n2", "n3").cut("n3", "n2", one_way=True).run(30 * L)
-    assert try_force(world, "n3") == forcing.STILL_HEARD
+    assert try_force(world, "n3") == forced_quorum.STILL_HEARD
     world = World(1).nodes("n1", "n2").disk().group("db", on="n1").settle().run(5)
     world.cut("n2").run(30 * L)
     outside = "n2" if world.leader() == "n1" else "n1"
-    assert try_force(world, outside) == forcing.STILL_HEARD and world.invariants.latest.forced is None
+    assert try_force(world, outside) == forced_quorum.STILL_HEARD and world.invariants.latest.forced is None
 
 
 def test_force_is_refused_while_a_lost_node_may_run_an_earlier_version(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(formats, "NEWEST", formats.SECOND)
     world = lose_all_but(three(), "n3")
-    assert try_force(world.run(L), "n3") == forcing.EARLIER_VERSION
+    assert try_force(world.run(L), "n3") == forced_quorum.EARLIER_VERSION
 
 
 @pytest.mark.parametrize("profile", ("forced", "forced-pings"))

@@ -6,7 +6,7 @@ import pytest
 
 from simulation.hardware.wire import LinkQuality
 from simulation.world import World
-from sundog.core.ledger.frames import LedgerIs
+from sundog.core.messages.frames import LedgerIs
 
 
 def test_late_frames_of_a_dead_leader_mislead_no_follower() -> None:

@@ -4,7 +4,7 @@ import pytest
 
 from simulation.tap import capture_frames
 from simulation.world import World
-from sundog.core.ledger.frames import Elected
+from sundog.core.messages.frames import Elected
 
 
 def test_leader_repeats_its_announcement_to_a_node_that_missed_it() -> None:

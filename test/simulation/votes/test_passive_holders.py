@@ -4,7 +4,7 @@ import pytest
 
 from simulation.hardware.machine import Machine
 from simulation.world import World
-from sundog.core.ledger.effects import WriteDisk
+from sundog.core.messages.effects import WriteDisk
 
 
 def test_either_of_two_nodes_with_a_witness_survives_the_other() -> None:

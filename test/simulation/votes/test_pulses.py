@@ -8,7 +8,7 @@ from types import SimpleNamespace
 from typing import Any, Optional
 
 from simulation.world import World
-from sundog.core.ledger.requests import LeaderRequest
+from sundog.core.messages.requests import LeaderRequest
 from sundog.daemon.answers.links import build_link_matrix
 from sundog.daemon.answers.pulses import DiskHeartbeatWatch
 from sundog.errors import NotPermitted

@@ -6,8 +6,8 @@ import pytest
 
 from simulation.scenarios import backup, three_nodes, two_nodes_with_ping_targets
 from simulation.world import World
-from sundog.core.ledger.effects import AnswerRequest, VoteState
-from sundog.core.ledger.requests import PrepareRemoval, ReplaceNode
+from sundog.core.messages.effects import AnswerRequest, VoteState
+from sundog.core.messages.requests import PrepareRemoval, ReplaceNode
 
 
 def with_disk(seed: int) -> World:

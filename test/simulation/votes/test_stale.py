@@ -5,7 +5,7 @@ import pytest
 from simulation.hardware.wire import Frame
 from simulation.tap import FrameFilter, capture_frames, deliver_frame
 from simulation.world import World
-from sundog.core.ledger.frames import NO_BALLOT, Heartbeat, Refused
+from sundog.core.messages.frames import NO_BALLOT, Heartbeat, Refused
 
 
 def beats(node: str, to: str = "") -> FrameFilter:

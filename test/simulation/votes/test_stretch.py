@@ -8,7 +8,7 @@ from simulation.drawn.timingfaults import detach, stretch, suspend
 from simulation.trial import run_seed
 from simulation.world import World
 from sundog.config.model import Timing
-from sundog.core.ledger.requests import AttachNode
+from sundog.core.messages.requests import AttachNode
 
 L = 2.0
 VOTES = ["nodes", "disk", "pings"]

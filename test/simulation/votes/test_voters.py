@@ -7,7 +7,7 @@ import pytest
 from simulation.scenarios import backup, host_is_restored_from_backup
 from simulation.world import World
 from sundog.config.model import Cluster, DiskHolder
-from sundog.core.ledger.effects import VoteState
+from sundog.core.messages.effects import VoteState
 from sundog.core.vote import voters
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.core.ledger.upkeep import CLUSTER, MaintenanceRecord, record_key
+from sundog.core.ledger.maintenance import CLUSTER, MaintenanceRecord, record_key
 from sundog.daemon.chronicle import HistoryRecorder
 from sundog.incident import words
 from sundog.incident.read import read_history

@@ -6,8 +6,8 @@ import pytest
 
 from sundog.backup import votes
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder
-from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
 from sundog.link.holder import QuorumDeviceRefused
 from sundog.link.partition.disk import DiskUnusable, QuorumDiskClient

@@ -11,8 +11,8 @@ import pytest
 
 from sundog.control.user_label import current_user_label
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.requests import EndMaintenance
-from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.requests import EndMaintenance
 from sundog.daemon import ends
 from sundog.errors import NotPermitted
 from unit.cli.test_commands import Sundog, coordinator, sundog  # noqa: F401  (fixtures)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.core.ledger import upkeep
+from sundog.core.ledger import maintenance
 from sundog.monitord.judge import BAD, ProbeResult, as_unverified
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.coordinator import group, status
@@ -86,7 +86,7 @@ def test_status_on_the_owner_warns_until_the_monitor_is_frozen(monitor, coordina
     assert ADVICE in out and out.count("never passed") == 1
     coordinator.status["maintenance"] = [
         {
-            "what": upkeep.describe_subject(upkeep.record_key("web.page")),
+            "what": maintenance.describe_subject(maintenance.record_key("web.page")),
             "done": "suspended",
             "until": None,
             "since": 0,

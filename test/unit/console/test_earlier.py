@@ -3,24 +3,24 @@
 import pytest
 
 from sundog.console.legacy_replies import add_missing_fields
-from sundog.core.ledger import upkeep
+from sundog.core.ledger import maintenance
 from unit.coordinator import group, status
 
 
 @pytest.mark.parametrize(
     ("what", "key"),
     [
-        ("the cluster", upkeep.record_key()),
-        ("node n1", upkeep.record_key(node="n1")),
-        ("group web", upkeep.record_key("web")),
-        ("web.data", upkeep.record_key("web.data")),
-        ("monitor disk", upkeep.record_key(".disk")),
-        ("node.data", upkeep.record_key("node.data")),
+        ("the cluster", maintenance.record_key()),
+        ("node n1", maintenance.record_key(node="n1")),
+        ("group web", maintenance.record_key("web")),
+        ("web.data", maintenance.record_key("web.data")),
+        ("monitor disk", maintenance.record_key(".disk")),
+        ("node.data", maintenance.record_key("node.data")),
     ],
 )
 def test_maintenance_gets_its_scope(what, key):
     (row,) = add_missing_fields({"status": {"maintenance": [{"what": what}]}})["status"]["maintenance"]
-    assert row["scope"] == upkeep.parse_key(key)
+    assert row["scope"] == maintenance.parse_key(key)
 
 
 def test_fields_are_derived_from_text_only_if_missing():

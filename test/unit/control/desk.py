@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from types import SimpleNamespace
 
 from sundog.config.model import Rules
-from sundog.core.ledger import request_codec
+from sundog.core.messages import request_codec
 from sundog.daemon import callers
 from sundog.daemon.control import ControlServer
 from sundog.errors import NotPermitted

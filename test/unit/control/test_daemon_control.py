@@ -8,7 +8,7 @@ from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any, Callable
 
-from sundog.core.ledger import request_codec
+from sundog.core.messages import request_codec
 from sundog.daemon.backlog import MAX_BUFFERED, LogBacklog
 from sundog.daemon.control import ControlServer
 from sundog.daemon.guard.deadline import DeadlineKeeper

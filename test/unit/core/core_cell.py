@@ -3,9 +3,9 @@
 from typing import TypeVar
 
 from sundog.config.model import Cluster, Group, NodeSpec, Resource, Timing
-from sundog.core.ledger import effects, events
-from sundog.core.ledger.effects import Effect, VoteState
-from sundog.core.ledger.events import Boot, FrameReceived
+from sundog.core.messages import effects, events
+from sundog.core.messages.effects import Effect, VoteState
+from sundog.core.messages.events import Boot, FrameReceived
 from sundog.core.node import Node
 
 NODES = ("n1", "n2", "n3")

@@ -1,6 +1,6 @@
 """Makes the leader behave like one of an earlier version."""
 
-from sundog.core.ledger import request_codec
+from sundog.core.messages import request_codec
 
 
 def forget_requests(monkeypatch, *names):

@@ -7,11 +7,11 @@ from simulation.drawn.placed import with_rules
 from sundog.config.fields import Cidr, PoolName, ZoneName
 from sundog.config.model import Cluster, NodeSpec, Resource
 from sundog.core.cause.codes import NODE_SILENT, Cause
-from sundog.core.group import mirrors, moves
+from sundog.core.group import device_records
 from sundog.core.ledger import formats
-from sundog.core.ledger.devices import PoolDevices, join_tags
 from sundog.core.ledger.ledger import Ledger, Member
-from sundog.core.place import forecast
+from sundog.core.ledger.pool_devices import PoolDevices, join_tags
+from sundog.core.placement import forecast, moves
 
 HOSTS = tuple(f"n{number}" for number in range(1, 33))
 GROUPS = 500
@@ -67,7 +67,7 @@ def running(large):
 
 def with_mirrors(ledger):
     draw = Random(4)
-    names = list(ledger.groups)[: mirrors.max_devices(ledger) // 2]
+    names = list(ledger.groups)[: device_records.max_devices(ledger) // 2]
     records = {name: PoolDevices((join_tags(draw.getrandbits(64) for _ in range(2)),)) for name in names}
     return ledger.with_groups(
         {name: replace(ledger.groups[name], devices={f"pool {name}": record}) for name, record in records.items()}

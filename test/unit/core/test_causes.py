@@ -9,15 +9,16 @@ from pathlib import Path
 import pytest
 
 from sundog.config.model import Monitor, Steps
-from sundog.core.cause import codes, cutting, legacy, sentences
+from sundog.core.cause import codes, legacy, sentences, truncation
 from sundog.core.cause.codes import Cause
-from sundog.core.group import recovery
-from sundog.core.lead import told
-from sundog.core.ledger import effects, events, formats
-from sundog.core.ledger.check_result import failed_check
-from sundog.core.ledger.frames import GroupReport
+from sundog.core.lead import journal_entries
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.core.ledger.requests import BeginMaintenance
+from sundog.core.messages import effects, events
+from sundog.core.messages.check_result import failed_check
+from sundog.core.messages.frames import GroupReport
+from sundog.core.messages.requests import BeginMaintenance
+from sundog.core.recovery import failures
 from sundog.kinds import MOVE
 from sundog.link.codec import pack, unpack
 from unit.core import test_upkeep
@@ -93,7 +94,7 @@ def test_monitor_settings_apply_only_to_failures_that_the_monitor_detects(
 def test_unhealthy_group_is_not_logged_as_recovered_while_it_waits_for_fencing():
     unhealthy = GroupEntry("online", "n1", 1).with_causes(Cause(codes.UNHEALTHY, "n1", resource="db", detail="refused"))
     waiting = unhealthy.with_causes(Cause(codes.WAITS_FOR_FENCE, "n1"))
-    (line,) = told.describe_changes(Ledger(groups={"web": unhealthy}), Ledger(groups={"web": waiting}))
+    (line,) = journal_entries.describe_changes(Ledger(groups={"web": unhealthy}), Ledger(groups={"web": waiting}))
     assert (line.code, line.fields) == ("WAITS-FOR-FENCE", {"cause": {"code": "waits-for-fence", "node": "n1"}})
 
 
@@ -136,7 +137,7 @@ def test_foreign_text_that_an_earlier_version_has_stored_is_not_misread(text, ow
 def test_format_3_stores_the_cause_and_earlier_formats_the_frozen_text_whatever_the_wording(monkeypatch):
     monkeypatch.setattr(sentences, "TEMPLATES", dict.fromkeys(CODES, "reworded {finding}"))
     finding = Cause(codes.RESOURCE_FAILED, resource="db", monitor="page", detail="status 503")
-    entry = recovery.add_failure(GroupEntry(), "n1", finding).with_causes(finding.with_code(codes.FAILED, "n1"))
+    entry = failures.add_failure(GroupEntry(), "n1", finding).with_causes(finding.with_code(codes.FAILED, "n1"))
     report = GroupReport("web", 1, "online", stored_finding=finding).with_sentence()
     for value in (entry, report):
         assert b"reworded" not in pack(value)
@@ -189,7 +190,7 @@ SEARCHES = {
     "sub",
 }
 #: These modules parse the text of earlier formats, or truncate text.
-PARSERS = ("legacy.py", Path(cutting.__file__).name, "findings.py")
+PARSERS = ("legacy.py", Path(truncation.__file__).name, "findings.py")
 #: These modules render the sentence of a stored cause.
 RENDERERS = ("ledger.py", "frames.py")
 

@@ -5,8 +5,8 @@ import pickle
 
 import pytest
 
-from sundog.core.ledger.check_result import BAD, GOOD, CheckResult, from_request, to_request
-from sundog.core.ledger.frames import GroupReport
+from sundog.core.messages.check_result import BAD, GOOD, CheckResult, from_request, to_request
+from sundog.core.messages.frames import GroupReport
 from sundog.kinds import MOVE, RecoveryAction
 from sundog.link import codec
 

@@ -8,14 +8,12 @@ from hypothesis import strategies as st
 
 from sundog.config.model import Cluster, FenceLevel, Group, NodeSpec, PingArbiter, Recovery, Resource, Timing
 from sundog.core.cause.codes import OTHER, RESOURCE_FAILED, Cause
-from sundog.core.group import moves, permits, placement, recovery
-from sundog.core.lead import fork, plan, requests
+from sundog.core.group import permits
+from sundog.core.lead import operator_requests, plan, split_brain
 from sundog.core.lead.draft import LeaderView
-from sundog.core.lead.proofs import FenceTracker
+from sundog.core.lead.fence_status import FenceTracker
 from sundog.core.ledger import incarnation as runs
 from sundog.core.ledger import lease
-from sundog.core.ledger.effects import ExitMisconfigured, JournalMessage, Send
-from sundog.core.ledger.frames import GroupReport, Heartbeat, Refused
 from sundog.core.ledger.ledger import (
     OFFLINE,
     ONLINE,
@@ -27,12 +25,16 @@ from sundog.core.ledger.ledger import (
     Ledger,
     Member,
 )
-from sundog.core.ledger.request_codec import parse_command
-from sundog.core.ledger.requests import LeaderRequest
-from sundog.core.member import join, takeover
+from sundog.core.member import join, lease_expiry
 from sundog.core.member.membership import Membership
+from sundog.core.messages.effects import ExitMisconfigured, JournalMessage, Send
+from sundog.core.messages.frames import GroupReport, Heartbeat, Refused
+from sundog.core.messages.request_codec import parse_command
+from sundog.core.messages.requests import LeaderRequest
+from sundog.core.placement import group_placement, moves
+from sundog.core.recovery import failures
 from sundog.core.vote import authority, voters
-from sundog.core.vote.electorate import VoterPresence
+from sundog.core.vote.reconfiguration import VoterPresence
 
 DIED = Cause(RESOURCE_FAILED, detail="died")
 SILENT = Cause(OTHER, detail="n1 was silent")
@@ -52,44 +54,45 @@ def ledger(entry: GroupEntry) -> Ledger:
 
 
 @st.composite
-def situations(draw: st.DrawFn) -> tuple[placement.NodeConditions, GroupEntry]:
+def situations(draw: st.DrawFn) -> tuple[group_placement.NodeConditions, GroupEntry]:
     down = dict.fromkeys(draw(st.sets(names)), "down")
     unfit = {node: {"web": "no pool"} for node in draw(st.sets(names))}
     failures = tuple(Failure(node, 1, "died") for node in draw(st.sets(names)))
     target = draw(st.none() | names)
-    return placement.NodeConditions(down, unfit, draw(st.booleans())), GroupEntry(
+    return group_placement.NodeConditions(down, unfit, draw(st.booleans())), GroupEntry(
         epoch=draw(st.integers(0, 2)), target=target, failures=failures
     )
 
 
 @given(situations())
 def test_group_is_placed_only_on_a_node_without_objection(
-    situation: tuple[placement.NodeConditions, GroupEntry],
+    situation: tuple[group_placement.NodeConditions, GroupEntry],
 ) -> None:
     nodes, entry = situation
-    found = placement.place_group(WEB, nodes, ledger(entry))
+    found = group_placement.place_group(WEB, nodes, ledger(entry))
     if found.node is not None:
-        assert placement.objection(WEB, found.node, nodes, ledger(entry)) is None
+        assert group_placement.objection(WEB, found.node, nodes, ledger(entry)) is None
 
 
 def test_group_without_a_ready_standby_is_reported_with_a_reason_for_each_node() -> None:
     runs = ledger(GroupEntry(state=ONLINE, owner="n1", epoch=1))
     unfit = {"n3": {"web": "no pool tank"}}
-    assert placement.groups_without_standby([WEB], placement.NodeConditions({"n2": "it is away"}, unfit), runs) == {
-        "web": "n2: it is away; n3: no pool tank"
-    }
-    assert placement.groups_without_standby([WEB], placement.NodeConditions({}, unfit), runs) == {}
-    assert placement.groups_without_standby([replace(WEB, nodes=("n1",))], placement.NodeConditions(), runs) == {}, (
-        "a group with one node has no standby to report"
-    )
+    assert group_placement.groups_without_standby(
+        [WEB], group_placement.NodeConditions({"n2": "it is away"}, unfit), runs
+    ) == {"web": "n2: it is away; n3: no pool tank"}
+    assert group_placement.groups_without_standby([WEB], group_placement.NodeConditions({}, unfit), runs) == {}
+    assert (
+        group_placement.groups_without_standby([replace(WEB, nodes=("n1",))], group_placement.NodeConditions(), runs)
+        == {}
+    ), "a group with one node has no standby to report"
 
 
 @given(situations())
 def test_every_candidate_has_a_verdict_and_at_most_one_is_chosen(
-    situation: tuple[placement.NodeConditions, GroupEntry],
+    situation: tuple[group_placement.NodeConditions, GroupEntry],
 ) -> None:
     nodes, entry = situation
-    found = placement.place_group(WEB, nodes, ledger(entry))
+    found = group_placement.place_group(WEB, nodes, ledger(entry))
     assert tuple(one.node for one in found.candidates) == NODES and all(one.verdict for one in found.candidates)
     assert [one.node for one in found.candidates if one.verdict == "chosen"] == ([found.node] if found.node else [])
 
@@ -104,27 +107,33 @@ def test_every_candidate_has_a_verdict_and_at_most_one_is_chosen(
     ],
 )
 def test_only_the_owner_of_a_running_group_is_marked_chosen(entry: GroupEntry, verdicts: list[str]) -> None:
-    found = placement.place_group(WEB, placement.NodeConditions({"n3": "down"}), ledger(entry))
-    assert [one.verdict for one in placement.with_current_owner(found.candidates, entry)] == verdicts
+    found = group_placement.place_group(WEB, group_placement.NodeConditions({"n3": "down"}), ledger(entry))
+    assert [one.verdict for one in group_placement.with_current_owner(found.candidates, entry)] == verdicts
 
 
 @given(situations())
 def test_group_that_has_run_before_does_not_wait_for_a_preferred_node(
-    situation: tuple[placement.NodeConditions, GroupEntry],
+    situation: tuple[group_placement.NodeConditions, GroupEntry],
 ) -> None:
     nodes, entry = situation
-    found = placement.place_group(WEB, nodes, ledger(replace(entry, epoch=1)))
-    fits = [node for node in NODES if placement.objection(WEB, node, nodes, ledger(entry)) is None]
+    found = group_placement.place_group(WEB, nodes, ledger(replace(entry, epoch=1)))
+    fits = [node for node in NODES if group_placement.objection(WEB, node, nodes, ledger(entry)) is None]
     assert (found.node is None) == (not fits)
 
 
 def test_new_cluster_waits_for_the_preferred_node_only_while_nodes_are_awaited() -> None:
     down = {"n1": "it is not in the cluster now"}
     assert (
-        placement.place_group(WEB, placement.NodeConditions(down, {}, awaited=True), ledger(GroupEntry())).node is None
+        group_placement.place_group(
+            WEB, group_placement.NodeConditions(down, {}, awaited=True), ledger(GroupEntry())
+        ).node
+        is None
     )
     assert (
-        placement.place_group(WEB, placement.NodeConditions(down, {}, awaited=False), ledger(GroupEntry())).node == "n2"
+        group_placement.place_group(
+            WEB, group_placement.NodeConditions(down, {}, awaited=False), ledger(GroupEntry())
+        ).node
+        == "n2"
     )
 
 
@@ -132,18 +141,18 @@ def test_new_cluster_waits_for_the_preferred_node_only_while_nodes_are_awaited()
 def test_failure_blocks_its_node_until_it_is_cleared(failed: list[str]) -> None:
     entry = GroupEntry()
     for node in failed:
-        entry = recovery.add_failure(entry, node, DIED)
+        entry = failures.add_failure(entry, node, DIED)
     for node in NODES:
-        assert (recovery.failure_objection("web", node, entry) is not None) == (node in failed)
-        assert recovery.failure_objection("web", node, recovery.clear_failures(entry, node)) is None
+        assert (failures.failure_objection("web", node, entry) is not None) == (node in failed)
+        assert failures.failure_objection("web", node, failures.clear_failures(entry, node)) is None
     assert sum(one.count for one in entry.failures) == len(failed)
-    assert recovery.clear_failures(entry).failures == ()
+    assert failures.clear_failures(entry).failures == ()
 
 
 def test_latest_failures_keep_their_truncated_reasons() -> None:
     entry = GroupEntry()
     for node in ("n1", "n2", "n1", "n3"):
-        entry = recovery.add_failure(entry, node, replace(DIED, detail=f"{node} died" + " again" * 100))
+        entry = failures.add_failure(entry, node, replace(DIED, detail=f"{node} died" + " again" * 100))
     assert [(one.node, one.count, one.reason[:7]) for one in entry.failures] == [
         ("n2", 1, ""),
         ("n1", 2, "n1 died"),
@@ -151,7 +160,7 @@ def test_latest_failures_keep_their_truncated_reasons() -> None:
     ]
     assert 80 < len(entry.failures[-1].reason) <= 100
     assert (
-        recovery.failure_objection("web", "n2", entry)
+        failures.failure_objection("web", "n2", entry)
         == "failed here once; to clear the failure, run 'sundog group clear web'"
     )
 
@@ -159,18 +168,18 @@ def test_latest_failures_keep_their_truncated_reasons() -> None:
 def test_a_long_reason_of_a_failure_is_cut_at_a_word_and_keeps_its_remedy() -> None:
     what = "pool shopmail is on no device that this host sees" + ", nor anywhere else" * 9
     remedy = "; compare 'zpool import' here with a host that sees it, or ask the storage administrator"
-    reason = recovery.add_failure(GroupEntry(), "n1", replace(DIED, detail=what + remedy)).failures[0].reason
+    reason = failures.add_failure(GroupEntry(), "n1", replace(DIED, detail=what + remedy)).failures[0].reason
     assert reason.startswith("pool shopmail is on no device") and reason.endswith(remedy)
     assert len(reason) < len(what)
     assert set(reason.replace(";", "").split()) <= {*what.split(), *remedy.split(), "..."}
 
 
 def test_a_failure_is_forgotten_after_the_window_and_not_before() -> None:
-    entry = recovery.add_failure(GroupEntry(), "n1", DIED)
-    learned: recovery.FailureTimes = {}
-    assert recovery.expire_failures(100.0, "web", entry, learned, 60.0) is entry
-    assert recovery.expire_failures(159.9, "web", entry, learned, 60.0) is entry
-    assert recovery.expire_failures(160.0, "web", entry, learned, 60.0).failures == ()
+    entry = failures.add_failure(GroupEntry(), "n1", DIED)
+    learned: failures.FailureTimes = {}
+    assert failures.expire_failures(100.0, "web", entry, learned, 60.0) is entry
+    assert failures.expire_failures(159.9, "web", entry, learned, 60.0) is entry
+    assert failures.expire_failures(160.0, "web", entry, learned, 60.0).failures == ()
 
 
 # ---- leases, authority, failover
@@ -186,15 +195,15 @@ def test_no_lease_outlives_the_instant_at_which_a_later_leader_may_take_over(
     # A later leader learns of this one's last acknowledged probe.
     assert (
         not lease.may_grant(came_at, probed_at)
-        or until <= takeover.leases_expire_at(float("-inf"), probed_at, TIMING.timeout_s) - TIMING.guard_s + 1e-6
+        or until <= lease_expiry.leases_expire_at(float("-inf"), probed_at, TIMING.timeout_s) - TIMING.guard_s + 1e-6
     )
-    assert until <= takeover.leases_expire_at(came_at, float("-inf"), TIMING.timeout_s) - TIMING.guard_s + 1e-6
+    assert until <= lease_expiry.leases_expire_at(came_at, float("-inf"), TIMING.timeout_s) - TIMING.guard_s + 1e-6
 
 
 def test_silent_node_fails_over_at_the_timeout_and_not_before() -> None:
-    assert takeover.check_leases_expired(11.999, 10.0, 5.0, 2.0) is not None
-    assert takeover.check_leases_expired(12.0, 10.0, 5.0, 2.0) is None
-    assert takeover.check_leases_expired(12.0, float("-inf"), 10.5, 2.0) is not None
+    assert lease_expiry.check_leases_expired(11.999, 10.0, 5.0, 2.0) is not None
+    assert lease_expiry.check_leases_expired(12.0, 10.0, 5.0, 2.0) is None
+    assert lease_expiry.check_leases_expired(12.0, float("-inf"), 10.5, 2.0) is not None
 
 
 def test_voter_accepts_other_ballots_when_its_promise_expires() -> None:
@@ -298,8 +307,8 @@ def ask(op: str, node: str = "") -> LeaderRequest:
 
 
 def test_a_move_names_its_target_and_begins_with_the_stop() -> None:
-    outcome = requests.handle_group_request(
-        ask("move"), ledger(replace(OWNED, state=ONLINE)), WEB, placement.NodeConditions()
+    outcome = operator_requests.handle_group_request(
+        ask("move"), ledger(replace(OWNED, state=ONLINE)), WEB, group_placement.NodeConditions()
     )
     entry = outcome.ledger.groups["web"]
     assert outcome.ok and (entry.state, entry.target) == (STOPPING, "n2")
@@ -307,8 +316,8 @@ def test_a_move_names_its_target_and_begins_with_the_stop() -> None:
 
 def test_a_move_to_a_node_that_is_down_is_refused_with_the_reason_and_changes_nothing() -> None:
     before = ledger(replace(OWNED, state=ONLINE))
-    outcome = requests.handle_group_request(
-        ask("move", "n3"), before, WEB, placement.NodeConditions({"n3": "the leader does not hear it"})
+    outcome = operator_requests.handle_group_request(
+        ask("move", "n3"), before, WEB, group_placement.NodeConditions({"n3": "the leader does not hear it"})
     )
     assert not outcome.ok and outcome.ledger is before and "does not hear" in outcome.text and outcome.remedy
 
@@ -321,8 +330,12 @@ def test_a_move_to_a_node_that_is_down_is_refused_with_the_reason_and_changes_no
 )
 def test_any_request_in_any_state_is_legal_and_idempotent(state: str, op: str, node: str, failed: bool) -> None:
     entry = GroupEntry(state, "n1", 3, "b1", failures=(Failure("n2", 1, "died"),) if failed else ())
-    once = requests.handle_group_request(ask(op, node), ledger(entry), WEB, placement.NodeConditions({"n3": "down"}))
-    twice = requests.handle_group_request(ask(op, node), once.ledger, WEB, placement.NodeConditions({"n3": "down"}))
+    once = operator_requests.handle_group_request(
+        ask(op, node), ledger(entry), WEB, group_placement.NodeConditions({"n3": "down"})
+    )
+    twice = operator_requests.handle_group_request(
+        ask(op, node), once.ledger, WEB, group_placement.NodeConditions({"n3": "down"})
+    )
     assert once.text and (once.ok or (once.ledger.groups["web"] == entry and once.remedy))
     assert op == "clear" or twice.ledger == once.ledger
 
@@ -398,7 +411,7 @@ def test_permanent_refusal_waits_for_the_voters_and_makes_a_refused_leader_exit(
     peers = membership_with_new_boot(20.0, "b2", hostid="hn2")
     peers.record_frame(20.0, "lan", "n2", "b1")
     cluster = Cluster("shop", "key", {node: NodeSpec(node, ()) for node in NODES}, {}, {}, TIMING)
-    view = LeaderView(20.0, me, cluster, peers, elected_at, elected_at, FenceTracker(), fork.NO_SPLIT_BRAIN)
+    view = LeaderView(20.0, me, cluster, peers, elected_at, elected_at, FenceTracker(), split_brain.NO_SPLIT_BRAIN)
     draft = plan.make_plan(view, replace(ledger(GroupEntry()), config_version=1), {}, {}, VoterPresence())
     assert [type(one) for one in draft.effects if not isinstance(one, JournalMessage) or one.code == "REFUSED"] == said
 
@@ -439,14 +452,14 @@ def test_removed_node_does_not_justify_a_forced_import(removed: bool) -> None:
     peers = Membership(NODES[:2], TIMING.timeout_s)
     peers.record_frame(20.0, "self", "n1", "b1")
     peers.record_heartbeat("n1", "b1", FIRST, Heartbeat(1, 20.0, 1, "hn1"))
-    view = LeaderView(20.0, "n1", cluster, peers, 10.0, 10.0, FenceTracker(), fork.SplitBrainView(absent=True))
+    view = LeaderView(20.0, "n1", cluster, peers, 10.0, 10.0, FenceTracker(), split_brain.SplitBrainView(absent=True))
     entry = plan.make_plan(view, before, {}, {}, VoterPresence()).ledger.groups["web"]
     assert (entry.state, entry.owner, entry.force) == (STARTING, "n1", False)
 
 
 def test_reason_of_an_unplaced_group_keeps_each_node_name_and_remedy() -> None:
     verdicts = {"n1": f"first {'x' * 400} export it", "n2": "down", "n3": f"third {'y' * 400} reset it"}
-    why = placement.Placement(None, tuple(placement.Candidate(*one) for one in verdicts.items())).reasons
+    why = group_placement.Placement(None, tuple(group_placement.Candidate(*one) for one in verdicts.items())).reasons
     assert len(why) == 300 and [(part[:9], part[-8:]) for part in why.split("; ")] == [
         ("n1: first", "xport it"),
         ("n2: down", "n2: down"),

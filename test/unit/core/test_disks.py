@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 from sundog.config.model import Timing
-from sundog.core.ledger.frames import Block
-from sundog.core.vote.disks import DeviceViews
+from sundog.core.messages.frames import Block
 from sundog.core.vote.paxos import PaxosWriter
+from sundog.core.vote.quorum_devices import DeviceViews
 from sundog.core.vote.voters import ANY_STORE
 
 

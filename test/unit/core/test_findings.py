@@ -2,14 +2,14 @@
 
 import pytest
 
-from sundog.core.lead.requests import answer_query
+from sundog.core.lead.operator_requests import answer_query
 from sundog.core.ledger import formats
-from sundog.core.ledger.findings import Findings
-from sundog.core.ledger.frames import Told
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.request_codec import parse_command
-from sundog.core.ledger.requests import RequestEnvelope
 from sundog.core.member.open_requests import OpenRequests
+from sundog.core.messages.findings import Findings
+from sundog.core.messages.frames import Told
+from sundog.core.messages.request_codec import parse_command
+from sundog.core.messages.requests import RequestEnvelope
 from sundog.link.codec import pack_body, unpack_body
 
 

@@ -8,11 +8,12 @@ from typing import Any, Mapping
 import pytest
 
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
-from sundog.core.ledger import effects, events, formats
-from sundog.core.ledger.effects import Effect, VoteState
-from sundog.core.ledger.frames import Block, Blocks, GroupReport, Heartbeat, LedgerIs
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import STARTING, Failure, GroupEntry, Ledger, Member
-from sundog.core.ledger.request_codec import parse_command
+from sundog.core.messages import effects, events
+from sundog.core.messages.effects import Effect, VoteState
+from sundog.core.messages.frames import Block, Blocks, GroupReport, Heartbeat, LedgerIs
+from sundog.core.messages.request_codec import parse_command
 from sundog.link.codec import FrameError, pack, pack_body, unpack, unpack_body
 from unit.core.core_cell import NODES, InstantCluster, effects_of
 

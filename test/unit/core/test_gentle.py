@@ -5,12 +5,12 @@ from dataclasses import replace
 import pytest
 
 from sundog.config.model import Group
-from sundog.core.lead.holdups import GroupBackoff
-from sundog.core.ledger import effects, events
-from sundog.core.ledger.effects import Deactivate, JournalMessage
-from sundog.core.ledger.events import Deactivated, Requested
+from sundog.core.lead.backoff import GroupBackoff
 from sundog.core.ledger.ledger import GroupEntry
-from sundog.core.ledger.request_codec import parse_command
+from sundog.core.messages import effects, events
+from sundog.core.messages.effects import Deactivate, JournalMessage
+from sundog.core.messages.events import Deactivated, Requested
+from sundog.core.messages.request_codec import parse_command
 from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
 
 ANN = "process 312 (sh) of ann sits in /tank"

@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 from sundog.config.model import Monitor, Steps, Watch
-from sundog.core.ledger.check_result import GOOD, CheckResult, failed_check
-from sundog.core.ledger.effects import JournalMessage
-from sundog.core.ledger.events import Tick
+from sundog.core.messages.check_result import GOOD, CheckResult, failed_check
+from sundog.core.messages.effects import JournalMessage
+from sundog.core.messages.events import Tick
 from sundog.core.recovery.budget import RestartBudget
 from sundog.core.recovery.host import HostChecked, HostMonitorsConfigured, HostRecovery, HostScriptEnded, RunHostScript
 from sundog.incident.facts import check_result_fields

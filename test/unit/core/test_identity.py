@@ -5,11 +5,11 @@ from typing import Mapping
 
 from sundog.config.fields import PoolName, ZoneName
 from sundog.config.model import Group, Resource
-from sundog.core.group import holdings
-from sundog.core.ledger.effects import Activate, AnswerRequest, Deactivate, JournalMessage
-from sundog.core.ledger.events import Activated, Deactivated, IdentitiesFound, Requested
+from sundog.core.group import exclusive_resources
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.core.ledger.request_codec import parse_command
+from sundog.core.messages.effects import Activate, AnswerRequest, Deactivate, JournalMessage
+from sundog.core.messages.events import Activated, Deactivated, IdentitiesFound, Requested
+from sundog.core.messages.request_codec import parse_command
 from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
 
 TANK = {"pool tank": "1111"}
@@ -91,5 +91,5 @@ def test_identity_follows_a_pool_to_another_group() -> None:
             "web": GroupEntry(changed=True),
         },
     )
-    after = holdings.follow_configuration(cluster, before, True).groups
+    after = exclusive_resources.follow_configuration(cluster, before, True).groups
     assert (after["old"].identities, after["web"].identities) == ({}, TANK)

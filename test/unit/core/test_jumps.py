@@ -1,9 +1,9 @@
 """Rule 12: a node detects clock jumps by comparing two clocks, and then waits for a new lease."""
 
 from sundog.config.model import Timing
-from sundog.core.ledger.frames import Grant
-from sundog.core.member.clocks import ClockJumpDetector
-from sundog.core.member.following import FollowerState
+from sundog.core.member.clock_jumps import ClockJumpDetector
+from sundog.core.member.follower import FollowerState
+from sundog.core.messages.frames import Grant
 
 
 def granted(following, seq, sent_at):

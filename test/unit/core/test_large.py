@@ -5,12 +5,12 @@ from dataclasses import replace
 import pytest
 
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
-from sundog.core.group import recovery
-from sundog.core.lead import repairs
-from sundog.core.ledger import causes
-from sundog.core.ledger.frames import Block, LedgerIs, Write
+from sundog.core.lead import failure_clearing
+from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.place import forecast
+from sundog.core.messages.frames import Block, LedgerIs, Write
+from sundog.core.placement import forecast
+from sundog.core.recovery import failures as recovery_failures
 from sundog.link import parts
 from sundog.link.codec import BodyPacker, pack_body, unpack_body
 from sundog.link.partition.disk import SLOT_BYTES, QuorumDiskClient
@@ -39,7 +39,7 @@ def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(aft
     ledger = replace(
         ledger,
         groups={
-            name: recovery.add_failure(
+            name: recovery_failures.add_failure(
                 entry, entry.owner, Cause(RESOURCE_FAILED, resource="data", detail=detail.format(name))
             )
             for name, entry in ledger.groups.items()
@@ -54,16 +54,16 @@ def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(aft
                 failures=(
                     replace(
                         entry.failures[0],
-                        cause=causes.PREFLIGHT,
+                        cause=failure_causes.PREFLIGHT,
                         config_version=12,
-                        definition=repairs.definition_checksum(cluster, cluster.groups[name], "data"),
+                        definition=failure_clearing.definition_checksum(cluster, cluster.groups[name], "data"),
                     ),
                 ),
             )
             for name, entry in ledger.groups.items()
         },
     )
-    ledger = recovery.trim_details(ledger)
+    ledger = recovery_failures.trim_details(ledger)
     failures = [entry.failures[0] for entry in ledger.groups.values()]
     assert {one.resource for one in failures} == {"data"}
     assert sum(one.finding.detail != "…" for one in failures) > 100

@@ -8,11 +8,11 @@ from sundog.config.model import NodeSpec
 from sundog.core.lead import plan
 from sundog.core.lead.draft import LeaderView
 from sundog.core.ledger import formats
-from sundog.core.ledger.frames import GroupReport, Heartbeat, Told
 from sundog.core.ledger.ledger import Ledger, Member
-from sundog.core.ledger.requests import ApplyConfiguration, RequestEnvelope
 from sundog.core.member.membership import Membership
-from sundog.core.vote.electorate import VoterPresence
+from sundog.core.messages.frames import GroupReport, Heartbeat, Told
+from sundog.core.messages.requests import ApplyConfiguration, RequestEnvelope
+from sundog.core.vote.reconfiguration import VoterPresence
 from unit.core.core_cell import CLUSTER, NODES
 
 STORE_IDS = {"n1": "a", "n2": "a"}

@@ -7,12 +7,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sundog.config.model import DiskHolder, NodeSpec
-from sundog.core.ledger import effects, events, frames
-from sundog.core.ledger.effects import VoteState
-from sundog.core.ledger.events import Boot, FrameReceived
-from sundog.core.ledger.frames import Heartbeat
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
-from sundog.core.ledger.request_codec import parse_command
+from sundog.core.messages import effects, events, frames
+from sundog.core.messages.effects import VoteState
+from sundog.core.messages.events import Boot, FrameReceived
+from sundog.core.messages.frames import Heartbeat
+from sundog.core.messages.request_codec import parse_command
 from sundog.core.node import Node
 from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
 

@@ -8,12 +8,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sundog.config.model import Cluster, DiskHolder, NodeSpec, Timing
-from sundog.core.ledger.effects import Effect, Send, VoteState, WriteDisk
-from sundog.core.ledger.events import Boot, DiskReplied
-from sundog.core.ledger.frames import Block, Blocks, Write
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
-from sundog.core.vote.holder import Acceptor
+from sundog.core.messages.effects import Effect, Send, VoteState, WriteDisk
+from sundog.core.messages.events import Boot, DiskReplied
+from sundog.core.messages.frames import Block, Blocks, Write
+from sundog.core.vote.acceptor import Acceptor
 from sundog.core.vote.paxos import WRITING, merge_blocks
 from sundog.core.vote.voting import Voting
 

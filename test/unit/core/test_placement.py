@@ -9,11 +9,10 @@ from simulation.drawn import rules
 from simulation.drawn.placed import with_rules
 from sundog.config.model import Cluster, NodeSpec
 from sundog.core.cause.codes import NODE_SILENT, Cause
-from sundog.core.group import moves, placement
-from sundog.core.group.load import LoadIndex
-from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, Ledger
-from sundog.core.place import balance, decide, forecast
+from sundog.core.placement import balance, forecast, group_placement, moves, scheduler
+from sundog.core.placement.constraints import NodeConditions
+from sundog.core.placement.node_load import LoadIndex
 
 NODES = ("n1", "n2", "n3", "n4")
 BARE = Cluster("c", "key", {name: NodeSpec(name, ()) for name in NODES}, {}, {})
@@ -70,7 +69,7 @@ def breaches(cluster, ledger):
 @given(failures())
 def test_no_node_is_over_capacity_and_no_constraint_is_violated(failure):
     cluster, dead, ledger = failure
-    first = {name: one.entry for name, one in decide.place_groups(cluster, NodeConditions(dead), ledger, {}).items()}
+    first = {name: one.entry for name, one in scheduler.place_groups(cluster, NodeConditions(dead), ledger, {}).items()}
     assert not rules.placement_violations(cluster, ledger, ledger.with_groups(first))
     after = forecast.stable_ledger(cluster, ledger, dead)
     assert not breaches(cluster, after) and not dead.keys() & hosts(after).values()
@@ -89,7 +88,7 @@ def test_placement_converges_and_is_idempotent(failure):
 @given(failures())
 def test_a_group_stops_only_for_a_partner_or_a_higher_priority_that_waits_for_it(failure):
     cluster, dead, ledger = failure
-    decisions = decide.place_groups(cluster, NodeConditions(dead), ledger, {})
+    decisions = scheduler.place_groups(cluster, NodeConditions(dead), ledger, {})
     for name in decisions.keys() & hosts(ledger):
         own = cluster.groups[name].rules
         entry = decisions[name].entry
@@ -97,7 +96,7 @@ def test_a_group_stops_only_for_a_partner_or_a_higher_priority_that_waits_for_it
         assert any(
             name in decisions[other.name].entry.waits_for
             and (other.name in own.together or other.rules.priority > own.priority)
-            for other in decide.groups_to_place(cluster, ledger)
+            for other in scheduler.groups_to_place(cluster, ledger)
         )
 
 
@@ -115,8 +114,8 @@ def test_nodes_that_come_back_move_nothing_while_every_group_runs(failure):
 def test_group_is_unplaced_only_if_displacing_all_lower_priorities_would_not_help(failure):
     cluster, dead, ledger = failure
     after, reasons = forecast.run_forecast(cluster, NodeConditions(dead), ledger)
-    assert all(reasons[group.name] for group in decide.groups_to_place(cluster, ledger))
-    for group in decide.groups_to_place(cluster, after):
+    assert all(reasons[group.name] for group in scheduler.groups_to_place(cluster, ledger))
+    for group in scheduler.groups_to_place(cluster, after):
         equals = replace(
             after,
             groups={
@@ -169,7 +168,7 @@ def test_a_group_that_could_displace_another_is_not_without_a_standby():
     cluster = with_rules(
         BARE, {"db": {"nodes": ["n1", "n2"], "priority": 1}, "test": {"nodes": ["n1", "n2"], "apart": ["db"]}}, {}
     )
-    alone = placement.groups_without_standby(
+    alone = group_placement.groups_without_standby(
         cluster.groups.values(), NodeConditions(load=LoadIndex(cluster)), forecast.stable_ledger(cluster)
     )
     assert list(alone) == ["test"]

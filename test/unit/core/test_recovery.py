@@ -7,14 +7,14 @@ import pytest
 from sundog.config.fields import Command
 from sundog.config.model import Group, Monitor, Recovery, Resource, Steps
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
-from sundog.core.group import recovery
-from sundog.core.group.ills import WAIT, LocalRecovery, RecoveryDecision
-from sundog.core.ledger import effects, events
-from sundog.core.ledger.check_result import failed_check
-from sundog.core.ledger.effects import Activate, Deactivate, Effect, JournalMessage, Restart
-from sundog.core.ledger.events import GroupFailed, PreflightChecked, ResourceHealthy, ResourceUnhealthy, Restarted
 from sundog.core.ledger.ledger import GroupEntry
-from sundog.core.ledger.request_codec import parse_command
+from sundog.core.messages import effects, events
+from sundog.core.messages.check_result import failed_check
+from sundog.core.messages.effects import Activate, Deactivate, Effect, JournalMessage, Restart
+from sundog.core.messages.events import GroupFailed, PreflightChecked, ResourceHealthy, ResourceUnhealthy, Restarted
+from sundog.core.messages.request_codec import parse_command
+from sundog.core.recovery import failures
+from sundog.core.recovery.local import WAIT, LocalRecovery, RecoveryDecision
 from sundog.kinds import MOVE, RESET, RESTART
 from sundog.resource import exec as exec_
 from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
@@ -353,6 +353,6 @@ def test_monitor_failure_uses_the_recovery_settings_of_that_monitor() -> None:
     ills = LocalRecovery(2.0)
     ills.record_failure(ResourceUnhealthy("web", "db", failed_check(SILENT, RESTART), "page"))
     assert ills.decide(0.0, group, True, False) == RecoveryDecision(finding=db_failure(SILENT, "page"), action=MOVE)
-    assert recovery.recovery_settings(group, "db", "page").moves == 5
-    assert recovery.recovery_settings(group, "db", "other") == DB.steps
-    assert recovery.verification_period_s(group, DB) == 300.0 + 3 * 15.0
+    assert failures.recovery_settings(group, "db", "page").moves == 5
+    assert failures.recovery_settings(group, "db", "other") == DB.steps
+    assert failures.verification_period_s(group, DB) == 300.0 + 3 * 15.0

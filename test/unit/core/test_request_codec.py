@@ -5,12 +5,12 @@ from typing import get_args
 import pytest
 
 from sundog.core.cause import codes
-from sundog.core.ledger import effects, request_codec, requests
-from sundog.core.ledger.events import FrameReceived
-from sundog.core.ledger.frames import Ask, Told
-from sundog.core.ledger.requests import RequestEnvelope
+from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
-from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.messages import effects, request_codec, requests
+from sundog.core.messages.events import FrameReceived
+from sundog.core.messages.frames import Ask, Told
+from sundog.core.messages.requests import RequestEnvelope
 from sundog.link.codec import pack_body, unpack_body
 from unit.core.core_cell import CLUSTER, InstantCluster, effects_of
 

@@ -8,9 +8,9 @@ from dataclasses import replace
 import pytest
 
 from sundog.config.model import Group, Monitor, NodeSpec, Resource, Steps
-from sundog.core.ledger import effects, events
-from sundog.core.ledger.check_result import failed_check
-from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
+from sundog.core.messages import effects, events
+from sundog.core.messages.check_result import failed_check
+from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 from unit.core.core_cell import CLUSTER, NODES, effects_of
 from unit.core.test_upkeep import PATCHING, Site
 

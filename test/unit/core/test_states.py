@@ -2,8 +2,8 @@
 
 import pytest
 
-from sundog.core.ledger.frames import GroupReport
 from sundog.core.ledger.ledger import GroupEntry
+from sundog.core.messages.frames import GroupReport
 from sundog.link.codec import FrameError, pack, unpack
 
 

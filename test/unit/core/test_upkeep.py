@@ -4,15 +4,16 @@ from dataclasses import replace
 
 from sundog.config.model import Group, Resource
 from sundog.core.cause import codes
-from sundog.core.group.objections import NodeConditions
-from sundog.core.lead import upkeep
-from sundog.core.ledger import effects, events, formats
-from sundog.core.ledger.check_result import failed_check
-from sundog.core.ledger.effects import Effect
+from sundog.core.lead import maintenance
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.ledger.request_codec import parse_command
-from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance, HandOverGroup, LeaderRequest, MoveGroup
-from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages import effects, events
+from sundog.core.messages.check_result import failed_check
+from sundog.core.messages.effects import Effect
+from sundog.core.messages.request_codec import parse_command
+from sundog.core.messages.requests import BeginMaintenance, EndMaintenance, HandOverGroup, LeaderRequest, MoveGroup
+from sundog.core.placement.constraints import NodeConditions
 from sundog.kinds import MOVE, RESTART
 from sundog.link.codec import pack, unpack
 from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
@@ -142,7 +143,7 @@ def test_nothing_is_suspended_in_the_middle_of_a_move() -> None:
     cell.submit("n1", events.Requested("n1:9", parse_command("move", "web", "n2")))
     moving = replace(cell.entry(), state="stopping", target="n2")
     ledger = cell.nodes["n2"].ledger.with_group("web", moving)
-    said = upkeep.begin_or_end(BeginMaintenance(PATCHING), cell.cluster, ledger, NodeConditions())
+    said = maintenance.begin_or_end(BeginMaintenance(PATCHING), cell.cluster, ledger, NodeConditions())
     assert not said.ok and said.text.startswith("web: starting or moving") and said.ledger is ledger
 
 
@@ -158,5 +159,5 @@ def test_the_end_of_one_suspension_does_not_end_the_next() -> None:
 def test_maintenance_records_round_trip_and_are_refused_in_format_1() -> None:
     ledger = Ledger(format=formats.SECOND, maintenance={"node n1": PATCHING})
     assert unpack(Ledger, pack(ledger)) == ledger
-    said = upkeep.begin_or_end(BeginMaintenance(PATCHING), CLUSTER, Ledger(), NodeConditions())
+    said = maintenance.begin_or_end(BeginMaintenance(PATCHING), CLUSTER, Ledger(), NodeConditions())
     assert not said.ok and said.ledger.maintenance == {}

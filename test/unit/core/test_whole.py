@@ -3,15 +3,15 @@
 from dataclasses import replace
 
 from sundog.config.model import Group, Resource
-from sundog.core.lead import whole
-from sundog.core.ledger import effects, events
+from sundog.core.lead import cluster_stop
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.ledger.request_codec import parse_command
+from sundog.core.messages import effects, events
+from sundog.core.messages.request_codec import parse_command
 from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
 
 
 def asked(op: str, ledger: Ledger) -> Ledger:
-    return whole.stop_or_start(parse_command(op), CLUSTER, ledger).ledger
+    return cluster_stop.stop_or_start(parse_command(op), CLUSTER, ledger).ledger
 
 
 def entry(cell: InstantCluster, name: str = "n1", group: str = "web") -> GroupEntry:
@@ -32,7 +32,11 @@ def test_running_groups_are_stopped_until_the_cluster_is_started() -> None:
     for name in NODES:
         cell.restart_daemon(name, {})
     cell.run(10)
-    assert (entry(cell).state, entry(cell).wanted, len(orders(cell, effects.Activate))) == (OFFLINE, whole.STOPPED, 1)
+    assert (entry(cell).state, entry(cell).wanted, len(orders(cell, effects.Activate))) == (
+        OFFLINE,
+        cluster_stop.STOPPED,
+        1,
+    )
     cell.submit("n3", events.Requested("n3:1", parse_command("start-cluster")))
     cell.run(1)
     assert (entry(cell).wanted, entry(cell).epoch) == (ONLINE, 2)
@@ -40,7 +44,7 @@ def test_running_groups_are_stopped_until_the_cluster_is_started() -> None:
 
 def test_group_taken_offline_stays_offline_when_the_cluster_starts() -> None:
     ledger = asked("stop-cluster", Ledger(groups={"web": GroupEntry(wanted=OFFLINE)}))
-    assert not whole.is_stopped(ledger) and asked("start-cluster", ledger).groups["web"].wanted == OFFLINE
+    assert not cluster_stop.is_stopped(ledger) and asked("start-cluster", ledger).groups["web"].wanted == OFFLINE
 
 
 def test_a_group_that_is_new_in_a_stopped_cluster_waits_with_the_others() -> None:
@@ -49,5 +53,5 @@ def test_a_group_that_is_new_in_a_stopped_cluster_waits_with_the_others() -> Non
         CLUSTER,
         groups={"web": CLUSTER.groups["web"], "db": Group("db", NODES, (Resource("ip", "floating-ip", (), ()),))},
     )
-    assert whole.stop_new_groups(new, ledger).groups["db"].wanted == whole.STOPPED
-    assert whole.stop_new_groups(new, asked("start-cluster", ledger)).groups.keys() == {"web"}
+    assert cluster_stop.stop_new_groups(new, ledger).groups["db"].wanted == cluster_stop.STOPPED
+    assert cluster_stop.stop_new_groups(new, asked("start-cluster", ledger)).groups.keys() == {"web"}

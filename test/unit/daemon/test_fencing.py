@@ -10,7 +10,7 @@ import pytest
 
 from sundog.config.model import FenceLevel
 from sundog.config.sections.fence_agents import Agent
-from sundog.core.ledger.effects import Fence
+from sundog.core.messages.effects import Fence
 from sundog.daemon import fencing
 from sundog.errors import SundogError
 from sundog.fence import agent

@@ -9,8 +9,8 @@ from typing import Any, Optional
 import pytest
 
 from sundog.config.model import Protection, Timing
-from sundog.core.ledger.effects import SetDeadline
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.messages.effects import SetDeadline
 from sundog.daemon.effects import EffectRunner
 from sundog.daemon.groups.track import InstanceStatus
 from sundog.daemon.leaving import handover

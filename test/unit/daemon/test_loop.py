@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from sundog.core.ledger import effects, events
-from sundog.core.ledger.effects import AnswerPermit, Permit
+from sundog.core.messages import effects, events
+from sundog.core.messages.effects import AnswerPermit, Permit
 from sundog.daemon.effects import EffectRunner
 from sundog.daemon.methods.permits import Permits
 

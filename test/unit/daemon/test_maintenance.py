@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from sundog.core.ledger.frames import LedgerIs
+from sundog.core.messages.frames import LedgerIs
 from sundog.daemon.leaving import handover
 from sundog.link.lan import HeartbeatLinks
 from unit.daemon.test_leave import wait_until_online

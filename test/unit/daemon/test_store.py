@@ -8,9 +8,9 @@ import resource
 import pytest
 
 from sundog.core.ledger import incarnation
-from sundog.core.ledger.effects import VoteState
-from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.effects import VoteState
+from sundog.core.messages.frames import Block
 from sundog.daemon.boot import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon.store import _HEADER, _MAGIC, SLOT_BYTES, StoreFailed, VoteStore, _digest
 from sundog.errors import ConfigProblem, SundogError

@@ -5,7 +5,7 @@ import threading
 from typing import Any, Coroutine
 
 from sundog.config.model import Cluster, FenceLevel
-from sundog.core.ledger.events import FenceDone
+from sundog.core.messages.events import FenceDone
 from sundog.daemon.fencing import Fencer
 from sundog.fence.ipmi import Params as Ipmi
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer

@@ -8,7 +8,7 @@ from typing import Any, Callable, Coroutine, Optional
 import pytest
 
 from sundog.config.model import FenceLevel
-from sundog.core.ledger.effects import Fence
+from sundog.core.messages.effects import Fence
 from sundog.daemon import fencing
 from sundog.daemon.fencing import FIRST_TEST_DELAY_S, TEST_INTERVAL_S
 from sundog.fence.manual import Params as Manual

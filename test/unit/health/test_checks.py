@@ -6,7 +6,7 @@ import pytest
 
 from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.upkeep import MaintenanceRecord, record_key
+from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
 from sundog.health import checks, wire
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem

@@ -11,7 +11,7 @@ import pytest
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import Ledger, Member
-from sundog.core.ledger.upkeep import MaintenanceRecord, record_key
+from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
 from sundog.daemon import history_store
 from sundog.incident import records
 from sundog.incident.outages import read_outages

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 
-from sundog.core.ledger import frames
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger, Member
+from sundog.core.messages import frames
 from sundog.link.codec import MAX_DECOMPRESSED_BYTES, FrameError, pack, pack_body, unpack, unpack_body
 from sundog.link.frame import NO_SESSION, Frame, cluster_id, decode_frame, encode_frame
 

@@ -5,7 +5,7 @@ import struct
 
 import pytest
 
-from sundog.core.ledger.frames import Block
+from sundog.core.messages.frames import Block
 from sundog.link.partition.disk import IO_UNIT_BYTES, SLOT_BYTES, DiskUnusable, QuorumDiskClient
 from sundog.link.partition.initdisk import identify_contents, initialise, require_usable
 from sundog.link.partition.label import detect_contents, find_whole_disk_pool

@@ -15,8 +15,8 @@ from typing import Any, Callable, Iterator, NamedTuple
 import pytest
 
 from sundog.config.model import Cluster, LanLink, NodeSpec, Timing
-from sundog.core.ledger.events import FrameReceived
-from sundog.core.ledger.frames import Ask, Elected, Refused, Told
+from sundog.core.messages.events import FrameReceived
+from sundog.core.messages.frames import Ask, Elected, Refused, Told
 from sundog.link.codec import pack_body
 from sundog.link.frame import NO_SESSION, Frame, cluster_id, decode_frame, encode_frame
 from sundog.link.lan import HeartbeatLinks

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sundog.core.ledger import frames
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger, Member
+from sundog.core.messages import frames
 from sundog.link.codec import MAX_PAYLOAD_BYTES, FrameError, pack_body
 from sundog.link.frame import NO_SESSION, Frame, encode_frame
 from sundog.link.parts import FRAGMENT_MARK, MAX_BODY_BYTES, MAX_PENDING, FrameTooLarge, Reassembler, split_body

@@ -14,7 +14,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sundog.config.model import Cluster, LanLink, NodeSpec, SerialLink, Timing
-from sundog.core.ledger.frames import Ask, Body, Told
+from sundog.core.messages.frames import Ask, Body, Told
 from sundog.link.lan import HeartbeatLinks
 from sundog.link.serial import (
     MAX_MESSAGE_BYTES,

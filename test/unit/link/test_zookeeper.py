@@ -12,8 +12,8 @@ import pytest
 
 from sundog.backup import votes
 from sundog.config.model import Cluster, ZooKeeperHolder
-from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.messages.frames import Block
 from sundog.link.holder import QuorumDeviceFailed, QuorumDeviceRefused
 from sundog.link.zookeeper import ZooKeeperClient, drop_old_ledgers
 from unit.link.zookeeper_servers import Relay, Servers, installed

@@ -5,8 +5,8 @@ import os
 import pytest
 
 from sundog.config.fields import PoolName
-from sundog.core.ledger import devices
-from sundog.core.ledger.devices import PoolDevices
+from sundog.core.ledger import pool_devices
+from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.errors import SundogError
 from sundog.kinds import Permit
 from sundog.resource import zpool
@@ -36,12 +36,12 @@ def disks(tmp_path, monkeypatch):
 
 
 def tags(*guids):
-    return (devices.join_tags(guids),) if guids else ()
+    return (pool_devices.join_tags(guids),) if guids else ()
 
 
 def permit(current, accepted=()):
     records = {"pool tank": PoolDevices(tags(*current), 0, tags(*accepted))}
-    return Permit(1, False, "", {"pool tank": str(POOL_GUID), **devices.to_identities(records)})
+    return Permit(1, False, "", {"pool tank": str(POOL_GUID), **pool_devices.to_identities(records)})
 
 
 def changes(script):

@@ -16,8 +16,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from sundog.config.witness import WitnessConfig
-from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.frames import Block
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link import witness_messages
 from sundog.link.codec import pack

@@ -90,7 +90,7 @@ def has_maintenance_to_end(session: Session, group: str, node: str = "") -> bool
 
 def find_maintenance(status: Mapping[str, Any], group: str, node: str) -> Optional[Mapping[str, Any]]:
     """Return the maintenance record of the node, else of the group, else of the cluster."""
-    from sundog.core.ledger.upkeep import describe_subject, record_key
+    from sundog.core.ledger.maintenance import describe_subject, record_key
 
     target = describe_subject(record_key(group, node))
     return next(

@@ -6,8 +6,8 @@ A dependency that is down or unhealthy explains the group's failures.
 from typing import Optional
 
 from sundog.config.model import Group
-from sundog.core.group.objections import is_owner_lost
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, Ledger
+from sundog.core.placement.constraints import is_owner_lost
 
 
 def first_down(group: Group, ledger: Ledger) -> Optional[str]:

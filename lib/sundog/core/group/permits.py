@@ -2,10 +2,10 @@
 
 from typing import Callable, Optional
 
-from sundog.core.group import mirrors
-from sundog.core.ledger.effects import AnswerPermit, Effect, JournalMessage, Permit
-from sundog.core.ledger.events import PermitRequested
+from sundog.core.group import device_records
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOPPING, GroupEntry, Ledger
+from sundog.core.messages.effects import AnswerPermit, Effect, JournalMessage, Permit
+from sundog.core.messages.events import PermitRequested
 
 
 def permit_refusal(
@@ -30,7 +30,7 @@ def permit_refusal(
 
 
 def make_permit(group: str, node: str, entry: GroupEntry) -> Permit:
-    return Permit(group, node, entry.epoch, entry.force, entry.reason, mirrors.identities_with_devices(entry))
+    return Permit(group, node, entry.epoch, entry.force, entry.reason, device_records.identities_with_devices(entry))
 
 
 class PermitQueue:

@@ -3,10 +3,10 @@
 from typing import Mapping
 
 from sundog.config.model import Group, Resource
-from sundog.core.group.ills import transitive_dependencies
-from sundog.core.ledger import causes, formats
-from sundog.core.ledger.causes import Recheck
+from sundog.core.ledger import failure_causes, formats
+from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import OFFLINE, Failure, Ledger
+from sundog.core.recovery.local import transitive_dependencies
 
 
 def failures_to_recheck(ledger: Ledger, node: str) -> dict[str, Failure]:
@@ -21,7 +21,7 @@ def failures_to_recheck(ledger: Ledger, node: str) -> dict[str, Failure]:
         for name, entry in ledger.groups.items()
         for failure in entry.failures
         if failure.node == node
-        and failure.cause in causes.RECHECKED
+        and failure.cause in failure_causes.RECHECKED
         and (entry.owner != node or entry.state == OFFLINE)
     }
 

@@ -8,12 +8,12 @@ coordinator has armed failfast again. In between, neither silence nor the passin
 from dataclasses import replace
 from typing import Union
 
-from sundog.core.lead.requests import RequestOutcome
-from sundog.core.ledger import request_codec
+from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.ledger.ledger import ONLINE, Detached, Ledger
-from sundog.core.ledger.requests import AttachNode, DetachNode
-from sundog.core.ledger.upkeep import find_failover_block
+from sundog.core.ledger.maintenance import find_failover_block
 from sundog.core.member import join
+from sundog.core.messages import request_codec
+from sundog.core.messages.requests import AttachNode, DetachNode
 
 
 def may_detach(node: str, boot_id: str, ledger: Ledger) -> bool:

@@ -4,23 +4,23 @@ from dataclasses import dataclass, field
 from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
-from sundog.core.group.load import LoadIndex
-from sundog.core.lead import fork as double
-from sundog.core.lead.holdups import GroupBackoff
-from sundog.core.lead.proofs import BootKey, FenceTracker
+from sundog.core.lead import split_brain
+from sundog.core.lead.backoff import GroupBackoff
+from sundog.core.lead.fence_status import BootKey, FenceTracker
 from sundog.core.lead.stopwatch import Stopwatch
 from sundog.core.ledger import formats
-from sundog.core.ledger.effects import Effect, Fence
-from sundog.core.ledger.frames import Told
 from sundog.core.ledger.ledger import NEW_ENTRY, GroupEntry, Ledger
-from sundog.core.member import takeover
+from sundog.core.member import lease_expiry
 from sundog.core.member.membership import NEVER, Membership
-from sundog.core.place.manual import ColdStart
+from sundog.core.messages.effects import Effect, Fence
+from sundog.core.messages.frames import Told
+from sundog.core.placement.manual_start import ColdStart
+from sundog.core.placement.node_load import LoadIndex
 
 
 @dataclass(frozen=True)
 class Departure:
-    """A node that is being removed from the cluster (core/lead/departure.py)."""
+    """A node that is being removed from the cluster (core/lead/node_removal.py)."""
 
     config_version: int
     asked_at: float
@@ -43,7 +43,7 @@ class LeaderView:
     elected_at: float
     led_at: float
     proofs: FenceTracker = field(default_factory=FenceTracker)
-    fork: double.SplitBrainView = double.NO_SPLIT_BRAIN
+    fork: split_brain.SplitBrainView = split_brain.NO_SPLIT_BRAIN
     leaving: Mapping[str, float] = field(default_factory=dict)  # node -> when it announced its shutdown
     # for groups whose graceful stop was aborted
     in_use_backoff: GroupBackoff = field(default_factory=GroupBackoff)
@@ -73,7 +73,7 @@ class LeaderView:
 
     def have_earlier_leases_expired(self, ledger: Ledger) -> bool:
         """Return whether every lease that an earlier leader granted has expired."""
-        return self.now >= takeover.leases_expire_at(NEVER, self.led_at, ledger.wait_s(self.cluster.timing))
+        return self.now >= lease_expiry.leases_expire_at(NEVER, self.led_at, ledger.wait_s(self.cluster.timing))
 
 
 @dataclass
@@ -94,7 +94,7 @@ class PlanDraft:
     stop_aborted: set[str] = field(default_factory=set)  # groups whose graceful stop was aborted
     failed_over: set[str] = field(
         default_factory=set
-    )  # groups that fail over because they are unhealthy (`relief.backoff_key`)
+    )  # groups that fail over because they are unhealthy (`failover.backoff_key`)
     failed: set[str] = field(default_factory=set)  # groups that wait because they have failed on all their nodes
     windows: set[str] = field(default_factory=set)  # groups whose failback window is open
     vacated: set[str] = field(default_factory=set)  # nodes that are about to be removed from the cluster

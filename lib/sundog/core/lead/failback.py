@@ -10,9 +10,9 @@ from typing import Optional
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.group import moves, placement
 from sundog.core.lead.draft import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, Member
+from sundog.core.placement import group_placement, moves
 
 _STABLE_TIMEOUTS = 10  # number of timeouts for which a preferred node must be up before a failback
 
@@ -35,7 +35,7 @@ def mark_reconfigured(old: Cluster, ledger: Ledger) -> Ledger:
     )
 
 
-def fail_back(view: LeaderView, draft: PlanDraft, group: Group, nodes: placement.NodeConditions) -> None:
+def fail_back(view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions) -> None:
     """Begin a failback if a preferred node is ready and this leader has heard it for long enough without a gap.
 
     A group that an operator or a new configuration has left on another node stays there until the preferred node has
@@ -59,7 +59,7 @@ def fail_back(view: LeaderView, draft: PlanDraft, group: Group, nodes: placement
             and _pinned_at(view, group, entry, node)
             < _up_since(view, node, member)
             <= view.now - _required_uptime_s(view, node)
-            and placement.objection(group, node, nodes, draft.ledger) is None
+            and group_placement.objection(group, node, nodes, draft.ledger) is None
         ):
             draft.put(group.name, moves.begin_stop(entry, Cause(codes.FAILBACK, node), node, True))
             return

@@ -2,12 +2,12 @@
 
 from typing import Optional, Union
 
-from sundog.core.lead import fencing, proofs
+from sundog.core.lead import fence_status, fencing
 from sundog.core.lead.draft import LeaderView, PlanDraft
-from sundog.core.lead.requests import RequestOutcome
+from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.ledger.ledger import Ledger, Member
-from sundog.core.ledger.requests import ConfirmFence, FenceNode
 from sundog.core.member.membership import NEVER
+from sundog.core.messages.requests import ConfirmFence, FenceNode
 from sundog.core.vote import voters
 
 
@@ -38,7 +38,7 @@ def _confirm(request: ConfirmFence, view: LeaderView, draft: PlanDraft) -> Reque
     waiting = sorted(draft.ledger.groups_assigned_to(node, member.boot_id))
     if not waiting:
         return _refuse(draft, f"no group is waiting for {node} to be fenced", "sundog status")
-    draft.confirmed[proofs.boot_key(node, member.boot_id)] = "an operator confirmed it"
+    draft.confirmed[fence_status.boot_key(node, member.boot_id)] = "an operator confirmed it"
     return RequestOutcome(draft.ledger, True, f"{node} is confirmed off; released groups: {', '.join(waiting)}")
 
 
@@ -60,7 +60,7 @@ def _fence(request: FenceNode, view: LeaderView, draft: PlanDraft) -> RequestOut
             f"without {node} the cluster would have no quorum: every other node would lose its groups",
             f"to fence it regardless, run 'sundog fence {node} --yes --force'",
         )
-    draft.ordered.add(proofs.boot_key(node, member.boot_id))
+    draft.ordered.add(fence_status.boot_key(node, member.boot_id))
     return RequestOutcome(draft.ledger, True, f"{node} is being fenced")
 
 

@@ -1,6 +1,6 @@
 """Decides when an evicted node is fenced, and when its groups are free to fail over (rule 5).
 
-The leader evicts a node when its lease has expired (core/member/takeover.py). By then the node should have reset
+The leader evicts a node when its lease has expired (core/member/lease_expiry.py). By then the node should have reset
 itself. Where fencing is required, that is not enough: the node keeps its groups in the ledger until there is proof that
 its boot has ended. Proof is a fence device's confirmation, a later boot of the same host, or an operator's
 confirmation. Where fencing is not required, a fence device is still tried, but the failover does not wait for it.
@@ -18,16 +18,16 @@ from typing import Optional
 from sundog.config.model import Cluster
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
-from sundog.core.group import moves
-from sundog.core.lead import proofs as by_boot
+from sundog.core.lead import fence_status
 from sundog.core.lead.draft import LeaderView, PlanDraft
-from sundog.core.lead.proofs import FenceTracker
-from sundog.core.ledger.effects import Fence, JournalMessage
-from sundog.core.ledger.events import FenceDone
-from sundog.core.ledger.frames import Refused
+from sundog.core.lead.fence_status import FenceTracker
 from sundog.core.ledger.ledger import STOP_FAILED, Ledger, Member
 from sundog.core.member import join
 from sundog.core.member.membership import LastHeartbeat
+from sundog.core.messages.effects import Fence, JournalMessage
+from sundog.core.messages.events import FenceDone
+from sundog.core.messages.frames import Refused
+from sundog.core.placement import moves
 
 _FORCED_QUORUM_PROOF = "an operator confirmed it by forcing quorum"
 
@@ -53,7 +53,7 @@ def is_fence_wanted(proofs: FenceTracker, node: str, boot_id: str, ledger: Ledge
         return False
     return (
         not member.joined
-        or by_boot.boot_key(node, boot_id) in proofs.ordered
+        or fence_status.boot_key(node, boot_id) in proofs.ordered
         or needs_fence_for_failed_stop(node, ledger, cluster)
     )
 
@@ -72,7 +72,7 @@ def check_fenced(node: str, boot_id: str, cluster: Cluster, proofs: FenceTracker
     5).
 
     Call this only for a node that has been silent for the timeout, and whose lease has expired
-    (`takeover.check_leases_expired`).
+    (`lease_expiry.check_leases_expired`).
     """
     if not is_required(node, cluster) or proofs.is_fenced(node, boot_id):
         return None
@@ -142,7 +142,7 @@ def plan_fencing(view: LeaderView, draft: PlanDraft) -> None:
         else:
             forced = _FORCED_QUORUM_PROOF if node in draft.ledger.written_off else None
             _plan_for_evicted(
-                view, draft, node, member, draft.confirmed.get(by_boot.boot_key(node, member.boot_id), forced)
+                view, draft, node, member, draft.confirmed.get(fence_status.boot_key(node, member.boot_id), forced)
             )
 
 
@@ -166,7 +166,7 @@ def _plan_for_member(view: LeaderView, draft: PlanDraft, node: str, member: Memb
             draft.put(group, entry.with_causes(Cause(codes.NODE_RETURNED, node)))
     if needs_fence_for_failed_stop(node, draft.ledger, view.cluster):
         _request_fence(view, draft, node, member, f"a group failed to stop on {node}")
-    elif by_boot.boot_key(node, member.boot_id) in view.proofs.ordered:
+    elif fence_status.boot_key(node, member.boot_id) in view.proofs.ordered:
         _request_fence(view, draft, node, member, "an operator asked for it")
 
 
@@ -178,7 +178,7 @@ def refute_wrong_device(view: LeaderView, draft: PlanDraft, node: str, member: M
     heard_at = view.peers.last_frame_at(node, member.boot_id)
     if status.is_fenced and not status.barred and heard_at > status.at + view.cluster.timing.timeout_s / 2:
         text = f"{status.reason}, but {node} is still sending heartbeats: check that this is {node}'s fence device"
-        draft.refuted[by_boot.boot_key(node, member.boot_id)] = text
+        draft.refuted[fence_status.boot_key(node, member.boot_id)] = text
         draft.effects.append(JournalMessage("FENCE-WRONG", "error", text, "", node))
 
 
@@ -215,7 +215,7 @@ def _plan_for_evicted(
             draft.ledger
         ):  # until then, a later boot may have reported it to another leader
             draft.put(group, moves.release_from_owner(entry, ended))
-    ordered = by_boot.boot_key(node, member.boot_id) in view.proofs.ordered
+    ordered = fence_status.boot_key(node, member.boot_id) in view.proofs.ordered
     if not stopping and (
         ordered or (owned and node in view.cluster.fence and confirmation is None and not status.is_fenced)
     ):

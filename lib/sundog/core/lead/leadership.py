@@ -10,25 +10,25 @@ from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster
-from sundog.core.group import recovery
-from sundog.core.group.load import LoadIndex
-from sundog.core.lead import fencing, parting, plan
-from sundog.core.lead import told as changes
+from sundog.core.lead import fencing, journal_entries, plan, vote_handover
+from sundog.core.lead.backoff import GroupBackoff
 from sundog.core.lead.draft import Departure, LeaderView, PlanDraft
-from sundog.core.lead.fork import SplitBrainView
-from sundog.core.lead.holdups import GroupBackoff
-from sundog.core.lead.proofs import FenceTracker
+from sundog.core.lead.fence_status import FenceTracker
+from sundog.core.lead.split_brain import SplitBrainView
 from sundog.core.lead.stopwatch import Stopwatch
-from sundog.core.ledger import lease, request_codec
-from sundog.core.ledger.effects import Effect, JournalMessage, Send
-from sundog.core.ledger.events import FenceDone
-from sundog.core.ledger.frames import Ask, Ballot, Elected, Grant, Heartbeat, LedgerIs, Told
+from sundog.core.ledger import lease
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.requests import QueryStandbys, RequestEnvelope
 from sundog.core.member.membership import Membership
 from sundog.core.member.open_requests import OpenRequests
-from sundog.core.place.manual import ColdStart
-from sundog.core.vote.electorate import VoterPresence
+from sundog.core.messages import request_codec
+from sundog.core.messages.effects import Effect, JournalMessage, Send
+from sundog.core.messages.events import FenceDone
+from sundog.core.messages.frames import Ask, Ballot, Elected, Grant, Heartbeat, LedgerIs, Told
+from sundog.core.messages.requests import QueryStandbys, RequestEnvelope
+from sundog.core.placement.manual_start import ColdStart
+from sundog.core.placement.node_load import LoadIndex
+from sundog.core.recovery import failures
+from sundog.core.vote.reconfiguration import VoterPresence
 
 #: Arrival time, node, boot ID and the heartbeat itself.
 PendingHeartbeat = tuple[float, str, str, Heartbeat]
@@ -71,7 +71,7 @@ class Leadership:
         self._pending: Optional[PlanDraft] = None
         self._awaited: dict[str, float] = {}  # node -> when it last sent us a heartbeat, or was asked to
         self._unanswered = early  # heartbeats that await a lease
-        self._learned: recovery.FailureTimes = {}
+        self._learned: failures.FailureTimes = {}
         self.proofs = FenceTracker()
         self._in_use_backoff = GroupBackoff()
         self._failover_backoff = GroupBackoff()
@@ -182,7 +182,7 @@ class Leadership:
     ) -> Optional[Ledger]:
         """Return the ledger to propose now, or None if the chosen ledger needs no change."""
         self.dirty = False
-        self._leaving = parting.track_shutdowns(now, peers, self._leaving)
+        self._leaving = vote_handover.track_shutdowns(now, peers, self._leaving)
         view = replace(self.view(now, cluster, peers, fork), configured_s=configured_s)
         draft = plan.make_plan(view, ledger, self._requests, self._learned, present)
         self._log_voter_wait(draft.waits)
@@ -229,7 +229,7 @@ class Leadership:
             self._retimed_at = now
         pending = self._pending
         self._pending = None
-        self._out += changes.describe_changes(before, after)
+        self._out += journal_entries.describe_changes(before, after)
         if pending is not None and pending.ledger == after:
             self._send_replies(pending.replies)
         self._out += [Send(node, LedgerIs(after, self.ballot)) for node in others]

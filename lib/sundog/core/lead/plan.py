@@ -12,39 +12,40 @@ from typing import Mapping
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.group import holdings, mirrors, moves, placement, recovery
-from sundog.core.group.load import LoadIndex
+from sundog.core.group import device_records, exclusive_resources
 from sundog.core.lead import (
-    consent,
-    departure,
+    cluster_stop,
+    data_loss,
     detaching,
     failback,
+    failover,
+    failure_clearing,
     fencing,
-    forcing,
-    fork,
-    parting,
-    placing,
+    forced_quorum,
+    group_starts,
+    maintenance,
+    node_removal,
+    operator_requests,
     probation,
-    relief,
-    repairs,
     request_handlers,
-    requests,
-    retiming,
+    split_brain,
     strays,
-    upkeep,
-    whole,
+    timeout_change,
+    vote_handover,
 )
 from sundog.core.lead.draft import LeaderView, PlanDraft
 from sundog.core.ledger import formats
-from sundog.core.ledger.effects import Effect, JournalMessage, Send
-from sundog.core.ledger.findings import Findings
-from sundog.core.ledger.frames import Refused, Told
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, Ledger, Member
-from sundog.core.ledger.requests import RequestEnvelope
-from sundog.core.ledger.upkeep import find_suspension
-from sundog.core.member import join, takeover
-from sundog.core.place import manual, restarts, stops
-from sundog.core.vote import arbiter, electorate, voters
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.member import join, lease_expiry
+from sundog.core.messages.effects import Effect, JournalMessage, Send
+from sundog.core.messages.findings import Findings
+from sundog.core.messages.frames import Refused, Told
+from sundog.core.messages.requests import RequestEnvelope
+from sundog.core.placement import dependent_stops, group_placement, group_restarts, manual_start, moves
+from sundog.core.placement.node_load import LoadIndex
+from sundog.core.recovery import failures
+from sundog.core.vote import arbiter, reconfiguration, voters
 
 #: A node that has been silent for this fraction of the timeout gets no group. A new leader waits _SETTLE_BEATS
 #: heartbeat intervals before it places any group.
@@ -59,8 +60,8 @@ def make_plan(
     view: LeaderView,
     ledger: Ledger,
     asks: Mapping[str, tuple[str, RequestEnvelope]],
-    learned: recovery.FailureTimes,
-    present: electorate.VoterPresence,
+    learned: failures.FailureTimes,
+    present: reconfiguration.VoterPresence,
 ) -> PlanDraft:
     """Return the draft of the next ledger. Its version is unchanged if there is nothing to change."""
     draft = PlanDraft(ledger)
@@ -68,23 +69,23 @@ def make_plan(
         draft.ledger = replace(ledger, config_version=1, config_digest=view.cluster.digest)
     interrupted = view.cold_start.interrupted_groups(view.cluster, ledger, view.peers)
     _admit_nodes(view, draft)
-    draft.ledger = forcing.prune_written_off(draft.ledger)
+    draft.ledger = forced_quorum.prune_written_off(draft.ledger)
     present = _change_voters(view, draft, present)
     _evict_silent_nodes(view, draft)
     fencing.plan_fencing(view, draft)
     _record_reports(view, draft)
     # An absent node may return with an older configuration, so changed groups stay marked until all nodes are back.
     away = any(node not in ledger.members or not ledger.members[node].joined for node in view.cluster.nodes)
-    draft.ledger = holdings.follow_configuration(view.cluster, draft.ledger, present.agreed and not away)
+    draft.ledger = exclusive_resources.follow_configuration(view.cluster, draft.ledger, present.agreed and not away)
     _expire_failures(view, draft, learned)
-    repairs.update_failures(view, draft, ledger)
+    failure_clearing.update_failures(view, draft, ledger)
     _reset_removed_groups(view, draft)
-    draft.ledger = upkeep.prune_maintenance(view.cluster, draft.ledger)
-    draft.ledger = fork.record_in_ledger(draft.ledger, view.me, view.fork)
+    draft.ledger = maintenance.prune_maintenance(view.cluster, draft.ledger)
+    draft.ledger = split_brain.record_in_ledger(draft.ledger, view.me, view.fork)
     _raise_format(view, draft)
     _record_releases(view, draft)
     strays.update_strays(view, draft, ledger)
-    draft.ledger = manual.hold_manual_groups(view.cluster, draft.ledger, set())
+    draft.ledger = manual_start.hold_manual_groups(view.cluster, draft.ledger, set())
     nodes = node_availability(view, draft.ledger)
     before = draft.ledger
     for origin, envelope in asks.values():
@@ -92,7 +93,7 @@ def make_plan(
         if outcome.ledger is not draft.ledger:
             request_ids = (*draft.ledger.recent_requests, envelope.id)[-_MAX_REQUEST_IDS:]
             outcome = replace(outcome, ledger=replace(outcome.ledger, recent_requests=request_ids))
-        draft.ledger = stops.propagate_stops(view.cluster.groups, draft.ledger, outcome.ledger)
+        draft.ledger = dependent_stops.propagate_stops(view.cluster.groups, draft.ledger, outcome.ledger)
         reply = Told(envelope.id, outcome.ok, outcome.text, outcome.remedy, outcome.findings, outcome.code)
         draft.replies.append((origin, reply if ledger.format >= formats.THIRD else replace(reply, code="")))
     if draft.ledger.config_version != before.config_version:
@@ -103,21 +104,21 @@ def make_plan(
     if draft.confirmed:
         fencing.plan_fencing(view, draft)
     draft.ledger = probation.update_probations(ledger, draft.ledger)
-    draft.ledger = restarts.advance_restarts(view.cluster.groups, ledger, draft.ledger)
-    draft.ledger = whole.stop_new_groups(view.cluster, draft.ledger)
+    draft.ledger = group_restarts.advance_restarts(view.cluster.groups, ledger, draft.ledger)
+    draft.ledger = cluster_stop.stop_new_groups(view.cluster, draft.ledger)
     draft.ledger = detaching.prune_detached(draft.ledger)
-    retiming.update_timeouts(view, draft, ledger, present.agreed, away)
+    timeout_change.update_timeouts(view, draft, ledger, present.agreed, away)
     settled_at = _placement_allowed_at(view, draft.ledger)
     if view.now < settled_at:
         draft.wake_at = min(draft.wake_at, settled_at)
     else:
-        draft.ledger = manual.hold_manual_groups(view.cluster, draft.ledger, interrupted)
-        placing.start_due_groups(view, draft, consent.without_preflight(nodes, draft.ledger))
+        draft.ledger = manual_start.hold_manual_groups(view.cluster, draft.ledger, interrupted)
+        group_starts.start_due_groups(view, draft, data_loss.without_preflight(nodes, draft.ledger))
         _move_groups(view, draft, nodes)
-    draft.ledger = stops.order_stops(view.cluster.groups, ledger, draft.ledger)
+    draft.ledger = dependent_stops.order_stops(view.cluster.groups, ledger, draft.ledger)
     draft.wake_at = min(draft.wake_at, view.now + _next_plan_delay_s(view, draft))
     if draft.ledger.groups is not ledger.groups:
-        draft.ledger = recovery.trim_details(draft.ledger)
+        draft.ledger = failures.trim_details(draft.ledger)
     draft.ledger = draft.ledger.reduced_to_format()
     if draft.ledger is not ledger and draft.ledger != ledger:
         draft.ledger = replace(draft.ledger, version=ledger.version + 1)
@@ -129,8 +130,10 @@ def answer_standby_query(view: LeaderView, ledger: Ledger, envelope: RequestEnve
 
     Every `sundog status` asks this, so the reply uses the chosen ledger without a plan.
     """
-    alone = placement.groups_without_standby(view.cluster.groups.values(), node_availability(view, ledger), ledger)
-    outcome = requests.answer_query(envelope.request, ledger, Findings(alone))
+    alone = group_placement.groups_without_standby(
+        view.cluster.groups.values(), node_availability(view, ledger), ledger
+    )
+    outcome = operator_requests.answer_query(envelope.request, ledger, Findings(alone))
     return Told(envelope.id, True, outcome.text, findings=outcome.findings)
 
 
@@ -151,7 +154,7 @@ def _placement_allowed_at(view: LeaderView, ledger: Ledger) -> float:
         and any(peer.beat is None for peer in view.peers.peers.values())
     ):
         started_at = view.peers.heard_since(view.me, own.boot_id)
-        settled_at = max(settled_at, forcing.listens_until(started_at, view.cluster.timing.timeout_s))
+        settled_at = max(settled_at, forced_quorum.listens_until(started_at, view.cluster.timing.timeout_s))
     return settled_at
 
 
@@ -165,7 +168,7 @@ def _next_plan_delay_s(view: LeaderView, draft: PlanDraft) -> float:
         not (draft.waits or ledger.next_voters or view.cluster.arbiter)
         and all(member.joined for member in ledger.members.values())
         and all(
-            whole.is_in_wanted_state(entry)
+            cluster_stop.is_in_wanted_state(entry)
             for name, entry in ledger.groups.items()
             if entry.state != OFFLINE or name in view.cluster.groups
         )
@@ -173,7 +176,7 @@ def _next_plan_delay_s(view: LeaderView, draft: PlanDraft) -> float:
     return _IDLE_PLAN_FRACTION * view.cluster.timing.timeout_s if at_rest else view.cluster.timing.beat_s
 
 
-def node_availability(view: LeaderView, ledger: Ledger) -> placement.NodeConditions:
+def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeConditions:
     """Return which nodes could take a group, as the leader sees them."""
     timeout_s = view.cluster.timing.timeout_s
     down: dict[str, str] = {}
@@ -197,12 +200,12 @@ def node_availability(view: LeaderView, ledger: Ledger) -> placement.NodeConditi
             unfit[node] = peer.beat.unfit
     waits = {
         **_groups_active_elsewhere(view, ledger),
-        **fork.held_groups(view.cluster, view.me, view.fork),
-        **upkeep.held_groups(ledger, view.cluster.groups),
+        **split_brain.held_groups(view.cluster, view.me, view.fork),
+        **maintenance.held_groups(ledger, view.cluster.groups),
     }
-    down.update(upkeep.unavailable_nodes(ledger, view.cluster.nodes))
-    down.update(departure.unavailable_nodes(view, ledger))
-    return placement.NodeConditions(
+    down.update(maintenance.unavailable_nodes(ledger, view.cluster.nodes))
+    down.update(node_removal.unavailable_nodes(view, ledger))
+    return group_placement.NodeConditions(
         down, unfit, view.now < view.elected_at + timeout_s, waits, view.load or LoadIndex(view.cluster)
     )
 
@@ -260,7 +263,7 @@ def _admit_nodes(view: LeaderView, draft: PlanDraft) -> None:
             draft.effects += _refuse_join(view, draft.ledger, node, decision)
         elif decision is None and view.now < view.peers.unresponsive_at(node, beat.boot_id):
             if join.is_restored(node, beat.boot_id, beat.incarnation, draft.ledger):
-                draft.ledger = electorate.with_distrusted(draft.ledger, {node: draft.ledger.voters.get(node, "")})
+                draft.ledger = reconfiguration.with_distrusted(draft.ledger, {node: draft.ledger.voters.get(node, "")})
             draft.ledger = draft.ledger.with_member(node, Member(beat.boot_id, beat.incarnation, beat.hostid))
             for group, entry in draft.ledger.groups.items():
                 if entry.owner == node and entry.state != OFFLINE and entry.boot_id != beat.boot_id:
@@ -277,16 +280,18 @@ def _refuse_join(view: LeaderView, ledger: Ledger, node: str, refused: Refused) 
     return join.leave_cluster(node, refused) if refused.fatal else []
 
 
-def _change_voters(view: LeaderView, draft: PlanDraft, present: electorate.VoterPresence) -> electorate.VoterPresence:
+def _change_voters(
+    view: LeaderView, draft: PlanDraft, present: reconfiguration.VoterPresence
+) -> reconfiguration.VoterPresence:
     present = replace(
         present,
         leaving=frozenset(view.leaving),
-        handing_over=parting.nodes_handing_over(view, draft.ledger),
+        handing_over=vote_handover.nodes_handing_over(view, draft.ledger),
         devices=frozenset(view.cluster.holders),
         nodes=frozenset(view.cluster.nodes),
     )
-    step = electorate.next_step(draft.ledger, departure.wanted_voters(view, draft.ledger), present)
-    draft.effects += parting.journal_entries(draft.ledger, step.ledger, present.handing_over)
+    step = reconfiguration.next_step(draft.ledger, node_removal.wanted_voters(view, draft.ledger), present)
+    draft.effects += vote_handover.journal_entries(draft.ledger, step.ledger, present.handing_over)
     draft.ledger = step.ledger
     draft.waits = step.waits
     return replace(present, waits=step.waits)
@@ -331,8 +336,8 @@ def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
         if barred_at is not None or view.now >= deaf_at:
             # None of its heartbeats since that time has earned a lease.
             heard_at = min(heard_at, deaf_at, float("inf") if barred_at is None else barred_at)
-        if takeover.check_leases_expired(view.now, heard_at, view.led_at, timeout_s) is not None:
-            draft.wake_at = min(draft.wake_at, takeover.leases_expire_at(heard_at, view.led_at, timeout_s))
+        if lease_expiry.check_leases_expired(view.now, heard_at, view.led_at, timeout_s) is not None:
+            draft.wake_at = min(draft.wake_at, lease_expiry.leases_expire_at(heard_at, view.led_at, timeout_s))
             continue
         if barred_at is not None:
             reason = f"{node} is fenced from its disks, and its lease has run out"
@@ -360,13 +365,13 @@ def _record_reports(view: LeaderView, draft: PlanDraft) -> None:
         report = peer.beat.groups.get(group)
         current = peer.beat.version == draft.ledger.version
         if report is not None:
-            entry = mirrors.record_devices(entry, report, draft.ledger) if report.devices else entry
+            entry = device_records.record_devices(entry, report, draft.ledger) if report.devices else entry
             resets = moves.should_self_fence(view.cluster.recovery.on_stop_failed)
             draft.put(group, moves.apply_report(entry, report, current, resets))
             if entry.state == STOPPING and draft.entry(group).state == ONLINE:
                 draft.stop_aborted.add(group)
             if (report.state, report.epoch) == ("online", entry.epoch):
-                draft.put(group, holdings.without_released(group, peer.beat, view.cluster, draft.ledger))
+                draft.put(group, exclusive_resources.without_released(group, peer.beat, view.cluster, draft.ledger))
         elif current and entry.state == STARTING and group in peer.beat.unfit:
             # The owner knows of the assignment but cannot start the group, which would otherwise stay in this state for
             # ever.
@@ -374,10 +379,10 @@ def _record_reports(view: LeaderView, draft: PlanDraft) -> None:
             draft.put(group, moves.begin_stop(entry, cause))
 
 
-def _expire_failures(view: LeaderView, draft: PlanDraft, learned: recovery.FailureTimes) -> None:
+def _expire_failures(view: LeaderView, draft: PlanDraft, learned: failures.FailureTimes) -> None:
     for group, entry in draft.ledger.groups.items():
         if entry.failures or learned:
-            draft.put(group, recovery.expire_failures(view.now, group, entry, learned, view.cluster.recovery.window_s))
+            draft.put(group, failures.expire_failures(view.now, group, entry, learned, view.cluster.recovery.window_s))
 
 
 def _reset_removed_groups(view: LeaderView, draft: PlanDraft) -> None:
@@ -388,36 +393,38 @@ def _reset_removed_groups(view: LeaderView, draft: PlanDraft) -> None:
     if view.cluster.digest == draft.ledger.config_digest:
         for group, entry in draft.ledger.groups.items():
             if group not in view.cluster.groups and entry.state == OFFLINE:
-                removed = replace(entry, wanted=whole.default_wanted_state(draft.ledger), failures=(), target=None)
+                removed = replace(
+                    entry, wanted=cluster_stop.default_wanted_state(draft.ledger), failures=(), target=None
+                )
                 draft.put(group, removed.with_causes(Cause(codes.REMOVED)))
 
 
-def _move_groups(view: LeaderView, draft: PlanDraft, nodes: placement.NodeConditions) -> None:
+def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.NodeConditions) -> None:
     """Begin the failovers, node removals, failbacks and drains that are due for running groups."""
     groups = view.cluster.groups
     for group in groups.values():
         before = draft.ledger
         if before.maintenance and find_suspension(before.maintenance, group.name) is not None:
             continue
-        relief.recover_group(view, draft, group, nodes)
+        failover.recover_group(view, draft, group, nodes)
         if draft.entry(group.name).state == STARTING:
             view.in_use_backoff.forget([group.name])  # the group did stop, so it is no longer in use
         if not view.in_use_backoff.is_waiting(view.now, group.name):
             _vacate_group(draft, group, nodes)
             failback.fail_back(view, draft, group, nodes)
-        draft.ledger = stops.propagate_stops(groups, before, draft.ledger)
+        draft.ledger = dependent_stops.propagate_stops(groups, before, draft.ledger)
     before = draft.ledger
-    upkeep.drain_nodes(view, draft, nodes)
-    draft.ledger = stops.propagate_stops(groups, before, draft.ledger)
+    maintenance.drain_nodes(view, draft, nodes)
+    draft.ledger = dependent_stops.propagate_stops(groups, before, draft.ledger)
 
 
-def _vacate_group(draft: PlanDraft, group: Group, nodes: placement.NodeConditions) -> None:
+def _vacate_group(draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions) -> None:
     """Move a group off a node that is being removed, as soon as another node can run it."""
     entry = draft.entry(group.name)
     if entry.state == ONLINE and entry.owner in draft.vacated:
         staying = replace(
             nodes, down={**nodes.down, **dict.fromkeys(draft.vacated, "it is being removed from the cluster")}
         )
-        target = placement.place_group(group, staying, draft.ledger).node
+        target = group_placement.place_group(group, staying, draft.ledger).node
         if target is not None:
             draft.put(group.name, moves.begin_stop(entry, Cause(codes.NODE_REMOVED, entry.owner or ""), target, True))

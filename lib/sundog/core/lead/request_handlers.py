@@ -7,28 +7,28 @@ view, which later steps of the plan act on. QueryStandbys has no handler here, b
 from dataclasses import dataclass
 from typing import Any, Callable, Mapping, Optional, Union
 
-from sundog.core.group import placement
 from sundog.core.lead import (
-    consent,
-    departure,
+    cluster_stop,
+    data_loss,
     detaching,
+    failure_clearing,
     fence_requests,
-    links,
-    parting,
+    link_health,
+    maintenance,
+    node_removal,
+    node_replacement,
+    operator_requests,
     probation,
-    repairs,
-    replacement,
-    requests,
-    retiming,
-    upkeep,
-    whole,
+    timeout_change,
+    vote_handover,
 )
 from sundog.core.lead.draft import LeaderView, PlanDraft
-from sundog.core.lead.requests import RequestOutcome
+from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.ledger import formats
-from sundog.core.ledger.findings import Findings
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.requests import (
+from sundog.core.member import join
+from sundog.core.messages.findings import Findings
+from sundog.core.messages.requests import (
     AcceptDataLoss,
     AcceptIdentity,
     ApplyConfiguration,
@@ -68,8 +68,8 @@ from sundog.core.ledger.requests import (
     UnknownRequest,
     VacateNodes,
 )
-from sundog.core.member import join
-from sundog.core.vote import electorate
+from sundog.core.placement import group_placement
+from sundog.core.vote import reconfiguration
 
 
 @dataclass(frozen=True)
@@ -78,8 +78,8 @@ class RequestContext:
 
     view: LeaderView
     draft: PlanDraft
-    nodes: placement.NodeConditions
-    present: electorate.VoterPresence
+    nodes: group_placement.NodeConditions
+    present: reconfiguration.VoterPresence
     base_digest: str  # as in RequestEnvelope
 
     @property
@@ -91,8 +91,8 @@ def handle_request(
     envelope: RequestEnvelope,
     view: LeaderView,
     draft: PlanDraft,
-    nodes: placement.NodeConditions,
-    present: electorate.VoterPresence,
+    nodes: group_placement.NodeConditions,
+    present: reconfiguration.VoterPresence,
 ) -> RequestOutcome:
     """Run the handler of a request, unless the ledger shows that the request was carried out before."""
     if envelope.id in draft.ledger.recent_requests:
@@ -106,33 +106,33 @@ def handle_request(
 
 
 def _handle_group(request: GroupRequest, context: RequestContext) -> RequestOutcome:
-    return requests.handle_group_request(
+    return operator_requests.handle_group_request(
         request, context.ledger, context.view.cluster.groups.get(request.group), context.nodes
     )
 
 
 def _handle_batch(request: BatchRequest, context: RequestContext) -> RequestOutcome:
-    return requests.handle_batch(request, context.ledger, context.view.cluster.groups, context.nodes)
+    return operator_requests.handle_batch(request, context.ledger, context.view.cluster.groups, context.nodes)
 
 
 def _clear_group(request: ClearFailures, context: RequestContext) -> RequestOutcome:
-    repairs.end_backoffs((request.group,), context.view)
+    failure_clearing.end_backoffs((request.group,), context.view)
     return _handle_group(request, context)
 
 
 def _clear_groups(request: ClearGroups, context: RequestContext) -> RequestOutcome:
-    repairs.end_backoffs(tuple(request.nodes), context.view)
+    failure_clearing.end_backoffs(tuple(request.nodes), context.view)
     return _handle_batch(request, context)
 
 
 def _accept_data_loss(request: AcceptDataLoss, context: RequestContext) -> RequestOutcome:
-    return consent.accept_data_loss(
+    return data_loss.accept_data_loss(
         request, context.ledger, context.view.cluster.groups.get(request.group), context.nodes
     )
 
 
 def _stop_or_start_cluster(request: Union[StopCluster, StartCluster], context: RequestContext) -> RequestOutcome:
-    return whole.stop_or_start(request, context.view.cluster, context.ledger)
+    return cluster_stop.stop_or_start(request, context.view.cluster, context.ledger)
 
 
 def _open_failback_window(request: OpenFailbackWindow, context: RequestContext) -> RequestOutcome:
@@ -145,7 +145,9 @@ def _open_failback_window(request: OpenFailbackWindow, context: RequestContext) 
 
 def _apply_configuration(request: ApplyConfiguration, context: RequestContext) -> RequestOutcome:
     refused = _check_new_members(request.nodes, context) if request.changes_members else None
-    return refused or requests.apply_configuration(request, context.base_digest, context.ledger, context.present)
+    return refused or operator_requests.apply_configuration(
+        request, context.base_digest, context.ledger, context.present
+    )
 
 
 def _change_probation(request: Union[BeginProbation, EndProbation], context: RequestContext) -> RequestOutcome:
@@ -167,7 +169,7 @@ def _check_node_versions(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...
     """
     if ledger.format >= formats.SECOND:
         return None
-    gone = requests.removed_nodes(nodes, ledger)
+    gone = operator_requests.removed_nodes(nodes, ledger)
     adds_node = not nodes or any(name not in ledger.members for name in nodes)
     old = [
         node
@@ -192,7 +194,7 @@ def _check_removed_nodes_clean(view: LeaderView, ledger: Ledger, nodes: tuple[st
     The cluster ignores a removed node, so the group would start a second time elsewhere.
     """
     timing = view.cluster.timing
-    for node in requests.removed_nodes(nodes, ledger):
+    for node in operator_requests.removed_nodes(nodes, ledger):
         peer = view.peers.peers.get(node)
         beat = None if peer is None else peer.beat
         silent = (
@@ -221,24 +223,24 @@ def _check_removed_nodes_clean(view: LeaderView, ledger: Ledger, nodes: tuple[st
 
 def _vacate_nodes(request: VacateNodes, context: RequestContext) -> RequestOutcome:
     context.draft.vacated.update(request.nodes)
-    upkeep.shorten_removal_backoff(context.view, context.draft)
+    maintenance.shorten_removal_backoff(context.view, context.draft)
     return RequestOutcome(context.ledger, True, "")
 
 
 def _prepare_removal(request: PrepareRemoval, context: RequestContext) -> RequestOutcome:
     refused = _check_new_members(request.remaining, context)
-    return departure.prepare_removal(
+    return node_removal.prepare_removal(
         request, context.base_digest, context.view, context.draft, context.nodes, context.present, refused
     )
 
 
 def _cancel_removal(request: CancelRemoval, context: RequestContext) -> RequestOutcome:
-    departure.cancel(request.nodes, context.view)
+    node_removal.cancel(request.nodes, context.view)
     return RequestOutcome(context.ledger, True, "")
 
 
 def _replace_node(request: ReplaceNode, context: RequestContext) -> RequestOutcome:
-    return replacement.replace_node(request, context.base_digest, context.view, context.ledger)
+    return node_replacement.replace_node(request, context.base_digest, context.view, context.ledger)
 
 
 def _detach_or_attach(request: Union[DetachNode, AttachNode], context: RequestContext) -> RequestOutcome:
@@ -253,35 +255,37 @@ def _fence_or_confirm(request: Union[FenceNode, ConfirmFence], context: RequestC
 
 
 def _begin_maintenance(request: BeginMaintenance, context: RequestContext) -> RequestOutcome:
-    upkeep.end_drain_backoff(request, context.view, context.ledger)
-    return upkeep.begin_or_end(request, context.view.cluster, context.ledger, context.nodes)
+    maintenance.end_drain_backoff(request, context.view, context.ledger)
+    return maintenance.begin_or_end(request, context.view.cluster, context.ledger, context.nodes)
 
 
 def _end_maintenance(request: EndMaintenance, context: RequestContext) -> RequestOutcome:
-    return upkeep.begin_or_end(request, context.view.cluster, context.ledger, context.nodes)
+    return maintenance.begin_or_end(request, context.view.cluster, context.ledger, context.nodes)
 
 
 def _change_timeouts(request: Union[StretchTimeouts, ResetTimeouts], context: RequestContext) -> RequestOutcome:
-    return retiming.change_multiplier(request, context.view.cluster, context.ledger)
+    return timeout_change.change_multiplier(request, context.view.cluster, context.ledger)
 
 
 # ---- queries
 
 
 def _report_quorum(request: QueryQuorum, context: RequestContext) -> RequestOutcome:
-    return requests.answer_query(request, context.ledger, context.present.findings)
+    return operator_requests.answer_query(request, context.ledger, context.present.findings)
 
 
 def _report_links(request: QueryLinks, context: RequestContext) -> RequestOutcome:
-    return requests.answer_query(request, context.ledger, links.collect_silent_links(context.view))
+    return operator_requests.answer_query(request, context.ledger, link_health.collect_silent_links(context.view))
 
 
 def _report_fitness(request: QueryFitness, context: RequestContext) -> RequestOutcome:
-    return requests.answer_query(request, context.ledger, Findings(context.nodes.down, unfit=context.nodes.not_ready))
+    return operator_requests.answer_query(
+        request, context.ledger, Findings(context.nodes.down, unfit=context.nodes.not_ready)
+    )
 
 
 def _report_shutdown(request: QueryShutdown, context: RequestContext) -> RequestOutcome:
-    return parting.answer_shutdown_query(request, context.view, context.ledger, context.present)
+    return vote_handover.answer_shutdown_query(request, context.view, context.ledger, context.present)
 
 
 _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {

@@ -2,7 +2,7 @@
 
 Every node reports its strays in its heartbeats. The leader copies the reports into the groups' entries, so that they
 outlast a change of leader and a restart of the reporting coordinator. Placement reads only the ledger
-(core/group/objections.py).
+(core/placement/constraints.py).
 
 A stray has no lease, so the silence of its node does not prove that it has stopped. A dead node must not block a group
 for ever either. The record therefore ends when the node withdraws it, when that boot is known to have ended, or after a
@@ -14,9 +14,9 @@ from typing import Optional
 
 from sundog.core.lead.draft import LeaderView, PlanDraft
 from sundog.core.ledger import formats
-from sundog.core.ledger.effects import JournalMessage
-from sundog.core.ledger.frames import StrayReport
 from sundog.core.ledger.ledger import Ledger, Stray
+from sundog.core.messages.effects import JournalMessage
+from sundog.core.messages.frames import StrayReport
 
 #: Timeouts of silence after which a node's strays are forgotten. A coordinator restarts within that time.
 EXPIRES_AFTER = 3

@@ -11,18 +11,18 @@ from typing import Final, Literal, Mapping, Optional
 from sundog.config.model import Cluster, Timing
 from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import Cause, Causes
-from sundog.core.cause.cutting import truncate_details
-from sundog.core.cause.cutting import truncate_reason as truncate_reason
-from sundog.core.ledger import causes, formats
-from sundog.core.ledger.devices import PoolDevices, without_accepted
+from sundog.core.cause.truncation import truncate_details
+from sundog.core.cause.truncation import truncate_reason as truncate_reason
+from sundog.core.ledger import failure_causes, formats
 from sundog.core.ledger.generations import ForcedQuorum
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.ledger.pool_devices import PoolDevices, without_accepted
 from sundog.core.ledger.timeouts import TimeoutMultiplier, Timeouts
-from sundog.core.ledger.upkeep import MaintenanceRecord
 
 #: States are plain strings, so that they are stored and sent unchanged, and a state from a later version passes
 #: through.
 GroupState = Literal["offline", "starting", "online", "stopping", "stop-failed"]
-#: "stopped" means offline until the cluster is started again (core/lead/whole.py).
+#: "stopped" means offline until the cluster is started again (core/lead/cluster_stop.py).
 WantedState = Literal["online", "offline", "stopped"]
 
 OFFLINE: Final = "offline"
@@ -56,7 +56,7 @@ class Failure:
     was_online: bool = field(
         default=False, metadata=formats.IN_SECOND
     )  # the whole group was online there, although unhealthy
-    cause: str = field(default=causes.UNCHECKED, metadata=formats.IN_THIRD)
+    cause: str = field(default=failure_causes.UNCHECKED, metadata=formats.IN_THIRD)
     stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
     epoch: int = field(default=0, metadata=formats.IN_THIRD)  # the epoch in which the group failed
     # A checksum of the resource's configuration, and the newest configuration version known to have it; 0 if not yet
@@ -136,13 +136,13 @@ class GroupEntry:
     # fails back only to the nodes in `failback_nodes`.
     reconfigured: bool = field(default=False, metadata=formats.IN_SECOND)
     failback_nodes: tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
-    # If the group is offline only for a restart: the node that will start it again (core/place/restarts.py).
+    # If the group is offline only for a restart: the node that will start it again (core/placement/group_restarts.py).
     restarter: str = field(default="", metadata=formats.IN_SECOND)
     # NODE/VERSION while that node's coordinator verifies that configuration version. Recovery waits meanwhile
     # (core/lead/probation.py).
     probation: str = field(default="", metadata=formats.IN_THIRD)
     # Node -> the number of failures there that were cleared recently because their cause was gone
-    # (core/lead/repairs.py).
+    # (core/lead/failure_clearing.py).
     repairs: Mapping[str, int] = field(default_factory=dict, metadata=formats.IN_THIRD)
     strays: tuple[Stray, ...] = field(default=(), metadata=formats.IN_THIRD)
     # For each redundant pool ("pool tank"), the devices that hold every acknowledged write.
@@ -232,7 +232,7 @@ class Ledger:
         str, ...
     ] = ()  # the IDs of the last requests that changed the ledger, so that none runs twice
     format: int = field(default=formats.FIRST, metadata=formats.IN_SECOND)  # supported by every node (formats.py)
-    # keys are made by `upkeep.record_key`
+    # keys are made by `maintenance.record_key`
     maintenance: Mapping[str, MaintenanceRecord] = field(default_factory=dict, metadata=formats.IN_SECOND)
     # node -> its version of Sundog
     releases: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)

@@ -14,10 +14,10 @@ from typing import Iterable, Optional, Union
 from sundog.config.model import Timing
 from sundog.core.ledger import formats
 from sundog.core.ledger import incarnation as runs
-from sundog.core.ledger.effects import Effect, ExitMisconfigured, JournalMessage
-from sundog.core.ledger.frames import GroupReport, Refused
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
 from sundog.core.member.membership import LastHeartbeat, Membership
+from sundog.core.messages.effects import Effect, ExitMisconfigured, JournalMessage
+from sundog.core.messages.frames import GroupReport, Refused
 
 WAIT = "wait"
 JoinDecision = Union[Refused, str, None]

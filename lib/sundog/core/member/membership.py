@@ -6,9 +6,9 @@ Times are seconds on this node's clock.
 from dataclasses import dataclass, field
 from typing import Iterable, Mapping, NamedTuple, Optional
 
-from sundog.core.ledger.causes import Recheck
-from sundog.core.ledger.frames import GroupReport, Heartbeat, StrayReport
+from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.frames import GroupReport, Heartbeat, StrayReport
 
 NEVER = float("-inf")
 _MAX_RETURNS = 16  # remembered for each node

@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from typing import Union
 
 from sundog.core.cause import codes
-from sundog.core.ledger import request_codec
-from sundog.core.ledger.effects import AnswerRequest, Effect, JournalMessage
-from sundog.core.ledger.findings import decode_findings
-from sundog.core.ledger.frames import Ask, Told
-from sundog.core.ledger.requests import LeaderRequest, OfflineGroup, OnlineGroup, RequestEnvelope
+from sundog.core.messages import request_codec
+from sundog.core.messages.effects import AnswerRequest, Effect, JournalMessage
+from sundog.core.messages.findings import decode_findings
+from sundog.core.messages.frames import Ask, Told
+from sundog.core.messages.requests import LeaderRequest, OfflineGroup, OnlineGroup, RequestEnvelope
 
 #: After this time the operator is told that no leader replied. A leader may still have carried out the request.
 GIVE_UP_AFTER_S = 15.0

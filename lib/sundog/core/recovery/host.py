@@ -20,10 +20,10 @@ from typing import Mapping, Optional, Union
 from sundog.config.model import Monitor
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.dispatch import build_dispatch_table
-from sundog.core.ledger import upkeep
-from sundog.core.ledger.check_result import BAD, GOOD, CheckResult
-from sundog.core.ledger.effects import JournalMessage
-from sundog.core.ledger.events import Tick
+from sundog.core.ledger import maintenance
+from sundog.core.messages.check_result import BAD, GOOD, CheckResult
+from sundog.core.messages.effects import JournalMessage
+from sundog.core.messages.events import Tick
 from sundog.core.recovery.budget import RestartBudget
 from sundog.core.recovery.monitors import HOST, actionable_monitors, unchanged_monitors
 
@@ -92,7 +92,7 @@ class HostRecovery:
     def __init__(self) -> None:
         self._monitors: tuple[Monitor, ...] = ()
         self._results: Mapping[str, CheckResult] = {}
-        self._maintenance: upkeep.MaintenanceRecords = {}
+        self._maintenance: maintenance.MaintenanceRecords = {}
         self._reported: set[str] = set()
         self._was_good: set[str] = set()
         self._budgets: defaultdict[str, RestartBudget] = defaultdict(RestartBudget)
@@ -111,7 +111,7 @@ class HostRecovery:
         """The time at which a Tick is needed, or None."""
         return min(self._paused_until.values()) if self._paused_until else None
 
-    def step(self, now: float, event: HostEvent, records: upkeep.MaintenanceRecords) -> list[HostEffect]:
+    def step(self, now: float, event: HostEvent, records: maintenance.MaintenanceRecords) -> list[HostEffect]:
         """Process an event under the ledger's current maintenance records, and return the effects in order."""
         self._maintenance = records
         self._handlers[type(event)](now, event)
@@ -153,7 +153,7 @@ class HostRecovery:
         return {monitor.name: monitor for monitor in actionable if monitor.name in bad}
 
     def _recoverable(self) -> dict[str, Monitor]:
-        return {} if upkeep.CLUSTER in self._maintenance else self._failing()
+        return {} if maintenance.CLUSTER in self._maintenance else self._failing()
 
     def _report_changes(self) -> None:
         configured = {monitor.name for monitor in self._monitors}

@@ -3,15 +3,17 @@
 from typing import Sequence
 
 from sundog.config.model import Monitor
-from sundog.core.ledger import upkeep
+from sundog.core.ledger import maintenance
 
 #: The group name of the host's own monitors, on the control socket and in maintenance entries.
 HOST = ""
 
 
-def actionable_monitors(monitors: Sequence[Monitor], entries: upkeep.MaintenanceRecords, group: str) -> list[Monitor]:
+def actionable_monitors(
+    monitors: Sequence[Monitor], entries: maintenance.MaintenanceRecords, group: str
+) -> list[Monitor]:
     """Return the monitors whose failure starts recovery. Frozen monitors and members of `any` or `all` do not."""
-    idle = {name for monitor in monitors for name in monitor.members} | upkeep.suspended_parts(entries, group)
+    idle = {name for monitor in monitors for name in monitor.members} | maintenance.suspended_parts(entries, group)
     return [monitor for monitor in monitors if monitor.name not in idle]
 
 

@@ -6,8 +6,8 @@ alone.
 
 This is weaker than a real majority, and rests on an assumption. Of two nodes that have not heard each other for
 SILENT_BEATS heartbeat intervals, at most one reaches the targets; and targets that change sides miss at least one round
-of pings. If the assumption fails, both nodes continue, and core/lead/fork.py resolves the split brain when they meet
-again.
+of pings. If the assumption fails, both nodes continue, and core/lead/split_brain.py resolves the split brain when they
+meet again.
 
 Times are seconds on this node's clock.
 """

@@ -14,7 +14,7 @@ Times and durations are seconds. A time is compared only on the clock that it wa
 from typing import Iterable
 
 from sundog.config.model import Timing
-from sundog.core.ledger.frames import Ballot, Block
+from sundog.core.messages.frames import Ballot, Block
 from sundog.core.vote import paxos
 
 

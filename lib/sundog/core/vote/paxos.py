@@ -16,8 +16,8 @@ probe that renews its authority, is one more phase 2.
 from dataclasses import dataclass, replace
 from typing import Iterable, Mapping, Optional
 
-from sundog.core.ledger.frames import NO_BALLOT, Ballot, Block
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.frames import NO_BALLOT, Ballot, Block
 from sundog.core.vote import voters
 
 IDLE = "idle"

@@ -1,9 +1,9 @@
 """This node's part in elections and replication, as a voter, a candidate and the leader.
 
-Every node is a voter for the others (core/vote/holder.py). When it has heard no leader for the length of a promise, and
-its turn has come (core/vote/candidacy.py), it becomes a candidate and runs phase 1 of Disk Paxos (core/vote/paxos.py).
-It gives its own promise last, when the others' promises would complete a majority. An isolated node therefore never
-raises the ballot in its own store, and can still vote for the leader when it returns.
+Every node is a voter for the others (core/vote/acceptor.py). When it has heard no leader for the length of a promise,
+and its turn has come (core/vote/candidacy.py), it becomes a candidate and runs phase 1 of Disk Paxos
+(core/vote/paxos.py). It gives its own promise last, when the others' promises would complete a majority. An isolated
+node therefore never raises the ballot in its own store, and can still vote for the leader when it returns.
 
 The candidate then writes the inherited ledger in phase 2, and leads as soon as a majority acknowledges it. The leader
 repeats that write once per heartbeat interval as a probe. Each acknowledged probe extends its authority
@@ -17,17 +17,17 @@ from typing import Optional
 
 from sundog.config.model import Cluster
 from sundog.core.ledger import generations
-from sundog.core.ledger.effects import Effect, Send, VoteState, WriteDisk
-from sundog.core.ledger.events import Boot, DiskReplied
-from sundog.core.ledger.frames import Ballot, Block, Blocks, Write
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
-from sundog.core.vote import authority, candidacy, paxos, voters, watching
-from sundog.core.vote.alone import ArbiterVote
-from sundog.core.vote.holder import Acceptor
-from sundog.core.vote.lives import StoreIds
+from sundog.core.messages.effects import Effect, Send, VoteState, WriteDisk
+from sundog.core.messages.events import Boot, DiskReplied
+from sundog.core.messages.frames import Ballot, Block, Blocks, Write
+from sundog.core.vote import authority, candidacy, device_polling, paxos, voters
+from sundog.core.vote.acceptor import Acceptor
+from sundog.core.vote.arbiter_vote import ArbiterVote
 from sundog.core.vote.paxos import IDLE, PREPARING, WRITING, PaxosWriter, Promise, SentWrite
-from sundog.core.vote.roll import VoterView
+from sundog.core.vote.store_ids import StoreIds
+from sundog.core.vote.voter_view import VoterView
 
 _NUMBERS_PER_INCARNATION = 100_000_000  # request numbers and counter values reserved for one run of the coordinator
 _PATIENCE_BEATS = 3
@@ -253,12 +253,12 @@ class Voting:
         """Write the disk heartbeat to a quorum device, or read the device, while this node is neither leader nor
         candidate.
         """
-        mode = self.roll.idle.get(name, watching.PULSE)
+        mode = self.roll.idle.get(name, device_polling.PULSE)
         beat_s = self._timing.beat_s
-        if mode == watching.PULSE:
+        if mode == device_polling.PULSE:
             block = self.writer.next_block(self.leads, self.sends_disk_heartbeat)
             self._send_to_device(now, WriteDisk(name, self.writer.register_write(now, block), block))
-        elif watching.should_read(mode, now, self.disks.by_name[name].read_at, self.leader_seen_at, beat_s):
+        elif device_polling.should_read(mode, now, self.disks.by_name[name].read_at, self.leader_seen_at, beat_s):
             self._send_to_device(now, WriteDisk(name, 0, None))
 
     def _send_to_device(self, now: float, order: WriteDisk) -> None:

@@ -4,8 +4,8 @@ from typing import Optional
 
 from sundog.config.sections import heartbeat_links
 from sundog.control.replies.quorum import LinkDirection, LinkMatrix
-from sundog.core.lead import links
-from sundog.core.ledger.requests import QueryLinks
+from sundog.core.lead import link_health
+from sundog.core.messages.requests import QueryLinks
 from sundog.daemon.answers import pulses
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
@@ -48,13 +48,13 @@ def _build_row(
     elif node not in reported:
         state = UNKNOWN
     elif peer not in reported and peer != daemon.name:
-        state = links.DOWN
+        state = link_health.DOWN
     elif for_s is None and link.startswith(pulses.DISK_PREFIX) and peer not in daemon.members():
         state = UNKNOWN  # a node without a lease writes no disk heartbeat
     else:
-        state = links.UP if for_s is None else links.LOST
-    if state == links.LOST and for_s is not None and for_s < 0:
-        state = links.UNHEARD
+        state = link_health.UP if for_s is None else link_health.LOST
+    if state == link_health.LOST and for_s is not None and for_s < 0:
+        state = link_health.UNHEARD
     return {
         "from": peer,
         "to": node,
@@ -68,6 +68,6 @@ def _local_link_state(daemon: Coordinator, peer: str, link: str) -> str:
     """Return the state of a link from `peer` to this node, as this node sees it."""
     states = daemon.node.link_states(daemon.loop.time(), peer)
     state: Optional[str] = states.get(link)
-    if link.startswith(pulses.DISK_PREFIX) and state in (None, links.DOWN) and links.UP in states.values():
+    if link.startswith(pulses.DISK_PREFIX) and state in (None, link_health.DOWN) and link_health.UP in states.values():
         return UNKNOWN  # the peer is heard on another link, and a disk heartbeat is not due, or only just
-    return state or links.UNHEARD
+    return state or link_health.UNHEARD

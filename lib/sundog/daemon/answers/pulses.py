@@ -1,4 +1,5 @@
-"""Reports lost and restored disk heartbeats, as core/lead/links.py does for network links. No decision depends on it.
+"""Reports lost and restored disk heartbeats, as core/lead/link_health.py does for network links. No decision depends on
+it.
 
 Every node with a lease writes and reads each shared partition once per heartbeat interval. A missing disk heartbeat is
 blamed on the peer only while three conditions hold:

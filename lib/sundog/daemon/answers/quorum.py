@@ -7,7 +7,7 @@ from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness import DIRECTORY
 from sundog.control.replies.quorum import ForcedQuorumStatus, QuorumStatus, VoterStatus
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.requests import QueryQuorum
+from sundog.core.messages.requests import QueryQuorum
 from sundog.core.vote import voters
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted

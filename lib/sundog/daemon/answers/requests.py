@@ -4,8 +4,8 @@ import asyncio
 from typing import Callable
 
 from sundog.core.cause import codes, legacy
-from sundog.core.ledger import effects, events, request_codec
-from sundog.core.ledger.requests import LeaderRequest
+from sundog.core.messages import effects, events, request_codec
+from sundog.core.messages.requests import LeaderRequest
 from sundog.errors import NotPermitted
 
 _REPLY_TIMEOUT_S = 18.0

@@ -16,12 +16,12 @@ from sundog.control.replies.groups import (
 )
 from sundog.control.replies.status import ClusterState, NodeLiveness
 from sundog.core.cause.codes import Cause
-from sundog.core.group.load import LoadIndex
-from sundog.core.group.objections import violated_constraint
-from sundog.core.group.placement import Candidate, with_current_owner
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
-from sundog.core.ledger.requests import QueryPlacement
-from sundog.core.ledger.whys import render_unhealthy
+from sundog.core.ledger.reasons import render_unhealthy
+from sundog.core.messages.requests import QueryPlacement
+from sundog.core.placement.constraints import violated_constraint
+from sundog.core.placement.group_placement import Candidate, with_current_owner
+from sundog.core.placement.node_load import LoadIndex
 from sundog.core.vote import voters
 from sundog.daemon.answers import pulses, upkeep
 from sundog.daemon.answers.progress import describe_progress

@@ -4,7 +4,7 @@ from typing import cast
 
 from sundog.config.model import Timing
 from sundog.control.replies.status import ActiveTimeouts, MaintenanceEntry, MaintenanceScope, NodeSoftware
-from sundog.core.ledger import upkeep
+from sundog.core.ledger import maintenance as ledger_maintenance
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.timeouts import describe_subject
 from sundog.version import VERSION
@@ -18,14 +18,14 @@ def maintenance_rows(ledger: Ledger) -> list[MaintenanceEntry]:
     """Return the suspensions and drains, as rows of `maintenance`."""
     return [
         {
-            "what": upkeep.describe_subject(name),
-            "done": upkeep.describe_state(name),
+            "what": ledger_maintenance.describe_subject(name),
+            "done": ledger_maintenance.describe_state(name),
             "reason": maintenance.reason,
             "by": maintenance.by,
             "since": maintenance.since,
             "until": maintenance.until or None,
             "fail_over": maintenance.fails_over,
-            "scope": cast(MaintenanceScope, upkeep.parse_key(name)),
+            "scope": cast(MaintenanceScope, ledger_maintenance.parse_key(name)),
         }
         for name, maintenance in sorted(ledger.maintenance.items())
     ]

@@ -6,7 +6,7 @@ import asyncio
 from functools import partial
 from typing import Collection, Mapping, Optional
 
-from sundog.core.lead import probation, requests
+from sundog.core.lead import operator_requests, probation
 from sundog.daemon.changes import impact, preview, versions
 from sundog.daemon.changes.additions import wait_for_resources
 from sundog.daemon.changes.plan import ChangePlan, submit
@@ -47,7 +47,7 @@ class ConfigChange:
         if plan.conflict is not None:
             raise plan.conflict
         self._failures = {name: probation.failure_keys(ledger.groups[name]) for name in plan.live_groups}
-        refusal = None if stop else requests.refuse_if_active(plan.resources_to_stop, ledger)
+        refusal = None if stop else operator_requests.refuse_if_active(plan.resources_to_stop, ledger)
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
         # With a leader of an earlier version, nodes first give up their groups through an intermediate configuration

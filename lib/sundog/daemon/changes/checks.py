@@ -13,9 +13,9 @@ from sundog import alert
 from sundog.config.fault_tolerance import no_redundancy_warnings
 from sundog.config.model import Cluster, Group, Resource, ZooKeeperHolder
 from sundog.core.cause import legacy
-from sundog.core.group.ills import transitive_dependencies
-from sundog.core.lead import whole
+from sundog.core.lead import cluster_stop
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
+from sundog.core.recovery.local import transitive_dependencies
 from sundog.daemon.changes.impact import changed_resources, owner
 from sundog.daemon.groups.findings import with_dependents
 from sundog.daemon.loop import Daemon
@@ -210,7 +210,7 @@ def _refuse_unstartable_groups(daemon: Daemon, new: Cluster, results: Mapping[st
     ledger = daemon.node.ledger
     for name, group in new.groups.items():
         entry = ledger.groups.get(name, NEW_ENTRY)
-        wanted = entry.wanted if name in daemon.rollout.cluster.groups else whole.default_wanted_state(ledger)
+        wanted = entry.wanted if name in daemon.rollout.cluster.groups else cluster_stop.default_wanted_state(ledger)
         if (
             wanted == ONLINE
             and entry.state == OFFLINE

@@ -6,11 +6,11 @@ from typing import Collection, Iterator, Mapping, NamedTuple, Optional
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster, Group
 from sundog.config.text_diff import unified_diff
-from sundog.core.group.objections import NodeConditions
-from sundog.core.lead import failback, upkeep, whole
+from sundog.core.lead import cluster_stop, failback, maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.place import restarts
-from sundog.core.place.forecast import run_forecast, run_forecast_with_stops
+from sundog.core.placement import group_restarts
+from sundog.core.placement.constraints import NodeConditions
+from sundog.core.placement.forecast import run_forecast, run_forecast_with_stops
 from sundog.incident.experience import GroupDurations
 
 STOP, RESTART, MOVE, EXTEND, START, KEEP = ACTIONS = "stop", "restart", "move", "extend", "start", "keep"
@@ -73,10 +73,12 @@ def forecast_impacts(
         for name, group in new.groups.items()
         if owner(ledger, name) not in (None, *group.nodes) and (name in stopped or owner(ledger, name) in change.going)
     ]
-    freed = {name: GroupEntry(wanted=whole.default_wanted_state(ledger), reconfigured=True) for name in change.added}
+    freed = {
+        name: GroupEntry(wanted=cluster_stop.default_wanted_state(ledger), reconfigured=True) for name in change.added
+    }
     entries = failback.mark_reconfigured(old, ledger).groups
     freed.update(
-        (name, restarts.request_start(entries[name]))
+        (name, group_restarts.request_start(entries[name]))
         for name in (*displaced, *stopped, *waiting)
         if entries[name].wanted == ONLINE
     )
@@ -156,8 +158,8 @@ def _node_states(cluster: Cluster, ledger: Ledger) -> NodeConditions:
         if name not in ledger.members or not ledger.members[name].joined
     }
     return NodeConditions(
-        {**down, **upkeep.unavailable_nodes(ledger, cluster.nodes)},
-        blocked_groups=upkeep.held_groups(ledger, cluster.groups),
+        {**down, **maintenance.unavailable_nodes(ledger, cluster.nodes)},
+        blocked_groups=maintenance.held_groups(ledger, cluster.groups),
     )
 
 

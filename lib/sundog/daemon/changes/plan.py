@@ -6,8 +6,8 @@ The difference depends only on the two configurations, so a coordinator computes
 rest of a plan also depends on the state of the cluster, which can change across any await: while nodes are emptied or
 groups stop, for example. After such a wait, `ChangePlan.updated` evaluates that part again if the state has changed.
 
-Other nodes never get the plan. The leader judges the request by its own ledger (core/lead/requests.py), and each node
-compares the new configuration with the one that it has, which may be an older one (settings/settle.py).
+Other nodes never get the plan. The leader judges the request by its own ledger (core/lead/operator_requests.py), and
+each node compares the new configuration with the one that it has, which may be an older one (settings/settle.py).
 """
 
 from dataclasses import dataclass
@@ -15,10 +15,10 @@ from typing import Any, Collection, Mapping, Optional, Sequence
 
 from sundog.config.diff import ConfigDiff, resources_to_stop
 from sundog.config.model import Cluster
-from sundog.core.lead import requests
-from sundog.core.ledger import upkeep
+from sundog.core.lead import operator_requests
+from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.place import restarts
+from sundog.core.placement import group_restarts
 from sundog.daemon.changes import impact
 from sundog.daemon.changes.removal import check_fenced
 from sundog.daemon.settings.settle import ConfigRollout
@@ -80,7 +80,7 @@ class ChangePlan:
 
     def busy_nodes(self) -> dict[str, str]:
         """Return the nodes to be removed that still have a group or a vote, each with the reason."""
-        reasons = {node: requests.removal_obstacle(node, self.ledger) for node in self.diff.going}
+        reasons = {node: operator_requests.removal_obstacle(node, self.ledger) for node in self.diff.going}
         return {node: reason for node, reason in reasons.items() if reason}
 
 
@@ -105,7 +105,9 @@ async def submit(
     plan = plan.updated(settlement)
     if plan.invalid is not None:
         raise plan.invalid
-    refused = requests.refuse_if_active(impact.groups_to_stop(plan.diff, plan.ledger, plan.live_groups), plan.ledger)
+    refused = operator_requests.refuse_if_active(
+        impact.groups_to_stop(plan.diff, plan.ledger, plan.live_groups), plan.ledger
+    )
     if refused is not None and not stops_later:
         raise ConfigProblem(refused.text, refused.remedy)
     leaving = plan.busy_nodes()
@@ -159,7 +161,7 @@ def _find_conflict(settlement: ConfigRollout, ledger: Ledger, own_groups: Collec
     """
     for name, entry in ledger.groups.items():
         is_own = name in own_groups and entry.restarter == settlement.name
-        if entry.restarter not in ("", restarts.LEADER) and name in settlement.cluster.groups and not is_own:
+        if entry.restarter not in ("", group_restarts.LEADER) and name in settlement.cluster.groups and not is_own:
             return SundogError(
                 f"another change is under way on {entry.restarter}, and has stopped group {name}",
                 f"wait until it ends ('sundog status --watch'), or cancel it with 'sundog group online {name}'",
@@ -184,13 +186,13 @@ def _find_blocker(
     except SundogError as error:
         return error
     for name in (*groups, *resources):
-        if upkeep.find_suspension(ledger.maintenance, name) is not None:
+        if maintenance.find_suspension(ledger.maintenance, name) is not None:
             return ConfigProblem(
                 f"group {name} is suspended, and the change would stop it",
                 f"resume it, or first run 'sundog group offline {name}'",
             )
     for name, stopping in resources.items():
-        suspended = upkeep.suspended_parts(ledger.maintenance, name).intersection(stopping)
+        suspended = maintenance.suspended_parts(ledger.maintenance, name).intersection(stopping)
         if suspended:
             resource = min(suspended)
             return ConfigProblem(

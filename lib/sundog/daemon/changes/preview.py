@@ -8,14 +8,14 @@ from typing import Any, Collection, Optional, Sequence
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.group.load import LoadIndex
-from sundog.core.group.placement import ELIGIBLE_VERDICTS, NodeConditions, conditions_from_ledger, place_group
-from sundog.core.lead import requests, upkeep
+from sundog.core.lead import maintenance, operator_requests
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.requests import GroupRequest, MoveGroup, OfflineGroup, OnlineGroup
-from sundog.core.ledger.upkeep import find_suspension
-from sundog.core.place.forecast import run_forecast
-from sundog.core.place.stops import propagate_stops
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.messages.requests import GroupRequest, MoveGroup, OfflineGroup, OnlineGroup
+from sundog.core.placement.dependent_stops import propagate_stops
+from sundog.core.placement.forecast import run_forecast
+from sundog.core.placement.group_placement import ELIGIBLE_VERDICTS, NodeConditions, conditions_from_ledger, place_group
+from sundog.core.placement.node_load import LoadIndex
 from sundog.daemon.changes import past
 from sundog.daemon.changes.impact import owner
 from sundog.daemon.groups.attend import CHECK_TIMEOUT_S, StopChecker
@@ -42,7 +42,7 @@ async def preview_request(daemon: Daemon, group: Group, request: str, node: str)
         ledger,
         {name: {group.name: verdict} for name, verdict in verdicts.items() if verdict not in ELIGIBLE_VERDICTS},
     )
-    outcome = requests.handle_group_request(_group_request(request, group.name, node), ledger, group, nodes)
+    outcome = operator_requests.handle_group_request(_group_request(request, group.name, node), ledger, group, nodes)
     requested = propagate_stops(cluster.groups, ledger, outcome.ledger)
     async with daemon.forecast_lock:
         before, after = await in_thread(
@@ -105,7 +105,7 @@ def simulate_drain(
         ledger = propagate_stops(
             cluster.groups,
             ledger,
-            upkeep.move_next_group(cluster, nodes, ledger, node, Cause(codes.DRAINED, node), lambda name: False),
+            maintenance.move_next_group(cluster, nodes, ledger, node, Cause(codes.DRAINED, node), lambda name: False),
         )
     return targets, {
         name: "it is suspended"

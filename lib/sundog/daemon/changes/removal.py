@@ -1,5 +1,5 @@
 """Moves groups and votes off the nodes that a new configuration removes. The leader's part is in
-core/lead/departure.py.
+core/lead/node_removal.py.
 
 The coordinator does this, so that an operator's control-C or a lost connection leaves no removal half done.
 """
@@ -11,10 +11,10 @@ from typing import Optional, Sequence
 from sundog.config import time_limits
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
-from sundog.core.lead import departure, requests
+from sundog.core.lead import node_removal, operator_requests
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import STARTING, STOPPING, Ledger
-from sundog.core.ledger.requests import CancelRemoval, PrepareRemoval
+from sundog.core.messages.requests import CancelRemoval, PrepareRemoval
 from sundog.core.vote import voters
 from sundog.daemon.loop import Daemon
 from sundog.errors import ConfigProblem, NotPermitted
@@ -45,7 +45,7 @@ async def has_current_leader(daemon: Daemon) -> bool:
 
 def check_fenced(going: Sequence[str], ledger: Ledger) -> None:
     """Raise NotPermitted if a node to be removed is down and may still run groups."""
-    refused = departure.refuse_if_unfenced(going, ledger)
+    refused = node_removal.refuse_if_unfenced(going, ledger)
     if refused is not None:
         raise NotPermitted(f"nothing was applied: {refused.text}", refused.remedy)
 
@@ -99,7 +99,7 @@ class NodeRemoval:
             return {}
         daemon = self._daemon
         entries = self._daemon.node.ledger.groups
-        refusal = None if may_stop else requests.refuse_if_active(stopped, daemon.node.ledger)
+        refusal = None if may_stop else operator_requests.refuse_if_active(stopped, daemon.node.ledger)
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
         self._stopped = tuple(name for name in stopped if entries[name].owner in self._removed_nodes)

@@ -1,7 +1,7 @@
 """Takes groups offline for a change, and starts them again where they ran, whether or not the change is accepted.
 
 The coordinator does this, so that an operator's control-C or a lost connection leaves no group offline. If the
-coordinator dies, the leader starts the groups (core/place/restarts.py).
+coordinator dies, the leader starts the groups (core/placement/group_restarts.py).
 """
 
 import asyncio
@@ -13,7 +13,8 @@ from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, GroupEntry
-from sundog.core.ledger.requests import (
+from sundog.core.ledger.maintenance import find_failover_block
+from sundog.core.messages.requests import (
     BatchRequest,
     ClearFailures,
     ClearGroups,
@@ -22,7 +23,6 @@ from sundog.core.ledger.requests import (
     OnlineGroup,
     OnlineGroups,
 )
-from sundog.core.ledger.upkeep import find_failover_block
 from sundog.daemon.loop import Daemon
 from sundog.errors import NotPermitted, SundogError
 

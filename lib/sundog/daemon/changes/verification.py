@@ -12,10 +12,10 @@ from sundog.config import time_limits
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.lead import probation
-from sundog.core.ledger import formats, whys
+from sundog.core.ledger import formats, reasons
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
-from sundog.core.ledger.requests import BeginProbation, EndProbation
-from sundog.core.ledger.upkeep import find_suspension
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.messages.requests import BeginProbation, EndProbation
 from sundog.daemon.changes import health
 from sundog.daemon.loop import Daemon
 from sundog.errors import NotPermitted
@@ -153,7 +153,7 @@ class Verification:
         if entry.state == STOP_FAILED:
             return entry.reason
         has_no_node = entry.state == OFFLINE and entry.cause.code in codes.UNPLACED
-        problem = entry.reason if has_no_node else whys.render_unhealthy(entry)
+        problem = entry.reason if has_no_node else reasons.render_unhealthy(entry)
         progress.problem_since = (progress.problem_since or now) if problem else None
         confirm_s = _CONFIRM_TIMEOUTS * self._daemon.cluster.timing.timeout_s
         return problem if now >= (progress.problem_since or now) + confirm_s else ""
@@ -172,7 +172,7 @@ class Verification:
             # Only the owner's error names the cause of a failed start.
             return f"on {entry.owner}, {status.get('start_error') or result.failure}"
         if result.pending or entry.is_unhealthy:
-            progress.pending = result.pending or whys.render_unhealthy(entry)
+            progress.pending = result.pending or reasons.render_unhealthy(entry)
             progress.healthy_at = None
         elif progress.healthy_at is None:
             progress.healthy_at = now

@@ -6,7 +6,7 @@ These restarts bypass the core, so they do not count as failures. Each start met
 import asyncio
 from typing import Callable
 
-from sundog.core.ledger import effects, events
+from sundog.core.messages import effects, events
 from sundog.daemon.groups.execute import GroupExecutor
 
 

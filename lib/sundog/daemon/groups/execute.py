@@ -13,8 +13,8 @@ from functools import partial
 from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Group
-from sundog.core.ledger.effects import Activate, Deactivate, Restart
-from sundog.core.ledger.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
+from sundog.core.messages.effects import Activate, Deactivate, Restart
+from sundog.core.messages.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
 from sundog.daemon.groups import steps
 from sundog.daemon.groups.attend import StopChecker, StopObstacles, StopQueries
 from sundog.daemon.groups.findings import (

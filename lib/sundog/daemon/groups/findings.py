@@ -5,7 +5,7 @@ from graphlib import TopologicalSorter
 from typing import Mapping, Union
 
 from sundog.config.model import Group
-from sundog.core.ledger.events import Event
+from sundog.core.messages.events import Event
 from sundog.solaris.smf import UNFINISHED
 
 DISABLED = "disabled"

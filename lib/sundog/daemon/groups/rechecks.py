@@ -1,7 +1,7 @@
 """Rechecks this host for each group that has failed here, so that the leader learns the cause and when it is fixed.
 
 The first check runs as soon as the group has stopped. More follow while their result can change anything
-(core/lead/repairs.py).
+(core/lead/failure_clearing.py).
 """
 
 import asyncio
@@ -10,10 +10,10 @@ from functools import partial
 from typing import Callable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Resource
-from sundog.core.group import mirrors, rechecks
-from sundog.core.ledger.causes import Recheck
-from sundog.core.ledger.events import Event, Rechecked
+from sundog.core.group import device_records, rechecks
+from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Failure, Ledger
+from sundog.core.messages.events import Event, Rechecked
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 
@@ -86,7 +86,7 @@ class FailureRechecker:
             for name, failure in due.items()
             if name in cluster.groups
         }
-        identities = {name: mirrors.identities_with_devices(entries[name]) for name in resources}
+        identities = {name: device_records.identities_with_devices(entries[name]) for name in resources}
         failing = await in_thread(self._loop, partial(self._failing, cluster, resources, identities))
         before = self._results
         self._results = {name: Recheck(due[name].epoch, name not in failing, bad_monitors) for name in resources}

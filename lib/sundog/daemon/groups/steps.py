@@ -8,8 +8,8 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.cause.sentences import render_cause
-from sundog.core.group.recovery import recovery_settings
-from sundog.core.ledger.effects import Restart
+from sundog.core.messages.effects import Restart
+from sundog.core.recovery.failures import recovery_settings
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.solaris.run import CommandResult, run

@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Collection, Mapping, Optional
 
 from sundog.config.model import Group
-from sundog.core.ledger import events
+from sundog.core.messages import events
 from sundog.daemon.groups.findings import (
     DISABLED,
     MAINTENANCE,

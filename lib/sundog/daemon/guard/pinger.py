@@ -16,7 +16,7 @@ from typing import Callable, Iterable, Mapping, Optional
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ArbiterStatus
-from sundog.core.ledger.events import PingTargetsReached
+from sundog.core.messages.events import PingTargetsReached
 
 _ROUNDS = 8  # rounds whose replies still count
 _ANSWERED_BEATS = 5  # an address counts as responding for this many heartbeat intervals after its last reply

@@ -14,9 +14,9 @@ import queue
 import threading
 from typing import Callable, Optional
 
-from sundog.core.ledger.effects import WriteDisk
-from sundog.core.ledger.events import DiskReplied
-from sundog.core.ledger.frames import Block
+from sundog.core.messages.effects import WriteDisk
+from sundog.core.messages.events import DiskReplied
+from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
 from sundog.daemon.holders.aliases import DuplicateDeviceGuard
 from sundog.errors import SundogError

@@ -5,8 +5,8 @@ from dataclasses import replace
 from typing import Callable, Collection
 
 from sundog.config.model import Cluster, PassiveHolder, Timing, WitnessHolder, ZooKeeperHolder
-from sundog.core.ledger.effects import WriteDisk
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.effects import WriteDisk
 from sundog.daemon.holders.aliases import DuplicateDeviceGuard
 from sundog.daemon.holders.known import QuorumDeviceRegistry
 from sundog.daemon.holders.worker import LogFunction, QuorumDeviceWorker, ResultCallback

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Union
 
 from sundog.core.lead import detaching
-from sundog.core.ledger.requests import AttachNode, DetachNode
+from sundog.core.messages.requests import AttachNode, DetachNode
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 

@@ -1,7 +1,7 @@
 """Keeps a coordinator running after its groups have stopped, for as long as nodes with groups need its vote.
 
 The leader knows which voters are reachable. It reassigns votes if the nodes that run groups would lose quorum
-(core/lead/parting.py).
+(core/lead/vote_handover.py).
 
 A leader of an earlier version cannot do that. The node then decides by itself, and assumes that the quorum devices are
 reachable. Nodes that shut down together leave in rounds, ordered by name, with as many in a round as the votes allow. A
@@ -12,7 +12,7 @@ import asyncio
 from typing import AbstractSet, Callable, NamedTuple, Optional, Sequence
 
 from sundog.core.ledger.ledger import OFFLINE
-from sundog.core.ledger.requests import QueryShutdown
+from sundog.core.messages.requests import QueryShutdown
 from sundog.core.vote import voters
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.leaving.handover import hand_over_groups

@@ -11,10 +11,10 @@ from typing import Any, Awaitable, Callable, Coroutine
 from sundog.config import time_limits
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.ledger import whys
+from sundog.core.ledger import reasons
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry
-from sundog.core.ledger.requests import HandOverGroup
-from sundog.core.ledger.upkeep import find_suspension
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.messages.requests import HandOverGroup
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.leaving.detached import can_exit_detached, detach
 from sundog.errors import NotPermitted
@@ -165,7 +165,7 @@ def _suspension_reason(daemon: Coordinator, group: str) -> str:
     suspension = find_suspension(daemon.node.ledger.maintenance, group)
     if suspension is None or daemon.is_shutting_down or daemon.execution.shutting_down.is_set():
         return ""
-    return whys.render_unplaced(Cause(codes.SUSPENDED, detail=str(suspension)))
+    return reasons.render_unplaced(Cause(codes.SUSPENDED, detail=str(suspension)))
 
 
 def _entry(daemon: Coordinator, group: str) -> GroupEntry:

@@ -12,7 +12,7 @@ from typing import Optional
 
 from sundog.config.model import Reaction
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
-from sundog.core.ledger.upkeep import find_suspension, suspended_parts
+from sundog.core.ledger.maintenance import find_suspension, suspended_parts
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.linked.records import EventRecord, EventStore

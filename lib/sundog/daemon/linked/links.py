@@ -3,8 +3,8 @@
 import os
 import time
 
-from sundog.core.ledger import events
 from sundog.core.member.join import is_member
+from sundog.core.messages import events
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.linked.inbox import EventInbox
 from sundog.daemon.linked.listener import EventListener

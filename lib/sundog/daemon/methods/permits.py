@@ -2,7 +2,7 @@
 
 import asyncio
 
-from sundog.core.ledger import effects, events
+from sundog.core.messages import effects, events
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.errors import NotPermitted

@@ -10,7 +10,8 @@ and those that an operator requests with svcadm.
 
 from typing import Mapping, Optional
 
-from sundog.core.ledger import effects, events, formats
+from sundog.core.ledger import formats
+from sundog.core.messages import effects, events
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups.findings import DISABLED, InstanceStatus
 from sundog.daemon.groups.starts import HAS_STOPPED, RESTARTS_USED_UP

@@ -3,7 +3,7 @@
 from typing import Optional
 
 from sundog.config.model import Cluster, Group
-from sundog.core.ledger import upkeep
+from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import ONLINE, STOPPING, Ledger
 from sundog.daemon.coordinator import Coordinator
 from sundog.resource import by_hook
@@ -51,8 +51,8 @@ class Suspensions:
         names = {one.name for one in group.resources}
         return (
             names
-            if upkeep.find_suspension(ledger.maintenance, group.name)
-            else names & upkeep.suspended_parts(ledger.maintenance, group.name)
+            if maintenance.find_suspension(ledger.maintenance, group.name)
+            else names & maintenance.suspended_parts(ledger.maintenance, group.name)
         )
 
     def _write_holds(self, held: set[str]) -> None:

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Awaitable, Callable, Mapping, Sequence
 
 from sundog.config.model import Monitor
-from sundog.core.ledger.check_result import BAD, GOOD, UNKNOWN, CheckResult
+from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
 
 #: Tests a monitor once on some nodes. Takes the group, monitor and nodes, and returns the results of those that

@@ -6,7 +6,7 @@ every few seconds, with the checks that it has completed since the last one.
 
 from typing import Any, Callable, Iterable, Optional
 
-from sundog.core.ledger.check_result import UNKNOWN
+from sundog.core.messages.check_result import UNKNOWN
 from sundog.daemon.monitors.verdicts import OFF
 
 #: monitord sends a keepalive every 2 s.

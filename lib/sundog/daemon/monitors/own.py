@@ -8,10 +8,10 @@ from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional
 
 from sundog.config.model import Monitor
 from sundog.core.cause import legacy
-from sundog.core.ledger import upkeep
-from sundog.core.ledger.check_result import CheckResult
-from sundog.core.ledger.effects import JournalMessage
-from sundog.core.ledger.events import Tick
+from sundog.core.ledger import maintenance
+from sundog.core.messages.check_result import CheckResult
+from sundog.core.messages.effects import JournalMessage
+from sundog.core.messages.events import Tick
 from sundog.core.recovery.host import (
     HostChecked,
     HostEffect,
@@ -41,7 +41,7 @@ class HostMonitors:
     def __init__(
         self,
         loop: asyncio.AbstractEventLoop,
-        entries: Callable[[], upkeep.MaintenanceRecords],
+        entries: Callable[[], maintenance.MaintenanceRecords],
         log: Callable[..., None],
         begin: Callable[[Coroutine[Any, Any, None]], object],
         condemn: Callable[[], None],

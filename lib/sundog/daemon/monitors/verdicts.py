@@ -3,8 +3,8 @@
 from typing import Callable, Optional, Sequence
 
 from sundog.config.model import Monitor
-from sundog.core.ledger import upkeep
-from sundog.core.ledger.check_result import BAD, UNKNOWN, CheckResult
+from sundog.core.ledger import maintenance
+from sundog.core.messages.check_result import BAD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
 from sundog.method_args import encode_value, format_param
 from sundog.monitor.parts.combined import combine_results
@@ -49,12 +49,12 @@ def monitor_specs(monitors: Sequence[Monitor]) -> Plain:
 
 def combined_results(
     monitors: Sequence[Monitor],
-    entries: upkeep.MaintenanceRecords,
+    entries: maintenance.MaintenanceRecords,
     group: str,
     result_of: Callable[[str], Optional[CheckResult]],
 ) -> dict[str, CheckResult]:
     """Return the result of each `any` and `all` monitor. A suspended member never counts as bad."""
-    suspended = upkeep.suspended_parts(entries, group)
+    suspended = maintenance.suspended_parts(entries, group)
 
     def member(name: str) -> "tuple[str, str]":
         one = result_of(name)

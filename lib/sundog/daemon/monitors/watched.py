@@ -10,9 +10,11 @@ from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optio
 
 from sundog.config import time_limits
 from sundog.config.model import Cluster, Group, Monitor, Resource
-from sundog.core.ledger import upkeep
-from sundog.core.ledger.check_result import BAD, GOOD, CheckResult, failed_check
-from sundog.core.ledger.events import (
+from sundog.core.ledger import maintenance
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.timeouts import TimeoutMultiplier, effective_factor
+from sundog.core.messages.check_result import BAD, GOOD, CheckResult, failed_check
+from sundog.core.messages.events import (
     Activated,
     Configured,
     Deactivated,
@@ -22,8 +24,6 @@ from sundog.core.ledger.events import (
     ResourceUnhealthy,
     Restarted,
 )
-from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.timeouts import TimeoutMultiplier, effective_factor
 from sundog.core.recovery.monitors import HOST, actionable_monitors, unchanged_monitors
 from sundog.daemon.groups.execute import GroupExecutor
 from sundog.daemon.groups.findings import with_dependents
@@ -124,7 +124,7 @@ class HealthTracker:
         self._changed_at = loop.time()  # when monitord last connected or disconnected
         # by GROUP.MONITOR: durations of its last and slowest check
         self.timings: Mapping[str, tuple[float, float]] = {}
-        self._maintenance: upkeep.MaintenanceRecords = {}
+        self._maintenance: maintenance.MaintenanceRecords = {}
         self._host_monitors: Optional[HostMonitors] = None
         self.verified: Optional[VerifiedMonitors] = None
         self._tasks = TaskSet(loop, "the recovery for a monitor")

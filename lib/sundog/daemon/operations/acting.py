@@ -3,10 +3,10 @@
 import time
 
 from sundog.control.operations import EXPLAIN_REQUEST, BadRequest
-from sundog.core.ledger.findings import Findings, encode_findings
-from sundog.core.ledger.request_codec import parse_command
-from sundog.core.ledger.requests import AcceptIdentity, BeginMaintenance, EndMaintenance, QueryPlacement
-from sundog.core.ledger.upkeep import MaintenanceRecord
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.findings import Findings, encode_findings
+from sundog.core.messages.request_codec import parse_command
+from sundog.core.messages.requests import AcceptIdentity, BeginMaintenance, EndMaintenance, QueryPlacement
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.operations.backups import accept_pools_on_all_nodes
 from sundog.daemon.operations.suspending import await_owners

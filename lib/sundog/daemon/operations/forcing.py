@@ -1,7 +1,8 @@
 """Operations behind `sundog quorum force`.
 
-The coordinator queries every node that responds, decides with core/lead/forcing.py, and begins a new generation. Only
-the last step changes anything: this node stores the forced ledger. The other survivors receive it with the heartbeats.
+The coordinator queries every node that responds, decides with core/lead/forced_quorum.py, and begins a new generation.
+Only the last step changes anything: this node stores the forced ledger. The other survivors receive it with the
+heartbeats.
 """
 
 import base64
@@ -9,10 +10,11 @@ import math
 import time
 from typing import Optional, Sequence
 
-from sundog.core.lead import forcing
-from sundog.core.lead.forcing import ForceRefusal, Survivor
-from sundog.core.ledger import events, upkeep
+from sundog.core.lead import forced_quorum
+from sundog.core.lead.forced_quorum import ForceRefusal, Survivor
+from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
+from sundog.core.messages import events
 from sundog.core.vote import voters
 from sundog.daemon.loop import Daemon
 from sundog.daemon.operations import Answer, ClientCall
@@ -34,10 +36,10 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
     others = [] if daemon.node.leader is not None else await call.await_while_connected(_query_survivors(daemon))
     # Nothing is awaited from here on, so this node's report still holds when the ledger is stored.
     survivors = [daemon.node.build_survivor_report(daemon.loop.time()), *others]
-    objection = forcing.check_force(daemon.cluster, survivors)
-    if objection is not None and objection.cause == forcing.LISTENING:
+    objection = forced_quorum.check_force(daemon.cluster, survivors)
+    if objection is not None and objection.cause == forced_quorum.LISTENING:
         return {"ok": True, "wait_s": round(objection.seconds, 3), "changed": False}
-    lost_now = forcing.lost_nodes(daemon.cluster, forcing.newest_ledger(survivors)[0], survivors)
+    lost_now = forced_quorum.lost_nodes(daemon.cluster, forced_quorum.newest_ledger(survivors)[0], survivors)
     if not dry_run:
         call.log_request(
             by, "quorum force" + (f" without {', '.join(lost_now)}" if lost_now and objection is None else "")
@@ -50,7 +52,7 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
             "run 'sundog quorum force' again",
         )
     operator = clean(by, _MAX_NAME_LENGTH) or "a program"
-    ledger = forcing.build_first_ledger(daemon.cluster, survivors, time.time_ns() // 1000, operator)
+    ledger = forced_quorum.build_first_ledger(daemon.cluster, survivors, time.time_ns() // 1000, operator)
     plan = _describe_plan(daemon, survivors, ledger, lost_now)
     if not dry_run:
         daemon.submit(events.QuorumForced(ledger))
@@ -90,18 +92,18 @@ def _unpack_report(node: str, reply: Answer) -> Survivor:
 
 def _refusal_error(objection: ForceRefusal, lost: Sequence[str]) -> NotPermitted:
     node = objection.node
-    if objection.cause == forcing.HAS_QUORUM:
+    if objection.cause == forced_quorum.HAS_QUORUM:
         return NotPermitted(
             f"the cluster has quorum: {node} is its leader",
             "there is no need to force quorum; 'sundog fence confirm NODE' releases groups that wait for fencing, and "
             "'sundog quorum remove NAME' removes a lost quorum disk",
         )
-    if objection.cause == forcing.STILL_HEARD:
+    if objection.cause == forced_quorum.STILL_HEARD:
         return NotPermitted(
             f"{node} is not lost: {objection.seen_by} still hears it on link {objection.link}",
             f"repair the network to {node}, or power it off and run the command again",
         )
-    if objection.cause == forcing.HOLDS_LEASE:
+    if objection.cause == forced_quorum.HOLDS_LEASE:
         return NotPermitted(
             f"{node} still holds a lease, for {math.ceil(objection.seconds)} s",
             "run the command again when the lease has ended",
@@ -121,7 +123,7 @@ def _join_names(names: Sequence[str], separator: str = ", ") -> str:
 
 def _describe_plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger, lost: Sequence[str]) -> Answer:
     """Describe the consequences of the forced ledger for the operator."""
-    old, source = forcing.newest_ledger(survivors)
+    old, source = forced_quorum.newest_ledger(survivors)
     voted = {name for item in voters.active_sets(old, voters.configured_set(daemon.cluster)) for name in item}
     answering = {name for item in survivors for name in (item.node, *item.answering)}
     return {
@@ -151,9 +153,9 @@ def _group_outcomes(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict
             outcome = "runs"
         elif entry.wanted != ONLINE:
             outcome = "offline"
-        elif upkeep.find_failover_block(ledger.maintenance, name) is not None:
+        elif maintenance.find_failover_block(ledger.maintenance, name) is not None:
             outcome = "suspended"
-        elif all(node in lost or upkeep.find_drain(ledger.maintenance, node) for node in group.nodes):
+        elif all(node in lost or maintenance.find_drain(ledger.maintenance, node) for node in group.nodes):
             outcome = "no-node"
         else:
             outcome = "manual" if group.rules.start == "manual" else "starts"

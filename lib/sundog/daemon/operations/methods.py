@@ -3,7 +3,7 @@
 import asyncio
 from typing import Any
 
-from sundog.core.ledger import check_result
+from sundog.core.messages import check_result
 from sundog.daemon.operations import Answer, ClientCall
 
 

@@ -15,9 +15,9 @@ from sundog.config.model import Monitor
 from sundog.config.sections.monitors import MAX_TRIES
 from sundog.config.sections.recovery import CheckTimeout
 from sundog.control.operations import BadRequest
-from sundog.core.ledger import upkeep
-from sundog.core.ledger.check_result import UNKNOWN
-from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
+from sundog.core.ledger import maintenance
+from sundog.core.messages.check_result import UNKNOWN
+from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 from sundog.daemon.answers.queries import EXTRA_TIME_S
 from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.monitors.verdicts import OFF
@@ -76,7 +76,7 @@ async def _local_rows(call: ClientCall, only: str) -> Answer:
     groups = daemon.rollout.cluster.groups
     for group in [only] if only else [*groups, ""]:
         states = daemon.health_tracker.monitor_rows(groups[group]) if group else daemon.health_tracker.host_rows()
-        suspended = upkeep.suspended_parts(daemon.node.ledger.maintenance, group)
+        suspended = maintenance.suspended_parts(daemon.node.ledger.maintenance, group)
         for monitor in (monitor for monitor in _configured_monitors(call, group) if monitor.name in states):
             is_running = states[monitor.name]["state"] != OFF
             took_s, slowest_s = (daemon.health_tracker.timings if is_running else {}).get(
@@ -272,9 +272,9 @@ async def change_suspension(
     _check_range("for_s", for_s, request == "suspend", YEAR_S)
     if request == "suspend" and not one_line(reason):
         raise BadRequest("the reason is missing", "give a reason, which the status shows during the suspension")
-    call.log_request(by, f"{request} {upkeep.describe_subject(upkeep.record_key(f'{group}.{name}'))}", group)
+    call.log_request(by, f"{request} {maintenance.describe_subject(maintenance.record_key(f'{group}.{name}'))}", group)
     now = int(time.time())
-    entry = upkeep.MaintenanceRecord(one_line(reason), one_line(by) or "a program", now, now + for_s)
+    entry = maintenance.MaintenanceRecord(one_line(reason), one_line(by) or "a program", now, now + for_s)
     if group:
         await call.daemon.check_strays_before(request, group)
     if request == "resume":

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from sundog.core.ledger.requests import ReplaceNode
+from sundog.core.messages.requests import ReplaceNode
 from sundog.daemon.changes import versions
 from sundog.daemon.changes.removal import has_current_leader
 from sundog.daemon.operations import Answer, ClientCall

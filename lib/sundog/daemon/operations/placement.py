@@ -5,11 +5,11 @@ The leader reports which nodes can run each group, and this node computes the re
 
 import asyncio
 
-from sundog.core.group.objections import NodeConditions
-from sundog.core.lead import upkeep
+from sundog.core.lead import maintenance
 from sundog.core.ledger import formats
-from sundog.core.ledger.requests import QueryFitness, QueryLinks, QueryQuorum
-from sundog.core.place import outage, whatif
+from sundog.core.messages.requests import QueryFitness, QueryLinks, QueryQuorum
+from sundog.core.placement import outage, what_if
+from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import voters
 from sundog.daemon.changes import preview
 from sundog.daemon.operations import Answer, ClientCall
@@ -25,7 +25,7 @@ async def simulate_failure(call: ClientCall, fail: str) -> Answer:
         return {
             "ok": True,
             "simulate": await asyncio.to_thread(
-                whatif.simulate_failures, daemon.cluster, nodes, daemon.node.ledger, present, failing
+                what_if.simulate_failures, daemon.cluster, nodes, daemon.node.ledger, present, failing
             ),
         }
 
@@ -36,7 +36,7 @@ async def plan_balance(call: ClientCall) -> Answer:
     async with daemon.forecast_lock:
         return {
             "ok": True,
-            "balance": await asyncio.to_thread(whatif.balance_report, daemon.cluster, nodes, daemon.node.ledger),
+            "balance": await asyncio.to_thread(what_if.balance_report, daemon.cluster, nodes, daemon.node.ledger),
         }
 
 
@@ -53,11 +53,13 @@ async def _query_node_readiness(call: ClientCall) -> NodeConditions:
         )
     if daemon.node.ledger.format < formats.SECOND:
         raise NotPermitted(
-            "not every node is known to run a Sundog version that supports forecasts", upkeep.VERSION_REFUSAL[1]
+            "not every node is known to run a Sundog version that supports forecasts", maintenance.VERSION_REFUSAL[1]
         )
     reply = await daemon.request(QueryFitness())
     return NodeConditions(
-        reply["verdicts"], reply["unfit"], blocked_groups=upkeep.held_groups(daemon.node.ledger, daemon.cluster.groups)
+        reply["verdicts"],
+        reply["unfit"],
+        blocked_groups=maintenance.held_groups(daemon.node.ledger, daemon.cluster.groups),
     )
 
 

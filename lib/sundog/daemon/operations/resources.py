@@ -9,9 +9,9 @@ from sundog.config.model import Group
 from sundog.control.client import Refused
 from sundog.control.operations import MAX_RESTART_WAIT_S, BadRequest
 from sundog.core.cause import codes, legacy
-from sundog.core.ledger import upkeep
-from sundog.core.ledger.check_result import GOOD
+from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
+from sundog.core.messages.check_result import GOOD
 from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.changes import preview
 from sundog.daemon.groups.findings import with_dependents
@@ -55,8 +55,8 @@ def _resource_rows(daemon: Daemon, group: Group, owner: Optional[str], group_sta
     """
     entries = daemon.node.ledger.maintenance
     rows = []
-    group_is_suspended = upkeep.find_suspension(entries, group.name) is not None
-    suspended = upkeep.suspended_parts(entries, group.name)
+    group_is_suspended = maintenance.find_suspension(entries, group.name) is not None
+    suspended = maintenance.suspended_parts(entries, group.name)
     for resource in group.resources:
         check = group_status.get("watch", {}).get(resource.name, {}) if owner else {}
         state = group_status.get("resources", {}).get(resource.name, "unknown")
@@ -145,10 +145,10 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
     entry = ledger.groups.get(group, GroupEntry())
     if entry.state != ONLINE or not entry.owner:
         raise NotPermitted(f"group {group} is {entry.state}, not online", f"see 'sundog explain {group}'")
-    if upkeep.find_suspension(ledger.maintenance, group) is not None:
+    if maintenance.find_suspension(ledger.maintenance, group) is not None:
         raise NotPermitted(f"group {group} is suspended", f"see 'sundog status {group}', and resume it first")
     suspended = sorted(
-        with_dependents(configured, resource).intersection(upkeep.suspended_parts(ledger.maintenance, group))
+        with_dependents(configured, resource).intersection(maintenance.suspended_parts(ledger.maintenance, group))
     )
     if suspended:
         raise NotPermitted(

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from sundog.core.ledger import upkeep
+from sundog.core.ledger import maintenance
 from sundog.daemon.loop import Daemon
 
 #: An owner receives a new ledger at the latest with the reply to its next heartbeat.
@@ -16,7 +16,7 @@ async def await_owners(daemon: Daemon, group: str) -> None:
 
     `group` is a group, GROUP.NAME, or empty for all groups.
     """
-    key = upkeep.record_key(group)
+    key = maintenance.record_key(group)
     name = group.partition(".")[0]
     deadline = daemon.loop.time() + _MAX_HEARTBEATS * daemon.cluster.timing.beat_s
     while key not in daemon.node.ledger.maintenance and daemon.loop.time() < deadline:
@@ -29,7 +29,9 @@ async def await_owners(daemon: Daemon, group: str) -> None:
             node
             for node, reply in replies.items()
             if reply.get("ok")
-            and all(item["what"] != upkeep.describe_subject(key) for item in reply["status"].get("maintenance", ()))
+            and all(
+                item["what"] != maintenance.describe_subject(key) for item in reply["status"].get("maintenance", ())
+            )
         ]
         if waiting:
             await asyncio.sleep(_POLL_S)

@@ -3,10 +3,10 @@
 import time
 
 from sundog.control.operations import BadRequest
-from sundog.core.lead.upkeep import VERSION_REFUSAL
+from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
-from sundog.core.ledger.requests import ResetTimeouts, StretchTimeouts
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER, TimeoutMultiplier
+from sundog.core.messages.requests import ResetTimeouts, StretchTimeouts
 from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.errors import NotPermitted

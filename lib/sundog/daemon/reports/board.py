@@ -11,8 +11,8 @@ from typing import Any, Mapping, NamedTuple, Optional, cast
 
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
-from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.answers.quorum import explain_no_leader
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.reports.defects import HEALTH, InternalErrors

@@ -8,8 +8,8 @@ import time
 from typing import Callable, Mapping
 
 from sundog.config.model import Cluster
-from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.placement.constraints import NodeConditions
 from sundog.health.observe import groups_without_standby
 
 #: A search that takes more CPU time than this is followed by a pause of so many times its duration, up to a limit.

@@ -9,8 +9,8 @@ from typing import Callable, Mapping
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
-from sundog.core.lead.links import UP
-from sundog.core.lead.upkeep import VERSION_REFUSAL
+from sundog.core.lead.link_health import UP
+from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem

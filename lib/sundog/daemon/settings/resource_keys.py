@@ -4,7 +4,7 @@ from typing import Iterable, Iterator, Union
 
 from sundog.config.model import Alert, Cluster, Monitor
 from sundog.config.sections import alerts
-from sundog.core.lead.upkeep import VERSION_REFUSAL
+from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem

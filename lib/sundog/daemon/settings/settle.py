@@ -30,13 +30,13 @@ from sundog.config.sections.placement import uses_placement_rules
 from sundog.config.smf_values import length_problem
 from sundog.control.client import STOP_COMMAND
 from sundog.core.cause import codes
-from sundog.core.group import holdings
-from sundog.core.lead.upkeep import VERSION_REFUSAL
+from sundog.core.group import exclusive_resources
+from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
-from sundog.core.ledger.effects import FetchConfig
-from sundog.core.ledger.events import Configured, Event
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.requests import ApplyConfiguration, LeaderRequest, VacateNodes
+from sundog.core.messages.effects import FetchConfig
+from sundog.core.messages.events import Configured, Event
+from sundog.core.messages.requests import ApplyConfiguration, LeaderRequest, VacateNodes
 from sundog.core.vote import voters
 from sundog.daemon.groups.execute import GroupExecutor, LogFunction
 from sundog.daemon.groups.pausing import ResourcePauser
@@ -291,7 +291,7 @@ class ConfigRollout:
 
     def live_groups(self, change: ConfigDiff, new: Cluster) -> dict[str, tuple[str, ...]]:
         """Return the groups that stay online while their resources change, for `ApplyConfiguration.live_groups`."""
-        return holdings.live_groups(change, new, self.ledger())
+        return exclusive_resources.live_groups(change, new, self.ledger())
 
     def check_base_version(self, version: Optional[int], new: Cluster) -> None:
         """Raise Outdated unless `version` is the active version, or None.
@@ -570,7 +570,9 @@ class ConfigRollout:
             )
         active = set(self.execution.active())
         live = change.changed if self.ledger().format >= formats.THIRD else change.extended
-        extended = {name for name in active.intersection(live) if holdings.holds_all(self.ledger(), new.groups[name])}
+        extended = {
+            name for name in active.intersection(live) if exclusive_resources.holds_all(self.ledger(), new.groups[name])
+        }
         replaced = [name for name in change.removed + change.changed if name not in extended]
         running = [name for name in replaced if name in active]
         if running:

@@ -7,8 +7,8 @@ import asyncio
 from typing import Any, Coroutine, Optional
 
 from sundog.config.model import Group, Resource
-from sundog.core.group import moves
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
+from sundog.core.placement import moves
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups import doing
 from sundog.daemon.groups.track import IDLE

@@ -10,8 +10,8 @@ import os
 from typing import Callable, Mapping, NamedTuple, Optional
 
 from sundog.config.model import Group
-from sundog.core.ledger.frames import StrayReport
 from sundog.core.ledger.ledger import truncate_reason
+from sundog.core.messages.frames import StrayReport
 from sundog.daemon.groups.findings import stop_order
 from sundog.kinds import Activity
 

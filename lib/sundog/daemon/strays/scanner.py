@@ -11,11 +11,11 @@ from itertools import count
 from typing import Any, Callable, Collection, Coroutine, Iterable, Optional
 
 from sundog.config.model import Group, Resource
-from sundog.core.group import mirrors
-from sundog.core.group.objections import is_owner_lost
-from sundog.core.ledger.events import StraysFound
-from sundog.core.ledger.frames import StrayReport
+from sundog.core.group import device_records
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
+from sundog.core.messages.events import StraysFound
+from sundog.core.messages.frames import StrayReport
+from sundog.core.placement.constraints import is_owner_lost
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups.host import HostOperations
 from sundog.daemon.groups.track import IDLE
@@ -204,7 +204,7 @@ class StrayScanner:
                 if runs is not None:
                     self.record_probe(group, one, runs)
             return () if is_positive is None else (0,)
-        questions = [(one, mirrors.identities_with_devices(entry)) for (_, one), entry in zip(batch, entries)]
+        questions = [(one, device_records.identities_with_devices(entry)) for (_, one), entry in zip(batch, entries)]
         results = await in_thread(daemon.loop, partial(self._host.check_activity, questions))
         for position, activity in results.items():
             group, one = batch[position]

@@ -21,7 +21,7 @@ import struct
 from binascii import hexlify
 from typing import Optional
 
-from sundog.core.ledger.frames import Block
+from sundog.core.messages.frames import Block
 from sundog.core.vote.paxos import merge_blocks
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.codec import FrameError, pack, unpack

@@ -8,7 +8,7 @@ import os
 import time
 from typing import Optional
 
-from sundog.core.ledger.frames import Block
+from sundog.core.messages.frames import Block
 from sundog.link.frame import cluster_id
 from sundog.link.partition import disklabel
 from sundog.link.partition.disk import (

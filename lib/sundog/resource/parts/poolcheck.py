@@ -1,4 +1,4 @@
-"""Prevents the import of a pool from stale devices alone (rule 15; core/group/staleness.py decides).
+"""Prevents the import of a pool from stale devices alone (rule 15; core/group/stale_devices.py decides).
 
 Labels are only read, so nothing is written to a device that is refused.
 """
@@ -7,9 +7,9 @@ import os
 import time
 from typing import Mapping, NamedTuple, Sequence
 
-from sundog.core.group import staleness
-from sundog.core.group.staleness import DeviceLabel, ImportVerdict
-from sundog.core.ledger import devices
+from sundog.core.group import stale_devices
+from sundog.core.group.stale_devices import DeviceLabel, ImportVerdict
+from sundog.core.ledger import pool_devices
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import own_group
 from sundog.resource.parts import poollabels
@@ -51,7 +51,7 @@ class StaleDeviceCheck:
         self._run = run
         self._pool = pool
         self._guid = known.get(f"pool {pool}", "")
-        self._record = devices.from_identities(known, f"pool {pool}")
+        self._record = pool_devices.from_identities(known, f"pool {pool}")
 
     def is_complete_in(self, directory: str) -> bool:
         """Return whether the links in a directory lead to all devices of the pool, and all of them are current."""
@@ -59,19 +59,21 @@ class StaleDeviceCheck:
             list(poollabels.read_labels(self._run, pooldisks.linked_devices(directory)).values())
         )
         current = self._record.current
-        visible = {(label.vdev, devices.device_tag(label.guid)) for label in labels}
+        visible = {(label.vdev, pool_devices.device_tag(label.guid)) for label in labels}
         members = {
-            (label.vdev, devices.device_tag(guid)) for label in labels for guid in staleness.leaf_guids(label.tree)
+            (label.vdev, pool_devices.device_tag(guid))
+            for label in labels
+            for guid in stale_devices.leaf_guids(label.tree)
         }
         return (
             visible
             == members
-            == {(vdev, tag) for vdev in range(len(current)) for tag in devices.vdev_tags(current, vdev)}
+            == {(vdev, tag) for vdev in range(len(current)) for tag in pool_devices.vdev_tags(current, vdev)}
         )
 
     def assess_all_devices(self) -> ImportVerdict:
         """Compare all devices of this host with the record, ignoring any accepted loss. Raises CommandFailed."""
-        return staleness.judge_import(
+        return stale_devices.judge_import(
             self._record.current, self._filter_own_labels(poollabels.read_all_labels(self._run))
         )
 
@@ -81,7 +83,7 @@ class StaleDeviceCheck:
         Raises PoolStale, PoolDiverged, CommandFailed.
         """
         labels = self._filter_own_labels(poollabels.read_all_labels(self._run))
-        assessment = staleness.judge_import(self._record.current, labels)
+        assessment = stale_devices.judge_import(self._record.current, labels)
         if assessment.stale and not self._is_accepted(labels):
             raise self._stale_error(assessment, with_age)
         if assessment.diverged:
@@ -119,10 +121,10 @@ class StaleDeviceCheck:
         CommandFailed.
         """
         labels = self._labels_in_use()
-        assessment = staleness.judge_import(self._record.current, labels)
+        assessment = stale_devices.judge_import(self._record.current, labels)
         if assessment.stale and not self._is_accepted(labels):
             raise self._stale_error(assessment, True)
-        for guid in staleness.abandoned_guids(assessment):
+        for guid in stale_devices.abandoned_guids(assessment):
             new_state = zpool.retire_device(self._run, self._pool, guid)
             log(
                 f"sundog: pool {self._pool} starts on stale devices because an operator accepted the loss; device "
@@ -134,7 +136,7 @@ class StaleDeviceCheck:
 
         Raises LabelUnreadable, CommandFailed.
         """
-        return staleness.judge_import(self._record.current, self._labels_in_use())
+        return stale_devices.judge_import(self._record.current, self._labels_in_use())
 
     def _labels_in_use(self) -> list[DeviceLabel]:
         status = poolstatus.read_pools(self._run, [self._pool], zpool.QUERY_TIMEOUT_S).get(self._pool)
@@ -142,7 +144,7 @@ class StaleDeviceCheck:
         by_name = poollabels.read_labels(self._run, working)
         labels = self._filter_own_labels(list(by_name.values()))
         unread = [name for name in working if name not in by_name]
-        if unread and not staleness.is_covered(self._record.current, labels):
+        if unread and not stale_devices.is_covered(self._record.current, labels):
             raise LabelUnreadable(
                 f"pool {self._pool} may be on stale devices: the label of {unread[0]} cannot be read",
                 "check that device and its paths: iostat -En; fmadm faulty",
@@ -156,7 +158,7 @@ class StaleDeviceCheck:
         return [
             label
             for label in labels
-            if label.pool == self._pool and staleness.belongs_to_pool(label, self._record.current)
+            if label.pool == self._pool and stale_devices.belongs_to_pool(label, self._record.current)
         ]
 
     def _is_accepted(self, labels: Sequence[DeviceLabel]) -> bool:
@@ -166,7 +168,7 @@ class StaleDeviceCheck:
         """
         if not self._record.accepted:
             return False
-        assessment = staleness.judge_import(self._record.accepted, labels)
+        assessment = stale_devices.judge_import(self._record.accepted, labels)
         return not assessment.stale and not assessment.diverged
 
     def _stale_error(self, assessment: ImportVerdict, with_age: bool) -> PoolStale:

@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import Any, Sequence
 
 from sundog import version
-from sundog.core.group.staleness import DeviceLabel, Vdev
+from sundog.core.group.stale_devices import DeviceLabel, Vdev
 from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage import pooldisks
 

@@ -1,4 +1,4 @@
-"""Tracks on the owner which devices of its pools are current (rule 15; core/group/staleness.py decides).
+"""Tracks on the owner which devices of its pools are current (rule 15; core/group/stale_devices.py decides).
 
 `zpool status` gives the state of each device, and the device's label gives its GUID. Labels are cached, so that a
 failure is recorded without waiting for any disk.
@@ -7,10 +7,10 @@ failure is recorded without waiting for any disk.
 import time
 from typing import Callable, Collection, Mapping, NamedTuple, Optional
 
-from sundog.core.group import staleness
-from sundog.core.group.staleness import DeviceLabel, DeviceState
-from sundog.core.ledger import devices
-from sundog.core.ledger.devices import Tags
+from sundog.core.group import stale_devices
+from sundog.core.group.stale_devices import DeviceLabel, DeviceState
+from sundog.core.ledger import pool_devices
+from sundog.core.ledger.pool_devices import Tags
 from sundog.errors import SundogError
 from sundog.resource.parts import poollabels
 from sundog.solaris.run import Run
@@ -69,7 +69,7 @@ class PoolSurveyor:
         }
         states = [self._device_state(row, now) for row in working if row.name in self._labels]
         self._write_errors = {row.name: row.write_errors for row in status.devices}
-        self.current = staleness.current_devices(self.current, states)
+        self.current = stale_devices.current_devices(self.current, states)
         stale = tuple(row.name for row in status.devices if not self._is_current(row.name))
         if not stale:
             self.current = self._without_removed_vdevs()
@@ -99,7 +99,9 @@ class PoolSurveyor:
 
     def _is_current(self, name: str) -> bool:
         label = self._labels.get(name)
-        return label is not None and devices.device_tag(label.guid) in devices.vdev_tags(self.current, label.vdev)
+        return label is not None and pool_devices.device_tag(label.guid) in pool_devices.vdev_tags(
+            self.current, label.vdev
+        )
 
     def _without_removed_vdevs(self) -> Tags:
         present = {label.vdev for label in self._labels.values()}

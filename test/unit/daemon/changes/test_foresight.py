@@ -9,8 +9,8 @@ import pytest
 
 from sundog.cli.parts.dry_run import format_preview
 from sundog.config.diff import diff
-from sundog.core.ledger.upkeep import MaintenanceRecord
-from sundog.core.place.forecast import stable_ledger
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.placement.forecast import stable_ledger
 from sundog.daemon.changes import preflight, preview
 from sundog.daemon.changes.impact import forecast_impacts
 from sundog.daemon.changes.plan import make_plan

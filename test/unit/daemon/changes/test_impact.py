@@ -6,7 +6,7 @@ import pytest
 
 from sundog.config.diff import diff
 from sundog.config.load import parse
-from sundog.core.place.forecast import stable_ledger
+from sundog.core.placement.forecast import stable_ledger
 from sundog.daemon.changes.impact import forecast_impacts
 from sundog.daemon.changes.preflight import night_number
 from sundog.daemon.settings.history import MAX_VERSIONS, ConfigHistory

@@ -7,9 +7,8 @@ import pytest
 from simulation.drawn.placed import with_rules
 from sundog.control.rights import Denied, Rights, check_affected_groups
 from sundog.core.cause import codes
-from sundog.core.group.objections import NodeConditions
-from sundog.core.ledger import effects, events
-from sundog.core.ledger.requests import (
+from sundog.core.messages import effects, events
+from sundog.core.messages.requests import (
     BeginMaintenance,
     EndMaintenance,
     MoveGroup,
@@ -21,6 +20,7 @@ from sundog.core.ledger.requests import (
     RestartGroup,
     StopCluster,
 )
+from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.changes.preview import simulate_drain
 from unit.core.core_cell import CLUSTER, effects_of
 from unit.core.test_upkeep import PATCHING, Site

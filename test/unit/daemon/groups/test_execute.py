@@ -9,8 +9,8 @@ from typing import Any, Callable, Mapping, NamedTuple
 import pytest
 
 from sundog.config.model import Cluster, Group, NodeSpec, Resource
-from sundog.core.ledger.effects import Activate, Deactivate, Permit
-from sundog.core.ledger.events import Activated, Deactivated, OperatorDisabled, OperatorEnabled
+from sundog.core.messages.effects import Activate, Deactivate, Permit
+from sundog.core.messages.events import Activated, Deactivated, OperatorDisabled, OperatorEnabled
 from sundog.daemon.groups import execute, stopping
 from sundog.daemon.groups.execute import GroupExecutor, ServiceManager
 from sundog.daemon.groups.track import InstanceStatus

@@ -8,8 +8,8 @@ import pytest
 
 from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
-from sundog.core.ledger.effects import Deactivate, Restart
-from sundog.core.ledger.events import Deactivated, Restarted
+from sundog.core.messages.effects import Deactivate, Restart
+from sundog.core.messages.events import Deactivated, Restarted
 from sundog.daemon.answers.progress import describe_progress
 from sundog.daemon.groups import attend, execute
 from sundog.errors import SundogError

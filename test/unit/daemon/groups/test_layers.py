@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from sundog.config.model import Group, Resource
-from sundog.core.ledger.effects import Deactivate
-from sundog.core.ledger.events import Activated, Deactivated, Restarted
+from sundog.core.messages.effects import Deactivate
+from sundog.core.messages.events import Activated, Deactivated, Restarted
 from sundog.daemon.groups.findings import DirectStop, Disable, Enable, InstanceStatus, with_dependents
 from sundog.daemon.groups.stopping import SETTLE_S
 from sundog.daemon.groups.track import ACTIVE, GroupStateMachine

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from sundog.config.model import Group, Resource
-from sundog.core.ledger import effects, events
+from sundog.core.messages import effects, events
 from sundog.daemon.groups.track import DirectStop, GroupStateMachine, InstanceStatus
 from unit.core import test_node as core
 from unit.core.test_node import InstantCluster, effects_of

@@ -3,7 +3,7 @@
 import asyncio
 import time
 
-from sundog.core.ledger.effects import Deactivate
+from sundog.core.messages.effects import Deactivate
 from unit.daemon.groups.test_execute import DATA, run_scenario
 
 

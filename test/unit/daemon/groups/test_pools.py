@@ -11,8 +11,8 @@ import pytest
 from sundog.config.fields import PoolName
 from sundog.config.model import Group, Resource
 from sundog.core.ledger import formats
-from sundog.core.ledger.devices import PoolDevices, join_tags
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.ledger.pool_devices import PoolDevices, join_tags
 from sundog.daemon.groups.pools import PoolDeviceRecorder
 from sundog.daemon.groups.track import GroupStateMachine
 from sundog.resource import zpool

@@ -5,8 +5,8 @@ from dataclasses import replace
 
 from sundog.config.model import Group, Resource
 from sundog.core.group import rechecks
-from sundog.core.ledger import causes, formats
-from sundog.core.ledger.causes import Recheck
+from sundog.core.ledger import failure_causes, formats
+from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import ONLINE, STOPPING, Failure, GroupEntry, Ledger
 from sundog.daemon.groups import rechecks as daemon
 from sundog.errors import SundogError
@@ -21,7 +21,7 @@ WEB = Group(
         Resource("db", "service", ("pool",), ()),
     ),
 )
-FAILURE = Failure("n1", 1, "db: it does not answer", True, causes.UNCHECKED, epoch=3)
+FAILURE = Failure("n1", 1, "db: it does not answer", True, failure_causes.UNCHECKED, epoch=3)
 
 
 def ledger(state=ONLINE, owner="n2", failure=FAILURE):
@@ -32,7 +32,7 @@ def test_a_check_is_due_once_the_group_has_left_and_while_it_can_change_anything
     assert rechecks.failures_to_recheck(ledger(), "n1") == {"web": FAILURE}
     for other in (
         ledger(STOPPING, "n1"),
-        ledger(failure=replace(FAILURE, cause=causes.UNEXPLAINED)),
+        ledger(failure=replace(FAILURE, cause=failure_causes.UNEXPLAINED)),
         ledger(failure=replace(FAILURE, node="n3")),
         replace(ledger(), format=formats.SECOND),
     ):

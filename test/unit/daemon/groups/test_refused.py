@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from sundog.config.model import Group, Resource
-from sundog.core.ledger.events import Activated, Deactivated
+from sundog.core.messages.events import Activated, Deactivated
 from sundog.daemon.groups.track import DirectStop, GroupStateMachine, InstanceStatus
 
 

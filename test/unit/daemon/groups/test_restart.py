@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from sundog.core.ledger.events import Activated, Deactivated, GroupFailed, OperatorDisabled, Restarted
+from sundog.core.messages.events import Activated, Deactivated, GroupFailed, OperatorDisabled, Restarted
 from sundog.daemon.groups.findings import DirectStop, Disable, Enable
 from sundog.daemon.groups.stopping import MAX_REPEATED_ORDERS, STUCK_S
 from sundog.daemon.groups.track import ACTIVE, HELD, GroupStateMachine

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from sundog.config.model import Resource
-from sundog.core.ledger.events import Restarted
+from sundog.core.messages.events import Restarted
 from sundog.daemon.groups.track import Disable, Enable, GroupStateMachine, InstanceStatus
 from unit.daemon.groups.test_track import DATA, GROUP, IP, UP, WEB, EmptyParams, states
 

@@ -11,11 +11,11 @@ import pytest
 from sundog.config.fields import Cidr
 from sundog.config.load import validate
 from sundog.config.model import Cluster, LanLink, NodeSpec, PingArbiter, Timing
-from sundog.core.lead import fork
-from sundog.core.ledger.events import PingTargetsReached
-from sundog.core.ledger.frames import GroupReport
+from sundog.core.lead import split_brain
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
+from sundog.core.messages.events import PingTargetsReached
+from sundog.core.messages.frames import GroupReport
 from sundog.core.vote import arbiter
 from sundog.daemon.guard import pinger as pings
 
@@ -149,7 +149,10 @@ def test_ledger_is_chosen_alone_only_if_it_is_marked_so() -> None:
 def test_exactly_one_of_two_nodes_loses_a_split_brain(led: "tuple[bool, bool]") -> None:
     votes = [arbiter.LED_ALONE if one else arbiter.ALONE for one in led]
     order = ("n1", "n2")
-    ways = [fork.must_yield("n1", order, led[0], votes[1]), fork.must_yield("n2", order, led[1], votes[0])]
+    ways = [
+        split_brain.must_yield("n1", order, led[0], votes[1]),
+        split_brain.must_yield("n2", order, led[1], votes[0]),
+    ]
     assert sorted(ways) == [False, True]
     assert ways[1] == (led[0] or not led[1])
 
@@ -157,8 +160,8 @@ def test_exactly_one_of_two_nodes_loses_a_split_brain(led: "tuple[bool, bool]") 
 def test_double_owners_are_the_groups_that_both_nodes_report_as_running() -> None:
     here = [GroupReport("web", 3, "online"), GroupReport("db", 2, "stopped"), GroupReport("mail", 1, "online")]
     there = [GroupReport("web", 2, "starting"), GroupReport("db", 2, "online")]
-    assert fork.doubly_owned_groups("stop-both", here, there) == {"web"}
-    assert fork.doubly_owned_groups("yield", here, there) == frozenset()
+    assert split_brain.doubly_owned_groups("stop-both", here, there) == {"web"}
+    assert split_brain.doubly_owned_groups("yield", here, there) == frozenset()
 
 
 def test_an_echo_message_has_the_checksum_of_the_rfc() -> None:

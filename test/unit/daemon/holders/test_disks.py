@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
-from sundog.core.ledger.effects import WriteDisk
-from sundog.core.ledger.frames import Block
+from sundog.core.messages.effects import WriteDisk
+from sundog.core.messages.frames import Block
 from sundog.daemon.holders.known import QuorumDeviceRegistry
 from sundog.daemon.holders.workers import QuorumDevices
 

@@ -7,9 +7,9 @@ import threading
 from pathlib import Path
 from typing import Any, Callable, Optional
 
-from sundog.core.ledger.effects import WriteDisk
-from sundog.core.ledger.events import DiskReplied
-from sundog.core.ledger.frames import Block
+from sundog.core.messages.effects import WriteDisk
+from sundog.core.messages.events import DiskReplied
+from sundog.core.messages.frames import Block
 from sundog.daemon.holders.aliases import DuplicateDeviceGuard
 from sundog.daemon.holders.known import QuorumDeviceRegistry
 from sundog.daemon.holders.worker import QuorumDeviceWorker
@@ -166,7 +166,7 @@ def test_unexpected_exception_reaches_event_loop() -> None:
 
 HANGS = """
 import asyncio, threading
-from sundog.core.ledger.effects import WriteDisk
+from sundog.core.messages.effects import WriteDisk
 from sundog.daemon.holders.aliases import DuplicateDeviceGuard as Aliases
 from sundog.daemon.holders.worker import QuorumDeviceWorker as HolderWorker
 from sundog.daemon.holders.known import QuorumDeviceRegistry as Racks

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from sundog.config.model import DiskHolder
-from sundog.core.ledger.effects import WriteDisk
-from sundog.core.ledger.events import DiskReplied
-from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.effects import WriteDisk
+from sundog.core.messages.events import DiskReplied
+from sundog.core.messages.frames import Block
 from sundog.daemon.holders.aliases import DuplicateDeviceGuard
 from sundog.daemon.holders.worker import QuorumDeviceWorker
 from sundog.daemon.holders.workers import QuorumDevices

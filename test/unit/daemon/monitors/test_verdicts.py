@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 
 from sundog.config.model import Monitor, Steps, Watch
-from sundog.core.ledger.check_result import CheckResult, failed_check
-from sundog.core.ledger.events import ResourceHealthy, ResourceUnhealthy
-from sundog.core.ledger.upkeep import MaintenanceRecord, record_key
+from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
+from sundog.core.messages.check_result import CheckResult, failed_check
+from sundog.core.messages.events import ResourceHealthy, ResourceUnhealthy
 from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.monitors.compare import compare_with_peers
 from sundog.daemon.monitors.own import HostMonitors

@@ -8,10 +8,10 @@ import pytest
 
 from sundog.config.load import validate
 from sundog.config.model import Cluster
-from sundog.core.ledger.check_result import CheckResult, failed_check
-from sundog.core.ledger.events import Activated, IdentitiesFound, ResourceHealthy, ResourceUnhealthy, Restarted, Tick
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.core.ledger.upkeep import MaintenanceRecord, record_key
+from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
+from sundog.core.messages.check_result import CheckResult, failed_check
+from sundog.core.messages.events import Activated, IdentitiesFound, ResourceHealthy, ResourceUnhealthy, Restarted, Tick
 from sundog.daemon.groups.findings import MAINTENANCE, ONLINE, InstanceStatus
 from sundog.daemon.groups.track import ACTIVATING, ACTIVE, IDLE, GroupStateMachine
 from sundog.daemon.monitors.watched import METHOD_GRACE_S, HealthTracker

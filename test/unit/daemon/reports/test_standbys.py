@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from sundog.core.group import placement
-from sundog.core.group.objections import NodeConditions
 from sundog.core.ledger.ledger import ONLINE, GroupEntry
+from sundog.core.placement import group_placement
+from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.reports.standbys import StandbySearch
 from unit.control.test_history import wait_until_settled
 from unit.core import large
@@ -18,8 +18,8 @@ from unit.daemon.test_three import run_on_three_nodes
 @pytest.mark.slow
 def test_leader_of_stable_cluster_answers_status_without_search(tmp_path, monkeypatch):
     searches = []
-    search = placement.groups_without_standby
-    monkeypatch.setattr(placement, "groups_without_standby", lambda *given: searches.append(1) or search(*given))
+    search = group_placement.groups_without_standby
+    monkeypatch.setattr(group_placement, "groups_without_standby", lambda *given: searches.append(1) or search(*given))
 
     async def scene(cluster):
         await wait_until_settled(cluster)

@@ -12,8 +12,8 @@ import pytest
 from sundog.cli.key import find_blockers
 from sundog.cli.main import run
 from sundog.config.sections import heartbeat_links
-from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.frames import Block
 from sundog.errors import ConfigProblem
 from sundog.link.codec import FrameError
 from sundog.link.frame import Frame, cluster_id, decode_frame, encode_frame

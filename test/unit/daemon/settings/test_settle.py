@@ -11,8 +11,8 @@ import pytest
 
 from sundog.config.edit import without_node
 from sundog.config.load import parse
-from sundog.core.ledger.effects import FetchConfig
 from sundog.core.ledger.ledger import Ledger, Member
+from sundog.core.messages.effects import FetchConfig
 from sundog.daemon.changes.plan import make_plan, submit
 from sundog.daemon.settings import settle
 from sundog.daemon.settings.bundle import Bundle, BundleStore

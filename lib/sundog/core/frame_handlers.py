@@ -1,0 +1,194 @@
+"""Handles frames from other nodes, with one method for each frame class of core/messages/frames.py."""
+
+from sundog.core.dispatch import build_dispatch_table
+from sundog.core.generation_filter import GenerationFilter
+from sundog.core.heartbeats import HeartbeatSender
+from sundog.core.lead import split_brain
+from sundog.core.leader_handlers import LeaderHandlers
+from sundog.core.member import join
+from sundog.core.messages import events
+from sundog.core.messages.effects import Send
+from sundog.core.messages.frames import (
+    Ask,
+    Ballot,
+    Blocks,
+    Body,
+    Elected,
+    Grant,
+    Heartbeat,
+    LedgerIs,
+    Refused,
+    Told,
+    Write,
+)
+from sundog.core.state import NodeState
+from sundog.core.vote import arbiter
+
+
+class FrameHandlers:
+    """Records that the sender is alive, filters the frame, and dispatches it by its class."""
+
+    def __init__(
+        self, state: NodeState, heartbeats: HeartbeatSender, leading: LeaderHandlers, generation: GenerationFilter
+    ) -> None:
+        self._state = state
+        self.name = state.name
+        self.boot = state.boot
+        self._out = state.out
+        self._voting = state.voting
+        self._following = state.following
+        self._peers = state.peers
+        self._agent = state.agent
+        self._asking = state.asking
+        self._fork = state.fork
+        self._heartbeats = heartbeats
+        self._leading = leading
+        self._generation = generation
+        self.counters: dict[str, int] = {}  # dropped frames, by reason
+        self._frame_handlers = build_dispatch_table(Body, "_", self)
+
+    def on_frame_received(self, now: float, event: events.FrameReceived) -> None:
+        if event.sender not in self._peers.peers or event.sender == self.name:
+            self._count_dropped("unknown sender" if event.sender != self.name else "our own name")
+            self._handle_unknown_sender(now, event)
+            return
+        self._peers.record_frame(now, event.link, event.sender, event.boot_id)
+        if (
+            event.body is not None
+            and self._generation.screen_frame(now, event, event.body)
+            and not self._is_from_other_partition(event.body)
+        ):
+            self._frame_handlers[type(event.body)](now, event, event.body)
+
+    def _count_dropped(self, reason: str) -> None:
+        self.counters[reason] = self.counters.get(reason, 0) + 1
+
+    def _heartbeat(self, now: float, event: events.FrameReceived, body: Heartbeat) -> None:
+        self._check_split_brain(now, event, body)
+        leadership = self._state.leadership
+        if leadership is None or not self._voting.is_leading(now):
+            self._peers.record_heartbeat(event.sender, event.boot_id, event.incarnation, body)
+            self._refuse_leader_namesake(now, event.sender)
+            self._leading.early_heartbeats.append((now, event.sender, event.boot_id, body))
+            return
+        if body.ballot == leadership.ballot or body.vote in arbiter.DIVERGED:
+            # A heartbeat that was sent before the sender knew of this leader may be arbitrarily old.
+            leadership.dirty |= self._peers.record_heartbeat(event.sender, event.boot_id, event.incarnation, body)
+        leasable = self._leading.can_grant_lease(now, leadership, event.sender, event.boot_id, body)
+        leadership.receive_heartbeat(now, event.sender, event.boot_id, body, leasable, self._state.ledger)
+
+    def _handle_unknown_sender(self, now: float, event: events.FrameReceived) -> None:
+        """Handle a frame from a node that is not, or is no longer, in our configuration.
+
+        Either configuration may be the outdated one, and the ledger decides which. The sender may even be the leader,
+        if it joined the cluster while this node was away.
+        """
+        leadership = self._state.leadership
+        ledger = self._state.ledger
+        body = event.body
+        if (
+            body is None
+            or event.sender == self.name
+            or not self._generation.screen_frame(now, event, body)
+            or self._is_from_other_partition(body)
+        ):
+            return
+        if isinstance(body, LedgerIs):
+            self._state.learn_ledger(body.ledger)
+        elif isinstance(body, Elected):
+            self._out.append(Send(event.sender, self._heartbeats.build_heartbeat(now)))
+        elif (
+            isinstance(body, Heartbeat)
+            and leadership is not None
+            and self._voting.is_leading(now)
+            and body.version < ledger.version
+            and self._state.digest == ledger.config_digest
+        ):
+            self._out.append(Send(event.sender, LedgerIs(ledger, leadership.ballot)))
+
+    def _is_from_other_partition(self, body: Body) -> bool:
+        """Return whether the frame is a leader's and must be ignored.
+
+        A node that has changed the ledger alone follows no leader, because that leader would have a different ledger.
+        """
+        return isinstance(body, (Grant, Elected, LedgerIs)) and self._voting.alone.has_diverged
+
+    def _check_split_brain(self, now: float, event: events.FrameReceived, body: Heartbeat) -> None:
+        """Detect a split brain from the other node's heartbeat, and yield if this node is the loser (rule 9)."""
+        voting = self._voting
+        if split_brain.is_split_brain(voting.alone.has_diverged, body.vote) and not voting.roll.distrust:
+            succeeds = self._fork.succeeds
+            self._out += self._fork.handle_diverged_peer(event, self._agent.reports, body, voting.alone.has_led)
+            if self._fork.succeeds != succeeds:
+                self._heartbeats.send_heartbeat(now)  # the other node waits for this acknowledgement
+            if self._fork.yield_reason:
+                voting.yield_to_peer(now, self._fork.yield_reason)
+                self._out += self._agent.stop_all(self._fork.yield_reason, self._following.is_lease_in_doubt)
+        elif self._fork.yield_reason:
+            self._out += self._fork.handle_peer_after_yield(event.sender, self.boot.incarnation, body)
+            if not self._fork.yield_reason:
+                voting.alone.restore_vote()
+
+    def _refuse_leader_namesake(self, now: float, node: str) -> None:
+        """Refuse a second host that uses the leader's name.
+
+        The leader drops frames that carry its own name, so its followers have to send the refusal.
+        """
+        beat = self._peers.peers[node].beat
+        if node == self._state.leader and beat is not None:
+            refusal = join.refuse_namesake(node, beat, self._state.ledger, self._peers, self._state.timing)
+            self._out += [] if refusal is None else [Send(node, refusal)]
+
+    def _grant(self, now: float, event: events.FrameReceived, body: Grant) -> None:
+        if self._following.accept_grant(body):
+            self._follow_leader(now, event.sender, body.ballot)
+
+    def _follow_leader(self, now: float, leader: str, ballot: Ballot) -> bool:
+        """Follow a node that claims to be the leader. Return whether the leader or its ballot is new to us."""
+        new = self._following.follow(now, leader, ballot)
+        if self._voting.leads and ballot > self._voting.writer.ballot:
+            self._voting.resign(now)
+        self._voting.leader_seen_at = self._following.seen_at
+        return new
+
+    def _elected(self, now: float, event: events.FrameReceived, body: Elected) -> None:
+        self._following.note_version(body.version)
+        if self._follow_leader(now, event.sender, body.ballot):
+            self._heartbeats.send_heartbeat(now)
+            for ask in self._asking.pending():
+                self._out.append(Send(event.sender, ask))
+
+    def _ledger_is(self, now: float, event: events.FrameReceived, body: LedgerIs) -> None:
+        self._state.learn_ledger(body.ledger)
+
+    def _refused(self, now: float, event: events.FrameReceived, body: Refused) -> None:
+        if body.boot_id not in ("", self.boot.boot_id):
+            return
+        if self._following.has_lease(now) and not self._following.is_lease_in_doubt:
+            return  # a late refusal: the cluster has admitted this boot in the meantime
+        if body.fatal:
+            self._out += join.leave_cluster(self.name, body)
+            return
+        self._state.stop_groups_after_refusal(now, body.reason, body.remedy)
+
+    def _write(self, now: float, event: events.FrameReceived, body: Write) -> None:
+        if not self._is_excluded_from_vote(now, event):
+            self._voting.handle_write(now, event.sender, event.boot_id, body)
+
+    def _blocks(self, now: float, event: events.FrameReceived, body: Blocks) -> None:
+        if not self._is_excluded_from_vote(now, event):
+            self._voting.handle_reply(now, event.sender, body)
+
+    def _is_excluded_from_vote(self, now: float, event: events.FrameReceived) -> bool:
+        """Return whether the sender's boot duplicates a live member or was restored from a backup."""
+        sender = (event.sender, event.boot_id)
+        return join.has_live_rival_boot(
+            now, *sender, self._state.ledger, self._peers, self._state.timing
+        ) or join.is_restored(*sender, event.incarnation, self._state.ledger)
+
+    def _ask(self, now: float, event: events.FrameReceived, body: Ask) -> None:
+        if self._state.leadership is not None and self._voting.is_leading(now):
+            self._state.leadership.receive_request(event.sender, body)
+
+    def _told(self, now: float, event: events.FrameReceived, body: Told) -> None:
+        self._out += self._asking.handle_reply(body)

@@ -1,0 +1,628 @@
+"""Starts and stops this node's groups as the ledger prescribes, and reports their state to the leader.
+
+The agent keeps a local record for every group that is, or may be, active on this node. It keeps the record of a stopped
+group until the ledger has registered the stop. `reconcile` compares these records with the ledger and returns the
+effects that close the gap. The records also go to the leader in every heartbeat, and the leader advances the ledger on
+their evidence (core/placement/moves.py).
+
+A coordinator that restarts adopts the groups that are already running (rule 8). If a resource of an online group
+becomes unhealthy, the agent restarts it locally, and reports the failure to the leader when restarts do not help
+(core/recovery/local.py).
+"""
+
+from dataclasses import dataclass, field, replace
+from typing import Final, Literal, Mapping, Optional, Union
+
+from sundog.config.diff import resources_to_stop
+from sundog.config.model import Cluster
+from sundog.core.cause import codes, legacy, sentences
+from sundog.core.cause.codes import NO_CAUSE, Cause
+from sundog.core.cause.truncation import truncate_details
+from sundog.core.group import dependencies, device_records, permits
+from sundog.core.ledger import failure_causes, formats, lease
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.maintenance import find_suspension, suspended_parts
+from sundog.core.messages.effects import (
+    RESTART_LIMIT_REACHED,
+    SUSPENDED,
+    Activate,
+    AnswerRestart,
+    Deactivate,
+    Effect,
+    JournalMessage,
+    Restart,
+)
+from sundog.core.messages.events import (
+    Activated,
+    Deactivated,
+    DevicesChecked,
+    GroupFailed,
+    IdentitiesFound,
+    ResourceHealthy,
+    ResourceUnhealthy,
+    Restarted,
+    RestartRequested,
+)
+from sundog.core.messages.frames import GroupReport, ReportedState
+from sundog.core.placement import moves
+from sundog.core.recovery.local import LocalRecovery
+from sundog.kinds import RESET
+
+#: The group was adopted, not started by this coordinator, and only part of it is running.
+PARTIAL: Final = "partial"
+#: A graceful stop was aborted, as in GroupReport. The state lasts until the ledger shows the group online again.
+STOP_ABORTED: Final = "kept"
+LocalState = Union[ReportedState, Literal["partial"]]
+_RUNNING_STATES = ("starting", "online", PARTIAL, STOP_ABORTED)
+_ADOPTED_STATES = ("online", PARTIAL, "stop-failed")
+_FOUND_AT_STARTUP = Cause(codes.ADOPTED, detail="found in this state when the coordinator started")
+_CONFIGURATION_DIFFERS = Cause(
+    codes.RESOURCE_FAILED, detail="this node's configuration lists different pools, zones, addresses or services for it"
+)
+
+
+@dataclass(frozen=True)
+class LocalGroup:
+    """The state of one group on this node."""
+
+    epoch: int
+    state: LocalState
+    finding: Cause = NO_CAUSE  # as in GroupReport
+    blocked: bool = False  # the stop has failed, and the ledger has recorded that
+    action: str = ""  # as in GroupReport
+    graceful: bool = False  # while stopping: the stop may be aborted, so stopped resources may start again
+    identities: Mapping[str, str] = field(default_factory=dict)  # the identities of the group's resources on this node
+    cause: str = ""  # as in GroupReport
+
+    def to_report(self, group: str) -> GroupReport:
+        state: ReportedState = "starting" if self.state == "partial" else self.state
+        finding = None if self.finding == NO_CAUSE else truncate_details((self.finding,))[0]
+        return GroupReport(
+            group, self.epoch, state, "", self.action, self.identities, finding, self.cause
+        ).with_sentence()
+
+
+def adopted_state(smf_state: str) -> LocalState:
+    """Return the local state of a group found at startup (rule 8).
+
+    A running group is kept, and a failed stop is retried.
+    """
+    states: dict[str, LocalState] = {"online": "online", "partial": PARTIAL}
+    return states.get(smf_state, "stop-failed")
+
+
+def _has_new_identities(entry: Optional[GroupEntry], known: Mapping[str, str]) -> bool:
+    """Return whether any of these identities is missing from the ledger's entry, or has changed."""
+    return entry is not None and bool(moves.new_identities(entry, known))
+
+
+class GroupAgent:
+    """Manages the groups of one node during one run of its coordinator."""
+
+    def __init__(self, name: str, boot_id: str, cluster: Cluster, sure: bool) -> None:
+        """`sure` says whether all groups that earlier runs of the coordinator may have left active are known."""
+        self.name = name
+        self.boot_id = boot_id
+        self._cluster = cluster
+        self.local: dict[str, LocalGroup] = {}
+        self.active = False  # some group is, or may be, active on this node
+        self.reports: tuple[GroupReport, ...] = ()  # the group reports for the next heartbeat
+        self.has_adopted = False  # the coordinator has reported which groups were running at startup
+        self.unsure = not sure  # a newer ledger may assign more groups to this boot than the local one
+        self._reconciled: Optional[tuple[Ledger, tuple[GroupReport, ...], bool, bool]] = None
+        self.fenced = False  # rule 10: this host must reset itself
+        self._recovery = LocalRecovery(cluster.timing.timeout_s)
+        # groups whose failures are explained by a host fault or by a failing dependency
+        self._explained: set[str] = set()
+        self._devices = device_records.DeviceObservations()
+
+    def _set_record(self, group: str, record: Optional[LocalGroup]) -> None:
+        """Replace or delete the record of a group, and update `active` and `reports`."""
+        if record is None:
+            del self.local[group]
+            self._devices.forget(group)
+        else:
+            self.local[group] = record
+        self.active = any(other.state != "stopped" for other in self.local.values())
+        unchanged = {report.group: report for report in self.reports if report.group != group}
+        self.reports = tuple(
+            unchanged.get(name) or self._devices.attach(other.to_report(name))
+            for name, other in sorted(self.local.items())
+        )
+
+    def reports_to_send(self, ledger: Ledger) -> tuple[GroupReport, ...]:
+        """Return the reports as they are sent: in the ledger's format, and without data that the ledger already has."""
+        reports = tuple(device_records.without_recorded(report, ledger) for report in self.reports)
+        if ledger.format < formats.NEWEST:
+            reports = tuple(report.reduced(ledger.format) for report in reports)
+        return tuple(
+            report
+            if not report.identities or _has_new_identities(ledger.groups.get(report.group), report.identities)
+            else replace(report, identities={})
+            for report in reports
+        )
+
+    def set_configuration(self, cluster: Cluster) -> None:
+        """Switch to a new configuration. A group that the change partly restarts begins with a clean health state."""
+        old = self._cluster
+        self._cluster = cluster
+        self._reconciled = None
+
+        def replaced(name: str) -> list[str]:
+            return resources_to_stop(old, cluster, name) if name in old.groups and name in cluster.groups else []
+
+        self._recovery.forget_restarts(lambda name, resource: resource in replaced(name))
+        for name, record in list(self.local.items()):
+            if record.state == "online" and replaced(name):
+                removed = set(old.groups[name].holds) - set(cluster.groups[name].holds)
+                identities = {key: identity for key, identity in record.identities.items() if key not in removed}
+                self._recovery.forget(name)
+                self._set_record(name, replace(record, finding=NO_CAUSE, action="", identities=identities, cause=""))
+
+    def is_stopping(self, group: str) -> bool:
+        """Return whether the group is stopped or stopping for good, so that none of its resources may start."""
+        record = self.local.get(group)
+        return record is None or record.state not in _RUNNING_STATES and not record.graceful
+
+    def deadline(self, now: float, lease_until: Optional[float], current_deadline: Optional[float]) -> Optional[float]:
+        """Return the deadline for failfast: the expiry of the lease, or the current time if the host must
+        reset itself.
+        """
+        if self.fenced:
+            return now if current_deadline is None else min(now, current_deadline)
+        if self._cluster.single and self.active:
+            return float("inf")  # in a single-node cluster, no other host waits for the lease to expire
+        return lease.failfast_deadline(self.active, lease_until, current_deadline)
+
+    # ---- local events
+
+    def assumed_states(self, ledger: Ledger) -> dict[str, str]:
+        """Return the states to assume for the groups that the ledger assigns to this boot, in the form that `adopt`
+        takes.
+
+        These groups count as active whatever SMF reports. SMF does not stop an instance whose start has failed, so a
+        resource can be disabled and still active, and the coordinator that knew of it has exited.
+        """
+        return {
+            group: "stop-failed" if entry.state == STOP_FAILED else PARTIAL
+            for group, entry in ledger.groups_assigned_to(self.name, self.boot_id).items()
+        }
+
+    def adopt(self, groups: Mapping[str, str], ledger: Ledger) -> None:
+        """Record the groups that SMF is running at startup, and those that the ledger assigns to this boot (rule 8)."""
+        self.has_adopted = True
+        for group, smf_state in {**self.assumed_states(ledger), **groups}.items():
+            self._adopt_group(group, smf_state, ledger)
+
+    def adopt_from_ledger(self, ledger: Ledger) -> None:
+        """Adopt further groups that a newer ledger assigns to this boot.
+
+        The local vote file may be lost or out of date.
+        """
+        if self.unsure and self.has_adopted:
+            for group, smf_state in self.assumed_states(ledger).items():
+                if group not in self.local:
+                    self._adopt_group(group, smf_state, ledger)
+
+    def _adopt_group(self, group: str, smf_state: str, ledger: Ledger) -> None:
+        entry = ledger.groups.get(group, NEW_ENTRY)
+        state = adopted_state(smf_state)
+        self._set_record(
+            group,
+            LocalGroup(
+                entry.epoch, state, NO_CAUSE if state == "online" else _FOUND_AT_STARTUP, identities=entry.identities
+            ),
+        )
+
+    def handle_activated(self, event: Activated) -> list[Effect]:
+        """Record the result of a group's start."""
+        record = self.local.get(event.group)
+        if record is None or record.epoch != event.epoch or record.state != "starting":
+            return []
+        if event.ok:
+            self._set_record(event.group, replace(record, state="online"))
+            text = f"group {event.group} is online on {self.name}"
+            return [JournalMessage("GROUP-ONLINE", "notice", text, event.group, self.name)]
+        return self._fail_group(event.group, record, legacy.start_failure_of(event.resource, event.reason))
+
+    def handle_group_failed(self, now: float, event: GroupFailed, ledger: Ledger) -> list[Effect]:
+        """Record that SMF has given up on a resource.
+
+        From format 2 on, every leader understands a report of an unhealthy group, so an online group stays up until a
+        better node is found. Otherwise the group is stopped at once.
+        """
+        record = self.local.get(event.group)
+        if record is None or record.state not in _RUNNING_STATES:
+            return []
+        finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.reason)
+        if (
+            record.state in ("online", STOP_ABORTED)
+            and ledger.format >= formats.SECOND
+            and self._has_resource(event.group, event.resource)
+        ):
+            self._recovery.record_smf_failure(now, event)
+            return [self._log_unhealthy(event.group, finding)]
+        return self._fail_group(event.group, record, finding)
+
+    def handle_identities(self, event: IdentitiesFound) -> list[Effect]:
+        """Record the identities of a group's resources, and log each pool whose GUID has changed."""
+        record = self.local.get(event.group)
+        if (
+            record is None
+            or record.state not in _RUNNING_STATES
+            or event.identities.items() <= record.identities.items()
+        ):
+            return []
+        self._set_record(event.group, replace(record, identities={**record.identities, **event.identities}))
+        return [
+            JournalMessage(
+                "POOL-REGUID",
+                "notice",
+                f"{key} of group {event.group} has a new GUID, {guid} instead of {record.identities[key]} (zpool "
+                "reguid); "
+                "the new GUID now identifies it",
+                event.group,
+                self.name,
+            )
+            for key, guid in event.identities.items()
+            if key.startswith("pool ") and record.identities.get(key, guid) != guid
+        ]
+
+    def handle_devices_checked(self, event: DevicesChecked) -> None:
+        """Record the current devices of a pool for the group's reports."""
+        record = self.local.get(event.group)
+        if record is not None and record.epoch == event.epoch and self._devices.add(event):
+            self._set_record(event.group, record)
+
+    # ---- unhealthy resources
+
+    def _has_resource(self, group: str, resource: str) -> bool:
+        return group in self._cluster.groups and any(
+            configured.name == resource for configured in self._cluster.groups[group].resources
+        )
+
+    def _log_unhealthy(self, group: str, finding: Cause) -> JournalMessage:
+        text = (
+            f"{finding.resource} of group {group} is unhealthy on {self.name}: {sentences.render_check_result(finding)}"
+        )
+        return JournalMessage("RESOURCE-ILL", "warning", text, group, self.name, finding)
+
+    def handle_unhealthy(self, event: ResourceUnhealthy) -> list[Effect]:
+        """Record a failed health check, and log it if the resource was healthy before."""
+        is_local = event.group in self.local and self._has_resource(event.group, event.resource)
+        finding = Cause(
+            codes.RESOURCE_FAILED, resource=event.resource, monitor=event.monitor, detail=event.result.message
+        )
+        return [self._log_unhealthy(event.group, finding)] if is_local and self._recovery.record_failure(event) else []
+
+    def handle_healthy(self, event: ResourceHealthy) -> list[Effect]:
+        """Record a good health check, and log it if the resource was unhealthy before."""
+        if not self._recovery.record_healthy(event):
+            return []
+        text = f"{event.resource} of group {event.group} is healthy again on {self.name}"
+        cause = Cause(codes.RECOVERED, resource=event.resource)
+        return [JournalMessage("RESOURCE-WELL", "notice", text, event.group, self.name, cause)]
+
+    def handle_restarted(self, now: float, event: Restarted) -> list[Effect]:
+        """Record the result of a local restart, and log a failure."""
+        if not self._recovery.record_restart_result(now, event, self._cluster.groups.get(event.group)) or event.ok:
+            return []
+        finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.reason)
+        return [
+            JournalMessage(
+                "RESTART-FAILED",
+                "error",
+                f"{event.resource} of group {event.group} could not be restarted on {self.name}: {event.reason}",
+                event.group,
+                self.name,
+                finding,
+            )
+        ]
+
+    def handle_restart_request(self, now: float, event: RestartRequested, ledger: Ledger) -> AnswerRestart:
+        """Decide whether SMF may restart a resource on its own, by the same rules as Sundog's restarts.
+
+        A restart in a stopping group is not counted, because its permit is refused anyway.
+        """
+        group = event.group
+        resource = event.resource
+        refusal = ""
+        if find_suspension(ledger.maintenance, group) is not None or resource in suspended_parts(
+            ledger.maintenance, group
+        ):
+            refusal = SUSPENDED
+        elif (
+            self._has_resource(group, resource)
+            and not self.is_stopping(group)
+            and not self._recovery.take_restart(now, self._cluster.groups[group], resource)
+        ):
+            refusal = RESTART_LIMIT_REACHED
+        return AnswerRestart(group, resource, refusal)
+
+    @property
+    def needs_recovery(self) -> bool:
+        """Whether a resource is unhealthy, or was at the last call of `tend`."""
+        return self._recovery.has_failures or bool(self._explained)
+
+    def recover(self, now: float, ledger: Ledger, may_start: bool) -> list[Effect]:
+        """Restart unhealthy resources if their start methods would get permits, and update the reports for
+        the leader.
+        """
+        groups = dict.fromkeys([*self._recovery.groups, *sorted(self._explained)])
+        return [effect for group in groups for effect in self._recover_group(now, group, ledger, may_start)]
+
+    def _recover_group(self, now: float, group: str, ledger: Ledger, may_start: bool) -> list[Effect]:
+        record = self.local.get(group)
+        entry = ledger.groups.get(group, NEW_ENTRY)
+        if record is not None and record.state == STOP_ABORTED:
+            return []  # check results that arrive now count when the group is online again
+        if record is None or record.state != "online" or group not in self._cluster.groups:
+            self._track_external_fault(now, group, False)
+            self._recovery.forget(group)
+            return []
+        configured = self._cluster.groups[group]
+        host_faults = self._recovery.host_faults(group)
+        failing_dependency = dependencies.first_failing(configured, ledger)
+        self._track_external_fault(now, group, bool(host_faults or failing_dependency))
+        may_restart = (
+            may_start
+            and entry.state == ONLINE
+            and entry.is_assigned_to(self.name, self.boot_id)
+            and find_suspension(ledger.maintenance, group) is None
+            and not entry.probation
+            and dependencies.first_down(configured, ledger) is None
+        )
+        decision = self._recovery.decide(
+            now, configured, may_restart, entry.is_unhealthy, suspended_parts(ledger.maintenance, group)
+        )
+        # Earlier versions would treat a request for a reset as a failure that a stop can resolve.
+        withhold = decision.action == RESET and ledger.format < formats.SECOND
+        subject = decision.finding.resource
+        cause = ""
+        if subject in host_faults:
+            cause = failure_causes.HOST_FAULT
+        elif subject and failing_dependency:
+            cause = failure_causes.DEPENDENCY
+        updated = replace(
+            record,
+            finding=NO_CAUSE if withhold else decision.finding,
+            action="" if withhold else decision.action,
+            cause=cause,
+        )
+        if updated != record:
+            self._set_record(group, updated)
+        if not decision.restart:
+            return []
+        reason = sentences.render_check_result(decision.restart_cause)
+        text = f"{decision.restart} of group {group} is restarted on {self.name}: {reason}"
+        return [
+            JournalMessage("RESTARTING", "notice", text, group, self.name, decision.restart_cause),
+            Restart(group, record.epoch, decision.restart, reason, decision.restart_cause.monitor),
+        ]
+
+    def _track_external_fault(self, now: float, group: str, explained: bool) -> None:
+        """Track whether a fault outside the group explains its failures.
+
+        Reset the restart limit when the fault ends or the group leaves.
+        """
+        if explained:
+            self._explained.add(group)
+        elif group in self._explained:
+            self._explained.discard(group)
+            if group in self._cluster.groups:
+                self._recovery.reset_after_external_fault(now, self._cluster.groups[group])
+
+    def _fail_group(self, group: str, record: LocalGroup, finding: Cause) -> list[Effect]:
+        """Mark a group as failed, and stop the rest of it at once.
+
+        The leader learns of the failure first, then of the stop.
+        """
+        self._set_record(group, LocalGroup(record.epoch, "failed", finding))
+        reason = sentences.render_cause(finding)
+        return [
+            JournalMessage(
+                "GROUP-FAILED",
+                "error",
+                f"group {group} failed on {self.name}: {reason}",
+                group,
+                self.name,
+                finding.with_code(codes.FAILED, self.name),
+            ),
+            Deactivate(group, record.epoch, f"it failed: {reason}"),
+        ]
+
+    def handle_deactivated(self, event: Deactivated) -> list[Effect]:
+        """Record the result of a group's stop: completed, aborted or failed."""
+        record = self.local.get(event.group)
+        if record is None or record.epoch != event.epoch or record.state not in ("stopping", "failed"):
+            return []
+        if event.aborted and not record.graceful:
+            return []  # this result belongs to an earlier, graceful stop; the current stop cannot be aborted
+        finding = Cause(codes.OTHER, detail=event.reason)
+        if event.aborted:
+            self._set_record(event.group, replace(record, state=STOP_ABORTED, finding=finding, graceful=False))
+            return [
+                JournalMessage(
+                    "GROUP-KEPT",
+                    "warning",
+                    f"stop of group {event.group} aborted on {self.name}: {event.reason}",
+                    event.group,
+                    self.name,
+                    finding.with_code(codes.STOP_ABORTED),
+                )
+            ]
+        if event.ok:
+            self._set_record(event.group, replace(record, state="stopped", graceful=False))
+            return [
+                JournalMessage(
+                    "GROUP-STOPPED", "notice", f"group {event.group} has stopped on {self.name}", event.group, self.name
+                )
+            ]
+        self._set_record(event.group, LocalGroup(record.epoch, "stop-failed", finding))
+        return [
+            JournalMessage(
+                "STOP-FAILED",
+                "error",
+                f"group {event.group} failed to stop on {self.name}: {event.reason}",
+                event.group,
+                self.name,
+                finding.with_code(codes.STOP_FAILED, self.name),
+            )
+        ]
+
+    # ---- following the ledger
+
+    def self_fence(self, reason: str) -> list[Effect]:
+        """Reset this host at once if a group is active.
+
+        Another node may already run the group, and an orderly stop would write.
+        """
+        if self.fenced or not self.active:
+            return []
+        self.fenced = True
+        return [JournalMessage("SELF-FENCING", "error", f"{self.name} resets itself: {reason}", "", self.name)]
+
+    def stop_all(self, reason: str, may_have_paused: bool) -> list[Effect]:
+        """Stop all groups, because the cluster does not admit this node.
+
+        If the host may have been paused, reset it instead.
+        """
+        if may_have_paused and self.active:
+            return self.self_fence(f"it was paused, and the cluster does not admit it: {reason}")
+        return [
+            effect
+            for group, record in list(self.local.items())
+            if record.state in (*_RUNNING_STATES, "stop-failed")
+            for effect in self._stop_group(group, record.epoch, reason)
+        ]
+
+    def reconcile(self, ledger: Ledger, may_start: bool, lags: bool = False) -> list[Effect]:
+        """Return the effects that bring the local groups in line with the ledger.
+
+        `may_start` means that the node holds a lease and its ledger is up to date. `lags` means that the active
+        configuration has not reached this node yet. Groups that the new configuration changes wait for it, because a
+        group that was started with the old one would block its installation.
+        """
+        self.unsure = self.unsure and not may_start
+        last = self._reconciled
+        if last is not None and last[0] is ledger and last[1] is self.reports and last[2:] == (may_start, lags):
+            return []
+        self._reconciled = (ledger, self.reports, may_start, lags)
+        effects: list[Effect] = []
+        for group in {**self.local, **ledger.groups}:
+            entry = ledger.groups.get(group, NEW_ENTRY)
+            if entry.owner == self.name or group in self.local:
+                effects += self._reconcile_group(group, entry, may_start, lags)
+        return effects
+
+    def _reconcile_group(self, group: str, entry: GroupEntry, may_start: bool, lags: bool) -> list[Effect]:
+        record = self.local.get(group)
+        if not entry.is_assigned_to(self.name, self.boot_id):
+            return self._reconcile_unassigned(group, record, may_start)
+        if may_start and record is not None and record.state in _ADOPTED_STATES and record.epoch < entry.epoch:
+            # The group was adopted without an up-to-date ledger, so the running instance is the one that the ledger
+            # refers to.
+            record = replace(record, epoch=entry.epoch)
+            self._set_record(group, record)
+        if entry.state in (STARTING, ONLINE):
+            # A newly configured group waits until this node has that configuration.
+            return (
+                self._reconcile_start(group, entry, record, lags) if may_start and group in self._cluster.groups else []
+            )
+        if record is None or (record.state == "stopped" and record.epoch < entry.epoch):
+            # Nothing runs here, and nothing ran in this epoch: the assignment was withdrawn before this node learned of
+            # it.
+            self._set_record(group, LocalGroup(entry.epoch, "stopped"))
+            return []
+        if entry.state == STOPPING and entry.stops_by_reset and record.state in _RUNNING_STATES:
+            return self.self_fence(entry.reason) if may_start else []
+        if entry.state == STOPPING:
+            retried = (record.state == "stop-failed" and record.blocked) or (record.graceful and not entry.graceful)
+            due = (
+                record.state in _RUNNING_STATES
+                and not (record.state == STOP_ABORTED and entry.graceful)
+                and not entry.waits_for
+            )
+            return (
+                self._stop_group(group, entry.epoch, entry.reason, entry.graceful, entry.cause)
+                if due or retried
+                else []
+            )
+        return self._reconcile_stop_failed(group, entry, record)
+
+    def _reconcile_unassigned(self, group: str, record: Optional[LocalGroup], may_start: bool) -> list[Effect]:
+        """Handle a group that the ledger does not assign to this boot: drop its record, stop it, or self-fence."""
+        if record is None:
+            return []
+        if record.state == "stopped":
+            self._set_record(group, None)
+        elif may_start and (
+            record.state in _RUNNING_STATES or (record.state == "stop-failed" and record.finding == _FOUND_AT_STARTUP)
+        ):
+            return self._stop_group(group, record.epoch, f"the cluster has not assigned it to {self.name}")
+        elif record.state == "stop-failed" and record.finding != _FOUND_AT_STARTUP and not self.fenced:
+            return self._fence_after_failed_stop(group)
+        return []
+
+    def _reconcile_start(self, group: str, entry: GroupEntry, record: Optional[LocalGroup], lags: bool) -> list[Effect]:
+        """Handle a group that the ledger has as starting or online on this node."""
+        if record is not None and record.epoch == entry.epoch and record.state == "stop-failed":
+            self._set_record(group, LocalGroup(entry.epoch, "failed", record.finding))
+            return [Deactivate(group, entry.epoch, "it was found in a failed state")]
+        if record is not None and record.state == STOP_ABORTED:
+            self._set_record(group, replace(record, state="online", finding=NO_CAUSE))
+            return []
+        if record is not None and not (
+            record.state == PARTIAL or (record.state == "stopped" and record.epoch != entry.epoch)
+        ):
+            return []
+        if (lags and entry.changed) or self._cluster.groups[group].holds != entry.exclusive_resources:
+            # The active configuration defines this group differently. A group that is only assumed to be active would
+            # also block the installation of that configuration, so it is failed and stopped.
+            return (
+                self._fail_group(group, record, _CONFIGURATION_DIFFERS)
+                if record is not None and record.state == PARTIAL
+                else []
+            )
+        self._set_record(group, LocalGroup(entry.epoch, "starting", identities=entry.identities))
+        force = " by force" if entry.force else ""
+        return [
+            JournalMessage(
+                "GROUP-STARTING",
+                "notice",
+                f"group {group} starts{force} on {self.name}: {entry.reason}",
+                group,
+                self.name,
+                entry.cause,
+            ),
+            Activate(group, permits.make_permit(group, self.name, entry)),
+        ]
+
+    def _stop_group(
+        self, group: str, epoch: int, reason: str, gentle: bool = False, cause: Cause = NO_CAUSE
+    ) -> list[Effect]:
+        identities = self.local[group].identities if gentle else {}
+        self._set_record(group, LocalGroup(epoch, "stopping", graceful=gentle, identities=identities))
+        text = f"group {group} stops on {self.name}: {reason}"
+        return [
+            JournalMessage("GROUP-STOPPING", "notice", text, group, self.name, cause),
+            Deactivate(group, epoch, reason, gentle, cause),
+        ]
+
+    def _reconcile_stop_failed(self, group: str, entry: GroupEntry, record: LocalGroup) -> list[Effect]:
+        """Apply rule 10 once the ledger has recorded the failed stop."""
+        if entry.state != STOP_FAILED or record.state != "stop-failed" or record.blocked:
+            return []
+        self._set_record(group, replace(record, blocked=True))
+        return self._fence_after_failed_stop(group)
+
+    def _fence_after_failed_stop(self, group: str) -> list[Effect]:
+        """Reset this host to end a group that failed to stop, if `recovery.on_stop_failed` says so (rule 10)."""
+        if not moves.should_self_fence(self._cluster.recovery.on_stop_failed):
+            return []
+        self.fenced = True
+        return [
+            JournalMessage(
+                "SELF-FENCING", "error", f"group {group} failed to stop: {self.name} resets itself", group, self.name
+            )
+        ]

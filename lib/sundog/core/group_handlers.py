@@ -1,0 +1,104 @@
+"""Manages a node's own groups: reconciles them with the ledger, ties the failfast deadline to the lease, and issues
+permits.
+"""
+
+from typing import Optional
+
+from sundog.core.group import permits
+from sundog.core.group.failfast_deadline import FailfastDeadline
+from sundog.core.member import join
+from sundog.core.messages import events
+from sundog.core.state import NodeState
+
+
+class GroupHandlers:
+    """Passes group and resource events to the node's `Agent`, and decides whether it may start groups."""
+
+    def __init__(self, state: NodeState) -> None:
+        self._state = state
+        self.name = state.name
+        self.boot = state.boot
+        self._out = state.out
+        self._agent = state.agent
+        self._following = state.following
+        self._voting = state.voting
+        self._applicants = permits.PermitQueue(state.name, state.boot.boot_id, state.timing.timeout_s)
+        self._standing = FailfastDeadline()
+        self.detached = False
+
+    def reconcile(self, now: float) -> None:
+        """Start and stop the local groups as the ledger says, and update the failfast deadline first."""
+        if self._following.is_lease_in_doubt and not join.is_member(self.name, self.boot.boot_id, self._state.ledger):
+            self._out += self._agent.self_fence(
+                "it was paused past its lease, and the cluster has continued without it"
+            )
+        self.detached = self._is_detached()
+        until = None if self.detached else self._may_start_until(now)
+        is_config_outdated = self._state.ledger.config_digest not in ("", self._state.digest)
+        may_start = until is not None and now < until
+        orders = self._agent.reconcile(self._state.ledger, may_start, is_config_outdated)
+        if self._agent.needs_recovery:
+            orders += self._agent.recover(now, self._state.ledger, may_start)
+        self._out += self._standing.update(now, self._agent, self._following.lease_until, self.detached)
+        self._out += orders
+
+    def _is_detached(self) -> bool:
+        """Return whether every future leader will know that the groups here run without a lease (rule 4)."""
+        ledger = self._state.ledger
+        boot = self.boot
+        record = ledger.detached.get(self.name)
+        if record is None or (record.boot_id, record.incarnation) != (boot.boot_id, boot.incarnation):
+            return False
+        if ledger.chosen_alone_by and not self.detached:
+            return False  # the other node may continue from a ledger without this record
+        assigned = ledger.groups_assigned_to(self.name, boot.boot_id)
+        return all(report.state == "stopped" or report.group in assigned for report in self._agent.reports)
+
+    def answer_permits(self) -> None:
+        """Grant or refuse the pending requests for permits."""
+        if not self._agent.has_adopted:
+            return  # wait until the running groups are adopted, because a refusal is final
+        until = self._may_start_until(self._state.now) if self._standing.at is not None else None
+        self._out += self._applicants.take_replies(self._state.now, self._state.ledger, until, self._agent.is_stopping)
+
+    def _may_start_until(self, now: float) -> Optional[float]:
+        """Return the end of the lease under which groups may start here, or None if our ledger may be outdated."""
+        return self._following.may_start_until(self._state.ledger.version) if self._voting.may_start(now) else None
+
+    # ---- events
+
+    def on_permit_requested(self, now: float, event: events.PermitRequested) -> None:
+        self._applicants.add(now, event)
+
+    def on_restart_requested(self, now: float, event: events.RestartRequested) -> None:
+        self._out.append(self._agent.handle_restart_request(now, event, self._state.ledger))
+
+    def on_adopted(self, now: float, event: events.Adopted) -> None:
+        self._agent.adopt(event.groups, self._state.ledger)
+        if event.groups:
+            listed = ", ".join(f"{group} ({state})" for group, state in sorted(event.groups.items()))
+            self._state.log("ADOPTED", "notice", f"{self.name} adopts running groups: {listed}")
+
+    def on_activated(self, now: float, event: events.Activated) -> None:
+        self._out += self._agent.handle_activated(event)
+
+    def on_deactivated(self, now: float, event: events.Deactivated) -> None:
+        self._out += self._agent.handle_deactivated(event)
+
+    def on_group_failed(self, now: float, event: events.GroupFailed) -> None:
+        self._out += self._agent.handle_group_failed(now, event, self._state.ledger)
+
+    def on_resource_unhealthy(self, now: float, event: events.ResourceUnhealthy) -> None:
+        self._out += self._agent.handle_unhealthy(event)
+
+    def on_resource_healthy(self, now: float, event: events.ResourceHealthy) -> None:
+        self._out += self._agent.handle_healthy(event)
+
+    def on_restarted(self, now: float, event: events.Restarted) -> None:
+        self._out += self._agent.handle_restarted(now, event)
+
+    def on_devices_checked(self, now: float, event: events.DevicesChecked) -> None:
+        self._agent.handle_devices_checked(event)
+
+    def on_identities_found(self, now: float, event: events.IdentitiesFound) -> None:
+        self._out += self._agent.handle_identities(event)

@@ -1,0 +1,160 @@
+"""Decides on the failover of a group that is unhealthy, and that local restarts have not recovered.
+
+The group fails over if another node can run it now, `recovery.moves` is not used up, and the same resource has not
+recently failed on another node. Otherwise the group stays, the ledger records why, and the configured final action is
+taken. A running copy is never stopped for a failover that has no target.
+
+A group is not blamed for a failure that the cluster can explain. After a fault of its host it fails over regardless of
+its limit, and no final action is taken. While a group that it depends on is not serving, it gets neither a failover nor
+its final action.
+"""
+
+from dataclasses import replace
+from typing import Optional
+
+from sundog.config.model import Group, Steps
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.group import dependencies
+from sundog.core.lead import fence_requests, probation
+from sundog.core.lead.draft import LeaderView, PlanDraft
+from sundog.core.ledger import failure_causes, formats, reasons
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
+from sundog.core.messages.frames import GroupReport
+from sundog.core.placement import group_placement, moves
+from sundog.core.recovery import failures
+from sundog.kinds import MOVE, RESET, RecoveryAction
+
+
+def recover_group(view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions) -> None:
+    """Take the next recovery step for an online group, based on its owner's newest report."""
+    entry = draft.entry(group.name)
+    report = _owner_report(view, group.name, entry)
+    if entry.state != ONLINE or report is None or (report.epoch, report.state) != (entry.epoch, "online"):
+        return
+    if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports ADOPTED for any group
+        if entry.is_unhealthy:
+            draft.put(group.name, entry.with_causes(Cause(codes.RECOVERED)))
+    elif report.action != RecoveryAction.WAIT and not nodes.awaited:
+        draft.put(group.name, _decide_recovery(view, draft, group, nodes, report))
+
+
+def backoff_key(group: str, host_fault: bool) -> str:
+    """Return the group's key in `LeaderView.failover_backoff`. Failovers for host faults are counted separately from
+    the group's own.
+    """
+    return f"{group}/host" if host_fault else group
+
+
+def _owner_report(view: LeaderView, group: str, entry: GroupEntry) -> Optional[GroupReport]:
+    """Return the newest report on the group from the boot that owns it."""
+    peer = view.peers.peers.get(entry.owner) if entry.owner is not None else None
+    beat = None if peer is None else peer.beat
+    return beat.groups.get(group) if beat is not None and beat.boot_id == entry.boot_id else None
+
+
+def _decide_recovery(
+    view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions, report: GroupReport
+) -> GroupEntry:
+    """Return the entry of an unhealthy group after the decision: failover, final action, or stay."""
+    entry = draft.entry(group.name)
+    action = report.action or MOVE
+    finding = report.finding
+    assert entry.owner is not None
+    if entry.probation:
+        return entry.with_causes(*reasons.unhealthy_causes(entry.owner, finding, probation.REASON))
+    host_fault = report.cause == failure_causes.HOST_FAULT
+    needed = None if host_fault or action == RESET else dependencies.first_failing(group, draft.ledger)
+    if needed is not None:
+        reason = f"it depends on group {needed}, which is not serving"
+        return entry.with_causes(*reasons.unhealthy_causes(entry.owner, finding, reason))
+    if report.cause == failure_causes.DEPENDENCY and action != RESET:
+        return entry  # the owner has not learned yet that the other group is serving again
+    steps = failures.recovery_settings(group, finding.resource, finding.monitor)
+    target, reason = _choose_failover_target(draft, group, entry, finding.resource, steps, nodes, host_fault)
+    if (
+        target is not None
+        and entry.is_unhealthy
+        and view.failover_backoff.is_waiting(view.now, backoff_key(group.name, host_fault))
+    ):
+        target = None
+        reason = "it was unhealthy on every node that it moved to, so each failover waits longer"
+    if target is not None and action == RESET:
+        reason = _check_host_reset(view, draft, group, entry, nodes)
+        target = None if reason else target
+    if target is not None:
+        draft.failed_over.add(backoff_key(group.name, host_fault))
+        failed = failures.add_failure(entry, entry.owner, finding, True, report.cause)
+        return replace(
+            moves.begin_stop(failed, finding.with_code(codes.FAILOVER, entry.owner), target),
+            stops_by_reset=action == RESET,
+        )
+    final = steps.final if action == MOVE and not host_fault else "nothing"
+    if final == "stop-group":
+        return replace(moves.begin_stop(entry, finding.with_code(codes.FINAL_STOP, entry.owner)), wanted=OFFLINE)
+    if (
+        final == "reset-host"
+        and draft.ledger.format >= formats.SECOND
+        and all(failure.node != entry.owner for failure in entry.failures)
+        and not fence_requests.would_lose_quorum(view, draft.ledger, entry.owner)
+    ):
+        # Reset a host only once for a group. If the group fails there again, it stays.
+        failed = failures.add_failure(entry, entry.owner, finding, True, failure_causes.FINAL_RESET)
+        return replace(moves.begin_stop(failed, finding.with_code(codes.FINAL_RESET, entry.owner)), stops_by_reset=True)
+    return entry.with_causes(*reasons.unhealthy_causes(entry.owner, finding, reason))
+
+
+def _choose_failover_target(
+    draft: PlanDraft,
+    group: Group,
+    entry: GroupEntry,
+    resource: str,
+    steps: Steps,
+    nodes: group_placement.NodeConditions,
+    host_fault: bool,
+) -> tuple[Optional[str], str]:
+    """Return the target node, or None and the reason why the group stays."""
+    others = group_placement.other_nodes(group, nodes, draft.ledger)
+    if not others:
+        return None, "it has no other node"
+    # A host fault that no preflight has confirmed may affect every node. Only a start there would show it.
+    similar = (
+        [failure for failure in entry.failures if failure.cause == failure_causes.HOST_FAULT]
+        if host_fault
+        else failures.counted_failures(entry)
+    )
+    also_failed = [failure.node for failure in similar if failure.node in others and failure.resource == resource]
+    if resource and also_failed:
+        return None, f"{resource} has failed on {also_failed[-1]} as well, so a failover would not help"
+    moved = (
+        0 if host_fault else sum(failure.count for failure in failures.counted_failures(entry) if failure.was_online)
+    )
+    if moved >= steps.moves:
+        return None, f"it has reached its failover limit of {steps.moves} (recovery.moves)"
+    objections_by_node = [(node, group_placement.objection(group, node, nodes, draft.ledger)) for node in others]
+    target = next((node for node, reason in objections_by_node if reason is None), None)
+    return target, "; ".join(f"{node}: {reason}" for node, reason in objections_by_node if reason is not None)
+
+
+def _check_host_reset(
+    view: LeaderView, draft: PlanDraft, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
+) -> str:
+    """Return why the owner's host must not be reset, or "" if it may.
+
+    Its other groups must have somewhere to go too.
+    """
+    if not moves.should_self_fence(view.cluster.recovery.on_stop_failed):
+        return f"only a reset of {entry.owner} would help, and recovery.on_stop_failed is block"
+    if fence_requests.would_lose_quorum(view, draft.ledger, entry.owner or ""):
+        return f"only a reset of {entry.owner} would help, and the cluster would have no quorum without it"
+    for name, other in draft.ledger.groups_assigned_to(entry.owner or "", entry.boot_id).items():
+        report = _owner_report(view, name, other)
+        configured = view.cluster.groups.get(name)
+        if name == group.name or (report is not None and report.action == RESET):
+            continue
+        if configured is None or all(
+            node == entry.owner or group_placement.objection(configured, node, nodes, draft.ledger)
+            for node in configured.nodes
+        ):
+            return f"only a reset of {entry.owner} would help, and group {name} there has no other node to go to"
+    return ""

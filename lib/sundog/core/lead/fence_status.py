@@ -1,0 +1,103 @@
+"""Tracks the fence operations of one leader, and the boots that are proven to have ended.
+
+Proof is kept by node and boot ID, so it never applies to a later boot (rule 5). Times are seconds on the leader's
+clock.
+"""
+
+from dataclasses import dataclass, replace
+from typing import Optional
+
+from sundog.core.member.membership import NEVER
+from sundog.core.messages.effects import Fence
+from sundog.core.messages.events import FenceDone
+
+BootKey = tuple[str, str]  # node, boot ID
+_LONGEST_PAUSE_S = 30.0
+
+
+def boot_key(node: str, boot_id: str) -> BootKey:
+    """Return the key of a fence status.
+
+    It includes the boot ID, so that proof never applies to another boot of the node.
+    """
+    return node, boot_id
+
+
+@dataclass(frozen=True)
+class FenceStatus:
+    """The progress of fencing one boot."""
+
+    tries: int = 0
+    running: bool = False  # the devices are working, and a FenceDone will follow
+    retry_at: float = NEVER
+    is_fenced: bool = False  # the boot is proven to be off or barred
+    at: float = NEVER  # when the devices replied, or the operator confirmed
+    reason: str = ""  # the text of that reply or confirmation
+    barred: bool = False  # only its disk access is blocked, so it may still send frames
+
+
+def is_leasable(status: FenceStatus) -> bool:
+    """Return whether this boot may get another lease (rule 5).
+
+    A barred boot may not, so that its IP addresses end with its last lease.
+    """
+    return not (status.is_fenced and status.barred)
+
+
+_NOT_STARTED = FenceStatus()
+
+
+class FenceTracker:
+    """The fence status of each boot. It is kept in memory only: a new leader asks the devices again."""
+
+    def __init__(self) -> None:
+        self.statuses: dict[BootKey, FenceStatus] = {}
+        self.ordered: set[BootKey] = set()  # boots that an operator wants fenced; each is tried once
+
+    def status_of(self, node: str, boot_id: str) -> FenceStatus:
+        return self.statuses.get(boot_key(node, boot_id), _NOT_STARTED)
+
+    def is_fenced(self, node: str, boot_id: str) -> bool:
+        return self.status_of(node, boot_id).is_fenced
+
+    def barred_at(self, node: str, boot_id: str) -> Optional[float]:
+        """Return since when a barred boot has been granted no lease, or None if the boot is not barred."""
+        course = self.status_of(node, boot_id)
+        return None if is_leasable(course) else course.at
+
+    def record_plan(
+        self,
+        now: float,
+        fences: list[Fence],
+        confirmed: dict[BootKey, str],
+        ordered: set[BootKey],
+        refuted: dict[BootKey, str],
+    ) -> None:
+        """Record a plan's fence operations, operator confirmations and orders, and refuted device replies."""
+        for fence in fences:
+            before = self.status_of(fence.node, fence.boot_id)
+            self.statuses[boot_key(fence.node, fence.boot_id)] = replace(before, running=True)
+        for boot, reason in confirmed.items():
+            self.statuses[boot] = FenceStatus(is_fenced=True, at=now, reason=reason)
+        for boot, reason in refuted.items():
+            self.statuses[boot] = replace(self.statuses[boot], is_fenced=False, reason=reason)
+        self.ordered |= ordered
+
+    def record_result(self, now: float, event: FenceDone, timeout_s: float) -> None:
+        """Record the result of a fence operation.
+
+        A failed one is retried after a pause that doubles from one timeout up to 30 s.
+        """
+        boot = boot_key(event.node, event.boot_id)
+        before = self.status_of(event.node, event.boot_id)
+        self.ordered.discard(boot)
+        pause_s = min(timeout_s * 2 ** min(before.tries, 10), _LONGEST_PAUSE_S)
+        self.statuses[boot] = FenceStatus(
+            before.tries + 1,
+            False,
+            now + pause_s,
+            before.is_fenced or event.ok,
+            now,
+            event.reason,
+            event.barred if event.ok else before.barred,
+        )

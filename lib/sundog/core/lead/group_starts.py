@@ -1,0 +1,109 @@
+"""Starts the groups for which placement has chosen a node, and retries groups that have failed on all their nodes."""
+
+from dataclasses import replace
+
+from sundog.config.model import Group
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.group import exclusive_resources
+from sundog.core.lead import fencing
+from sundog.core.lead.draft import LeaderView, PlanDraft
+from sundog.core.ledger.ledger import STARTING, GroupEntry
+from sundog.core.ledger.maintenance import find_failover_block
+from sundog.core.placement import group_placement, moves, scheduler
+
+
+def start_due_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.NodeConditions) -> None:
+    """Assign a node in the draft to each group that should be online and can start."""
+    due = scheduler.groups_to_place(view.cluster, draft.ledger)
+    if not due:
+        return
+    for group in due if draft.ledger.config_version > 1 else ():
+        entry = draft.entry(group.name)
+        if entry.cause.code in codes.NEVER_STARTED and not group.rules.is_independent:
+            draft.put(group.name, replace(entry, reconfigured=True))
+    barred = _barred_groups(view, draft, due)
+    # A group that no node can run is due at every heartbeat. Skip unchanged inputs, or many such groups would keep the
+    # leader busy.
+    inputs = [view.cluster, draft.ledger, replace(nodes, load=None)]
+    if inputs != view.unchanged_inputs:
+        decisions = scheduler.place_groups(view.cluster, nodes, draft.ledger, barred)
+        changed = {
+            name: _force_import_if_alone(view, draft, decision.entry)
+            for name, decision in decisions.items()
+            if decision.entry != draft.ledger.groups.get(name)
+        }
+        if changed:
+            draft.ledger = draft.ledger.with_groups(changed)
+        else:
+            view.unchanged_inputs[:] = inputs
+    for group in due:
+        entry = draft.entry(group.name)
+        if entry.failures and entry.cause.code in codes.UNPLACED and group.name not in barred:
+            _retry_failed_group(view, draft, group, nodes)
+
+
+def _barred_groups(view: LeaderView, draft: PlanDraft, due: list[Group]) -> dict[str, Cause]:
+    """Return the groups that must not start on any node, each with the cause."""
+    groups = view.cluster.groups
+    ledger = draft.ledger
+    # A valid configuration never gives one exclusive resource to two groups. So only entries that differ from our
+    # configuration can conflict.
+    differing = replace(
+        ledger,
+        groups={
+            name: entry
+            for name, entry in ledger.groups.items()
+            if entry.exclusive_resources and (name not in groups or entry.exclusive_resources != groups[name].holds)
+        },
+    )
+    barred = {}
+    for group in due:
+        suspension = find_failover_block(ledger.maintenance, group.name) if ledger.maintenance else None
+        if suspension is not None:
+            barred[group.name] = Cause(codes.SUSPENDED, detail=str(suspension))
+            continue
+        objection = exclusive_resources.start_objection(group, draft.entry(group.name), view.cluster, differing)
+        if objection is not None:
+            barred[group.name] = Cause(codes.NO_NODE, detail=objection)
+    return barred
+
+
+def _force_import_if_alone(view: LeaderView, draft: PlanDraft, entry: GroupEntry) -> GroupEntry:
+    """Force the pool import of a start while this node is alone.
+
+    The other node may have run the group without our knowledge, and its leases have expired.
+    """
+    force = (
+        draft.ledger.chosen_alone_by == view.me
+        and entry.state == STARTING
+        and entry.epoch > 1
+        and any(
+            node != view.me and not member.joined and not fencing.is_required(node, view.cluster)
+            for node, member in draft.ledger.members.items()
+            if node in view.cluster.nodes
+        )
+    )
+    return replace(entry, force=True) if force else entry
+
+
+def _retry_failed_group(
+    view: LeaderView, draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions
+) -> None:
+    """Retry a group that has failed on all its nodes, with backoff.
+
+    Such a group probably lacks something external, which may return long before the failures expire.
+    """
+    node = (
+        None
+        if view.retry_backoff.is_waiting(view.now, group.name)
+        else group_placement.choose_retry_node(group, nodes, draft.ledger)
+    )
+    if node is None:
+        return
+    draft.failed.add(group.name)
+    if view.retry_backoff.has_just_ended(view.now, group.name):
+        entry = moves.begin_start(
+            draft.entry(group.name), node, draft.ledger.members[node].boot_id, (Cause(codes.RETRIED),), group.holds
+        )
+        draft.put(group.name, _force_import_if_alone(view, draft, entry))

@@ -1,0 +1,252 @@
+"""Describes a change of the ledger as journal entries. docs/reference/events.md lists the codes.
+
+Earlier versions take a group's reason from the text after the first ": ", so no text before the reason may contain that
+separator.
+"""
+
+from dataclasses import replace
+from typing import Mapping, Optional
+
+from sundog.core.cause import codes
+from sundog.core.ledger import timeouts
+from sundog.core.ledger.ledger import (
+    NEW_ENTRY,
+    OFFLINE,
+    ONLINE,
+    STARTING,
+    STOP_FAILED,
+    STOPPING,
+    GroupEntry,
+    Ledger,
+    Member,
+)
+from sundog.core.ledger.maintenance import describe_state, describe_subject, find_failover_block
+from sundog.core.messages.effects import JournalMessage
+
+_STATE_ENTRIES: Mapping[str, tuple[str, str, str]] = {
+    STARTING: ("ASSIGNED", "notice", "goes to {owner}"),
+    STOPPING: ("STOPPING", "notice", "is stopping on {owner}"),
+    OFFLINE: ("OFFLINE", "notice", "is offline"),
+    STOP_FAILED: ("BLOCKED", "error", "stays with {owner}"),
+}
+
+
+def describe_changes(old: Ledger, new: Ledger) -> list[JournalMessage]:
+    """Return the journal entries for the differences between two ledgers."""
+    entries = [
+        _join_entry(name, new)
+        for name, member in new.members.items()
+        if member.joined and _without_incarnation(member) != _without_incarnation(old.members.get(name))
+    ]
+    for name, entry in new.groups.items():
+        before = old.groups.get(name, NEW_ENTRY)
+        entries += _health_entries(name, before, entry)
+        entries += _displacement_and_wait_entries(name, before, entry)
+        on_its_way = entry.state == OFFLINE and bool(entry.waits_for) and before.state != ONLINE
+        quiet = on_its_way or (entry.state == ONLINE and entry.cause.code != codes.WAITS_FOR_FENCE)
+        if quiet or (entry.state, entry.epoch, entry.causes) == (before.state, before.epoch, before.causes):
+            continue
+        entries.append(_state_entry(name, entry))
+    entries += (
+        _voter_entries(old, new)
+        + _maintenance_entries(old, new)
+        + _timeout_entries(old, new)
+        + _detach_entries(old, new)
+    )
+    if new.config_version != old.config_version:
+        entries.append(JournalMessage("CONFIG-VERSION", "notice", f"configuration {new.config_version} is active"))
+    if new.format != old.format:
+        entries.append(
+            JournalMessage(
+                "FORMAT",
+                "notice",
+                f"all nodes support ledger format {new.format}, which is used from now on: earlier versions of Sundog "
+                "can no longer join",
+            )
+        )
+    return entries
+
+
+def _health_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[JournalMessage]:
+    """Return the entry for a group that stays on its node: its stop was aborted, it became unhealthy, or it
+    recovered.
+    """
+    if entry.state == ONLINE and before.state == STOPPING:
+        return [_group_entry("STAYS", "warning", f"group {name} stays on {entry.owner}: {entry.reason}", name, entry)]
+    if entry.is_unhealthy and entry.cause != before.cause:
+        return [_group_entry("GROUP-ILL", "error", f"group {name} is {entry.reason}", name, entry)]
+    if (
+        entry.state == ONLINE
+        and before.is_unhealthy
+        and not entry.is_unhealthy
+        and entry.cause.code != codes.WAITS_FOR_FENCE
+    ):
+        return [_group_entry("GROUP-WELL", "notice", f"group {name} is healthy again on {entry.owner}", name, entry)]
+    return []
+
+
+def _displacement_and_wait_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[JournalMessage]:
+    entries = []
+    if entry.state == STOPPING != before.state and entry.cause.code == codes.DISPLACED:
+        text = f"group {name} is displaced from {entry.owner}: {entry.reason}"
+        entries.append(_group_entry("DISPLACED", "warning", text, name, entry))
+    if entry.waits_for and (entry.state != before.state or not before.waits_for):
+        step = "start" if entry.state == OFFLINE else "stop"
+        text = f"the {step} of group {name} waits for {', '.join(entry.waits_for)}: {entry.reason}"
+        entries.append(_group_entry("GROUP-WAITS", "notice", text, name, entry))
+    return entries
+
+
+def _group_entry(code: str, severity: str, text: str, name: str, entry: GroupEntry) -> JournalMessage:
+    return JournalMessage(code, severity, text, name, entry.owner or "", entry.cause)
+
+
+def _without_incarnation(member: Optional[Member]) -> Optional[Member]:
+    """Return the member without its incarnation, so that a coordinator restart is not logged as a join."""
+    return None if member is None else replace(member, incarnation=0)
+
+
+def _voter_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
+    # Only the replacement of a node creates a new version with the same digest.
+    replaced = new.config_version == old.config_version + 1 and new.config_digest == old.config_digest
+    entries = [
+        JournalMessage(
+            "NODE-REPLACED",
+            "notice",
+            f"{name} is being replaced: its vote is revoked until the reinstalled host has joined",
+            "",
+            name,
+        )
+        if replaced
+        else JournalMessage(
+            "VOTE-DISTRUSTED",
+            "error",
+            f"{name} does not vote: its store has lost acknowledged writes; remove /var/sundog/ledger there and "
+            "restart its coordinator, or re-initialise the quorum disk",
+            "",
+            name,
+        )
+        for name, store_id in new.distrusted.items()
+        if old.distrusted.get(name) != store_id
+    ]
+    if new.next_voters and new.next_voters != old.next_voters:
+        entries.append(
+            JournalMessage(
+                "VOTERS-CHANGE",
+                "notice",
+                f"the voters change from {_format_voters(old.voters)} to {_format_voters(new.next_voters)}",
+            )
+        )
+    elif new.voters != old.voters:
+        entries.append(JournalMessage("VOTERS", "notice", f"the voters are {_format_voters(new.voters)}"))
+    return entries
+
+
+def _maintenance_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
+    if new.maintenance == old.maintenance:
+        return []
+    return [
+        JournalMessage("MAINTENANCE", "warning", f"{describe_subject(name)} is {describe_state(name)}: {record}")
+        for name, record in new.maintenance.items()
+        if old.maintenance.get(name) != record
+    ] + [
+        JournalMessage("MAINTENANCE-OVER", "notice", f"{describe_subject(name)} is in service again, after: {record}")
+        for name, record in old.maintenance.items()
+        if name not in new.maintenance
+    ]
+
+
+def _timeout_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
+    entries = [
+        JournalMessage(
+            "STRETCHED",
+            "warning",
+            f"{timeouts.describe_subject(name)} is multiplied by {multiplier.factor:g}: {multiplier.reason} "
+            f"({multiplier.by})",
+            name,
+        )
+        for name, multiplier in new.stretches.items()
+        if old.stretches.get(name) != multiplier
+    ]
+    entries += [
+        JournalMessage(
+            "STRETCH-OVER", "notice", f"the multiplier for {timeouts.describe_subject(name)} has ended", name
+        )
+        for name in old.stretches
+        if name not in new.stretches
+    ]
+    if old.timeouts is not None and new.timeouts is not None and old.timeouts.wait_s != new.timeouts.wait_s:
+        entries.append(
+            JournalMessage(
+                "TIMEOUT-CHANGED",
+                "notice",
+                f"the groups of a silent node now fail over after {new.timeouts.wait_s:g} s; it was "
+                f"{old.timeouts.wait_s:g} s",
+            )
+        )
+    return entries
+
+
+def _detach_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
+    entries = [
+        JournalMessage("DETACHED-OVER", "notice", f"no group runs without a coordinator on {node} any more", "", node)
+        for node in old.detached
+        if node not in new.detached
+    ]
+    for node, record in new.detached.items():
+        groups = sorted(new.groups_assigned_to(node, record.boot_id))
+        if node not in old.detached:
+            entries.append(
+                JournalMessage(
+                    "DETACHED",
+                    "warning",
+                    f"the coordinator of {node} may now exit; these groups keep running there without it: "
+                    f"{', '.join(groups)}",
+                    "",
+                    node,
+                )
+            )
+        entries += [
+            JournalMessage(
+                "STILL-DETACHED",
+                "error",
+                f"group {name} is no longer suspended, but the coordinator of {node} is still stopped: the group has "
+                "no health checks and no failover",
+                name,
+                node,
+            )
+            for name in groups
+            if find_failover_block(old.maintenance, name) and not find_failover_block(new.maintenance, name)
+        ]
+    return entries
+
+
+def _format_voters(voters: Mapping[str, str]) -> str:
+    return ", ".join(
+        f"{name} ({store_id})" if store_id else f"{name} (not heard yet)" for name, store_id in sorted(voters.items())
+    )
+
+
+def _join_entry(name: str, ledger: Ledger) -> JournalMessage:
+    member = ledger.members[name]
+    return JournalMessage("JOINED", "notice", f"{name} is in the cluster, boot {member.boot_id[:8]}", "", name)
+
+
+def _state_entry(name: str, entry: GroupEntry) -> JournalMessage:
+    if entry.cause.code == codes.WAITS_FOR_FENCE:
+        return _group_entry(
+            "WAITS-FOR-FENCE", "warning", f"group {name} stays with {entry.owner}: {entry.reason}", name, entry
+        )
+    if entry.state == OFFLINE and entry.cause.code == codes.SUSPENDED:
+        return _group_entry(
+            "SUSPENDED-DOWN", "error", f"group {name} is down and stays down: {entry.reason}", name, entry
+        )
+    code, severity, text = _STATE_ENTRIES[entry.state]
+    if entry.state == STARTING and entry.force:
+        code = "TAKEOVER"
+        severity = "warning"
+    if entry.state == STOPPING and entry.target:
+        code = "MOVE"
+        text = "moves from {owner} to {target}"
+    said = text.format(owner=entry.owner, target=entry.target)
+    return _group_entry(code, severity, f"group {name} {said}: {entry.reason}", name, entry)

@@ -1,0 +1,141 @@
+"""Detects heartbeat links that have failed while another link shows that the peer is alive.
+
+The result is only reported; no decision depends on it. A follower exchanges frames with the leader in every heartbeat
+interval, and greets one of the other nodes in turn. Every pair of nodes therefore tests every link at least once in
+(nodes - 1) intervals, and the traffic of a node does not grow with the cluster. Times are seconds on this node's clock.
+"""
+
+from typing import Iterator, Mapping, Optional
+
+from sundog.config.model import Cluster
+from sundog.config.sections import heartbeat_links
+from sundog.core.lead.draft import LeaderView
+from sundog.core.member.membership import NEVER, Membership
+from sundog.core.messages.effects import JournalMessage
+from sundog.core.messages.findings import Findings
+
+LinkKey = tuple[str, str]  # peer, link
+_MISSED_GREETINGS = 3  # before a link counts as lost
+_CHECKS_PER_TIMEOUT = 4
+
+UP = "up"
+LOST = "lost"
+DOWN = "down"
+UNHEARD = "never"
+
+
+class LinkMonitor:
+    """The state of this node's heartbeat links to each peer."""
+
+    def __init__(self, me: str, cluster: Cluster) -> None:
+        self.me = me
+        self.lost: dict[LinkKey, float] = {}  # lost since when; NEVER if not heard since this coordinator started
+        self.lost_disk_heartbeats: Mapping[LinkKey, float] = {}  # the same for disk heartbeats; set by the coordinator
+        self._began_at: Optional[float] = None
+        self._next_check_at = NEVER
+        self._turn = 0
+        self._links = cluster.links
+        self._nodes = cluster.nodes
+        self._removed: set[str] = set()
+        self.configure(cluster)
+
+    def configure(self, cluster: Cluster) -> None:
+        """Switch to the nodes and links of a configuration."""
+        if cluster.links != self._links or any(
+            cluster.nodes.get(name, node).addresses != node.addresses for name, node in self._nodes.items()
+        ):
+            self._began_at = None  # the peers need time to start using a new link
+        self._removed = {*self._removed, *self._links} - {*cluster.links, *cluster.holders}
+        self._links = cluster.links
+        self._nodes = cluster.nodes
+        self.links_by_peer: Mapping[str, tuple[str, ...]] = {
+            node: heartbeat_links.links_between(cluster, self.me, node) for node in cluster.nodes if node != self.me
+        }
+        self._pause_s = cluster.timing.timeout_s / _CHECKS_PER_TIMEOUT
+        self.patience_s = (
+            cluster.timing.timeout_s + _MISSED_GREETINGS * max(len(self.links_by_peer), 1) * cluster.timing.beat_s
+        )
+        known = {(node, link) for node, links in self.links_by_peer.items() for link in links}
+        self.lost = {peer_link: since for peer_link, since in self.lost.items() if peer_link in known}
+
+    def next_to_greet(self, leader: Optional[str]) -> Optional[str]:
+        """Return the peer to greet next. The leader greets no peer, because every node sends it heartbeats."""
+        others = [node for node in self.links_by_peer if node != leader]
+        if leader == self.me or not others:
+            return None
+        self._turn += 1
+        return others[self._turn % len(others)]
+
+    def check_links(self, now: float, peers: Membership) -> list[JournalMessage]:
+        """Return journal entries for the links that were lost or restored.
+
+        The check runs at most four times per timeout.
+        """
+        if now < self._next_check_at:
+            return []
+        self._next_check_at = now + self._pause_s
+        if self._began_at is None:
+            self._began_at = now
+        entries: list[JournalMessage] = []
+        for peer, links in self.links_by_peer.items():
+            heard = peers.last_heard_by_link(peer)
+            alive = any(heard.get(link, NEVER) > now - self.patience_s for link in links)
+            for link in links:
+                entries += self._check_link(now, (peer, link), heard.get(link, NEVER), alive)
+        return entries
+
+    def _check_link(self, now: float, peer_link: LinkKey, at: float, alive: bool) -> Iterator[JournalMessage]:
+        peer, link = peer_link
+        if at > now - self.patience_s:
+            if self.lost.pop(peer_link, None) is not None:
+                yield JournalMessage("LINK-BACK", "notice", f"{self.me} hears {peer} on link {link} again", "", peer)
+        elif alive and peer_link not in self.lost and now - (self._began_at or now) > self.patience_s:
+            self.lost[peer_link] = at
+            since = f"for {now - at:.1f} s" if at > NEVER else "since this daemon started"
+            yield JournalMessage(
+                "LINK-LOST",
+                "warning",
+                f"{self.me} has not heard {peer} on link {link} {since}; it hears it on another",
+                "",
+                peer,
+            )
+
+    def silent_links(self, now: float) -> Mapping[str, float]:
+        """Return the lost links for a heartbeat: "peer/link" -> seconds of silence, or -1 if the link was
+        never heard.
+        """
+        return {
+            f"{peer}/{link}": -1.0 if since == NEVER else round(now - since, 1)
+            for (peer, link), since in (*self.lost.items(), *self.lost_disk_heartbeats.items())
+        }
+
+    def states(self, now: float, peers: Membership, peer: str) -> Mapping[str, str]:
+        """Return the state of each link to `peer`: up, lost (another link works), down (no link works) or never."""
+        heard = peers.last_heard_by_link(peer)
+        found = {}
+        unseen = [link for other, link in self.lost_disk_heartbeats if other == peer]
+        for link in dict.fromkeys((*self.links_by_peer.get(peer, ()), *heard, *unseen)):
+            if link.rpartition(":")[2] in self._removed:
+                continue
+            at = heard.get(link, NEVER)
+            if at > now - self.patience_s:
+                found[link] = UP
+            elif (peer, link) in self.lost or link in unseen:
+                found[link] = LOST
+            elif at == NEVER:
+                found[link] = UNHEARD
+            else:
+                found[link] = DOWN
+        return found
+
+
+def collect_silent_links(view: LeaderView) -> Findings:
+    """Return the lost links of each node that the leader hears."""
+    since = view.now - 2 * view.cluster.timing.timeout_s
+    return Findings(
+        silent={
+            node: peer.beat.silent
+            for node, peer in view.peers.peers.items()
+            if peer.beat is not None and view.peers.heard_at(node, peer.beat.boot_id) >= since
+        }
+    )

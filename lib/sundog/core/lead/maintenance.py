@@ -1,0 +1,206 @@
+"""The leader's side of maintenance: it leaves suspended groups as they are, and moves groups off drained nodes.
+
+A suspension does not weaken the protection against two owners, because owners are evicted and fenced as usual. It only
+keeps the leader from stopping or placing a group. So no suspension, however long, can make a group run twice.
+"""
+
+from dataclasses import replace
+from typing import Callable, Mapping, Union
+
+from sundog.config.model import Cluster
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.lead.draft import LeaderView, PlanDraft
+from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.ledger import formats, reasons
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger, truncate_reason
+from sundog.core.ledger.maintenance import (
+    CLUSTER,
+    describe_state,
+    describe_subject,
+    find_drain,
+    find_failover_block,
+    find_suspension,
+    record_key,
+)
+from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
+from sundog.core.placement import group_placement, moves
+
+VERSION_REFUSAL = (
+    "not every node is known to run a version of Sundog that supports maintenance",
+    "upgrade the nodes that 'sundog log' names under FORMAT-WAITS; just after a start, wait a few seconds",
+)
+_VACATE_PAUSE_S = 30.0
+
+
+def begin_or_end(
+    request: Union[BeginMaintenance, EndMaintenance],
+    cluster: Cluster,
+    ledger: Ledger,
+    nodes: group_placement.NodeConditions,
+) -> RequestOutcome:
+    """Begin or end a suspension or a drain, or refuse."""
+    name = record_key(request.group, request.node)
+    is_part = request.group in cluster.parts
+    unknown = (request.node and request.node not in cluster.nodes) or (
+        request.group and not is_part and request.group not in cluster.groups
+    )
+    if unknown and name not in ledger.maintenance:
+        return RequestOutcome(ledger, False, f"there is no {name}", "sundog status lists groups and nodes")
+    if isinstance(request, EndMaintenance):
+        return _resume(request, name, ledger)
+    if ledger.format < formats.SECOND:
+        return RequestOutcome(ledger, False, *VERSION_REFUSAL)
+    busy = [] if request.node or is_part or unknown else _groups_in_transition(request.group, cluster, ledger, nodes)
+    if busy:
+        return RequestOutcome(
+            ledger,
+            False,
+            f"{', '.join(busy)}: starting or moving, and would stay down",
+            "try again when it is online, or run 'sundog group offline' first",
+        )
+    new = request.record
+    if new is None:
+        return RequestOutcome(ledger, False, "the request has no valid maintenance record", "sundog suspend --help")
+    old = ledger.maintenance.get(name)
+    replaced = f"; this replaces: {old}" if old is not None and str(old) != str(new) else ""
+    return RequestOutcome(
+        replace(ledger, maintenance={**ledger.maintenance, name: new}),
+        True,
+        f"{describe_subject(name)} is {describe_state(name)}: {new}{replaced}",
+    )
+
+
+def end_drain_backoff(request: BeginMaintenance, view: LeaderView, ledger: Ledger) -> None:
+    """End the backoff of the node's groups, so that a drain retries groups that were in use at an earlier attempt."""
+    view.in_use_backoff.forget(name for name, entry in ledger.groups.items() if entry.owner == request.node)
+
+
+def shorten_removal_backoff(view: LeaderView, draft: PlanDraft) -> None:
+    """Shorten the backoff of groups on nodes that are being removed.
+
+    An operator is waiting, but the request is repeated often, and not every repeat may interrupt a group.
+    """
+    view.in_use_backoff.shorten(
+        view.now + _VACATE_PAUSE_S,
+        (name for name, entry in draft.ledger.groups.items() if entry.owner in draft.vacated),
+    )
+
+
+def _resume(request: EndMaintenance, name: str, ledger: Ledger) -> RequestOutcome:
+    """End maintenance. If the request has `expired_at`, a record that was set later with another end stays."""
+    old = ledger.maintenance.get(name)
+    remaining = {subject_key: entry for subject_key, entry in ledger.maintenance.items() if subject_key != name}
+    # Name the maintenance that remains, so that the operator does not assume full protection.
+    around = (CLUSTER, record_key(request.group.partition(".")[0]))
+    others = [
+        describe_subject(subject_key) for subject_key in sorted(remaining) if name == CLUSTER or subject_key in around
+    ]
+    still = truncate_reason(f"; still in maintenance: {', '.join(others)}") if others else ""
+    if old is None or request.expired_at not in (None, old.until):
+        return RequestOutcome(ledger, True, f"{describe_subject(name)} is not in maintenance{still}")
+    return RequestOutcome(
+        replace(ledger, maintenance=remaining), True, f"{describe_subject(name)} is in service again{still}"
+    )
+
+
+def prune_maintenance(cluster: Cluster, ledger: Ledger) -> Ledger:
+    """Return the ledger without the maintenance records of objects that the active configuration no longer has."""
+    names = {CLUSTER, *map(record_key, cluster.groups), *(record_key(node=node) for node in cluster.nodes)}
+    names.update(name for name in ledger.maintenance if name.partition(" ")[2] in cluster.parts)
+    if ledger.config_digest != cluster.digest or ledger.maintenance.keys() <= names:
+        return ledger
+    return replace(ledger, maintenance={name: record for name, record in ledger.maintenance.items() if name in names})
+
+
+def _groups_in_transition(
+    group: str, cluster: Cluster, ledger: Ledger, nodes: group_placement.NodeConditions
+) -> list[str]:
+    """Return the groups that a suspension would keep offline in the middle of a move or start."""
+    names = []
+    for name in [group] if group else sorted(cluster.groups):
+        entry = ledger.groups.get(name, GroupEntry())
+        starts = (
+            entry.state == OFFLINE
+            and find_failover_block(ledger.maintenance, name) is None
+            and (nodes.awaited or group_placement.place_group(cluster.groups[name], nodes, ledger).node is not None)
+        )
+        if entry.restarter or (entry.wanted == ONLINE and (entry.state in (STARTING, STOPPING) or starts)):
+            names.append(name)
+    return names
+
+
+def held_groups(ledger: Ledger, groups: Mapping[str, object]) -> dict[str, str]:
+    """Return the suspended groups that placement must not start, each with the reason."""
+    if not ledger.maintenance:
+        return {}
+    records = {name: find_failover_block(ledger.maintenance, name) for name in groups}
+    return {
+        name: reasons.render_unplaced(Cause(codes.SUSPENDED, detail=str(record)))
+        for name, record in records.items()
+        if record is not None
+    }
+
+
+def unavailable_nodes(ledger: Ledger, nodes: Mapping[str, object]) -> dict[str, str]:
+    """Return the drained nodes, each with the reason why placement must skip it.
+
+    Commands of earlier versions search refusals for "it is drained", so that phrase must not change.
+    """
+    records = {name: find_drain(ledger.maintenance, name) for name in nodes} if ledger.maintenance else {}
+    return {name: f"it is drained: {record}" for name, record in records.items() if record is not None}
+
+
+def drain_nodes(view: LeaderView, draft: PlanDraft, nodes: group_placement.NodeConditions) -> None:
+    """Move the next group off each drained node once the previous one is online elsewhere. The largest group goes last.
+
+    A group that no other node can run stays online on the drained node, which is better than stopping it.
+    """
+    for node in view.cluster.nodes if draft.ledger.maintenance else ():
+        record = find_drain(draft.ledger.maintenance, node)
+        if record is None:
+            continue
+        if any(_is_being_drained(entry, node) for entry in draft.ledger.groups.values()):
+            continue
+        draft.ledger = move_next_group(
+            view.cluster,
+            nodes,
+            draft.ledger,
+            node,
+            Cause(codes.DRAINED, node, detail=str(record)),
+            lambda name: view.in_use_backoff.is_waiting(view.now, name),
+        )
+
+
+def _is_being_drained(entry: GroupEntry, node: str) -> bool:
+    """Return whether the group is moving from the drained node to its assigned target."""
+    return (
+        entry.state != ONLINE
+        and entry.wanted == ONLINE
+        and [(cause.code, cause.node) for cause in entry.causes] == [(codes.DRAINED, node)]
+    )
+
+
+def move_next_group(
+    cluster: Cluster,
+    nodes: group_placement.NodeConditions,
+    ledger: Ledger,
+    node: str,
+    cause: Cause,
+    in_use: Callable[[str], bool],
+) -> Ledger:
+    """Return the ledger in which one more group leaves the drained node, or the same ledger if none can."""
+    here = [
+        cluster.groups[name]
+        for name, entry in ledger.groups.items()
+        if entry.owner == node
+        and entry.state == ONLINE
+        and name in cluster.groups
+        and find_suspension(ledger.maintenance, name) is None
+        and not any(map(in_use, (name, *cluster.groups[name].rules.together)))
+    ]
+    for group in group_placement.drain_order(here, node, cluster):
+        target = group_placement.place_group(group, nodes, ledger).node
+        if target is not None:
+            return ledger.with_group(group.name, moves.begin_stop(ledger.groups[group.name], cause, target, True))
+    return ledger

@@ -1,0 +1,197 @@
+"""Prepares nodes for their removal from the cluster, without an intermediate configuration.
+
+The coordinator that removes a node repeats the request PrepareRemoval until the reply is empty, and then applies the
+configuration without the node. The leader first checks everything that could prevent the removal. Then it moves the
+node's groups, waits until they are online elsewhere, and takes the node's vote last.
+
+The leader keeps a departure in memory only, and only while the request is repeated. If the removal is refused or its
+coordinator dies, the node takes groups and votes again, because the configuration still says so.
+"""
+
+from dataclasses import replace
+from typing import Optional, Sequence
+
+from sundog.core.cause import codes
+from sundog.core.lead import maintenance, operator_requests
+from sundog.core.lead.draft import Departure, LeaderView, PlanDraft
+from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, Ledger, truncate_reason
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.messages.requests import ApplyConfiguration, PrepareRemoval
+from sundog.core.placement import group_placement
+from sundog.core.vote import reconfiguration, voters
+
+#: Stands for the configuration without the nodes, whose digest is not known before it is applied.
+_PENDING_DIGEST = "pending"
+_EXPIRES_AFTER_S = 15.0
+_REMOVAL_REASON = "it is being removed from the cluster"
+
+
+def current_departures(view: LeaderView, ledger: Ledger) -> dict[str, Departure]:
+    """Return the departures that are still being requested, by node."""
+    return {
+        node: departure
+        for node, departure in view.departures.items()
+        if departure.config_version == ledger.config_version and view.now < departure.asked_at + _EXPIRES_AFTER_S
+    }
+
+
+def unavailable_nodes(view: LeaderView, ledger: Ledger) -> dict[str, str]:
+    """Return the departing nodes, each with the reason why placement must skip it."""
+    return dict.fromkeys(current_departures(view, ledger), _REMOVAL_REASON)
+
+
+def wanted_voters(view: LeaderView, ledger: Ledger) -> tuple[str, ...]:
+    """Return the voters of the configuration, without the departing nodes that are empty."""
+    empty = [node for node, departure in current_departures(view, ledger).items() if departure.empty]
+    return tuple(name for name in voters.configured_names(view.cluster) if name not in empty)
+
+
+def cancel(nodes: tuple[str, ...], view: LeaderView) -> None:
+    """Forget the departures of these nodes."""
+    for node in nodes:
+        view.departures.pop(node, None)
+
+
+def prepare_removal(
+    request: PrepareRemoval,
+    base_digest: str,
+    view: LeaderView,
+    draft: PlanDraft,
+    nodes: group_placement.NodeConditions,
+    present: reconfiguration.VoterPresence,
+    refused: Optional[RequestOutcome],
+) -> RequestOutcome:
+    """Take the next step of a removal. The reply's text says what the nodes still have; it is empty when they can be
+    removed.
+
+    `refused` is the caller's refusal of the configuration without these nodes, if there is one.
+    """
+    ledger = draft.ledger
+    going = [node for node in request.leaving if node]
+    before = next((known for node, known in current_departures(view, ledger).items() if node in going), None)
+    cancel(request.leaving, view)
+    if not going:
+        return RequestOutcome(ledger, True, "")
+    dead = refuse_if_unfenced(going, ledger)
+    if dead is not None:
+        return dead
+    held = [name for name, entry in ledger.groups.items() if entry.owner in going and entry.state != OFFLINE]
+    stopped = set(request.stopped_groups)
+    groups = tuple(name for name in dict.fromkeys((*(before.groups if before else ()), *held)) if name not in stopped)
+    moving = [
+        name
+        for name in groups
+        if name in held or ledger.groups[name].wanted == ONLINE and ledger.groups[name].state != ONLINE
+    ]
+    staying = replace(nodes, down={**nodes.down, **dict.fromkeys(going, _REMOVAL_REASON)})
+    obstacle = (
+        refused
+        or _check_votes(request, base_digest, going, view, ledger, present)
+        or _check_groups(moving, view, staying, ledger)
+    )
+    departure = Departure(ledger.config_version, view.now, groups)
+    if obstacle is not None:
+        # Allow one timeout before refusing: a node may be silent briefly, or a new leader may not have heard every
+        # node.
+        since = view.now if before is None or before.blocked_at is None else before.blocked_at
+        if view.now >= since + view.cluster.timing.timeout_s:
+            return replace(obstacle, ledger=ledger)
+        view.departures.update(dict.fromkeys(going, replace(departure, blocked_at=since)))
+        return RequestOutcome(ledger, True, obstacle.text)
+    view.departures.update(dict.fromkeys(going, replace(departure, empty=not moving)))
+    if moving:
+        draft.vacated.update(going)
+        maintenance.shorten_removal_backoff(view, draft)
+        entry = ledger.groups[moving[0]]
+        return RequestOutcome(ledger, True, f"group {moving[0]} is {entry.state} on {entry.owner}: {entry.reason}")
+    voting = [node for node in going if node in ledger.voters or node in ledger.next_voters]
+    waits = f": {present.waits}" if present.waits else ""
+    return RequestOutcome(ledger, True, f"{', '.join(voting)} votes{waits}" if voting else "")
+
+
+def refuse_if_unfenced(going: Sequence[str], ledger: Ledger) -> Optional[RequestOutcome]:
+    """Return a refusal if one of the nodes is down and may still run groups, else None.
+
+    Waiting would not resolve that.
+    """
+    for node in going:
+        member = ledger.members.get(node)
+        groups = [name for name, entry in ledger.groups.items() if entry.owner == node and entry.state != OFFLINE]
+        if member is None or not groups:
+            continue
+        names = truncate_reason(", ".join(groups))
+        if ledger.is_detached(node, member.boot_id):
+            return RequestOutcome(
+                ledger,
+                False,
+                f"group {names} may still run on {node}, whose coordinator is stopped",
+                f"start that coordinator; or switch {node} off and run 'sundog fence confirm {node}'",
+            )
+        if not member.joined and any(ledger.groups[name].cause.code == codes.WAITS_FOR_FENCE for name in groups):
+            return RequestOutcome(
+                ledger,
+                False,
+                f"{node} is down but not fenced, and group {names} waits for that",
+                f"let its fence device finish, or switch {node} off and run 'sundog fence confirm {node}'; "
+                "then repeat this command",
+            )
+    return None
+
+
+def _check_votes(
+    request: PrepareRemoval,
+    base_digest: str,
+    going: Sequence[str],
+    view: LeaderView,
+    ledger: Ledger,
+    present: reconfiguration.VoterPresence,
+) -> Optional[RequestOutcome]:
+    """Check the remaining voters, and the final request as it will be judged when the nodes are empty."""
+    left = tuple(name for name in voters.configured_names(view.cluster) if name not in going)
+    reason = reconfiguration.check_configuration(ledger, left, present.answering)
+    if reason is not None:
+        return RequestOutcome(
+            ledger,
+            False,
+            f"without {', '.join(going)} the cluster would have no quorum: {reason}",
+            "see 'sundog quorum status'; bring the silent voters back, or add others first",
+        )
+    emptied = replace(ledger, groups={}, voters=reconfiguration.without_voters(ledger.voters, going), next_voters={})
+    apply = ApplyConfiguration(_PENDING_DIGEST, nodes=request.remaining, voters=request.voters, changes_members=True)
+    final = operator_requests.apply_configuration(apply, base_digest, emptied, present)
+    return None if final.ok else final
+
+
+def _check_groups(
+    moving: list[str], view: LeaderView, staying: group_placement.NodeConditions, ledger: Ledger
+) -> Optional[RequestOutcome]:
+    """Return a refusal if one of the groups cannot move to a remaining node, else None."""
+    for name in moving:
+        entry = ledger.groups[name]
+        group = view.cluster.groups.get(name)
+        if entry.state == STOP_FAILED:
+            return RequestOutcome(
+                ledger,
+                False,
+                f"group {name} failed to stop on {entry.owner}: {entry.reason}",
+                f"remove the cause, and run 'sundog group clear {name}'",
+            )
+        if find_suspension(ledger.maintenance, name) is not None:
+            return RequestOutcome(
+                ledger,
+                False,
+                f"group {name} is suspended on {entry.owner}, and cannot move",
+                f"resume it, or run 'sundog group offline {name}'",
+            )
+        if group is None or entry.wanted != ONLINE or entry.state != OFFLINE and entry.owner not in staying.down:
+            continue
+        placed = group_placement.place_group(group, staying, ledger)
+        if placed.node is None:
+            return RequestOutcome(
+                ledger,
+                False,
+                truncate_reason(f"no other node can run group {name}: {placed.reasons}"),
+                f"see 'sundog explain {name}', or run 'sundog group offline {name}'",
+            )
+    return None

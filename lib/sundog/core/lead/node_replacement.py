@@ -1,0 +1,66 @@
+"""Lets a reinstalled host take the place of a node.
+
+The node stays in the configuration and in the ledger, so a host that returns from an old backup is still recognised.
+The vote of the old installation is revoked, because the new one does not remember what the old one acknowledged. The
+new installation has a new store ID, which core/vote/reconfiguration.py adds by an ordinary change of the voters.
+"""
+
+from dataclasses import replace
+from typing import Optional
+
+from sundog.core.lead import fence_requests, node_removal
+from sundog.core.lead.draft import LeaderView
+from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.requests import ReplaceNode
+from sundog.core.recovery import failures
+from sundog.core.vote import reconfiguration, voters
+
+
+def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledger: Ledger) -> RequestOutcome:
+    """Revoke the node's vote and clear its failures, or refuse.
+
+    A replacement gets a new configuration version with the same files, so that the history shows it.
+    """
+    node = request.node
+    refused = _check_replacement(node, view, ledger)
+    if refused is not None or request.dry_run:
+        return refused or RequestOutcome(ledger, True, f"{node} can be replaced")
+    if (base_digest, request.config_version) != (ledger.config_digest, ledger.config_version):
+        return RequestOutcome(
+            ledger,
+            False,
+            f"this node does not have configuration {ledger.config_version} yet",
+            "repeat the command in a moment",
+        )
+    if voters.ARBITER not in ledger.voters:
+        # The ping arbiter needs both nodes among the voters. With it, the old store ID is revoked when the new host
+        # joins.
+        ledger = reconfiguration.with_distrusted(ledger, {node: ledger.voters.get(node, voters.NO_STORE)})
+    ledger = ledger.with_groups(
+        {name: failures.clear_failures(entry, node) for name, entry in ledger.groups.items() if entry.failures}
+    )
+    return RequestOutcome(replace(ledger, config_version=ledger.config_version + 1), True, f"node {node} is replaced")
+
+
+def _check_replacement(node: str, view: LeaderView, ledger: Ledger) -> Optional[RequestOutcome]:
+    if node not in view.cluster.nodes:
+        return RequestOutcome(
+            ledger,
+            False,
+            f"there is no node {node}",
+            "'sundog node list' shows the nodes; 'sundog invite' adds a new one",
+        )
+    member = ledger.members.get(node)
+    if node == view.me or fence_requests.is_heard(view, node) or (member is not None and member.joined):
+        return RequestOutcome(
+            ledger,
+            False,
+            f"{node} is up, or was until a few seconds ago",
+            "only a node that is down can be replaced; see 'sundog node list'",
+        )
+    if member is None or not ledger.groups_assigned_to(node, member.boot_id):
+        return None
+    return node_removal.refuse_if_unfenced((node,), ledger) or RequestOutcome(
+        ledger, False, f"the groups of {node} have not failed over yet", "repeat this command in a few seconds"
+    )

@@ -1,0 +1,484 @@
+"""Turns an operator's requests about groups and the configuration into ledger changes or refusals.
+
+Commands and coordinators of earlier versions recognise some refusals by their text (see core/cause/legacy.py). These
+phrases must stay: "there is no group" at the start, "is no request", and "it is suspended" or "it is drained" in a text
+that begins with "group NAME".
+"""
+
+from dataclasses import dataclass, replace
+from typing import Any, Callable, Iterable, Mapping, Optional, Union
+
+from sundog.config.model import Group
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.group import exclusive_resources
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.maintenance import find_drain, find_suspension
+from sundog.core.messages import request_codec
+from sundog.core.messages.findings import Findings, encode_findings
+from sundog.core.messages.requests import (
+    AcceptIdentity,
+    ApplyConfiguration,
+    BatchRequest,
+    ClearFailures,
+    GroupRequest,
+    HandOverGroup,
+    LeaderRequest,
+    MoveGroup,
+    OfflineGroup,
+    OfflineGroups,
+    OnlineGroup,
+    OnlineGroups,
+    QueryPlacement,
+    RestartGroup,
+    UnknownRequest,
+)
+from sundog.core.placement import constraints, dependent_stops, group_placement, group_restarts, moves
+from sundog.core.recovery import failures
+from sundog.core.vote import reconfiguration, voters
+
+
+@dataclass(frozen=True)
+class RequestOutcome:
+    """The reply to a request, and the ledger after it."""
+
+    ledger: Ledger
+    ok: bool
+    text: str
+    remedy: str = ""
+    findings: Optional[Findings] = None
+    code: str = ""  # the error code of a refusal
+
+
+def answer_query(request: LeaderRequest, ledger: Ledger, findings: Findings) -> RequestOutcome:
+    """Return the reply to a query, in a format that every node can read."""
+    if ledger.format < formats.SECOND:
+        return RequestOutcome(ledger, True, encode_findings(request_codec.name_of(request), findings))
+    return RequestOutcome(ledger, True, "", findings=findings)
+
+
+def handle_group_request(
+    request: GroupRequest, ledger: Ledger, group: Optional[Group], nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    """Carry out a request for one group. The outcome has the same ledger if it is refused or changes nothing."""
+    entry = ledger.groups.get(request.group, GroupEntry())
+    if group is not None:
+        return _GROUP_HANDLERS[type(request)](request, ledger, group, entry, nodes)
+    if isinstance(request, OfflineGroup) and request.group in ledger.groups:
+        return _take_offline(request, ledger, None, entry, nodes)  # it was removed from the configuration while it ran
+    return RequestOutcome(
+        ledger, False, f"there is no group {request.group}", "sundog status lists the groups", code=codes.UNKNOWN_GROUP
+    )
+
+
+def handle_batch(
+    batch: BatchRequest, ledger: Ledger, groups: Mapping[str, Group], nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    """Carry out a request for each group in turn. The verdicts of the reply name the groups that were refused."""
+    refused = {}
+    for request in _split_batch(batch):
+        outcome = handle_group_request(request, ledger, groups.get(request.group), nodes)
+        ledger = dependent_stops.propagate_stops(groups, ledger, outcome.ledger)
+        if not outcome.ok:
+            refused[request.group] = ""  # hundreds of reasons might not fit into a frame
+    return answer_query(batch, ledger, Findings(refused))
+
+
+def _split_batch(batch: BatchRequest) -> list[GroupRequest]:
+    if isinstance(batch, OfflineGroups):
+        return [OfflineGroup(group, restarter=batch.restarter) for group in batch.groups]
+    if isinstance(batch, OnlineGroups):
+        return [OnlineGroup(group, node, batch.restarter) for group, node in batch.nodes.items()]
+    return [ClearFailures(group, node) for group, node in batch.nodes.items()]
+
+
+def apply_configuration(
+    request: ApplyConfiguration, base_digest: str, ledger: Ledger, present: reconfiguration.VoterPresence
+) -> RequestOutcome:
+    """Activate a configuration, or refuse it. The sender has compared it with the one of `base_digest`."""
+    if request.digest == ledger.config_digest:
+        return RequestOutcome(ledger, True, f"configuration {ledger.config_version} is already active")
+    if base_digest not in (ledger.config_digest, request.digest):
+        # Continue only if the change was computed from the active configuration, or is the node's own file, edited by
+        # hand.
+        return RequestOutcome(
+            ledger,
+            False,
+            f"configuration {ledger.config_version} has become active, and the node where this one was applied does "
+            "not have it yet",
+            "merge the changes made in the meantime, and apply again in a moment; if cluster.yaml was edited by hand "
+            "on that node, apply that file first",
+        )
+    changed = [name for name in request.changed_groups if name]
+    extends = exclusive_resources.changeable_online(request.live_groups, ledger)
+    refused = refuse_if_active([name for name in changed if name not in extends], ledger) or _refuse_removal(
+        removed_nodes(request.nodes, ledger), ledger
+    )
+    if refused is not None:
+        return refused
+    reason = reconfiguration.check_configuration(ledger, request.voters, present.answering) if request.voters else None
+    if reason is not None:
+        return RequestOutcome(
+            ledger,
+            False,
+            f"with these voters the cluster would have no quorum: {reason}",
+            "see 'sundog quorum status'; bring the silent voters back, or add others first",
+        )
+    if request.changes_members and voters.ARBITER in {*ledger.voters, *ledger.next_voters, *request.voters}:
+        return RequestOutcome(
+            ledger,
+            False,
+            "nodes cannot be added or removed while ping targets vote: this tie-breaker works only for a fixed pair "
+            "of nodes",
+            "first apply only 'arbiter: none'; 'sundog quorum status' shows when that is done",
+        )
+    if could_start_second_cluster(request, ledger, present):
+        return RequestOutcome(
+            ledger,
+            False,
+            "none of its voters has a vote now, so a new node could start a second cluster with them",
+            "change the voters after every node has joined once; see 'sundog node list'",
+        )
+    version = ledger.config_version + 1
+    ledger = exclusive_resources.reserve_added(extends, ledger)
+    return RequestOutcome(
+        replace(
+            exclusive_resources.mark_changed(changed, without_members(removed_nodes(request.nodes, ledger), ledger)),
+            config_version=version,
+            config_digest=request.digest,
+        ),
+        True,
+        f"configuration {version} is accepted",
+    )
+
+
+def could_start_second_cluster(
+    request: ApplyConfiguration, ledger: Ledger, present: reconfiguration.VoterPresence
+) -> bool:
+    """Return whether a new node would find no voter that knows the ledger.
+
+    A new cluster begins only if all voters promise and none has a ledger, so one current voter prevents it. A node that
+    was added earlier but has never started counts as new too.
+    """
+    nodes = request.nodes or (present.nodes if request.voters else ())
+    return any(name not in ledger.members for name in nodes) and not any(
+        ledger.voters.get(name) == store_id for name, store_id in present.answering.items() if name in request.voters
+    )
+
+
+def removed_nodes(nodes: tuple[str, ...], ledger: Ledger) -> tuple[str, ...]:
+    """Return the ledger's members that are not in `nodes`. An empty `nodes` means that the nodes do not change."""
+    return tuple(name for name in ledger.members if nodes and name not in nodes)
+
+
+def without_members(nodes: tuple[str, ...], ledger: Ledger) -> Ledger:
+    """Return the ledger without these members.
+
+    They can be admitted again only by a leader that has the active configuration, and only if that names them
+    (core/lead/plan.py).
+    """
+    members = {name: member for name, member in ledger.members.items() if name not in nodes}
+    return replace(ledger, members=members) if nodes else ledger
+
+
+def removal_obstacle(node: str, ledger: Ledger) -> str:
+    """Return what keeps a node from being removed, as a sentence, or "" if nothing does."""
+    owned = [name for name, entry in ledger.groups.items() if entry.owner == node and entry.state != OFFLINE]
+    if owned:
+        return f"{node} has group {', '.join(owned)}: {ledger.groups[owned[0]].reason}"
+    return f"{node} votes" if node in ledger.voters or node in ledger.next_voters else ""
+
+
+def _refuse_removal(nodes: Iterable[str], ledger: Ledger) -> Optional[RequestOutcome]:
+    """Return the refusal of a configuration without these nodes, or None.
+
+    A removed node has no lease, vote or fence device.
+    """
+    reason = next(filter(None, (removal_obstacle(node, ledger) for node in nodes)), "")
+    return (
+        RequestOutcome(
+            ledger,
+            False,
+            f"a node cannot leave the cluster yet: {reason}",
+            "run 'sundog node remove NAME', which first moves its groups and removes its vote",
+        )
+        if reason
+        else None
+    )
+
+
+def refuse_if_active(groups: Iterable[str], ledger: Ledger) -> Optional[RequestOutcome]:
+    """Return the refusal of a configuration that changes the resources of these groups, or None if all are offline."""
+    active = [name for name in groups if ledger.groups.get(name, GroupEntry()).state != OFFLINE]
+    return (
+        RequestOutcome(
+            ledger,
+            False,
+            f"group {', '.join(active)}: its resources cannot change while it is not offline",
+            f"run 'sundog group offline {active[0]}' first and bring it online afterwards; 'sundog apply --yes' "
+            "does both",
+        )
+        if active
+        else None
+    )
+
+
+def _take_offline(
+    request: OfflineGroup,
+    ledger: Ledger,
+    group: Optional[Group],
+    entry: GroupEntry,
+    nodes: group_placement.NodeConditions,
+) -> RequestOutcome:
+    graceful = not request.force
+    requested = Cause(codes.OFFLINE_REQUESTED)
+    new = replace(moves.begin_stop(entry, requested, None, graceful), wanted=OFFLINE, target=None)
+    if not graceful:
+        new = replace(new, graceful=False)
+    if entry.state == OFFLINE and entry.wanted != OFFLINE:
+        new = new.with_causes(requested)
+    if request.restarter and ledger.format >= formats.SECOND:
+        new = (
+            group_restarts.begin_restart(entry, request.restarter)
+            if entry.wanted == ONLINE or entry.restarter
+            else entry
+        )
+    elif entry.restarter:
+        causes = [requested if cause.code == codes.RESTART_REQUESTED else cause for cause in new.causes]
+        new = replace(new, restarter="").with_causes(*causes)
+    where = "is offline" if entry.state == OFFLINE else f"is stopping on {entry.owner}"
+    return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, f"group {request.group} {where}")
+
+
+def _restart(
+    request: RestartGroup, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    name = group.name
+    if ledger.format < formats.SECOND:
+        return RequestOutcome(
+            ledger,
+            False,
+            "not every node is known to run a version of Sundog that can restart a group",
+            f"sundog group offline {name}, then online",
+        )
+    if entry.state != ONLINE:
+        return RequestOutcome(
+            ledger,
+            False,
+            f"group {name} is {entry.state}: {entry.reason}",
+            f"sundog group online {name}",
+            code=_maintenance_or(codes.WRONG_STATE, name, "", ledger),
+        )
+    later = group_placement.place_group(group, nodes, ledger.with_group(name, group_restarts.request_start(entry)))
+    if later.node is None:
+        return RequestOutcome(
+            ledger,
+            False,
+            f"group {name} would not start again: {later.reasons}",
+            f"sundog explain {name}",
+            code=_maintenance_or(codes.CANNOT_PLACE, name, "", ledger),
+        )
+    if later.node != entry.owner and group.rules.together:
+        return RequestOutcome(
+            ledger,
+            False,
+            f"group {name} would not start again on {entry.owner}, and its partners would have to move",
+            f"sundog group move {name}",
+        )
+    return RequestOutcome(
+        ledger.with_group(name, group_restarts.begin_restart(entry, group_restarts.LEADER)),
+        True,
+        f"group {name} restarts on {later.node}",
+    )
+
+
+def _bring_online(
+    request: OnlineGroup, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    if request.restarter and ledger.format >= formats.SECOND and not entry.restarter:
+        # a later request has replaced the restart
+        return RequestOutcome(ledger, True, f"group {request.group} is {entry.state}: {entry.reason}")
+    if request.node and entry.state in (STARTING, ONLINE) and request.node != entry.owner:
+        return _switch_over(MoveGroup(request.group, request.node), ledger, group, entry, nodes)
+    if request.node and request.node != entry.owner or entry.state == OFFLINE and request.node:
+        reason = group_placement.objection(group, request.node, nodes, ledger)
+        if reason is not None:
+            return _refuse_placement(request, ledger, reason)
+    new = replace(
+        entry,
+        wanted=ONLINE,
+        target=request.node or entry.target,
+        reconfigured=entry.reconfigured and entry.state != OFFLINE,
+    )
+    if entry.wanted != ONLINE and entry.state == OFFLINE:
+        new = new.with_causes(Cause(codes.ONLINE_REQUESTED))
+    if entry.state == STOP_FAILED:
+        return RequestOutcome(
+            _with_entry(ledger, request.group, entry, replace(new, target=None)),
+            True,
+            f"group {request.group} will start when its stop on {entry.owner} is over: {entry.reason}",
+        )
+    if entry.state in (STARTING, ONLINE):
+        new = replace(new, target=None)
+    if entry.state in (STARTING, ONLINE):
+        where = f"is {entry.state} on {entry.owner}"
+    elif request.node:
+        where = f"starts on {request.node}"
+    else:
+        where = "starts"
+    if entry.cause.code == codes.WAITS_FOR_FENCE:
+        where = f"starts when {entry.owner} is fenced"
+    if constraints.is_owner_lost(entry, ledger):
+        where = f"is not serving: its owner {entry.owner} is down, and the failover has to wait"
+    return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, f"group {request.group} {where}")
+
+
+def _switch_over(
+    request: Union[MoveGroup, HandOverGroup],
+    ledger: Ledger,
+    group: Group,
+    entry: GroupEntry,
+    nodes: group_placement.NodeConditions,
+) -> RequestOutcome:
+    graceful = not request.force
+    if (
+        group.rules.together
+        and graceful
+        and entry.state == STOPPING
+        and entry.target
+        and request.node in ("", entry.target)
+    ):
+        return RequestOutcome(ledger, True, f"group {request.group} is on its way to {entry.target}")
+    if entry.state not in (STARTING, ONLINE) and (graceful or not entry.graceful):
+        return RequestOutcome(
+            ledger,
+            False,
+            f"group {request.group} is {entry.state}: {entry.reason}",
+            f"sundog group online {request.group}",
+            code=_maintenance_or(codes.WRONG_STATE, request.group, "", ledger),
+        )
+    if request.node == entry.owner:
+        return RequestOutcome(ledger, True, f"group {request.group} is on {entry.owner} already")
+    others = [request.node] if request.node else group_placement.other_nodes(group, nodes, ledger)
+    reasons = [(node, group_placement.objection(group, node, nodes, ledger)) for node in others]
+    target = next((node for node, reason in reasons if reason is None), None)
+    if target is None:
+        return _refuse_placement(
+            request, ledger, "; ".join(f"{node}: {reason}" for node, reason in reasons) or "it has no other node"
+        )
+    is_shutdown = isinstance(request, HandOverGroup)
+    cause = Cause(codes.SHUTDOWN, entry.owner or "") if is_shutdown else Cause(codes.MOVE_REQUESTED, target)
+    new = replace(moves.begin_stop(entry, cause, target, graceful), wanted=ONLINE)
+    if not graceful:
+        new = replace(new, graceful=False)
+    text = f"group {request.group} moves from {entry.owner} to {target}"
+    partners = [name for name in group.rules.together if ledger.groups.get(name, GroupEntry()).state != OFFLINE]
+    text += f", together with {', '.join(partners)}" if partners else ""
+    return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, text)
+
+
+def _hand_over(
+    request: HandOverGroup, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    """Move a group off a node that shuts down, or stop it if no node can run it. Its wanted state stays unchanged.
+
+    If the group stopped without a ledger change, it would still count as running there, and the node would be fenced
+    for it.
+    """
+    moved = _switch_over(request, ledger, group, entry, nodes)
+    if not moved.ok and entry.state == STOPPING and entry.cause.code in codes.SHUTDOWNS:
+        return RequestOutcome(ledger, True, f"group {request.group} is stopping with another group")
+    if moved.ok or entry.state not in (STARTING, ONLINE):
+        return moved
+    new = moves.begin_stop(entry, Cause(codes.SHUTDOWN_NO_NODE, entry.owner or ""), None, not request.force)
+    text = f"group {request.group} stops on {entry.owner}: {moved.text}"
+    return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, text)
+
+
+def _clear_failures(
+    request: ClearFailures, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    new = failures.clear_failures(entry, request.node)
+    if entry.state == STOP_FAILED:
+        new = replace(new, state=STOPPING, graceful=False).with_causes(Cause(codes.STOP_RETRIED))
+    return RequestOutcome(
+        _with_entry(ledger, request.group, entry, new), True, f"failures of group {request.group} are cleared"
+    )
+
+
+def _accept_identity(
+    request: AcceptIdentity, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    """Forget the recorded identities of the group's resources, which were replaced on purpose.
+
+    The identities on the current owner are recorded instead, or those found at the next start.
+    """
+    resources = (
+        ", ".join(resource for resource in entry.identities if resource in entry.exclusive_resources) or "its pools"
+    )
+    text = (
+        f"group {request.group} now accepts the resource identities found on {entry.owner}"
+        if entry.state == ONLINE
+        else f"group {request.group} will accept a new identity for {resources} at its next start"
+    )
+    return RequestOutcome(_with_entry(ledger, request.group, entry, replace(entry, identities={})), True, text)
+
+
+def _explain(
+    request: QueryPlacement, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    return answer_query(request, ledger, Findings(group_placement.place_group(group, nodes, ledger).verdicts))
+
+
+def _refuse_unknown(
+    request: UnknownRequest, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    return RequestOutcome(
+        ledger,
+        False,
+        f"{request.name} is no request",
+        "online, offline, move, restart, clear, accept, explain, quorum or apply",
+        code=codes.UNKNOWN_REQUEST,
+    )
+
+
+def _refuse_placement(
+    request: Union[OnlineGroup, MoveGroup, HandOverGroup], ledger: Ledger, reason: str
+) -> RequestOutcome:
+    return RequestOutcome(
+        ledger,
+        False,
+        f"group {request.group} cannot go there: {reason}",
+        f"see 'sundog explain {request.group}'; standby nodes are checked again every 30 s",
+        code=_maintenance_or(codes.CANNOT_PLACE, request.group, request.node, ledger),
+    )
+
+
+def _maintenance_or(code: str, group: str, node: str, ledger: Ledger) -> str:
+    """Return the code of a refusal: IN_MAINTENANCE if the group is suspended or the node is drained, else `code`."""
+    is_held = (
+        find_suspension(ledger.maintenance, group) is not None
+        or bool(node)
+        and find_drain(ledger.maintenance, node) is not None
+    )
+    return codes.IN_MAINTENANCE if is_held else code
+
+
+def _with_entry(ledger: Ledger, name: str, old: GroupEntry, new: GroupEntry) -> Ledger:
+    return ledger if new == old else ledger.with_group(name, new)
+
+
+_GROUP_HANDLERS: Mapping[
+    type, Callable[[Any, Ledger, Group, GroupEntry, group_placement.NodeConditions], RequestOutcome]
+] = {
+    OnlineGroup: _bring_online,
+    OfflineGroup: _take_offline,
+    MoveGroup: _switch_over,
+    HandOverGroup: _hand_over,
+    RestartGroup: _restart,
+    ClearFailures: _clear_failures,
+    AcceptIdentity: _accept_identity,
+    QueryPlacement: _explain,
+    UnknownRequest: _refuse_unknown,
+}

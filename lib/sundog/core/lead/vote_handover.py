@@ -1,0 +1,119 @@
+"""Decides when a node that is shutting down may exit, and hands its vote over first if necessary.
+
+A node announces its shutdown in its heartbeats. While other nodes run groups, it may exit only if they keep quorum
+without it. If they would not, the voters first change to those that respond and stay (core/vote/reconfiguration.py).
+Disabling one coordinator after another therefore never costs a serving node its lease, and the last node still has the
+quorum that it needs for an orderly stop.
+"""
+
+from typing import Iterable, Mapping
+
+from sundog.core.lead.draft import LeaderView
+from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, Ledger
+from sundog.core.member.membership import Membership
+from sundog.core.messages.effects import Effect, JournalMessage
+from sundog.core.messages.requests import QueryShutdown
+from sundog.core.vote import reconfiguration, voters
+
+#: The reason why a node that shuts down takes no group. Heartbeats carry it for each group and under MARK, which also
+#: covers a node that is in no group's node list. Nodes of all versions compare this text, so it must not change.
+SHUTDOWN_REASON = "its coordinator is being stopped"
+MARK = "/leaves"
+#: Nodes that are told to shut down within this many seconds of each other exit together. The voters then stay unchanged
+#: for the next start.
+TOGETHER_S = 3.0
+#: Seconds that a node may take to stop its groups before it counts as a node that keeps serving.
+_PATIENCE_S = 60.0
+
+
+def track_shutdowns(now: float, peers: Membership, before: Mapping[str, float]) -> dict[str, float]:
+    """Return the nodes that announce their shutdown, each with the time at which the leader first heard that."""
+    return {
+        node: before.get(node, now)
+        for node, peer in peers.peers.items()
+        if peer.beat is not None and SHUTDOWN_REASON in peer.beat.unfit.values()
+    }
+
+
+def _lease_holders(view: LeaderView, ledger: Ledger) -> set[str]:
+    """Return the nodes that need a lease."""
+    owners = {entry.owner for entry in ledger.groups.values() if entry.state != OFFLINE and entry.owner is not None}
+    return owners - {node for node in ledger.detached if _has_disarmed(view, node, ledger)}
+
+
+def _has_disarmed(view: LeaderView, node: str, ledger: Ledger) -> bool:
+    """Return whether a detached node can do without a lease. It needs one until it has learned that it is detached."""
+    beat = view.peers.peers[node].beat
+    record = ledger.detached[node]
+    return (
+        beat is None
+        or not ledger.members[node].joined
+        or (beat.incarnation == record.incarnation and beat.version >= record.version)
+    )
+
+
+def _serving_nodes(view: LeaderView, ledger: Ledger) -> set[str]:
+    """Return the nodes that need quorum for longer than their own shutdown takes."""
+    return {
+        owner
+        for owner in _lease_holders(view, ledger)
+        if view.now >= view.leaving.get(owner, view.now) + _PATIENCE_S or owner not in view.leaving
+    }
+
+
+def nodes_handing_over(view: LeaderView, ledger: Ledger) -> frozenset[str]:
+    """Return the nodes whose votes are handed over, if the remaining nodes need that for quorum."""
+    idle = view.leaving.keys() - _lease_holders(view, ledger)
+    return (
+        frozenset(node for node in idle if view.now >= view.leaving[node] + TOGETHER_S)
+        if _serving_nodes(view, ledger)
+        else frozenset()
+    )
+
+
+def answer_shutdown_query(
+    request: QueryShutdown, view: LeaderView, ledger: Ledger, present: reconfiguration.VoterPresence
+) -> RequestOutcome:
+    """Return the reason why the node may not exit yet, as the text of the reply. An empty text lets it exit."""
+    others = _lease_holders(view, ledger) - {request.node}
+    going = (view.leaving.keys() - others) | {request.node}
+    staying = reconfiguration.without_voters(present.answering, going)
+    if request.node not in ledger.detached and any(
+        entry.owner == request.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()
+    ):
+        return RequestOutcome(ledger, True, f"{request.node} has just been assigned a group")
+    if not others:
+        return RequestOutcome(ledger, True, "")
+    if not voters.has_quorum(voters.active_sets(ledger, {}), staying):
+        return RequestOutcome(ledger, True, f"{_join_names(others)} would lose quorum without {_join_names(going)}")
+    late = [node for node in others if not _has_newest_ledger(view, node, ledger)]
+    return RequestOutcome(ledger, True, f"{_join_names(late)} has not received the new voter set yet" if late else "")
+
+
+def journal_entries(before: Ledger, after: Ledger, parting: frozenset[str]) -> list[Effect]:
+    """Log a handover of votes, because the operator must know which nodes the next cluster start needs."""
+    gone = before.voters.keys() - after.next_voters.keys()
+    if before.next_voters or not after.next_voters or not gone & parting:
+        return []
+    return [
+        JournalMessage(
+            "VOTES-PASSED-ON",
+            "warning",
+            f"{_join_names(gone)}: stopped, stopping or silent. Until they are back, the cluster needs a majority of "
+            f"{_join_names(after.next_voters)} to run and to start",
+        )
+    ]
+
+
+def _has_newest_ledger(view: LeaderView, node: str, ledger: Ledger) -> bool:
+    """Return whether the node has the newest ledger.
+
+    A node must know that it needs no other vote before it can lead alone.
+    """
+    peer = view.peers.peers.get(node)
+    return peer is None or peer.beat is None or peer.beat.version >= ledger.version
+
+
+def _join_names(nodes: Iterable[str]) -> str:
+    return ", ".join(sorted(nodes))

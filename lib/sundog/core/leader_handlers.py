@@ -1,0 +1,153 @@
+"""Runs the leader's duties on this node: planning, proposing ledger changes and granting leases."""
+
+from collections import deque
+
+from sundog.core.heartbeats import HeartbeatSender
+from sundog.core.lead import fence_status
+from sundog.core.lead.leadership import Leadership, PendingHeartbeat
+from sundog.core.ledger import formats, generations
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.member import join
+from sundog.core.messages.frames import Heartbeat
+from sundog.core.state import NodeState
+from sundog.core.vote.reconfiguration import VoterPresence
+
+_FIRST_PROBE_BEATS = 0.25  # heartbeat intervals from an election to the leader's next probe
+_MAX_EARLY_HEARTBEATS = 64  # two heartbeats from each of 32 nodes
+
+
+class LeaderHandlers:
+    """Connects the voting layer with the `Leadership` that exists while this node leads."""
+
+    def __init__(self, state: NodeState, heartbeats: HeartbeatSender) -> None:
+        self._state = state
+        self.name = state.name
+        self.boot = state.boot
+        self._out = state.out
+        self._voting = state.voting
+        self._following = state.following
+        self._peers = state.peers
+        self._heartbeats = heartbeats
+        self.early_heartbeats: deque[PendingHeartbeat] = deque(
+            maxlen=_MAX_EARLY_HEARTBEATS
+        )  # received while this node was not the leader
+        self.proposed = False  # whether a ledger has been proposed in this step
+
+    def lead(self, now: float) -> None:
+        """Apply the newly chosen ledger, plan the next one and propose it.
+
+        At most one ledger is proposed per step, so that each ledger is on disk before the next is written.
+        """
+        voting = self._voting
+        while True:
+            chosen = voting.chosen
+            voting.chosen = None
+            if chosen is not None:
+                self._apply_chosen_ledger(chosen)
+            if voting.elected:
+                self.proposed = True  # the election itself has proposed the inherited ledger
+                self._become_leader(now)
+            leadership = self._state.leadership
+            if leadership is not None and leadership.queries and voting.is_leading(now):
+                fork = self._state.fork.view(voting.arbiter.absent)
+                leadership.answer_queries(
+                    leadership.view(now, self._state.cluster, self._peers, fork), self._state.ledger
+                )
+            if (
+                leadership is None
+                or voting.writer.is_busy
+                or not voting.is_leading(now)
+                or not (leadership.dirty or now >= leadership.plan_at)
+            ):
+                return
+            if self.proposed:
+                leadership.plan_at = now
+                return
+            agreed = join.is_config_everywhere(self._state.digest, self._state.ledger, self._peers, self.name)
+            present = VoterPresence(
+                voting.roll.responding_voters(now),
+                voting.store_ids.suspects,
+                agreed,
+                voting.roll.acknowledgement_ages(now),
+            )
+            ledger = leadership.plan(
+                now,
+                self._state.cluster,
+                self._peers,
+                self._state.ledger,
+                present,
+                self._state.fork.view(voting.arbiter.absent),
+                voting.writer.timeout_s,
+            )
+            self._stop_own_unassigned_groups(now)
+            if ledger is not None:
+                self.proposed = True
+                voting.propose(now, ledger)
+
+    def _become_leader(self, now: float) -> None:
+        voting = self._voting
+        voting.elected = False
+        ballot = voting.writer.ballot
+        self._following.become_leader(ballot, self._state.ledger.version)
+        early = [waiting for waiting in self.early_heartbeats if now < waiting[0] + self._state.timing.timeout_s]
+        self._state.leadership = Leadership(now, self.name, ballot, voting.led_at, self._state.asking, early, self._out)
+        self._state.log(
+            "LEADER-ELECTED", "notice", f"{self.name} leads the cluster, ballot {generations.ballot_number(ballot)}"
+        )
+        self._peers.forget_heartbeats(now, self.name)
+        self._heartbeats.send_heartbeat(now)
+        self._state.leadership.announce(self._state.other_nodes(), self._state.ledger.version)
+        # The nodes reply with heartbeats, which earn leases only after a majority has acknowledged another probe.
+        self._heartbeats.next_at = min(self._heartbeats.next_at, now + _FIRST_PROBE_BEATS * self._state.timing.beat_s)
+
+    def _apply_chosen_ledger(self, ledger: Ledger) -> None:
+        before = self._state.ledger
+        self._state.learn_ledger(ledger)
+        if self._state.leadership is not None and ledger.version > before.version:
+            self._state.leadership.handle_chosen_ledger(self._state.now, before, ledger, self._state.other_nodes())
+
+    def _stop_own_unassigned_groups(self, now: float) -> None:
+        """Stop groups that are active here without an assignment, if this leader is not a member yet.
+
+        Any other node would be refused by the leader, but no node sends a refusal to the leader itself.
+        """
+        own = self._peers.peers[self.name].beat
+        if own is None or self._state.is_member(self.name, self.boot.boot_id):
+            return
+        wrong = join.unassigned_groups(self.name, own, self._state.ledger)
+        if wrong:
+            self._state.stop_groups_after_refusal(
+                now, f"{', '.join(wrong)} active on this node without being assigned to it", "they are being stopped"
+            )
+
+    # ---- leases
+
+    def renew_leases(self, now: float) -> None:
+        """Renew the leases of the followers and of the leader itself.
+
+        The same rule applies to both: the leader's probes take the place of its heartbeats.
+        """
+        if self._state.leadership is None or not self._voting.is_leading(now):
+            return
+        self._grant_due_leases(now, self._state.leadership)
+        if self._state.is_member(self.name, self.boot.boot_id):
+            self._following.renew_lease(self._voting.acknowledged_at, self._state.ledger.lease_s(self._state.timing))
+
+    def can_grant_lease(self, now: float, leadership: Leadership, node: str, boot_id: str, body: Heartbeat) -> bool:
+        """Return whether this boot of the node may get a lease for the heartbeat `body`."""
+        proposed = self._voting.writer.own.ledger or self._state.ledger
+        return (
+            self._state.is_member(node, boot_id)
+            and not join.could_restart_released_group(node, boot_id, body.groups, self._state.ledger, proposed)
+            and fence_status.is_leasable(leadership.proofs.status_of(node, boot_id))
+            and now < self._peers.unresponsive_at(node, boot_id)
+        )
+
+    def _grant_due_leases(self, now: float, leadership: Leadership) -> None:
+        """Grant leases for the heartbeats that are due, to the nodes that are still eligible."""
+        for _, node, boot_id, beat in leadership.pop_due_heartbeats(self._voting.acknowledged_at):
+            if self.can_grant_lease(now, leadership, node, boot_id, beat):
+                self._peers.peers[node].leased_at = now
+                ledger = self._state.ledger
+                lease_s = ledger.lease_s(self._state.timing) if ledger.format >= formats.SECOND else 0.0
+                leadership.grant(node, beat, ledger.version, lease_s)

@@ -1,0 +1,225 @@
+"""Effects: the actions that a node's state machine asks its caller to carry out, in the order given.
+
+A Store must be durable before any later effect begins. A reply that is sent before its Store is durable breaks Paxos.
+"""
+
+from dataclasses import dataclass, field
+from typing import Any, Mapping, NamedTuple, Optional, Union
+
+from sundog.core.cause.codes import NO_CAUSE, Cause
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.findings import Findings
+from sundog.core.messages.frames import Ballot, Block, Body
+
+
+@dataclass(frozen=True)
+class VoteState:
+    """The state that a node must recover after a crash, both as a voter and as a writer of blocks."""
+
+    blocks: Mapping[str, Block] = field(default_factory=dict)  # this voter's blocks, by writer
+    highest_ballot: Ballot = (0, "")  # this node never again begins a ballot at or below this one
+    ledger: Ledger = field(default_factory=Ledger)  # the last chosen ledger that this node has learned
+    store_id: str = ""  # random, created with the file; ends in voters.AFTER_LOSS_SUFFIX if an earlier file was lost
+    incarnation: int = 0  # of the coordinator that wrote this state
+    distrust: str = ""  # the reason why this store ID must never vote again; empty if it may vote
+
+
+@dataclass(frozen=True)
+class Permit:
+    """The right to start one group on one node (rule 7)."""
+
+    group: str
+    node: str
+    epoch: int
+    force: bool  # zpool import -f is allowed
+    reason: str  # for the journal: the evidence that no other node runs the group
+    # as in events.IdentitiesFound; a resource with another identity is refused
+    identities: Mapping[str, str] = field(default_factory=dict)
+
+
+class Send(NamedTuple):
+    """Send a frame to a node."""
+
+    to: str  # a node; the frame is sent on every link that reaches it
+    body: Body
+
+
+@dataclass(frozen=True)
+class SendEmptyFrame:
+    """Show a node that this one is alive, by a frame without a body on every link that reaches it."""
+
+    to: str
+
+
+@dataclass(frozen=True)
+class Store:
+    """Write the node's vote file durably."""
+
+    stored: VoteState
+
+
+@dataclass(frozen=True)
+class WriteDisk:
+    """Write `block` into this node's slot on a quorum device, then read all slots. DiskReplied reports the result.
+
+    If `block` is None, only read.
+    """
+
+    device: str
+    request: int
+    block: Optional[Block]
+
+
+@dataclass(frozen=True)
+class Activate:
+    """Start a group. Activated reports the result."""
+
+    group: str
+    permit: Permit
+
+
+@dataclass(frozen=True)
+class Restart:
+    """Restart a resource of an online group together with its dependents, which stop first.
+
+    Restarted reports the result.
+    """
+
+    group: str
+    epoch: int
+    resource: str
+    reason: str
+    monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
+
+
+@dataclass(frozen=True)
+class Deactivate:
+    """Stop a group. Deactivated reports the result.
+
+    A graceful stop is aborted if something blocks it. The group then stays online on this node.
+    """
+
+    group: str
+    epoch: int
+    reason: str
+    graceful: bool = False
+    # the cause in the ledger's entry, if the leader ordered the stop
+    cause: Cause = field(default=NO_CAUSE, compare=False)
+
+
+@dataclass(frozen=True)
+class Fence:
+    """Try the node's fence devices in order, to end this boot of the node. One FenceDone reports the result."""
+
+    node: str
+    boot_id: str
+    reason: str
+
+
+@dataclass(frozen=True)
+class SetDeadline:
+    """Set the time at which failfast resets the host unless the deadline is extended. None disarms failfast."""
+
+    at: Optional[float]
+
+
+@dataclass(frozen=True)
+class AnswerPermit:
+    """Reply to PermitAsked, with a permit or the reason for refusing one."""
+
+    request_id: int
+    permit: Optional[Permit]
+    refusal: str = ""
+
+
+#: Reasons why SMF may not restart a resource: it is suspended, or it has reached its restart limit.
+SUSPENDED = "suspended"
+RESTART_LIMIT_REACHED = "used-up"
+
+
+@dataclass(frozen=True)
+class AnswerRestart:
+    """Reply to RestartRequested.
+
+    `refusal` is one of the two reasons above, or empty if the restart is allowed and counted.
+    """
+
+    group: str
+    resource: str
+    refusal: str = ""
+
+
+@dataclass(frozen=True)
+class AnswerRequest:
+    """Reply to Requested with the leader's decision."""
+
+    request_id: str
+    ok: bool
+    text: str
+    remedy: str = ""
+    findings: Optional[Findings] = None
+    code: str = ""  # of a refusal; empty before format 3
+
+
+@dataclass(frozen=True)
+class FetchConfig:
+    """Fetch the configuration that the ledger names from `source` and apply it. Configured reports success."""
+
+    version: int
+    digest: str
+    source: str
+
+
+@dataclass(frozen=True)
+class JournalMessage:
+    """Write one journal entry. `code` identifies the event and never changes (see docs/reference/events.md)."""
+
+    code: str
+    severity: str  # "info" | "notice" | "warning" | "error"
+    text: str
+    group: str = ""
+    node: str = ""
+    cause: Cause = NO_CAUSE  # the cause of the group's state, or the failure of a resource
+
+    @property
+    def fields(self) -> dict[str, Any]:
+        """The `fields` of the journal entry: `cause`, and its `resource` and `monitor` if it has them."""
+        if self.cause == NO_CAUSE:
+            return {}
+        subjects = {"resource": self.cause.resource, "monitor": self.cause.monitor}
+        return {"cause": self.cause.as_json(), **{key: name for key, name in subjects.items() if name}}
+
+
+@dataclass(frozen=True)
+class ExitMisconfigured:
+    """Stop the coordinator and exit as misconfigured, because the cluster refuses this node until an operator acts."""
+
+    reason: str
+    remedy: str
+
+
+@dataclass(frozen=True)
+class DiscardVoteFile:
+    """Move the vote file aside and start again as a node that has lost it, because this node lost a split brain."""
+
+    reason: str
+
+
+Effect = Union[
+    Send,
+    SendEmptyFrame,
+    Store,
+    WriteDisk,
+    Activate,
+    Restart,
+    Deactivate,
+    Fence,
+    SetDeadline,
+    AnswerPermit,
+    AnswerRestart,
+    AnswerRequest,
+    FetchConfig,
+    JournalMessage,
+    ExitMisconfigured,
+    DiscardVoteFile,
+]

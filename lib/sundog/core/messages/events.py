@@ -1,0 +1,285 @@
+"""Events: the inputs of a node's state machine. Times are seconds on this node's monotonic clock."""
+
+from dataclasses import dataclass, field
+from typing import Mapping, NamedTuple, Optional, Union
+
+from sundog.config.model import Cluster
+from sundog.core.ledger.failure_causes import Recheck
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.pool_devices import PoolDevices
+from sundog.core.messages.check_result import CheckResult
+from sundog.core.messages.frames import Block, Body, StrayReport
+from sundog.core.messages.requests import LeaderRequest
+
+
+@dataclass(frozen=True)
+class Boot:
+    """Identifies the host, its boot, and the run of its coordinator. Nothing from an earlier boot is still running."""
+
+    boot_id: str  # random, and lost at power-off (/var/run/sundog/boot_id)
+    incarnation: int  # grows with every start of the coordinator
+    hostid: str
+    distrust: str = ""  # the reason why this host's stored votes cannot be trusted
+
+
+@dataclass(frozen=True)
+class Tick:
+    """Time has passed. The coordinator sends a Tick at least once per heartbeat interval, and at `Node.wake_at`."""
+
+
+class FrameReceived(NamedTuple):
+    """A complete, authentic and new frame has arrived. A duplicate on a second link is reported with `body` None."""
+
+    link: str
+    sender: str
+    boot_id: str
+    incarnation: int
+    body: Optional[Body]
+
+
+@dataclass(frozen=True)
+class DiskReplied:
+    """A quorum device has written this node's block and read all blocks.
+
+    On failure `blocks` is None and `error` is set.
+    """
+
+    device: str
+    request: int
+    blocks: Optional[tuple[Block, ...]]
+    error: str = ""
+    store_id: str = ""  # the store ID of the device, which was created with its store
+
+
+@dataclass(frozen=True)
+class Activated:
+    """An Activate has finished."""
+
+    group: str
+    epoch: int
+    ok: bool
+    reason: str = ""
+    resource: str = field(default="", compare=False)  # the resource that `reason` is about, if there is one
+
+
+@dataclass(frozen=True)
+class Restarted:
+    """A Restart has finished."""
+
+    group: str
+    epoch: int
+    resource: str
+    ok: bool
+    reason: str = ""
+
+
+@dataclass(frozen=True)
+class IdentitiesFound:
+    """Reports the identities of a group's resources on this node, such as "pool tank" -> GUID."""
+
+    group: str
+    identities: Mapping[str, str]
+
+
+@dataclass(frozen=True)
+class DevicesChecked:
+    """Reports which devices of a locally imported pool are current. The pool is named as in "pool tank"."""
+
+    group: str
+    epoch: int
+    pool: str
+    devices: PoolDevices
+
+
+@dataclass(frozen=True)
+class Deactivated:
+    """A Deactivate has finished. `ok` is true only if every SMF instance was seen disabled.
+
+    If a graceful stop was blocked and aborted, the whole group runs on this node as before.
+    """
+
+    group: str
+    epoch: int
+    ok: bool
+    reason: str = ""
+    aborted: bool = False
+
+
+@dataclass(frozen=True)
+class Adopted:
+    """The groups that SMF already runs when the coordinator starts: group -> "online", "partial" or "stop-failed"."""
+
+    groups: Mapping[str, str]
+
+
+@dataclass(frozen=True)
+class GroupFailed:
+    """A resource of an active group is in SMF's maintenance state, or was found to have failed."""
+
+    group: str
+    resource: str
+    reason: str
+
+
+@dataclass(frozen=True)
+class ResourceUnhealthy:
+    """A health check has confirmed that a resource of an active group is unhealthy.
+
+    The event is repeated after each Restarted if the resource is still unhealthy. That repetition marks the restart as
+    unsuccessful.
+    """
+
+    group: str
+    resource: str
+    result: CheckResult
+    monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
+
+
+@dataclass(frozen=True)
+class ResourceHealthy:
+    """An unhealthy resource is healthy again. The event is also sent after a Restarted."""
+
+    group: str
+    resource: str
+
+
+@dataclass(frozen=True)
+class OperatorDisabled:
+    """An operator ran `svcadm disable` on the group's instance on this node, which takes the group offline
+    everywhere.
+    """
+
+    group: str
+
+
+@dataclass(frozen=True)
+class OperatorEnabled:
+    """An operator ran `svcadm enable` on the group's instance on this node, which brings the group online here."""
+
+    group: str
+
+
+@dataclass(frozen=True)
+class PermitRequested:
+    """A start method requests a permit. AnswerPermit replies at once, or when the first lease arrives."""
+
+    request_id: int
+    group: str
+    resource: str
+
+
+@dataclass(frozen=True)
+class RestartRequested:
+    """SMF is about to restart a resource because its processes have exited. AnswerRestart replies at once."""
+
+    group: str
+    resource: str
+
+
+@dataclass(frozen=True)
+class Requested:
+    """A request to the leader was made on this node. AnswerRequest carries the reply."""
+
+    request_id: str  # as RequestEnvelope.id
+    request: LeaderRequest
+
+
+@dataclass(frozen=True)
+class Configured:
+    """This node has validated the configuration that the ledger names, and has applied it to SMF."""
+
+    cluster: Cluster
+    version: int
+
+
+@dataclass(frozen=True)
+class FenceDone:
+    """The devices of a Fence have replied. Only `ok` proves that the node was off and that this boot has ended.
+
+    `barred` means that the node may still run, but can no longer write to its disks. Its boot counts as ended when its
+    lease expires.
+    """
+
+    node: str
+    boot_id: str
+    ok: bool
+    reason: str = ""
+    barred: bool = False
+
+
+@dataclass(frozen=True)
+class PreflightChecked:
+    """The groups that this node is not ready to run, each with the reason. The node is ready for all other groups."""
+
+    not_ready: Mapping[str, str]
+
+
+@dataclass(frozen=True)
+class Rechecked:
+    """The results of this node's rechecks for the groups that failed here, by group (core/group/rechecks.py)."""
+
+    results: Mapping[str, Recheck]
+
+
+@dataclass(frozen=True)
+class StraysFound:
+    """All groups that have resources active on this node without a permit. Replaces the previous list."""
+
+    reports: tuple[StrayReport, ...]
+
+
+@dataclass(frozen=True)
+class PingTargetsReached:
+    """A round of pings has reached enough of the tie-breaker's ping targets. `began_at` precedes the first ping.
+
+    `answering` maps each group to one of its addresses that has replied recently. These addresses are probed while the
+    other node is silent.
+    """
+
+    began_at: float
+    answering: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class ClockJumped:
+    """The wall clock has moved by `by_s` relative to the monotonic clock, because the host paused or the
+    clock was set.
+    """
+
+    by_s: float
+
+
+@dataclass(frozen=True)
+class QuorumForced:
+    """An operator has forced quorum on this node. `ledger` begins a new generation (core/lead/forced_quorum.py)."""
+
+    ledger: Ledger
+
+
+Event = Union[
+    Tick,
+    FrameReceived,
+    DiskReplied,
+    Activated,
+    Restarted,
+    IdentitiesFound,
+    Deactivated,
+    Adopted,
+    GroupFailed,
+    ResourceUnhealthy,
+    ResourceHealthy,
+    OperatorDisabled,
+    OperatorEnabled,
+    PermitRequested,
+    Requested,
+    Configured,
+    RestartRequested,
+    FenceDone,
+    PreflightChecked,
+    Rechecked,
+    StraysFound,
+    ClockJumped,
+    PingTargetsReached,
+    DevicesChecked,
+    QuorumForced,
+]

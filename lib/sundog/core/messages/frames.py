@@ -1,0 +1,223 @@
+"""The bodies of the frames that nodes exchange. The link layer adds sender, boot ID, sequence and authentication.
+
+Durations (`*_s`) are in seconds and are valid on every node. Times (`*_at`) are readings of the sender's monotonic
+clock; a receiver only echoes them back. The names of the classes in `Body` are sent on the wire and never change.
+"""
+
+from dataclasses import dataclass, field, replace
+from typing import Literal, Mapping, Optional, Union
+
+from sundog.core.cause import legacy, sentences
+from sundog.core.cause.codes import Cause
+from sundog.core.ledger import formats
+from sundog.core.ledger.failure_causes import Recheck
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.pool_devices import PoolDevices
+from sundog.core.messages.findings import Findings
+
+Ballot = tuple[int, str]  # (number, node and store ID); ballots are ordered, and no two nodes share one
+NO_BALLOT: Ballot = (0, "")
+#: "kept" means that a graceful stop was aborted; the group is online, and the report's `reason` says why.
+ReportedState = Literal["starting", "online", "stopping", "stopped", "failed", "stop-failed", "kept"]
+
+
+@dataclass(frozen=True)
+class Block:
+    """The record that one writer keeps at one voter (the dblock of Disk Paxos, by Gafni and Lamport)."""
+
+    writer: str
+    mbal: Ballot = NO_BALLOT  # the highest ballot this writer has begun
+    bal: Ballot = NO_BALLOT  # the ballot under which `ledger` was written
+    ledger: Optional[Ledger] = None  # None in a Write: unchanged since the last write with this bal and version
+    version: int = 0
+    counter: int = 0  # grows with every write, and so serves as the writer's disk heartbeat
+    committed: int = 0  # the highest version the writer knows to be chosen
+    leads: bool = False  # the writer relies on this voter's promise, so a challenger must watch the counter
+    led: int = 0  # the counter of the newest block that the writer wrote as leader, or the counter at its start
+    timeout_s: float = 0.0  # `timing.timeout` of the leader that wrote `ledger`, which bounds its leases
+    begun_timeout_s: float = 0.0  # `timing.timeout` of the node that began `mbal`
+
+    def with_ledger(self, ledger: Optional[Ledger]) -> "Block":
+        """Return a copy with another ledger.
+
+        Every heartbeat needs several, and dataclasses.replace is three times slower.
+        """
+        return Block(
+            self.writer,
+            self.mbal,
+            self.bal,
+            ledger,
+            self.version,
+            self.counter,
+            self.committed,
+            self.leads,
+            self.led,
+            self.timeout_s,
+            self.begun_timeout_s,
+        )
+
+
+@dataclass(frozen=True)
+class GroupReport:
+    """A node's report on one of its own groups."""
+
+    group: str
+    epoch: int
+    state: ReportedState
+    reason: str = ""  # `finding` as a sentence, for people only
+    # The kinds.RecoveryAction that the owner proposes: RESTART while it has restarts left, MOVE, RESET or WAIT.
+    action: str = field(default="", metadata=formats.IN_SECOND)
+    # sent only if the ledger lacks them
+    identities: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
+    stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
+    cause: str = field(default="", metadata=formats.IN_THIRD)  # failure_causes.HOST_FAULT or DEPENDENCY, or empty
+    devices: Mapping[str, PoolDevices] = field(default_factory=dict, metadata=formats.IN_THIRD)  # as in GroupEntry
+
+    @property
+    def finding(self) -> Cause:
+        """The failure, in any format.
+
+        For an online group, this is the health check that fails despite local restarts.
+        """
+        return self.stored_finding or legacy.finding_of(self.reason)
+
+    def reduced(self, to: int) -> "GroupReport":
+        """Return the report without the fields that formats later than `to` added."""
+        report = formats.reduce_to_format(self, to)
+        if report.stored_finding == self.stored_finding:
+            return report
+        return replace(report, reason=legacy.text_of((self.finding,)))
+
+    def without_sentence(self) -> "GroupReport":
+        """Return the report as it is sent. The receiver renders `reason` from the stored finding."""
+        return self if self.stored_finding is None else replace(self, reason="")
+
+    def with_sentence(self) -> "GroupReport":
+        """Return the report with `reason` rendered from the stored finding."""
+        return (
+            self if self.stored_finding is None else replace(self, reason=sentences.render_cause(self.stored_finding))
+        )
+
+
+@dataclass(frozen=True)
+class StrayReport:
+    """Reports that resources of a group are active on the sender without a permit.
+
+    The fields are as in ledger.Stray.
+    """
+
+    group: str
+    adoptable: bool
+    text: str = ""
+
+
+@dataclass(frozen=True)
+class Heartbeat:
+    """A node's periodic message to the leader, which requests a lease and reports the node's state."""
+
+    seq: int
+    sent_at: float  # echoed in the Grant, because the lease counts from this time
+    version: int  # the ledger version the sender acts on
+    hostid: str
+    groups: tuple[GroupReport, ...] = ()
+    # Group -> the reason why its preflight fails on the sender. None is read as empty.
+    not_ready: Mapping[str, str] = None  # type: ignore[assignment]
+    config: str = ""  # the digest of the sender's active configuration
+    vote: str = ""  # NONE, ALONE, LED_ALONE or GAVE_WAY of core/vote/arbiter.py; empty in normal operation
+    silent: Mapping[str, float] = None  # type: ignore[assignment]  # "peer/link" -> seconds, see core/lead/link_health.py (None: empty)
+    split_brain_groups: tuple[
+        str, ...
+    ] = ()  # the groups that the sender found active on both nodes after a split brain
+    ballot: Ballot = NO_BALLOT  # of the leader that it is addressed to; a heartbeat to an earlier leader is out of date
+    succeeds: int = 0  # in a two-node cluster, the incarnation of the other node that lost a split brain to this one
+    rechecks: Mapping[str, Recheck] = field(default_factory=dict, metadata=formats.IN_THIRD)  # by group
+    strays: Optional[tuple[StrayReport, ...]] = field(default=None, metadata=formats.IN_THIRD)  # None: not known yet
+    generation: int = field(default=0, metadata=formats.IN_THIRD)  # of the sender's ledger (generations.py)
+
+
+@dataclass(frozen=True)
+class Grant:
+    """The leader's reply to a heartbeat, which grants a lease until `sent_at` + `lease_s` - the guard time."""
+
+    seq: int
+    sent_at: float
+    ballot: Ballot
+    version: int
+    # 0: use the `timing.timeout` that the receiver started with
+    lease_s: float = field(default=0.0, metadata=formats.IN_SECOND)
+
+
+@dataclass(frozen=True)
+class Refused:
+    """The leader does not admit the receiver, which must not run any group."""
+
+    reason: str
+    remedy: str
+    fatal: bool  # an operator must act: a duplicate name or host ID, or an unclean rejoin
+    boot_id: str = ""  # the boot that is refused; another host with the same name ignores the frame
+
+
+@dataclass(frozen=True)
+class Elected:
+    """The sender has become the leader under this ballot, and asks for a heartbeat at once."""
+
+    ballot: Ballot
+    version: int
+
+
+@dataclass(frozen=True)
+class LedgerIs:
+    """Distributes the newest ledger."""
+
+    ledger: Ledger  # chosen by a majority
+    ballot: Ballot
+
+
+@dataclass(frozen=True)
+class Write:
+    """Asks a voter to write the sender's block, and to reply with the blocks of all writers."""
+
+    request: int
+    block: Block
+
+
+@dataclass(frozen=True)
+class Blocks:
+    """A node's reply to a Write, as a voter. If `accepted` is false, nothing was written."""
+
+    request: int
+    accepted: bool
+    blocks: tuple[Block, ...]
+    need_ledger: bool = False  # the Write omitted the ledger, and this voter does not have it
+    refused_for_s: float = 0.0  # the write was refused because of a promise to another leader; retry after this time
+    leader_age_s: Optional[float] = None  # the time since this voter last acknowledged a leader other than the writer
+    store_id: str = ""  # the store ID of the voter's vote file, which was created with the file
+
+
+@dataclass(frozen=True)
+class Ask:
+    """The wire form of a request to the leader. request_codec.py defines what its fields mean for each `op`."""
+
+    ask: str  # the request's unique ID, as NODE:NUMBER
+    op: str
+    group: str = ""
+    node: str = ""
+    digest: str = ""
+    voters: tuple[str, ...] = ()
+    base: str = ""
+    extends: Mapping[str, tuple[str, ...]] = field(default_factory=dict, metadata=formats.IN_SECOND)
+
+
+@dataclass(frozen=True)
+class Told:
+    """The leader's reply to an Ask. The request is either accepted and being carried out, or refused with a reason."""
+
+    ask: str
+    ok: bool
+    text: str
+    remedy: str = ""
+    findings: Optional[Findings] = field(default=None, metadata=formats.IN_SECOND)  # the reply to a query
+    code: str = field(default="", metadata=formats.IN_THIRD)  # of a refusal
+
+
+Body = Union[Heartbeat, Grant, Refused, Elected, LedgerIs, Write, Blocks, Ask, Told]

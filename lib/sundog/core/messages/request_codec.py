@@ -1,0 +1,287 @@
+"""Converts typed requests to and from `frames.Ask`, their form on the wire.
+
+`Ask` has the same few fields for all requests, and their meaning depends on `op`. Nodes of different versions exchange
+it, so the layouts in this module never change. No other module reads or fills these fields.
+
+Decoding never fails. An unknown `op` becomes UnknownRequest, an unreadable record becomes None, and an unreadable
+number becomes one that matches nothing in the ledger. The leader's handlers answer those without a change.
+"""
+
+import math
+from dataclasses import replace
+from typing import Any, Callable, Mapping, Optional
+
+from sundog.core.cause.truncation import truncate_reason
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.ledger.timeouts import TimeoutMultiplier
+from sundog.core.messages import requests
+from sundog.core.messages.frames import Ask
+from sundog.core.messages.requests import LeaderRequest, RequestEnvelope
+
+_INVALID_NUMBER = -1  # no epoch, configuration version or end time has this value
+_MAX_REASON = 100  # characters
+_MAX_AUTHOR = 50
+
+
+def encode(envelope: RequestEnvelope) -> Ask:
+    """Return the wire form of a request."""
+    return replace(_encode_request(envelope.request), ask=envelope.id, base=envelope.base_digest)
+
+
+def decode(ask: Ask) -> RequestEnvelope:
+    """Return the typed form of a request from any version."""
+    decoder = _DECODERS.get(ask.op)
+    request = requests.UnknownRequest(ask.op, ask.group) if decoder is None else decoder(ask)
+    return RequestEnvelope(ask.ask, request, ask.base)
+
+
+def parse_command(name: str, group: str = "", node: str = "") -> LeaderRequest:
+    """Return the request for an operator's command, such as "move-anyway". Commands have the names of the wire."""
+    return decode(Ask("", name, group, node)).request
+
+
+def name_of(request: LeaderRequest) -> str:
+    """Return the name that the request has on the wire."""
+    return _encode_request(request).op
+
+
+def subject_of(request: LeaderRequest) -> dict[str, str]:
+    """Return the keys "group" and "node" with the names in the request, joined by commas. Omit an empty one."""
+    ask = _encode_request(request)
+    return {key: names for key, names in (("group", ask.group), ("node", ask.node)) if names}
+
+
+def _encode_request(request: LeaderRequest) -> Ask:
+    return _ENCODERS[type(request)](request)
+
+
+# ---- fields
+
+
+def _join(names: tuple[str, ...]) -> str:
+    return ",".join(names)
+
+
+def _split(names: str) -> tuple[str, ...]:
+    return tuple(names.split(",")) if names else ()
+
+
+def _decode_batch(ask: Ask) -> dict[str, str]:
+    """Return group -> node. `group` and `node` are lists of the same length, and a node may be empty."""
+    return dict(zip(ask.group.split(","), ask.node.split(",")))
+
+
+def _encode_batch(op: str, nodes: Mapping[str, str], restarter: str) -> Ask:
+    return Ask("", op, ",".join(nodes), ",".join(nodes.values()), restarter)
+
+
+def _decode_number(text: str) -> int:
+    """Accept only the spelling that `str` gives a number."""
+    try:
+        number = int(text)
+    except ValueError:
+        return _INVALID_NUMBER
+    return number if str(number) == text else _INVALID_NUMBER
+
+
+def _encode_expiry(expired_at: Optional[int]) -> str:
+    return "" if expired_at is None else str(expired_at)
+
+
+def _decode_expiry(text: str) -> Optional[int]:
+    return _decode_number(text) if text else None
+
+
+def encode_incarnation(incarnation: Optional[int]) -> tuple[str, ...]:
+    """Return a coordinator's incarnation as `Ask.voters` carries it."""
+    return () if incarnation is None else (str(incarnation),)
+
+
+def _decode_incarnation(values: tuple[str, ...]) -> Optional[int]:
+    try:
+        return int(values[0]) if values else None
+    except ValueError:
+        return None
+
+
+def encode_maintenance(record: Optional[MaintenanceRecord]) -> tuple[str, ...]:
+    """Return a maintenance record as `Ask.voters` carries it."""
+    if record is None:
+        return ()
+    return (record.reason, record.by, str(record.since), str(record.until), "fails-over" if record.fails_over else "")
+
+
+def _decode_maintenance(values: tuple[str, ...]) -> Optional[MaintenanceRecord]:
+    """The receiver shortens the texts of a maintenance record."""
+    try:
+        reason, by, since, until, fails_over = values
+        return MaintenanceRecord(
+            truncate_reason(reason, _MAX_REASON),
+            truncate_reason(by, _MAX_AUTHOR),
+            int(since),
+            int(until),
+            bool(fails_over),
+        )
+    except ValueError:
+        return None
+
+
+def encode_stretch(stretch: Optional[TimeoutMultiplier]) -> tuple[str, ...]:
+    """Return a timeout multiplier as `Ask.voters` carries it. The sender shortens its texts."""
+    if stretch is None:
+        return ()
+    return (
+        str(stretch.factor),
+        truncate_reason(stretch.reason, _MAX_REASON),
+        truncate_reason(stretch.by, _MAX_AUTHOR),
+        str(stretch.since),
+        str(stretch.until),
+    )
+
+
+def _decode_stretch(values: tuple[str, ...]) -> Optional[TimeoutMultiplier]:
+    try:
+        factor, reason, by, since, until = values
+        stretch = TimeoutMultiplier(float(factor), reason, by, int(since), int(until))
+    except ValueError:
+        return None
+    return stretch if math.isfinite(stretch.factor) else None  # a ledger with NaN or infinity cannot be stored
+
+
+def _decode_apply(ask: Ask, changes_members: bool) -> requests.ApplyConfiguration:
+    return requests.ApplyConfiguration(
+        ask.digest, _split(ask.group), _split(ask.node), ask.voters, ask.extends, changes_members
+    )
+
+
+# ---- layouts. The positional fields of Ask are: ask, op, group, node, digest, voters.
+
+_ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
+    requests.OnlineGroup: lambda request: Ask("", "online", request.group, request.node, request.restarter),
+    requests.OfflineGroup: lambda request: Ask(
+        "", "offline-anyway" if request.force else "offline", request.group, digest=request.restarter
+    ),
+    requests.MoveGroup: lambda request: Ask(
+        "", "move-anyway" if request.force else "move", request.group, request.node
+    ),
+    requests.HandOverGroup: lambda request: Ask(
+        "", "leave" if request.force else "leave-gently", request.group, request.node
+    ),
+    requests.RestartGroup: lambda request: Ask("", "restart", request.group),
+    requests.ClearFailures: lambda request: Ask("", "clear", request.group, request.node),
+    requests.AcceptIdentity: lambda request: Ask("", "accept", request.group),
+    requests.AcceptDataLoss: lambda request: Ask(
+        "", "accept-loss", request.group, request.node, str(request.epoch), extends=request.device_tags
+    ),
+    requests.OnlineGroups: lambda request: _encode_batch("online-each", request.nodes, request.restarter),
+    requests.OfflineGroups: lambda request: _encode_batch(
+        "offline-each", dict.fromkeys(request.groups, ""), request.restarter
+    ),
+    requests.ClearGroups: lambda request: _encode_batch("clear-each", request.nodes, request.restarter),
+    requests.StopCluster: lambda request: Ask("", "stop-cluster-anyway" if request.force else "stop-cluster"),
+    requests.StartCluster: lambda request: Ask("", "start-cluster"),
+    requests.OpenFailbackWindow: lambda request: Ask("", "failback-window", _join(request.groups)),
+    requests.ApplyConfiguration: lambda request: Ask(
+        "",
+        "apply-members" if request.changes_members else "apply",
+        _join(request.changed_groups),
+        _join(request.nodes),
+        request.digest,
+        request.voters,
+        extends=request.live_groups,
+    ),
+    requests.BeginProbation: lambda request: Ask("", "probation-begin", _join(request.groups), digest=request.mark),
+    requests.EndProbation: lambda request: Ask("", "probation-end", _join(request.groups), digest=request.mark),
+    requests.VacateNodes: lambda request: Ask("", "vacate", node=_join(request.nodes)),
+    requests.PrepareRemoval: lambda request: Ask(
+        "", "depart", _join(request.stopped_groups), _join(request.remaining), _join(request.leaving), request.voters
+    ),
+    requests.CancelRemoval: lambda request: Ask("", "stay", digest=_join(request.nodes)),
+    requests.ReplaceNode: lambda request: Ask(
+        "",
+        "replace-node-check" if request.dry_run else "replace-node",
+        node=request.node,
+        digest=str(request.config_version),
+    ),
+    requests.DetachNode: lambda request: Ask(
+        "", "detach", "", request.node, request.boot_id, encode_incarnation(request.incarnation)
+    ),
+    requests.AttachNode: lambda request: Ask(
+        "", "attach", "", request.node, request.boot_id, encode_incarnation(request.incarnation)
+    ),
+    requests.FenceNode: lambda request: Ask(
+        "", "fence-forced" if request.force else "fence", "", request.node, request.boot_id
+    ),
+    requests.ConfirmFence: lambda request: Ask("", "fence-confirm", "", request.node, request.boot_id),
+    requests.BeginMaintenance: lambda request: Ask(
+        "", "suspend", request.group, request.node, voters=encode_maintenance(request.record)
+    ),
+    requests.EndMaintenance: lambda request: Ask(
+        "",
+        "resume",
+        request.group,
+        request.node,
+        _encode_expiry(request.expired_at),
+        encode_maintenance(request.record),
+    ),
+    requests.StretchTimeouts: lambda request: Ask("", "stretch", request.group, voters=encode_stretch(request.stretch)),
+    requests.ResetTimeouts: lambda request: Ask(
+        "", "unstretch", request.group, digest=_encode_expiry(request.expired_at)
+    ),
+    requests.QueryPlacement: lambda request: Ask("", "explain", request.group),
+    requests.QueryQuorum: lambda request: Ask("", "quorum"),
+    requests.QueryLinks: lambda request: Ask("", "links"),
+    requests.QueryFitness: lambda request: Ask("", "fitness"),
+    requests.QueryStandbys: lambda request: Ask("", "standbys"),
+    requests.QueryShutdown: lambda request: Ask("", "retire", node=request.node),
+    requests.UnknownRequest: lambda request: Ask("", request.name, request.group),
+}
+
+_DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
+    "online": lambda ask: requests.OnlineGroup(ask.group, ask.node, restarter=ask.digest),
+    "offline": lambda ask: requests.OfflineGroup(ask.group, restarter=ask.digest),
+    "offline-anyway": lambda ask: requests.OfflineGroup(ask.group, force=True, restarter=ask.digest),
+    "move": lambda ask: requests.MoveGroup(ask.group, ask.node),
+    "move-anyway": lambda ask: requests.MoveGroup(ask.group, ask.node, force=True),
+    "leave-gently": lambda ask: requests.HandOverGroup(ask.group, ask.node),
+    "leave": lambda ask: requests.HandOverGroup(ask.group, ask.node, force=True),
+    "restart": lambda ask: requests.RestartGroup(ask.group),
+    "clear": lambda ask: requests.ClearFailures(ask.group, ask.node),
+    "accept": lambda ask: requests.AcceptIdentity(ask.group),
+    "accept-loss": lambda ask: requests.AcceptDataLoss(ask.group, ask.node, _decode_number(ask.digest), ask.extends),
+    "online-each": lambda ask: requests.OnlineGroups(_decode_batch(ask), restarter=ask.digest),
+    "offline-each": lambda ask: requests.OfflineGroups(tuple(_decode_batch(ask)), restarter=ask.digest),
+    "clear-each": lambda ask: requests.ClearGroups(_decode_batch(ask), restarter=ask.digest),
+    "stop-cluster": lambda ask: requests.StopCluster(),
+    "stop-cluster-anyway": lambda ask: requests.StopCluster(force=True),
+    "start-cluster": lambda ask: requests.StartCluster(),
+    "failback-window": lambda ask: requests.OpenFailbackWindow(_split(ask.group)),
+    "apply": lambda ask: _decode_apply(ask, changes_members=False),
+    "apply-members": lambda ask: _decode_apply(ask, changes_members=True),
+    "probation-begin": lambda ask: requests.BeginProbation(_split(ask.group), mark=ask.digest),
+    "probation-end": lambda ask: requests.EndProbation(_split(ask.group), mark=ask.digest),
+    "vacate": lambda ask: requests.VacateNodes(_split(ask.node)),
+    "depart": lambda ask: requests.PrepareRemoval(
+        leaving=_split(ask.digest), remaining=_split(ask.node), voters=ask.voters, stopped_groups=_split(ask.group)
+    ),
+    "stay": lambda ask: requests.CancelRemoval(_split(ask.digest)),
+    "replace-node": lambda ask: requests.ReplaceNode(ask.node, _decode_number(ask.digest)),
+    "replace-node-check": lambda ask: requests.ReplaceNode(ask.node, _decode_number(ask.digest), dry_run=True),
+    "detach": lambda ask: requests.DetachNode(ask.node, ask.digest, _decode_incarnation(ask.voters)),
+    "attach": lambda ask: requests.AttachNode(ask.node, ask.digest, _decode_incarnation(ask.voters)),
+    "fence": lambda ask: requests.FenceNode(ask.node, boot_id=ask.digest),
+    "fence-forced": lambda ask: requests.FenceNode(ask.node, boot_id=ask.digest, force=True),
+    "fence-confirm": lambda ask: requests.ConfirmFence(ask.node, boot_id=ask.digest),
+    "suspend": lambda ask: requests.BeginMaintenance(_decode_maintenance(ask.voters), ask.group, ask.node),
+    "resume": lambda ask: requests.EndMaintenance(
+        ask.group, ask.node, _decode_expiry(ask.digest), _decode_maintenance(ask.voters)
+    ),
+    "stretch": lambda ask: requests.StretchTimeouts(_decode_stretch(ask.voters), ask.group),
+    "unstretch": lambda ask: requests.ResetTimeouts(ask.group, _decode_expiry(ask.digest)),
+    "explain": lambda ask: requests.QueryPlacement(ask.group),
+    "quorum": lambda ask: requests.QueryQuorum(),
+    "links": lambda ask: requests.QueryLinks(),
+    "fitness": lambda ask: requests.QueryFitness(),
+    "standbys": lambda ask: requests.QueryStandbys(),
+    "retire": lambda ask: requests.QueryShutdown(ask.node),
+}

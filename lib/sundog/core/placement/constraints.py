@@ -1,0 +1,178 @@
+"""Placement constraints. Each check returns the reason why a node cannot run a group, or None.
+
+The checks run in this order: the node is among the group's nodes; the group has not failed there; the node is up and
+ready; ordering, affinity and anti-affinity allow it; the node has enough capacity.
+"""
+
+from dataclasses import dataclass, field
+from typing import Mapping, Optional, Sequence
+
+from sundog.config.model import Group
+from sundog.core.cause import codes, sentences
+from sundog.core.cause.codes import Cause
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.placement.node_load import LoadIndex
+from sundog.core.recovery import failures
+
+_NONE: Mapping[str, str] = {}
+
+
+@dataclass(frozen=True)
+class NodeConditions:
+    """The state of the nodes, as placement sees it.
+
+    `groups_to_wait_for` means that a new cluster still waits for nodes to join.
+    """
+
+    down: Mapping[str, str] = field(default_factory=dict)  # node -> the reason why it cannot run any group now
+    # node -> group -> the reason why the node is not ready
+    not_ready: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    awaited: bool = False
+    blocked_groups: Mapping[str, str] = field(default_factory=dict)  # group -> the reason why no node may run it now
+    load: Optional[LoadIndex] = None  # None: each group is placed without regard to the others
+
+
+def objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    """Return the first reason why `node` cannot run the group, or None if it can."""
+    return node_objection(group, node, nodes, ledger) or constraint_objection(group, node, nodes, ledger)
+
+
+def node_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    """Return a reason why the node cannot run the group that does not depend on where other groups run, or None."""
+    if node not in group.nodes:
+        return f"not among the nodes of {group.name}: {', '.join(group.nodes)}"
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    return (
+        (failures.failure_objection(group.name, node, entry) if entry.failures else None)
+        or nodes.down.get(node)
+        or nodes.blocked_groups.get(group.name)
+        or stray_objection(entry, node)
+        or nodes.not_ready.get(node, _NONE).get(group.name)
+    )
+
+
+def stray_objection(entry: GroupEntry, node: str) -> Optional[str]:
+    """Return the stray that keeps the group off this node, or None (rule 14).
+
+    Strays keep a group off every node, with two exceptions. An offline group may start on a node where it can adopt all
+    its strays, and a running group stays on its owner.
+    """
+    if not entry.strays or (entry.state != OFFLINE and entry.owner == node):
+        return None
+    for stray in entry.strays:
+        if stray.node != node or not stray.adoptable or entry.state != OFFLINE:
+            return str(stray)
+    return None
+
+
+def constraint_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    """Return the reason why ordering, affinity, anti-affinity or capacity rules out the node, or None.
+
+    A running group takes its affinity partners along, so the node must be able to run them too.
+    """
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    if nodes.load is None or group.rules.is_independent or (entry.state != OFFLINE and entry.owner == node):
+        return None
+    load = nodes.load.update(ledger.groups)
+    if not group.rules.together:
+        return dependency_objection(group, ledger) or load.objection((group,), node)
+    partners = placed_partners(group, load, ledger)
+    away = [partner for partner in partners if load.entries[partner.name].owner != node]
+    if entry.state == OFFLINE:
+        if partners and len(away) == len(partners):
+            return f"it runs together with {away[0].name}, which is on {load.entries[away[0].name].owner}"
+        away = []
+    return (
+        dependency_objection(group, ledger)
+        or partner_objection(away, node, nodes, ledger)
+        or load.objection([group, *away], node)
+    )
+
+
+def placed_partners(group: Group, load: LoadIndex, ledger: Ledger) -> list[Group]:
+    """Return the group's affinity partners (`together`) that are on a node and not about to leave it."""
+    return [
+        load.groups[name]
+        for name in group.rules.together
+        if load.entries[name].state != OFFLINE and not _is_leaving_node(load.entries[name], ledger)
+    ]
+
+
+def partner_objection(partners: Sequence[Group], node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    """Return the reason why one of these affinity partners cannot move to the node, or None."""
+    for partner in partners:
+        reason = (
+            node_objection(partner, node, nodes, ledger)
+            or dependency_objection(partner, ledger, partner.rules.together)
+            or ("it is suspended" if find_suspension(ledger.maintenance, partner.name) else None)
+            or ("its stop has failed" if ledger.groups.get(partner.name, NEW_ENTRY).state == STOP_FAILED else None)
+        )
+        if reason:
+            return f"it runs together with {partner.name}: {reason}"
+    return None
+
+
+def dependency_objection(group: Group, ledger: Ledger, placed_with: Sequence[str] = ()) -> Optional[str]:
+    """Return a reason if the group can start nowhere because a dependency (`after`) is down and not about to start."""
+    for name in group.rules.after:
+        entry = ledger.groups.get(name, NEW_ENTRY)
+        is_unplaced = entry.state == OFFLINE and name not in placed_with and entry.cause.code in codes.WITHOUT_NODE
+        if is_unplaced or entry.wanted != ONLINE or entry.state == STOP_FAILED:
+            return f"it starts after {name}, which is down"
+    return None
+
+
+def groups_to_wait_for(group: Group, ledger: Ledger) -> list[str]:
+    """Return the groups that must come online, or leave their node, before this one starts."""
+    if not (group.rules.after or group.rules.together):
+        return []
+    entries = ledger.groups
+    first = [
+        name
+        for name in group.rules.after
+        if entries.get(name, NEW_ENTRY).state != ONLINE or is_owner_lost(entries[name], ledger)
+    ]
+    return first + [
+        name
+        for name in group.rules.together
+        if name not in first and _is_leaving_node(entries.get(name, NEW_ENTRY), ledger)
+    ]
+
+
+def is_owner_lost(entry: GroupEntry, ledger: Ledger) -> bool:
+    """Return whether the group's owner has left the cluster.
+
+    The group stays assigned to it until that node is fenced.
+    """
+    member = ledger.members.get(entry.owner or "")
+    return (
+        entry.state != OFFLINE
+        and member is not None
+        and not member.joined
+        and not ledger.is_detached(entry.owner or "", entry.boot_id)
+    )
+
+
+def _is_leaving_node(entry: GroupEntry, ledger: Ledger) -> bool:
+    return entry.state == STOPPING or is_owner_lost(entry, ledger)
+
+
+def violated_constraint(group: Group, load: LoadIndex) -> str:
+    """Describe the constraint that a running group violates after a configuration change, or return an empty string."""
+    entry = load.entries[group.name]
+    node = entry.owner or ""
+    if entry.state != ONLINE:
+        return ""
+    if node not in group.nodes:
+        return sentences.render_cause(Cause(codes.NODE_REMOVED, node))
+    if group.rules.is_independent:
+        return ""
+    for name in group.rules.together:
+        if load.entries[name].state == ONLINE and load.entries[name].owner != node:
+            return f"it should run together with {name}, which is on {load.entries[name].owner}"
+    if load.objection([group], node) is None:
+        return ""
+    transient = [name for name in load.groups_on[node] if load.entries[name].state in (OFFLINE, STOPPING)]
+    reason = load.objection([group], node, transient)
+    return f"on {node} {reason}" if reason else ""

@@ -1,0 +1,86 @@
+"""Propagates the stop of a group to its affinity partners (`together`) and its dependents (`after`).
+
+Only a stop that begins in the current change of the ledger affects other groups. A new constraint alone stops nothing.
+"""
+
+from dataclasses import replace
+from typing import Mapping
+
+from sundog.config.model import Group
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.placement import constraints, group_restarts, moves
+
+
+def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
+    """Return the ledger in which partners move with a group, and dependents stop with a group that is taken offline."""
+    if ledger.groups is before.groups:
+        return ledger
+    todo = [
+        name
+        for name, group in groups.items()
+        if (group.rules.together or group.rules.before)
+        and _begins_to_stop(before.groups.get(name, NEW_ENTRY), ledger.groups.get(name, NEW_ENTRY))
+    ]
+    while todo:
+        name = todo.pop()
+        rules = groups[name].rules
+        entry = ledger.groups[name]
+        for other in (*rules.together, *rules.before):
+            old = ledger.groups.get(other, NEW_ENTRY)
+            if old.state not in (STARTING, ONLINE) or find_suspension(ledger.maintenance, other) is not None:
+                continue
+            if other in rules.together and entry.target not in (None, old.owner):
+                cause = entry.cause if entry.cause.code in codes.PLANNED else Cause(codes.FOLLOWS_PARTNER, group=name)
+                new = moves.begin_stop(old, cause, entry.target, entry.graceful)
+            elif other in rules.before and entry.restarter:
+                new = group_restarts.begin_restart(old, group_restarts.LEADER)
+            elif other in rules.before and (entry.wanted != ONLINE or entry.cause.code == codes.DEPENDENCY_OFFLINE):
+                new = moves.begin_stop(old, Cause(codes.DEPENDENCY_OFFLINE, group=name), None, entry.graceful)
+            elif other in rules.before and entry.cause.code in codes.SHUTDOWNS and old.owner == entry.owner:
+                new = moves.begin_stop(old, entry.cause, None, entry.graceful)
+            else:
+                continue
+            ledger = ledger.with_group(other, new)
+            todo.append(other)
+    return ledger
+
+
+def _begins_to_stop(old: GroupEntry, new: GroupEntry) -> bool:
+    return new.state == STOPPING and old.state in (STARTING, ONLINE)
+
+
+def order_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
+    """Return the ledger in which each stop waits for the stops of the group's dependents."""
+    names = [
+        name
+        for name, entry in ledger.groups.items()
+        if entry.state == STOPPING
+        and name in groups
+        and (entry.waits_for or (groups[name].rules.before and before.groups.get(name, NEW_ENTRY).state == ONLINE))
+    ]
+    for name in sorted(names, key=lambda name: -groups[name].rules.depth):
+        entry = ledger.groups[name]
+        still_online = [other for other in entry.waits_for if ledger.groups[other].state == ONLINE]
+        if still_online and entry.graceful:
+            # The owner has not begun to stop the group, so the stop can be withdrawn.
+            aborted = Cause(codes.STOP_ABORTED, detail=f"{still_online[0]} has to stop first, and is in use")
+            new = replace(entry, state=ONLINE, wanted=ONLINE, target=None).with_causes(aborted)
+        else:
+            new = replace(
+                entry, waits_for=() if entry.stops_by_reset else tuple(_stopping_dependents(groups[name], ledger))
+            )
+        if new != entry:
+            ledger = ledger.with_group(name, new)
+    return ledger
+
+
+def _stopping_dependents(group: Group, ledger: Ledger) -> list[str]:
+    return [
+        name
+        for name in group.rules.before
+        if ledger.groups.get(name, NEW_ENTRY).state == STOPPING
+        and not constraints.is_owner_lost(ledger.groups[name], ledger)
+    ]

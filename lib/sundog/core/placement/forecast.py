@@ -1,0 +1,61 @@
+"""Forecasts where groups end up if every start and stop succeeds, using the leader's own decisions
+(core/placement/scheduler.py).
+"""
+
+from dataclasses import replace
+from typing import Mapping, Optional
+
+from sundog.config.model import Cluster
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupState, Ledger, Member
+from sundog.core.placement import manual_start, scheduler
+from sundog.core.placement.constraints import NodeConditions
+
+_COMPLETED_STATE: dict[GroupState, GroupState] = {STARTING: ONLINE, STOPPING: OFFLINE}
+
+
+def stable_ledger(
+    cluster: Cluster, ledger: Optional[Ledger] = None, down: Optional[Mapping[str, str]] = None
+) -> Ledger:
+    """Return the ledger once all groups have settled. The default is a new cluster with all its nodes up."""
+    return run_forecast(cluster, NodeConditions(down or {}), ledger or Ledger())[0]
+
+
+def run_forecast(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> tuple[Ledger, dict[str, str]]:
+    """Return the settled ledger, and the reason for each group that was placed."""
+    ledger, stopped, placed = run_forecast_with_stops(cluster, nodes, ledger)
+    both = {name: f"{reason}; {placed[name]}" for name, reason in stopped.items() if name in placed}
+    return ledger, {**placed, **both}
+
+
+def run_forecast_with_stops(
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger
+) -> tuple[Ledger, dict[str, str], dict[str, str]]:
+    """Return the settled ledger, the reasons for the stops on the way, and the reasons for the final placements."""
+    members = {name: ledger.members.get(name, Member("", 0, "")) for name in cluster.nodes}
+    entries = {name: ledger.groups.get(name, NEW_ENTRY) for name in cluster.groups}
+    ledger = manual_start.hold_manual_groups(cluster, replace(ledger, members=members, groups=entries), set())
+    stopped: dict[str, str] = {}
+    placed: dict[str, str] = {}
+    for _ in range(4 * len(entries) + 2):
+        before = ledger
+        ledger = ledger.with_groups(
+            {
+                name: replace(entry, state=_COMPLETED_STATE[entry.state])
+                for name, entry in ledger.groups.items()
+                if entry.state in _COMPLETED_STATE
+            }
+        )
+        decisions = scheduler.place_groups(cluster, nodes, ledger, {})
+        for name, decision in decisions.items():
+            if decision.entry.state == STOPPING:
+                stopped[name] = decision.reason
+            elif (
+                decision.entry.state != STARTING
+                or decision.entry.owner != ledger.groups[name].target
+                or name not in placed
+            ):
+                placed[name] = decision.reason  # a start on a reserved node keeps the reason of the reservation
+        ledger = ledger.with_groups({name: decision.entry for name, decision in decisions.items()})
+        if ledger.groups == before.groups:
+            break
+    return ledger, stopped, placed

@@ -1,0 +1,172 @@
+"""Places one group, and gives a verdict on each of its nodes. The same inputs always give the same result.
+
+core/placement/constraints.py has the constraints, and core/placement/ranking.py ranks the nodes that satisfy them.
+"""
+
+from dataclasses import dataclass, replace
+from typing import Iterable, Mapping, Optional
+
+from sundog.config.model import Cluster, Group
+from sundog.core.cause.truncation import join_reasons
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
+from sundog.core.ledger.maintenance import find_failover_block
+from sundog.core.placement import constraints, ranking
+from sundog.core.placement.constraints import NodeConditions as NodeConditions
+from sundog.core.placement.constraints import objection as objection
+from sundog.core.placement.node_load import LoadIndex
+from sundog.core.recovery import failures
+
+#: The verdicts on nodes that could run a group. Nodes exchange them and programs compare them, so they never change.
+CHOSEN = "chosen"
+FITS = "fits"
+FITS_LATER = "fits, but a preferred node may join yet"
+ELIGIBLE_VERDICTS = (CHOSEN, FITS, FITS_LATER)
+
+
+@dataclass(frozen=True)
+class Candidate:
+    """The verdict on one node for one group."""
+
+    node: str
+    verdict: str  # one of FITTING, or the printable reason why the node was ruled out
+
+
+@dataclass(frozen=True)
+class Placement:
+    """The node chosen for a group, and the verdicts on all its nodes."""
+
+    node: Optional[str]  # None: no node is chosen, and each candidate gives the reason
+    candidates: tuple[Candidate, ...]
+
+    @property
+    def verdicts(self) -> dict[str, str]:
+        return {candidate.node: " ".join(candidate.verdict.split()) for candidate in self.candidates}
+
+    @property
+    def reasons(self) -> str:
+        """The verdicts as one line for the ledger. Nodes with the same verdict are listed together."""
+        nodes: dict[str, list[str]] = {}
+        for candidate in self.candidates:
+            nodes.setdefault(candidate.verdict, []).append(candidate.node)
+        return join_reasons([f"{', '.join(names)}: {verdict}" for verdict, names in nodes.items()])
+
+
+def with_current_owner(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candidate]:
+    """Adjust the verdicts to the group's state, so that "chosen" marks the node that has or will get it, not a better
+    one.
+    """
+    stays = entry.state in (STARTING, ONLINE)
+    if not stays and entry.wanted == ONLINE:
+        return list(candidates)
+    return [
+        replace(candidate, verdict=CHOSEN if stays and candidate.node == entry.owner else FITS)
+        if candidate.verdict in (CHOSEN, FITS)
+        else candidate
+        for candidate in candidates
+    ]
+
+
+def conditions_from_ledger(
+    cluster: Cluster, ledger: Ledger, not_ready: Mapping[str, Mapping[str, str]]
+) -> NodeConditions:
+    """Return the node conditions as a non-leader sees them.
+
+    It knows only the members, and its own preflight results.
+    """
+    joined = {name for name, member in ledger.members.items() if member.joined}
+    return NodeConditions(
+        {name: "it is not in the cluster now" for name in cluster.nodes if name not in joined},
+        not_ready,
+        load=LoadIndex(cluster),
+    )
+
+
+def place_group(group: Group, nodes: NodeConditions, ledger: Ledger) -> Placement:
+    """Return the node that the group would get now, with a verdict on each of its nodes."""
+    chosen = ranking.choose_node(group, nodes, ledger)
+    if ranking.should_wait_for_node(group, chosen, nodes, ledger):
+        return evaluate_nodes(group, None, nodes, ledger, FITS_LATER)
+    return evaluate_nodes(group, chosen.node if chosen else None, nodes, ledger)
+
+
+def evaluate_nodes(
+    group: Group, home: Optional[str], nodes: NodeConditions, ledger: Ledger, fits: str = FITS
+) -> Placement:
+    """Return the placement that chooses `home`, with a verdict on each of the group's other nodes."""
+    return Placement(
+        home,
+        tuple(
+            Candidate(node, CHOSEN if node == home else objection(group, node, nodes, ledger) or fits)
+            for node in group.nodes
+        ),
+    )
+
+
+def other_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> list[str]:
+    """Return the nodes to which a running group might move, best first."""
+    return [node for node in ranking.rank_nodes(group, nodes, ledger) if node != ledger.groups[group.name].owner]
+
+
+def groups_without_standby(groups: Iterable[Group], nodes: NodeConditions, ledger: Ledger) -> dict[str, str]:
+    """Return the running groups that no standby could take over now, each with the reasons."""
+    reasons = {}
+    for group in groups:
+        entry = ledger.groups.get(group.name, NEW_ENTRY)
+        if ledger.maintenance and find_failover_block(ledger.maintenance, group.name) is not None:
+            continue  # an operator has suspended failover, which the status already shows
+        if entry.state not in (STARTING, ONLINE) or not all(
+            node == entry.owner or objection(group, node, nodes, ledger) for node in group.nodes
+        ):
+            continue
+        standbys = [node for node in group.nodes if node != entry.owner]
+        if standbys and not (group.rules.priority and _would_displace(group, nodes, ledger)):
+            verdicts = tuple(Candidate(node, objection(group, node, nodes, ledger) or "") for node in standbys)
+            reasons[group.name] = " ".join(Placement(None, verdicts).reasons.split())
+    return reasons
+
+
+def _would_displace(group: Group, nodes: NodeConditions, ledger: Ledger) -> bool:
+    """Return whether the group would displace other groups if its owner failed."""
+    without_owner = replace(nodes, down={**nodes.down, ledger.groups[group.name].owner or "": "dead"})
+    chosen = ranking.choose_node(
+        group,
+        without_owner,
+        ledger.with_groups(
+            {
+                name: replace(ledger.groups.get(name, NEW_ENTRY), state=OFFLINE)
+                for name in (group.name, *group.rules.together)
+            }
+        ),
+    )
+    return chosen is not None and bool(chosen.displaced)
+
+
+def choose_retry_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    """Choose a node to retry an unplaced group: the one with the oldest failure, among those ruled out only by that
+    failure.
+    """
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    if constraints.groups_to_wait_for(group, ledger):
+        return None
+    without_failures = ledger.with_group(group.name, failures.clear_failures(entry))
+    return next(
+        (failure.node for failure in entry.failures if objection(group, failure.node, nodes, without_failures) is None),
+        None,
+    )
+
+
+def drain_order(groups: Iterable[Group], node: str, cluster: Cluster) -> list[Group]:
+    """Sort groups for a drain, smallest first: by share of the node's capacity, then by number of resources, including
+    partners.
+    """
+    load = LoadIndex(cluster)
+
+    def size(group: Group) -> tuple[float, int, str]:
+        with_partners = [group, *(cluster.groups[name] for name in group.rules.together)]
+        return (
+            load.share(node, load.projected_usage(node, with_partners)),
+            sum(len(member.resources) for member in with_partners),
+            group.name,
+        )
+
+    return sorted(groups, key=size)

@@ -1,0 +1,183 @@
+"""Chooses the best node for a group, and the groups that must make room for it there.
+
+The group's nodes are ranked by its `place` policy, and the target of a pending move goes first. The group gets the
+first node that passes all constraints (core/placement/constraints.py). An offline group with affinity goes to the node
+of its running partners, or else takes them along. If no node has room, the group may displace groups of lower priority,
+on the node where that costs least. If no node passes at all, the last resort is a node where the group was online
+before it failed.
+"""
+
+from dataclasses import dataclass, replace
+from typing import Optional, Sequence
+
+from sundog.config.model import Group
+from sundog.core.cause import codes
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.placement import constraints
+from sundog.core.placement.constraints import NodeConditions
+from sundog.core.placement.node_load import LoadIndex
+from sundog.core.recovery import failures
+
+_POLICY_REASONS = {
+    "order": "the first of its nodes that can take it",
+    "spread": "the node with the least load",
+    "ready": "the node with the fewest faults and starts",
+}
+
+
+@dataclass(frozen=True)
+class NodeChoice:
+    """The node chosen for a group, with the reason and the effects on other groups."""
+
+    node: str
+    reason: str
+    partners: tuple[str, ...] = ()  # the affinity partners that also go to the node
+    displaced: tuple[str, ...] = ()  # the groups that must leave the node first
+
+
+def rank_nodes(group: Group, nodes: NodeConditions, ledger: Ledger) -> Sequence[str]:
+    """Return the group's nodes, best first according to its `place` policy. Ties keep the configured order."""
+    if group.rules.place == "order" or nodes.load is None:
+        return group.nodes
+    load = nodes.load.update(ledger.groups)
+    order = sorted(group.nodes, key=load.counts.__getitem__)
+    if group.rules.uses:
+        order.sort(key=load.shares.__getitem__)
+    if group.rules.place == "ready":
+        faults = {node: len(not_ready.keys() & load.groups.keys()) for node, not_ready in nodes.not_ready.items()}
+        order.sort(key=lambda node: (load.failures[node] + faults.get(node, 0), load.starting[node]))
+    return order
+
+
+def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional[NodeChoice]:
+    """Choose the target of a pending move if it can still run the group, or else the best node.
+
+    Return None if no node can.
+    """
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    order = rank_nodes(group, nodes, ledger)
+    if entry.target is not None and entry.target in order:
+        order = [entry.target, *order]
+    if entry.state == OFFLINE and nodes.load is not None and not group.rules.is_independent:
+        chosen = _choose_with_constraints(group, order, nodes, nodes.load.update(ledger.groups), ledger)
+    else:
+        chosen = next(
+            (
+                NodeChoice(node, _POLICY_REASONS[group.rules.place])
+                for node in order
+                if constraints.objection(group, node, nodes, ledger) is None
+            ),
+            None,
+        )
+    if chosen is None and entry.state == OFFLINE and group.name not in nodes.blocked_groups:
+        # The node may have lacked the same prerequisite when the group last ran there. Only a start can show whether it
+        # matters.
+        return next(
+            (
+                NodeChoice(node, "the last node where it ran")
+                for node in failures.last_resort_nodes(group, entry)
+                if node not in nodes.down
+                and constraints.stray_objection(entry, node) is None
+                and constraints.constraint_objection(group, node, nodes, ledger) is None
+            ),
+            None,
+        )
+    return chosen
+
+
+def should_wait_for_node(group: Group, chosen: Optional[NodeChoice], nodes: NodeConditions, ledger: Ledger) -> bool:
+    """Return whether the group's first start should wait, because a better node may still join a new cluster."""
+    if not nodes.awaited or ledger.groups.get(group.name, NEW_ENTRY).epoch:
+        return False
+    better = group.nodes[: group.nodes.index(chosen.node)] if chosen and group.rules.place == "order" else group.nodes
+    return any(node in nodes.down for node in better)
+
+
+def _choose_with_constraints(
+    group: Group, order: Sequence[str], nodes: NodeConditions, load: LoadIndex, ledger: Ledger
+) -> Optional[NodeChoice]:
+    """Choose a node for an offline group that has ordering, affinity, anti-affinity or capacity constraints."""
+    if constraints.dependency_objection(group, ledger):
+        return None
+    reason = _POLICY_REASONS[group.rules.place]
+    if not group.rules.together:
+        return _find_room([group], order, reason, nodes, load, ledger)
+    placed = constraints.placed_partners(group, load, ledger)
+    if placed:
+        owners = {load.entries[partner.name].owner for partner in placed}
+        if load.entries[group.name].cause.code == codes.DRAINED:
+            # A drain must not force the stop of a partner that is in use, so the group returns to that partner's node.
+            in_use = {
+                load.entries[partner.name].owner
+                for partner in placed
+                if load.entries[partner.name].cause.code == codes.STOP_ABORTED
+            }
+            nodes = replace(
+                nodes, down={node: down_reason for node, down_reason in nodes.down.items() if node not in in_use}
+            )
+        with_partners = _find_room(
+            [group], [node for node in order if node in owners], f"together with {placed[0].name}", nodes, load, ledger
+        )
+        if with_partners is not None or not _may_displace(group, load):
+            return with_partners
+        return _find_room([group, *placed], [node for node in order if node not in owners], reason, nodes, load, ledger)
+    partners = [load.groups[name] for name in group.rules.together if load.entries[name].wanted == ONLINE]
+    for_all = _find_room([group, *partners], order, reason, nodes, load, ledger) if partners else None
+    return for_all or _find_room([group], order, reason, nodes, load, ledger)
+
+
+def _may_displace(group: Group, load: LoadIndex) -> bool:
+    """Return whether running groups may be stopped for this one.
+
+    They may not after a configuration change or repeated failures.
+    """
+    entry = load.entries[group.name]
+    return not entry.reconfigured and len(failures.counted_failures(entry)) < 2
+
+
+def _find_room(
+    groups: list[Group], order: Sequence[str], reason: str, nodes: NodeConditions, load: LoadIndex, ledger: Ledger
+) -> Optional[NodeChoice]:
+    """Choose the first node with room for all the groups, or else the node where making room costs least."""
+    group = groups[0]
+    partners = tuple(partner.name for partner in groups[1:])
+    full = []
+    for node in order:
+        if (
+            node in nodes.down
+            or constraints.node_objection(group, node, nodes, ledger)
+            or (partners and constraints.partner_objection(groups[1:], node, nodes, ledger))
+        ):
+            continue
+        if load.objection(groups, node) is None:
+            return NodeChoice(node, reason, partners)
+        full.append(node)
+    below = group.rules.priority if _may_displace(group, load) else 0
+    options = []
+    for node in full:
+        may_stop = load.displaceable_groups(node, below)
+        if partners or ledger.maintenance:
+            may_stop = [
+                name for name in may_stop if name not in partners and find_suspension(ledger.maintenance, name) is None
+            ]
+        displaced = load.groups_to_displace(groups, node, may_stop) if may_stop else None
+        if displaced:
+            options.append(NodeChoice(node, f"in place of {', '.join(displaced)}", partners, tuple(displaced)))
+            cost = _displacement_cost(options[-1], load)
+            if not cost:
+                break
+            # Another node can be cheaper only by displacing lower priorities, or fewer groups of this priority.
+            below = cost[0] + (len(cost) > 1)
+    return min(options, key=lambda option: _displacement_cost(option, load)) if options else None
+
+
+def _displacement_cost(option: NodeChoice, load: LoadIndex) -> list[int]:
+    """Return the priorities of the displaced groups, highest first.
+
+    Costs compare as lists, so the highest priority decides.
+    """
+    return sorted(
+        (load.groups[name].rules.priority for name in option.displaced if not load.is_leaving(name, option.node)),
+        reverse=True,
+    )

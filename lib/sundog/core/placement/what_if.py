@@ -1,0 +1,127 @@
+"""Computes the results of `sundog simulate` and `sundog balance`, as plain values for JSON."""
+
+from dataclasses import replace
+from typing import Iterable, Optional
+
+from sundog.config.model import Cluster, DiskHolder
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.placement import balance, forecast, link_failure, moves, outage
+from sundog.core.placement.constraints import NodeConditions
+from sundog.core.placement.node_load import LoadIndex
+from sundog.json_types import Plain
+
+_LOSS_REASONS = {
+    outage.FAILED: "it has failed",
+    outage.DOWN: "it is not in the cluster now",
+    outage.CUT_OFF: "it is cut off from the leader",
+    outage.NO_QUORUM: "no quorum",
+}
+
+
+def simulate_failures(
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, present: outage.ClusterCondition, failing: Iterable[str]
+) -> Plain:
+    """Forecast the state of nodes and groups if everything in `failing` fails at once.
+
+    Raise ConfigProblem for an unknown name.
+    """
+    kinds = outage.classify_names(cluster, failing)
+    result = outage.forecast_outage(cluster, ledger, present, kinds)
+    lost = {node: _LOSS_REASONS[state] for node, state in result.states.items() if state != outage.UP}
+    freed = {
+        name: moves.release_from_owner(entry, Cause(codes.OTHER, detail=f"{entry.owner} is lost"))
+        for name, entry in ledger.groups.items()
+        if _active_node(entry) in lost
+    }
+    cut = link_failure.find_lost_addresses(cluster, kinds)
+    nodes = replace(nodes, down={**nodes.down, **lost}, not_ready=link_failure.not_ready_nodes(nodes, cut))
+    leaving = link_failure.failover_entries(cluster, nodes, ledger.with_groups(freed), cut)
+    after, reasons = forecast.run_forecast(cluster, nodes, ledger.with_groups({**freed, **leaving}))
+    reasons.update((name, f"{entry.reason}; {reasons.get(name, '')}") for name, entry in leaving.items())
+    has_quorum = result.votes >= result.needed
+    groups = {
+        name: _group_outcome(
+            ledger.groups.get(name, NEW_ENTRY),
+            entry,
+            reasons.get(name, "") if has_quorum else _LOSS_REASONS[outage.NO_QUORUM],
+        )
+        for name, entry in after.groups.items()
+    }
+    for name, outcome in groups.items():
+        address = cut.get(outcome["to"], {}).get(name)
+        if address is not None:
+            outcome.update(
+                outcome="homeless",
+                to=None,
+                why=f"{address.reason}; it stays on {outcome['to']}, where no client reaches it",
+            )
+    return {
+        "failed": [{"name": name, "kind": kind} for name, kind in kinds.items()],
+        "quorum": {"holds": has_quorum, "votes": result.votes, "needed": result.needed, "of": result.total},
+        "nodes": {name: {"state": result.states[name], **load} for name, load in node_loads(cluster, after).items()},
+        "groups": groups,
+        "homeless": [name for name, group in groups.items() if group["outcome"] == "homeless"],
+        "notes": [*result.notes, *_assumptions(cluster, kinds, freed.values())] if has_quorum else [],
+    }
+
+
+def _active_node(entry: GroupEntry) -> Optional[str]:
+    return None if entry.state == OFFLINE else entry.owner
+
+
+def _group_outcome(before: GroupEntry, after: GroupEntry, reason: str) -> Plain:
+    source = _active_node(before)
+    target = _active_node(after)
+    if target is None:
+        outcome, reason = ("homeless", reason) if after.wanted == ONLINE else ("offline", after.reason)
+    elif target == source:
+        outcome = "stays"
+    else:
+        outcome = "moves" if source else "starts"
+    return {"outcome": outcome, "from": source, "to": target, "why": reason}
+
+
+def _assumptions(cluster: Cluster, kinds: dict[str, str], freed: Iterable[GroupEntry]) -> list[str]:
+    """Return notes on the assumptions that the configuration cannot confirm."""
+    notes = []
+    fenced = sorted({entry.owner for entry in freed if entry.owner and entry.owner in cluster.fence})
+    if fenced and cluster.recovery.fencing == "required":
+        notes.append(f"groups leave {', '.join(fenced)} only after a fence device has confirmed the fencing")
+    if any(name.rpartition(":")[2] in cluster.links for name in kinds):
+        remote = [name for name, device in cluster.holders.items() if not isinstance(device, DiskHolder)]
+        notes += [
+            f"{name} is assumed to be reachable; fail it too if it is behind that link"
+            for name in remote
+            if name not in kinds
+        ]
+    return notes
+
+
+def node_loads(cluster: Cluster, ledger: Ledger) -> dict[str, Plain]:
+    """Return the groups, usage and capacity of each node."""
+    load = LoadIndex(cluster).update(ledger.groups)
+    return {
+        node: {"groups": sorted(load.groups_on[node]), "used": load.used[node], "capacity": dict(load.capacity[node])}
+        for node in cluster.nodes
+    }
+
+
+def balance_report(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Plain:
+    """Return the planned moves, and the load of each node before and after them."""
+    planned, after = balance.plan_moves(cluster, nodes, ledger)
+    return {
+        "moves": [
+            {
+                "group": move.group,
+                "with": list(move.partners),
+                "from": move.source,
+                "to": move.target,
+                "why": move.reason,
+            }
+            for move in planned
+        ],
+        "before": node_loads(cluster, ledger),
+        "after": node_loads(cluster, after),
+    }

@@ -1,0 +1,129 @@
+"""Failure records, which keep a group off a node where it has failed for `recovery.window` (rule 13).
+
+This module also derives a resource's recovery settings and verification periods. Times are seconds on the leader's
+clock.
+"""
+
+from dataclasses import replace
+from typing import Optional
+
+from sundog.config.model import Group, Resource, Steps
+from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
+from sundog.core.cause.truncation import truncate_with_remedy
+from sundog.core.ledger import failure_causes
+from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
+
+#: The number of a group's failures that keep their reason, and the length of each. See core/cause/truncation.py.
+_KEPT_REASONS = 2
+_MAX_REASON_LENGTH = 100
+#: The total length of the details of all failures in a ledger. With more, 500 groups would not fit into a quorum disk's
+#: slot.
+_MAX_TOTAL_DETAIL_LENGTH = 20_000
+_CHECK_ROUNDS = 2  # the number of full-length health checks within which a restarted resource is found unhealthy again
+FailureTimes = dict[tuple[str, str, int], float]  # (group, node, count) -> when this leader learned of the failure
+
+
+def failure_objection(group: str, node: str, entry: GroupEntry) -> Optional[str]:
+    """Return the reason why a recorded failure keeps the group off `node`, or None (rule 13)."""
+    failure = next((recorded for recorded in entry.failures if recorded.node == node), None)
+    if failure is None:
+        return None
+    times = "once" if failure.count == 1 else f"{failure.count} times"
+    detail = f" ({failure.reason})" if failure.reason else ""
+    return f"failed here {times}{detail}; to clear the failure, run 'sundog group clear {group}'"
+
+
+def counted_failures(entry: GroupEntry) -> list[Failure]:
+    """Return the failures that count against the group's recovery limits, because no external fault explains them."""
+    return [failure for failure in entry.failures if failure.cause not in failure_causes.EXPLAINED]
+
+
+def recovery_settings(group: Group, resource: str, monitor: str) -> Steps:
+    """Return the recovery settings of the monitor that detected a failure, or else those of the resource."""
+    monitors = [item.steps for item in group.monitors if (item.name, item.resource) == (monitor, resource)]
+    return next(iter(monitors + [item.steps for item in group.resources if item.name == resource]), Steps())
+
+
+def verification_period_s(group: Group, resource: Resource) -> float:
+    """Return the time after a restart within which every health check of the resource has a confirmed result."""
+    periods = [
+        monitor.start_wait_s + monitor.tries * (monitor.watch.every_s + monitor.watch.within_s)
+        for monitor in group.monitors
+        if monitor.resource == resource.name
+    ]
+    if resource.watch.on:
+        periods.append(_CHECK_ROUNDS * (resource.watch.every_s + resource.watch.within_s) + resource.startup_timeout_s)
+    return max(periods, default=0.0)
+
+
+def recheck_period_s(group: Group, resource: Resource) -> float:
+    """Return the time after the end of an external fault within which every health check of the resource
+    has run again.
+    """
+    watches = [item.watch for item in group.monitors if item.resource == resource.name]
+    pauses = [_CHECK_ROUNDS * item.every_s for item in (resource.watch, *watches) if item.on]
+    return max(pauses, default=0.0)
+
+
+def add_failure(
+    entry: GroupEntry, node: str, finding: Cause, ran: bool = False, cause: str = failure_causes.UNCHECKED
+) -> GroupEntry:
+    """Return the entry with one more failure on `node`. `ran` means that the group was online there."""
+    before = next((recorded.count for recorded in entry.failures if recorded.node == node), 0)
+    others = [recorded for recorded in entry.failures if recorded.node != node]
+    older = max(0, len(others) - _KEPT_REASONS + 1)
+    others[:older] = [_without_detail(recorded) for recorded in others[:older]]
+    short = replace(finding, detail=truncate_with_remedy(finding.detail, _MAX_REASON_LENGTH))
+    failure = Failure(node, before + 1, "", ran, cause, short, entry.epoch).with_sentence()
+    return replace(entry, failures=(*others, failure))
+
+
+def trim_details(ledger: Ledger) -> Ledger:
+    """Drop the details of the failures for which the ledger has no room. The owner's journal has them all."""
+    room = _MAX_TOTAL_DETAIL_LENGTH
+    changed = {}
+    for name, entry in ledger.groups.items():
+        room -= sum(len(failure.finding.detail) for failure in entry.failures)
+        if room < 0 and entry.failures:
+            failures = tuple(_without_detail(failure) for failure in entry.failures)
+            changed[name] = replace(entry, failures=failures)
+    return ledger.with_groups(changed) if changed else ledger
+
+
+def _without_detail(failure: Failure) -> Failure:
+    finding = Cause(RESOURCE_FAILED, resource=failure.resource, detail="…") if failure.resource else NO_CAUSE
+    return failure if failure.finding == finding else replace(failure, stored_finding=finding).with_sentence()
+
+
+def last_resort_nodes(group: Group, entry: GroupEntry) -> list[str]:
+    """Return the nodes where the group was online but unhealthy, latest first.
+
+    Running there is better than not running at all, but each node gets only one such retry (rule 13).
+    """
+    return [
+        failure.node
+        for failure in reversed(entry.failures)
+        if failure.was_online and failure.count == 1 and failure.node in group.nodes
+    ]
+
+
+def clear_failures(entry: GroupEntry, node: str = "") -> GroupEntry:
+    """Return the entry without the failures and repairs on `node`, or on all nodes if `node` is empty."""
+    return replace(
+        entry,
+        failures=tuple(failure for failure in entry.failures if node and failure.node != node),
+        repairs={name: count for name, count in entry.repairs.items() if node and name != node},
+    )
+
+
+def expire_failures(now: float, group: str, entry: GroupEntry, learned: FailureTimes, window_s: float) -> GroupEntry:
+    """Drop the failures that are older than the window. Record the time of each newly seen failure in `learned`."""
+    recorded = {(group, failure.node, failure.count) for failure in entry.failures}
+    for obsolete in [key for key in learned if key[0] == group and key not in recorded]:
+        del learned[obsolete]  # it expired or was cleared, so a later failure with the same count is a new one
+    kept = tuple(
+        failure
+        for failure in entry.failures
+        if now < learned.setdefault((group, failure.node, failure.count), now) + window_s
+    )
+    return entry if len(kept) == len(entry.failures) else replace(entry, failures=kept)

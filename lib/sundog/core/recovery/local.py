@@ -1,0 +1,285 @@
+"""Local recovery of the unhealthy resources of a group that is online on this node.
+
+The owner restarts an unhealthy resource together with its dependents, as often as its restart limit allows within the
+window. When the limit is reached, or a restart cannot help, the owner reports the failure in `GroupReport.finding`, and
+the leader may fail the group over. If the group stays, restarts resume as earlier ones leave the window.
+
+Only one resource of a group is restarted at a time, and a resource waits while one of its dependencies is unhealthy.
+Times are seconds on this node's clock, and the state is lost when the coordinator restarts. See also
+docs/developer/architecture.md, Recovery.
+"""
+
+from collections import defaultdict
+from dataclasses import dataclass, replace
+from typing import AbstractSet, Callable, NamedTuple, Optional
+
+from sundog.config.model import Group, Resource
+from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
+from sundog.core.messages.check_result import CheckResult, failed_check
+from sundog.core.messages.events import GroupFailed, ResourceHealthy, ResourceUnhealthy, Restarted
+from sundog.core.recovery import failures as recovery_failures
+from sundog.core.recovery.budget import RestartBudget
+from sundog.kinds import MOVE, RESET, RESTART, RecoveryAction
+
+WAIT = RecoveryAction.WAIT
+_NEVER = float("-inf")
+
+
+@dataclass(frozen=True)
+class ResourceFailure:
+    """One unhealthy resource, and the state of its recovery."""
+
+    result: CheckResult
+    is_reported: bool = False  # the failure is reported to the leader
+    restart_at: float = _NEVER  # the earliest restart; until then the leader may fail the group over
+    healthy_at: Optional[float] = (
+        None  # after a restart: when the resource counts as healthy unless a check fails again
+    )
+    #: Set when a fault that may explain the failure has ended. The health checks have until then to pass, and restarts
+    #: are tried before a failover.
+    grace_until: Optional[float] = None
+    monitor: str = ""  # the monitor that detected the failure; empty for the resource's own health check
+    restart_error: str = ""  # the error of the last restart
+
+    def to_cause(self, resource: str) -> Cause:
+        reason = self.result.message
+        detail = f"{reason}; its restart failed: {self.restart_error}" if self.restart_error else reason
+        return Cause(RESOURCE_FAILED, resource=resource, monitor=self.monitor, detail=detail)
+
+
+class RecoveryDecision(NamedTuple):
+    """The resource to restart now, if any, and the failure and recovery action to report, as in GroupReport."""
+
+    restart: str = ""
+    restart_cause: Cause = NO_CAUSE
+    finding: Cause = NO_CAUSE
+    action: str = ""
+
+
+class LocalRecovery:
+    """Decides the local restarts for all groups of one node.
+
+    `patience_s` is how long a resource that SMF has given up on waits for a failover before it is restarted locally.
+    """
+
+    def __init__(self, patience_s: float) -> None:
+        self._patience_s = patience_s
+        self._failures: dict[str, dict[str, ResourceFailure]] = {}  # group -> resource
+        self._budgets: defaultdict[tuple[str, str], RestartBudget] = defaultdict(RestartBudget)
+        # for each resource that has had no good result since it failed, its restarts since then
+        self._unsuccessful_restarts: dict[tuple[str, str], int] = {}
+        self._restarting: dict[str, str] = {}  # group -> the resource that is being restarted
+        self._reported_groups: set[str] = set()  # the groups for which a failure is reported to the leader
+
+    @property
+    def has_failures(self) -> bool:
+        return bool(self._failures or self._reported_groups or self._unsuccessful_restarts)
+
+    @property
+    def groups(self) -> list[str]:
+        """The groups that have an unhealthy resource, or had one at the last decision."""
+        return list(
+            dict.fromkeys(
+                [*self._failures, *self._reported_groups, *(group for group, _ in self._unsuccessful_restarts)]
+            )
+        )
+
+    # ---- events
+
+    def record_failure(self, event: ResourceUnhealthy) -> bool:
+        """Record a failed health check.
+
+        Return whether the failure is new, which it is not after an unsuccessful restart.
+        """
+        old = self._failures.get(event.group, {}).get(event.resource)
+        new = ResourceFailure(event.result, monitor=event.monitor)
+        if old is not None and event.result.action == RESTART:
+            new = replace(new, grace_until=old.grace_until)
+        self._unsuccessful_restarts.setdefault((event.group, event.resource), 0)
+        # Health checks also fail for a resource that SMF has given up on. That is the same failure, so failover still
+        # comes first.
+        self._put(
+            event.group,
+            event.resource,
+            new if old is None else replace(new, is_reported=old.is_reported, restart_at=old.restart_at),
+        )
+        return old is None
+
+    def record_smf_failure(self, now: float, event: GroupFailed) -> None:
+        """Record that SMF has given up on a resource. SMF has already restarted it, so a failover is tried first."""
+        self._put(
+            event.group, event.resource, ResourceFailure(failed_check(event.reason), True, now + self._patience_s)
+        )
+
+    def record_healthy(self, event: ResourceHealthy) -> bool:
+        """Record a good health check.
+
+        Return whether the resource had failed, even if its verification period is already over.
+        """
+        had_failed = self._unsuccessful_restarts.pop((event.group, event.resource), None) is not None
+        if event.resource not in self._failures.get(event.group, {}):
+            return had_failed
+        self._drop(event.group, event.resource)
+        return True
+
+    def record_restart_result(self, now: float, event: Restarted, group: Optional[Group]) -> bool:
+        """Record the result of a restart. Return False if this class did not order the restart.
+
+        After a successful restart, the resource and its dependents enter a verification period. After a failed one, the
+        error is added to the failure.
+        """
+        if self._restarting.get(event.group) != event.resource:
+            return False
+        del self._restarting[event.group]
+        failures = self._failures.get(event.group, {})
+        if event.ok and group is not None:
+            for resource in group.resources:
+                if resource.name in failures and (
+                    resource.name == event.resource or event.resource in transitive_dependencies(group, resource)
+                ):
+                    failures[resource.name] = replace(
+                        failures[resource.name],
+                        healthy_at=now + recovery_failures.verification_period_s(group, resource),
+                    )
+        elif event.resource in failures:
+            failures[event.resource] = replace(failures[event.resource], restart_error=event.reason)
+        return True
+
+    def host_faults(self, group: str) -> list[str]:
+        """Return the resources whose health check reports a fault of this host, which a restart cannot fix."""
+        return [name for name, failure in self._failures.get(group, {}).items() if failure.result.action != RESTART]
+
+    def reset_after_external_fault(self, now: float, group: Group) -> None:
+        """Forget the group's restarts because a fault outside the group has ended, and give its health checks time to
+        pass.
+        """
+        failures = self._failures.get(group.name, {})
+        for resource in group.resources:
+            self._budgets.pop((group.name, resource.name), None)
+            if (group.name, resource.name) in self._unsuccessful_restarts:
+                self._unsuccessful_restarts[group.name, resource.name] = 0
+            if resource.name in failures and failures[resource.name].result.action == RESTART:
+                until = now + recovery_failures.recheck_period_s(group, resource)
+                failures[resource.name] = replace(failures[resource.name], grace_until=until)
+
+    def take_restart(self, now: float, group: Group, resource: str) -> bool:
+        """Count a restart that SMF makes on its own. Return False if the restart limit is reached."""
+        return self._budgets[group.name, resource].take_restart(
+            now, recovery_failures.recovery_settings(group, resource, "")
+        )
+
+    def forget(self, group: str) -> None:
+        """Forget the failures of a group that is no longer online here. Its restarts still count against the limit."""
+        self._failures.pop(group, None)
+        self._unsuccessful_restarts = {
+            key: count for key, count in self._unsuccessful_restarts.items() if key[0] != group
+        }
+        self._restarting.pop(group, None)
+        self._reported_groups.discard(group)
+
+    def forget_restarts(self, is_replaced: Callable[[str, str], bool]) -> None:
+        """Reset the restart limit of each resource that a configuration has changed.
+
+        `is_replaced` takes the group and the resource.
+        """
+        for group, resource in list(self._budgets):
+            if is_replaced(group, resource):
+                del self._budgets[group, resource]
+
+    def _put(self, group: str, resource: str, failure: ResourceFailure) -> None:
+        self._failures.setdefault(group, {})[resource] = failure
+
+    def _drop(self, group: str, resource: str) -> None:
+        del self._failures[group][resource]
+        if not self._failures[group]:
+            del self._failures[group]
+
+    # ---- decisions
+
+    def decide(
+        self, now: float, group: Group, may_restart: bool, stays: bool, suspended: AbstractSet[str] = frozenset()
+    ) -> RecoveryDecision:
+        """Decide which resource of the group to restart now, and which failure to report.
+
+        `stays` means that the leader has decided against a failover. Failures of the resources and monitors in
+        `suspended` start no recovery.
+        """
+        failures = self._failures.get(group.name, {})
+        for name in [
+            name for name, failure in failures.items() if failure.healthy_at is not None and now >= failure.healthy_at
+        ]:
+            self._drop(group.name, name)
+        if suspended:
+            failures = {name: failure for name, failure in failures.items() if failure.monitor not in suspended}
+        root_failures = [
+            resource
+            for resource in group.resources
+            if resource.name not in suspended
+            if resource.name in failures and not transitive_dependencies(group, resource).intersection(failures)
+        ]
+        decisions = {
+            resource.name: self._decide_resource(now, group, resource, failures[resource.name], stays)
+            for resource in root_failures
+        }
+        chosen = next((decision for decision in decisions.values() if decision.restart), None)
+        if chosen is not None and may_restart and group.name not in self._restarting:
+            self._restarting[group.name] = chosen.restart
+            self._budgets[group.name, chosen.restart].record_restart(now)
+            if (group.name, chosen.restart) in self._unsuccessful_restarts:
+                self._unsuccessful_restarts[group.name, chosen.restart] += 1
+            after = self.decide(now, group, False, stays, suspended)
+            return RecoveryDecision(chosen.restart, chosen.restart_cause, after.finding, after.action)
+        # A fault of the host may explain the other failures, so it is reported first.
+        subject = max(
+            (name for name, decision in decisions.items() if decision.finding.resource),
+            default="",
+            key=lambda name: (_SEVERITY[decisions[name].action], failures[name].result.action != RESTART),
+        )
+        reported = decisions.get(subject, RecoveryDecision())
+        (self._reported_groups.add if subject else self._reported_groups.discard)(group.name)
+        return RecoveryDecision("", NO_CAUSE, reported.finding, reported.action)
+
+    def _decide_resource(
+        self, now: float, group: Group, resource: Resource, failure: ResourceFailure, stays: bool
+    ) -> RecoveryDecision:
+        """Decide whether to restart one unhealthy resource, and which recovery action to propose for it."""
+        key = group.name, resource.name
+        steps = recovery_failures.recovery_settings(group, resource.name, failure.monitor)
+        budget = self._budgets[key]
+        is_waiting = failure.healthy_at is not None or self._restarting.get(group.name) == resource.name
+        is_waiting = is_waiting or (failure.grace_until is not None and now < failure.grace_until)
+        exhausted = failure.is_reported and failure.grace_until is None
+        if not (exhausted or is_waiting) and self._unsuccessful_restarts.get(key, 0) >= steps.restarts:
+            # Slow restarts leave the window as fast as they are made, and would otherwise never reach the limit.
+            budget.exhaust(now, steps)
+        can_restart = budget.has_restart(now, steps) and failure.result.action == RESTART
+        if not (exhausted or is_waiting or can_restart):
+            failure = self._failures[group.name][resource.name] = replace(failure, is_reported=True, grace_until=None)
+        is_verifying = is_waiting or failure.grace_until is not None
+        action = failure.result.action
+        if is_verifying:
+            action = WAIT
+        elif action == RESTART and not can_restart:
+            action = MOVE
+        finding = failure.to_cause(resource.name)
+        return RecoveryDecision(
+            resource.name if can_restart and not is_waiting and (stays or now >= failure.restart_at) else "",
+            finding,
+            finding if failure.is_reported else NO_CAUSE,
+            action,
+        )
+
+
+_SEVERITY: dict[str, int] = {WAIT: 0, RESTART: 1, MOVE: 2, RESET: 3}
+
+
+def transitive_dependencies(group: Group, resource: Resource) -> set[str]:
+    """Return the names of the resources that this one depends on, directly or indirectly."""
+    dependencies: set[str] = set()
+    names = list(resource.needs)
+    while names:
+        name = names.pop()
+        if name not in dependencies:
+            dependencies.add(name)
+            names += [need for other in group.resources if other.name == name for need in other.needs]
+    return dependencies

@@ -1,0 +1,186 @@
+"""Changes the ledger's voters to those that the configuration names, one change at a time (rule 1).
+
+A change uses joint consensus and takes two ledger versions. The first names both the old and the new voter set, and
+needs a majority of each. Once it is chosen, the second names the new set alone. A change begins only while majorities
+of both sets respond and every member has the active configuration.
+
+Store IDs come from the voters' own replies. A voter that returns with a new store ID is removed and added again in the
+same change.
+"""
+
+from dataclasses import dataclass, field, replace
+from typing import Container, Mapping, Optional
+
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.findings import Findings
+from sundog.core.vote import voters
+from sundog.core.vote.voters import ARBITER, NO_STORE, VoterSet
+
+
+@dataclass(frozen=True)
+class VoterPresence:
+    """The leader's knowledge of the voters.
+
+    `answering` has the voters that acknowledged the leader recently, with their store IDs. `suspects` has the store IDs
+    that turned out to have lost writes that they had acknowledged. `agreed` says whether every member has the active
+    configuration.
+    """
+
+    answering: VoterSet = field(default_factory=dict)
+    suspects: VoterSet = field(default_factory=dict)
+    agreed: bool = True
+    ages: Mapping[str, float] = field(default_factory=dict)  # voter -> seconds since its last acknowledgement
+    waits: str = ""  # the reason why a due change has to wait
+    leaving: frozenset[str] = frozenset()  # nodes that are shutting down (core/lead/vote_handover.py)
+    handing_over: frozenset[str] = frozenset()  # those of them whose votes are handed over if necessary
+    devices: frozenset[str] = frozenset()  # the quorum devices
+    nodes: frozenset[str] = frozenset()  # the nodes in the leader's configuration
+
+    @property
+    def findings(self) -> Findings:
+        return Findings(
+            waits=self.waits,
+            holders={name: (age, self.answering.get(name, "")) for name, age in sorted(self.ages.items())},
+        )
+
+
+NOTHING_KNOWN = VoterPresence()
+
+
+@dataclass(frozen=True)
+class ReconfigurationStep:
+    """The ledger after the next step, unchanged if there is none.
+
+    `waits` is the reason why a due change has to wait.
+    """
+
+    ledger: Ledger
+    waits: str = ""
+
+
+def next_step(ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence) -> ReconfigurationStep:
+    """Return the next step towards the voters `wanted`."""
+    ledger = with_distrusted(ledger, present.suspects)
+    if not ledger.voters:
+        # The first set has the configuration's size, so its majority is also a majority of the configuration, whichever
+        # store IDs are filled in later.
+        return ReconfigurationStep(
+            replace(ledger, voters={name: present.answering.get(name, NO_STORE) for name in wanted})
+        )
+    if ledger.next_voters:
+        return ReconfigurationStep(replace(ledger, voters=ledger.next_voters, next_voters={}))
+    remaining = remaining_voters(ledger.voters, present)
+    if remaining:
+        return ReconfigurationStep(replace(ledger, next_voters=remaining))
+    goal = target_voters(ledger, wanted, without_voters(present.answering, {*present.leaving, *ledger.written_off}))
+    awaited = [name for name in wanted if name not in goal and name not in ledger.distrusted]
+    if awaited:
+        # No voter is removed before its replacements have responded.
+        goal = {
+            **{name: store_id for name, store_id in ledger.voters.items() if ledger.distrusted.get(name) != store_id},
+            **goal,
+        }
+        goal = drop_lone_device(goal, present.devices)
+    if ledger.forced is not None and ARBITER not in ledger.voters and len(goal) < len(wanted):
+        goal = without_voters(goal, (ARBITER,))  # next to a single node, the arbiter would be a second required vote
+    waits = f"not heard yet: {', '.join(awaited)}" if awaited else ""
+    if goal == ledger.voters:
+        return ReconfigurationStep(ledger, waits)
+    if not present.agreed:
+        return ReconfigurationStep(ledger, f"not every node has configuration {ledger.config_version} yet")
+    reason = check_change(ledger.voters, goal, present.answering) or _check_arbiter_change(
+        ledger.voters, goal, present.answering
+    )
+    return (
+        ReconfigurationStep(ledger, reason)
+        if reason is not None
+        else ReconfigurationStep(replace(ledger, next_voters=goal))
+    )
+
+
+def with_distrusted(ledger: Ledger, suspects: VoterSet) -> Ledger:
+    """Return the ledger with these store IDs barred from voting for good."""
+    new = {
+        name: store_id
+        for name, store_id in suspects.items()
+        if store_id != NO_STORE and ledger.distrusted.get(name) != store_id
+    }
+    return replace(ledger, distrusted={**ledger.distrusted, **new}) if new else ledger
+
+
+def target_voters(ledger: Ledger, wanted: tuple[str, ...], answering: VoterSet) -> VoterSet:
+    """Return the voter set to change to. A new voter is left out until it responds; a silent one keeps its store ID."""
+    goal = {}
+    for name in wanted:
+        for store_id in (answering.get(name), ledger.voters.get(name)):
+            if store_id is not None and ledger.distrusted.get(name) != store_id:
+                goal[name] = store_id
+                break
+    return goal
+
+
+def remaining_voters(voting: VoterSet, present: VoterPresence) -> VoterSet:
+    """Return the responding voters that stay, if the nodes that shut down would leave them without quorum.
+
+    The result is empty if no handover is needed or possible.
+    """
+    staying = without_voters(present.answering, present.handing_over)
+    if (
+        not present.handing_over.intersection(voting)
+        or voters.has_quorum((voting,), staying)
+        or not voters.has_quorum((voting,), present.answering)
+    ):
+        return {}
+    return drop_lone_device(
+        {name: store_id for name, store_id in voting.items() if staying.get(name) == store_id}, present.devices
+    )
+
+
+def drop_lone_device(goal: VoterSet, passive: Container[str]) -> VoterSet:
+    """Remove the quorum device from a set of one node and one device, because a majority of two would need
+    both votes.
+    """
+    nodes = {name: store_id for name, store_id in goal.items() if name not in passive}
+    return nodes if len(nodes) == 1 and len(goal) == 2 else goal
+
+
+def without_voters(voter_set: VoterSet, nodes: Container[str]) -> VoterSet:
+    return {name: store_id for name, store_id in voter_set.items() if name not in nodes}
+
+
+def check_change(old: VoterSet, goal: VoterSet, answering: VoterSet) -> Optional[str]:
+    """Return why the voters may not change from `old` to `goal` now, or None if majorities of both sets respond."""
+    return _check_majority(old, "current", answering) or _check_majority(goal, "new", answering)
+
+
+def _check_arbiter_change(old: VoterSet, goal: VoterSet, answering: VoterSet) -> Optional[str]:
+    """Return why the ping arbiter may not be added or removed now, or None.
+
+    A node that missed the change would later decide alone from the wrong voter set.
+    """
+    silent = [name for name, store_id in old.items() if name != ARBITER and answering.get(name) != store_id]
+    return (
+        f"the ping arbiter can be added or removed only while all voters respond; silent: {', '.join(sorted(silent))}"
+        if silent and (ARBITER in old) != (ARBITER in goal)
+        else None
+    )
+
+
+def _check_majority(voting: VoterSet, label: str, answering: VoterSet) -> Optional[str]:
+    if voters.has_quorum((voting,), answering):
+        return None
+    silent = [name for name, store_id in voting.items() if answering.get(name) != store_id or store_id == NO_STORE]
+    return (
+        f"{len(voting) - len(silent)} of the {len(voting)} {label} votes present, {voters.majority(voting)} needed; "
+        f"silent: {', '.join(sorted(silent))}"
+    )
+
+
+def check_configuration(ledger: Ledger, wanted: tuple[str, ...], answering: VoterSet) -> Optional[str]:
+    """Return why a configuration with these voters is refused, or None.
+
+    It is refused if it would have no quorum even if all of its new voters responded.
+    """
+    goal: Mapping[str, str] = {name: ledger.voters.get(name) or "new" for name in wanted}
+    assumed = {**answering, **{name: "new" for name, store_id in goal.items() if store_id == "new"}}
+    return _check_majority(goal, "new", assumed) if goal.keys() != ledger.voters.keys() else None

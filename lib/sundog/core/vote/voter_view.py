@@ -1,0 +1,134 @@
+"""This node's view of the voters and the possible candidates, derived from its configuration and its newest ledger."""
+
+from typing import Mapping
+
+from sundog.config.model import Cluster
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.member.membership import Membership
+from sundog.core.messages.effects import Effect, JournalMessage, VoteState
+from sundog.core.messages.events import Boot
+from sundog.core.vote import arbiter, candidacy, device_polling, voters
+from sundog.core.vote.paxos import PaxosWriter
+from sundog.core.vote.quorum_devices import DeviceViews
+
+_RESPONDING_FRACTION = 0.5  # of the timeout: a voter that acknowledged us this recently counts as responding
+_DISTRUST_REMEDY = "remove /var/sundog/ledger on {node} and restart its coordinator: it rejoins with a new store ID"
+
+
+class VoterView:
+    """The voters and candidates.
+
+    The view keeps `disks` and `arbiter` up to date, and appends journal entries to `out`.
+    """
+
+    def __init__(
+        self, cluster: Cluster, boot: Boot, stored: VoteState, peers: Membership, writer: PaxosWriter, out: list[Effect]
+    ) -> None:
+        self.name = writer.name
+        self.store_id = stored.store_id
+        self._peers = peers
+        self._writer = writer
+        self._out = out
+        self.distrust = stored.distrust or boot.distrust  # the reason why this store may never vote again, or ""
+        self.ledger = stored.ledger  # the newest ledger that the node knows to be chosen
+        self.arbiter = arbiter.ArbiterTracker(cluster, self.name, peers)
+        self.disks = DeviceViews((), self.name, cluster.timing)
+        self.configure(cluster)
+
+    def configure(self, cluster: Cluster) -> None:
+        """Switch to the nodes and quorum devices of a configuration.
+
+        A removed device is kept while the ledger may name it.
+        """
+        self._cluster = cluster
+        # A node that the active configuration no longer includes is never a candidate, and writes to no quorum device.
+        self.is_removed = self.ledger.config_digest not in ("", cluster.digest) and self.name not in self.ledger.members
+        self.arbiter.configure(cluster)
+        nodes = self._peers.peers
+        named = {name for voter_set in self.voter_sets() for name in voter_set}
+        earlier = {*self.disks.by_name, *cluster.retired}
+        if self.ledger.voters:
+            earlier &= named
+        self.disks.set_devices(sorted({*cluster.holders, *cluster.heartbeat_disks, *earlier}))
+        # The nodes that have a vote in the ledger or in the configuration.
+        self._voting_nodes = named.union(voters.configured_names(cluster)).intersection(nodes)
+        watches = self.name in candidacy.candidate_order(nodes, self._voting_nodes)[: candidacy.WATCHERS]
+        self.idle = {
+            name: device_polling.WATCH if watches and device.idle == device_polling.WAIT else device.idle
+            for name, device in {**cluster.retired, **cluster.holders}.items()
+        }
+        self.stagger_s = cluster.timing.timeout_s * candidacy.stagger_fraction(
+            self.name, nodes, self._voting_nodes, voters.is_any_required(self.voter_sets(), nodes)
+        )
+
+    def heartbeat_recipients(self, turn: int) -> list[str]:
+        """Return the possible candidates that receive the heartbeat of this turn (see
+        `candidacy.heartbeat_recipients`).
+        """
+        return candidacy.heartbeat_recipients(self.other_candidates(), turn)
+
+    def other_candidates(self) -> list[str]:
+        """Return the other possible candidates: the voting nodes, or all nodes if quorum devices alone make
+        a majority.
+        """
+        return (
+            self.write_targets()
+            if voters.is_any_required(self.voter_sets(), self._peers.peers)
+            else [node for node in self._peers.peers if node != self.name]
+        )
+
+    def learn_ledger(self, ledger: Ledger) -> None:
+        """Switch to a newer chosen ledger."""
+        self.ledger = ledger
+        if ledger.distrusted.get(self.name) == self.store_id and not self.distrust:
+            self.distrust = "the cluster has found that its store has lost acknowledged writes"
+            self.log_distrust()
+        self.configure(self._cluster)
+
+    def voter_sets(self) -> tuple[voters.VoterSet, ...]:
+        """Return the current voter sets, as far as this node knows."""
+        return voters.active_sets(self.ledger, self._writer.configured)
+
+    @property
+    def has_vote(self) -> bool:
+        return not self.distrust and voters.has_vote(self.voter_sets(), self.name, self.store_id)
+
+    @property
+    def has_complete_history(self) -> bool:
+        """Whether the vote file records everything that earlier runs began.
+
+        A file that replaced a lost one qualifies only once the ledger names its store ID.
+        """
+        return (
+            bool(self.ledger.version)
+            and not self.distrust
+            and (self.has_vote or not self.store_id.endswith(voters.AFTER_LOSS_SUFFIX))
+        )
+
+    def responding_voters(self, now: float) -> Mapping[str, str]:
+        """Return the store ID of each voter that currently acknowledges us. The ping arbiter is always included."""
+        responding = self._writer.responding_voters(now - _RESPONDING_FRACTION * self._cluster.timing.timeout_s)
+        return responding if self._cluster.arbiter is None else {**responding, voters.ARBITER: voters.PING}
+
+    def acknowledgement_ages(self, now: float) -> Mapping[str, float]:
+        """Return the seconds since each voter last acknowledged a write of this ballot, counted from the send time."""
+        return {name: now - ack.at for name, ack in self._writer.acknowledged.items()}
+
+    def write_targets(self) -> list[str]:
+        """Return the other nodes to write to, including those that only the current ballot's voter sets name."""
+        named = {name for voter_set in self._writer.voter_sets for name in voter_set}.intersection(self._peers.peers)
+        return sorted((named | self._voting_nodes) - {self.name})
+
+    def log_distrust(self) -> None:
+        if self.distrust:
+            text = f"{self.name} does not vote: {self.distrust}; {_DISTRUST_REMEDY.format(node=self.name)}"
+            self._out.append(JournalMessage("VOTE-DISTRUSTED", "error", text, "", self.name))
+
+    def could_win(self, now: float) -> bool:
+        """Return whether this node hears another node, or could be elected without any."""
+        others = set(self._peers.peers) - {self.name}
+        return (
+            self._peers.hears_any(now, self.name)
+            or voters.can_reach_quorum(self.voter_sets(), others)
+            or voters.can_reach_quorum((voters.configured_set(self._cluster),), others)
+        )  # our ledger may be outdated
