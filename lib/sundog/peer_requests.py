@@ -1,7 +1,7 @@
 """Sends control requests to the coordinators of other nodes, over the TLS connection that also carries configurations.
 
 Both ends prove that they have the cluster key, so a request runs with root's rights on the other node. The sending host
-must check the user's rights. A request is sent at most once. The server side is daemon/answers/relay.py.
+must check the user's rights. A request is sent at most once. The server side is daemon/rpc/peer_relay.py.
 """
 
 import asyncio

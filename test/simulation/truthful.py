@@ -146,7 +146,7 @@ def _with_stale_pools(world: "World", ledger: Ledger) -> Ledger:
 
 
 def _report(world: "World", machine: "Machine") -> NodeReport:
-    """Build a node's report as daemon/reports/own.py does."""
+    """Build a node's report as daemon/health_reports/local_report.py does."""
     node = machine.node
     name = machine.name
     assert node is not None and machine.smf is not None

@@ -51,7 +51,10 @@ def without_pauses() -> Iterator[None]:
     """Give the running loop, and the daemons in it, a `PauselessClock`."""
     loop = asyncio.get_running_loop()
     clock = PauselessClock(loop)
-    with patch.object(loop, "time", clock.time), patch("sundog.daemon.loop.time", SimpleNamespace(time=clock.wall)):
+    with (
+        patch.object(loop, "time", clock.time),
+        patch("sundog.daemon.event_loop.time", SimpleNamespace(time=clock.wall)),
+    ):
         clock.tick()
         try:
             yield

@@ -8,7 +8,7 @@ from typing import Iterable, Optional
 from sundog.config.install import sync_directory
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
-from sundog.daemon.store import VoteStore
+from sundog.daemon.vote_store import VoteStore
 from sundog.directories import RUN
 from sundog.secret.store import VAR
 

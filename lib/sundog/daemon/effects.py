@@ -4,9 +4,9 @@ from typing import Any, Callable
 
 from sundog.core.messages import effects, events
 from sundog.core.messages.frames import Body
-from sundog.daemon.answers.requests import LeaderClient
-from sundog.daemon.coordinator import Coordinator
+from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.methods.permits import Permits
+from sundog.daemon.rpc.leader_requests import LeaderClient
 from sundog.errors import NotPermitted, SundogError
 from sundog.link.parts import FrameTooLarge
 

@@ -14,9 +14,9 @@ from typing import Any, Callable, Optional, Sequence
 from sundog.control.client import Refused
 from sundog.control.operations import UNKNOWN_OP
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.chronicle import HistoryRecorder
+from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon.health_reports.internal_errors import HISTORY, InternalErrors
 from sundog.daemon.history_store import HistoryStore, bucket_of, total_digest
-from sundog.daemon.reports.defects import HISTORY, InternalErrors
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.times import ClusterClockReading

@@ -24,53 +24,53 @@ from sundog.core.ledger import formats, incarnation
 from sundog.core.member.join import is_member
 from sundog.core.messages.events import Boot
 from sundog.core.node import Node
-from sundog.daemon.answers.child import ChildRunner
-from sundog.daemon.answers.queries import MonitorQueries
-from sundog.daemon.answers.relay import PeerRelay
-from sundog.daemon.boot import load_boot_id, load_stored_state, set_aside_cloned_vote_file
-from sundog.daemon.changes import preflight
-from sundog.daemon.control import ControlServer
+from sundog.daemon.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
+from sundog.daemon.config import manual_edits
+from sundog.daemon.config.bundle import Bundle, BundleStore, ConfigStoreError
+from sundog.daemon.config.identity import NodeIdentity
+from sundog.daemon.config.instance_names import instance_separator
+from sundog.daemon.config.layout_reports import LayoutReports
+from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.config.secret_replication import SecretReplicator
+from sundog.daemon.config_changes import preflight
+from sundog.daemon.control_server import ControlServer
 from sundog.daemon.effects import SplitBrainLost
+from sundog.daemon.event_loop import Daemon
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups.execute import GroupExecutor
-from sundog.daemon.groups.findings import DISABLED, OFFLINE
-from sundog.daemon.groups.host import HostOperations, LocalHostOperations
-from sundog.daemon.groups.pools import PoolDeviceRecorder
-from sundog.daemon.guard.clock import DeadlineClockPolicy
-from sundog.daemon.guard.deadline import DeadlineKeeper
-from sundog.daemon.guard.health import HostHealth
-from sundog.daemon.guard.last_words import FinalLog
-from sundog.daemon.guard.orders import FailfastSettings
-from sundog.daemon.guard.pinger import Pinger
+from sundog.daemon.groups.actions import DISABLED, OFFLINE
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
+from sundog.daemon.groups.pool_devices import PoolDeviceRecorder
+from sundog.daemon.health_reports.aggregator import HealthAggregator
+from sundog.daemon.health_reports.disk_space import DiskSpaceMonitor
+from sundog.daemon.health_reports.exchange import HealthExchange
+from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
-from sundog.daemon.holders.aliases import DuplicateDeviceGuard
-from sundog.daemon.holders.known import QuorumDeviceRegistry
-from sundog.daemon.holders.reservations import ScsiReservations
-from sundog.daemon.holders.workers import QuorumDevices, worker_factory
-from sundog.daemon.linked.links import RemoteEventService
-from sundog.daemon.loop import Daemon
-from sundog.daemon.methods.stretching import TimeoutMultipliers
-from sundog.daemon.monitors import watched
+from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
+from sundog.daemon.monitors import health
+from sundog.daemon.protection.clock import DeadlineClockPolicy
+from sundog.daemon.protection.deadline import DeadlineKeeper
+from sundog.daemon.protection.failfast_settings import FailfastSettings
+from sundog.daemon.protection.final_log import FinalLog
+from sundog.daemon.protection.host_health import HostHealth
+from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
+from sundog.daemon.quorum.devices import QuorumDevices, worker_factory
+from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
+from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.readiness import Readiness
-from sundog.daemon.reports.board import HealthAggregator
-from sundog.daemon.reports.exchange import HealthExchange
-from sundog.daemon.reports.own import LocalReportBuilder
-from sundog.daemon.reports.space import DiskSpaceMonitor
-from sundog.daemon.settings import edited
-from sundog.daemon.settings.bundle import Bundle, BundleStore, ConfigStoreError
-from sundog.daemon.settings.identity import NodeIdentity
-from sundog.daemon.settings.layouts import LayoutReports
-from sundog.daemon.settings.naming import instance_separator
-from sundog.daemon.settings.secrets import SecretReplicator
-from sundog.daemon.settings.settle import ConfigRollout
+from sundog.daemon.remote_events.service import RemoteEventService
+from sundog.daemon.rpc.child_process import ChildRunner
+from sundog.daemon.rpc.monitor_queries import MonitorQueries
+from sundog.daemon.rpc.peer_relay import PeerRelay
+from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.shutdown import Shutdown
-from sundog.daemon.store import VoteStore
-from sundog.daemon.strays.confirm import StopConfirmer
 from sundog.daemon.strays.probes import StandbyProbes
 from sundog.daemon.strays.scanner import StrayScanner
+from sundog.daemon.strays.stop_confirmation import StopConfirmer
 from sundog.daemon.strays.survey import StraySurvey
 from sundog.daemon.tasks import is_abandoned_error
+from sundog.daemon.vote_store import VoteStore
 from sundog.directories import PRIVATE, make_directory, make_files_private, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.ending import reset_host
@@ -143,7 +143,7 @@ class DaemonRun:
             os.path.join(paths.run, "lock"),
         )
         self.bundle_store = BundleStore(os.path.join(paths.var, "bundles"), paths.etc)
-        self.cluster, self._edited_path = edited.load_active_config(
+        self.cluster, self._edited_path = manual_edits.load_active_config(
             self.bundle_store, self._read_layout_digest(), types, self._has_active_instances
         )
         self.cluster = self.cluster.with_separator(instance_separator(host.states(), paths.var))
@@ -231,7 +231,9 @@ class DaemonRun:
                 "the vote file was copied with its file system, as happens with a boot environment; it is set aside "
                 f"as {self._cloned_vote_file}, and this node starts with a new store ID",
             )
-        if self._edited_path and not edited.has_digest(self._edited_path, self.node.ledger.config_digest, self.types):
+        if self._edited_path and not manual_edits.has_digest(
+            self._edited_path, self.node.ledger.config_digest, self.types
+        ):
             self.daemon.log(
                 "CONFIG-EDITED",
                 "error",
@@ -245,7 +247,7 @@ class DaemonRun:
         self.daemon.start(adopted)
         self.daemon.start_task(self.daemon.strays.run())
         self.daemon.start_task(self.shutdown.follow_host_shutdown())
-        self.daemon.start_task(watched.enable_monitord(self.loop, self.host.enable_monitor))
+        self.daemon.start_task(health.enable_monitord(self.loop, self.host.enable_monitor))
         self.daemon.start_task(self.daemon.pools.watch())
         self.daemon.failfast_settings.poll()
         self.daemon.host_health.start()
@@ -269,7 +271,7 @@ class DaemonRun:
     def _lay_out(self) -> None:
         """Write the configuration's files and SMF instances. This is done once per boot for each configuration."""
         with contextlib.suppress(ConfigStoreError):
-            self.bundle_store.put(Bundle(self.cluster.source, self.cluster.files))  # for daemon/settings/edited.py
+            self.bundle_store.put(Bundle(self.cluster.source, self.cluster.files))  # for daemon/config/manual_edits.py
         self.bundle_store.write_resource_files(self.cluster.files)
         self._write_instances(self.cluster)
 
@@ -302,8 +304,8 @@ class DaemonRun:
         """Write the SMF instances of `cluster`, and record that this is done.
 
         The previous configuration stays on record until each running group has the instances of its new resources. A
-        coordinator that restarts meanwhile continues with that configuration (daemon/settings/edited.py), and does not
-        stop the group as incomplete.
+        coordinator that restarts meanwhile continues with that configuration (daemon/config/manual_edits.py), and does
+        not stop the group as incomplete.
         """
         rollout = self.daemon.rollout
         extended = set(rollout.difference(rollout.cluster, cluster).changed) & set(self.daemon.execution.active())

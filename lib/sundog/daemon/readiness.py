@@ -13,12 +13,12 @@ from typing import Mapping, Optional, Sequence
 from sundog.config.model import Cluster, Resource
 from sundog.core.lead import vote_handover
 from sundog.core.messages.events import PreflightChecked
-from sundog.daemon.groups.host import HostOperations
+from sundog.daemon.config.identity import NodeIdentity
+from sundog.daemon.config.rollout import MAX_REASON
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.groups.rechecks import FailureRechecker
-from sundog.daemon.groups.standby import StandbyWarnings
-from sundog.daemon.loop import Daemon
-from sundog.daemon.settings.identity import NodeIdentity
-from sundog.daemon.settings.settle import MAX_REASON
+from sundog.daemon.groups.standby_warnings import StandbyWarnings
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.text import shorten_message

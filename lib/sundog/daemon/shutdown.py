@@ -7,9 +7,9 @@ import asyncio
 from concurrent.futures import Executor
 
 from sundog.config import time_limits
-from sundog.daemon.groups.host import HostOperations
-from sundog.daemon.leaving.handover import await_current_ledger, run_unless_reenabled
-from sundog.daemon.loop import Daemon
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.groups.host_operations import HostOperations
+from sundog.daemon.handover.group_handover import await_current_ledger, run_unless_reenabled
 from sundog.daemon.readiness import Readiness
 from sundog.errors import SundogError
 

@@ -354,7 +354,7 @@ class HeartbeatLinks:
             self._reschedule_poll()
 
     def send_final_log(self, kind: str, packed: bytes) -> None:
-        """Send final log lines to every node, bypassing the core (daemon/guard/last_words.py).
+        """Send final log lines to every node, bypassing the core (daemon/protection/final_log.py).
 
         `packed` must fit into one datagram.
         """

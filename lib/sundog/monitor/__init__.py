@@ -13,7 +13,7 @@ Each file in this package is one type (sundog/kinds.py); parts/ holds shared cod
 A type calls `call.warn` for anything that an operator should know although the service works.
 
 A type may define its own defaults EVERY_S, WITHIN_S, START_WAIT_S and RESTARTS, the flag COMPARED
-(daemon/monitors/compare.py), and these functions:
+(daemon/monitors/peer_comparison.py), and these functions:
 
 * `objection(params, zone) -> str` describes an invalid combination of keys, or returns "".
 * `is_per_host(params) -> bool` returns True if a good result on one host does not verify the monitor on another.

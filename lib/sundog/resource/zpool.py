@@ -30,8 +30,8 @@ CARRIES = CLUSTER_WIDE = True
 
 #: An import may wait for the activity check of multihost (25 s a pool and more) and mount a thousand file systems.
 IMPORT_TIMEOUT_S = 1700.0
-#: The time allowed for a stop (daemon/groups/doing.py), less the time to report why it failed. An export removes shares
-#: and mounts one by one.
+#: The time allowed for a stop (daemon/groups/progress.py), less the time to report why it failed. An export removes
+#: shares and mounts one by one.
 EXPORT_TIMEOUT_S = 580.0
 BUSY_RETRY_DELAYS_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0, 2.0)
 WORKING = zpool.WORKING_STATES

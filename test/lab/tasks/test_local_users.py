@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
-from sundog.daemon.control import MAX_CONNECTIONS_PER_USER
+from sundog.daemon.control_server import MAX_CONNECTIONS_PER_USER
 from sunlab.demo import console
 from sunlab.lab import Lab
 

@@ -14,9 +14,11 @@ if TYPE_CHECKING:
     from simulation.script import RecordingRandom
     from simulation.world import World
 
-_TIMEOUT_S = 5.0  # as daemon/loop.py waits for the leader's replies, and farewell.py for the ledger
+_TIMEOUT_S = (
+    5.0  # as daemon/event_loop.py waits for the leader's replies, and daemon/handover/vote_handover.py for the ledger
+)
 _POLL_S = 0.05
-_REPLY_TIMEOUTS = 2  # in L, as in farewell.py
+_REPLY_TIMEOUTS = 2  # in L, as in daemon/handover/vote_handover.py
 
 
 class ShutdownFaults:
@@ -85,7 +87,9 @@ class ShutdownFaults:
         self.later(_POLL_S, lambda: self._await_groups_stopped(machine, run, until))
 
     def _hand_over_vote(self, machine: "Machine", run: int) -> None:
-        """Keep voting until no other node needs this vote or there is no leader, as farewell.py does."""
+        """Keep voting until no other node needs this vote or there is no leader, as daemon/handover/vote_handover.py
+        does.
+        """
         if not self._is_same_run(machine, run):
             self._report_preflight(machine)
             return

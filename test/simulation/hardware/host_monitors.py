@@ -26,7 +26,9 @@ SCRIPT_S = 1.0
 
 
 class HostMonitors:
-    """Simulates monitord and daemon/monitors/own.py. The monitors named in `faults` fail, also after a boot."""
+    """Simulates monitord and daemon/monitors/host_monitors.py. The monitors named in `faults` fail, also after
+    a boot.
+    """
 
     def __init__(self, world: World, key: str, *monitors: Monitor) -> None:
         self._world = world

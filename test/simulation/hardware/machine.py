@@ -226,7 +226,7 @@ class Machine(SimulatedHost):
         self.leased_by = node._following.leased_by
 
     def _attach(self, node: Node) -> None:
-        """Ask to attach as daemon/leaving/detached.py does: once this run has armed failfast, until the ledger records
+        """Ask to attach as daemon/handover/detach.py does: once this run has armed failfast, until the ledger records
         it.
         """
         if (

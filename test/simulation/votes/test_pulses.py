@@ -9,8 +9,8 @@ from typing import Any, Optional
 
 from simulation.world import World
 from sundog.core.messages.requests import LeaderRequest
-from sundog.daemon.answers.links import build_link_matrix
-from sundog.daemon.answers.pulses import DiskHeartbeatWatch
+from sundog.daemon.status.disk_heartbeats import DiskHeartbeatWatch
+from sundog.daemon.status.link_matrix import build_link_matrix
 from sundog.errors import NotPermitted
 
 

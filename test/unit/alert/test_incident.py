@@ -8,8 +8,8 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
-from sundog.daemon import chronicle
-from sundog.daemon.chronicle import HistoryRecorder
+from sundog.daemon import cluster_history
+from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.errors import ConfigProblem
 from sundog.incident import words
 from sundog.incident.read import FILE, read_history
@@ -237,7 +237,7 @@ def test_node_without_quorum_records_that_once_after_a_delay(tmp_path: Path) -> 
     for at, leader in ((0, ""), (29, ""), (31, ""), (99, ""), (100, "n1"), (125, ""), (129, ""), (130, "n1")):
         told.check_leader(at, leader, 7, lambda: "2 of 3 votes must agree")
     assert [(line[0], line[2]) for line in said] == [
-        ("NO-LEADER", f"n2 has had no leader for {chronicle.NO_LEADER_DELAY_S:g} s: 2 of 3 votes must agree"),
+        ("NO-LEADER", f"n2 has had no leader for {cluster_history.NO_LEADER_DELAY_S:g} s: 2 of 3 votes must agree"),
         ("LEADER-BACK", "n1 is the leader"),
     ]
 

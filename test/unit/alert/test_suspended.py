@@ -8,7 +8,7 @@ import pytest
 
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.maintenance import CLUSTER, MaintenanceRecord, record_key
-from sundog.daemon.chronicle import HistoryRecorder
+from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.incident import words
 from sundog.incident.read import read_history
 from sundog.incident.story import build_incidents

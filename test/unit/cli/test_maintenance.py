@@ -13,7 +13,7 @@ from sundog.control.user_label import current_user_label
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages.requests import EndMaintenance
-from sundog.daemon import ends
+from sundog.daemon import maintenance_expiry
 from sundog.errors import NotPermitted
 from unit.cli.test_commands import Sundog, coordinator, sundog  # noqa: F401  (fixtures)
 from unit.coordinator import Coordinator, group, status
@@ -121,7 +121,7 @@ def test_leader_ends_only_maintenance_that_has_expired_by_its_clock() -> None:
         asked.append(("check", group))
         return ""
 
-    looks = ends.MaintenanceExpiry(daemon, check_strays)
+    looks = maintenance_expiry.MaintenanceExpiry(daemon, check_strays)
     looks.end_expired()
     assert asked == []
     node.leader = "n1"

@@ -105,7 +105,7 @@ def operations() -> Iterator[str]:
 
 def first_release_operations(tree: Path) -> Iterator[str]:
     """The first release has no table. Read its dispatch dictionary, and the keys that each handler looks up."""
-    nodes = list(ast.walk(ast.parse((tree / "lib/sundog/daemon/control.py").read_text())))
+    nodes = list(ast.walk(ast.parse((tree / "lib/sundog/daemon/control_server.py").read_text())))
     handlers = {node.name: node for node in nodes if isinstance(node, ast.AsyncFunctionDef)}
     dispatch: Any = next(
         node.value for node in nodes if isinstance(node, ast.AnnAssign) and ast.unparse(node.target) == "self._ops"

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 
 from sundog.config.model import Rules
 from sundog.core.messages import request_codec
-from sundog.daemon import callers
-from sundog.daemon.control import ControlServer
+from sundog.daemon import caller_rights
+from sundog.daemon.control_server import ControlServer
 from sundog.errors import NotPermitted
 from sundog.journal.audited import AuditedJournal
 from unit.coordinator import group, status
@@ -29,9 +29,9 @@ def install_users(monkeypatch):
     held = dict(USER_AUTHORISATIONS)
     names = {uid: name for name, uid in UIDS.items()}
     monkeypatch.setattr(
-        callers, "look_up_account", lambda who: (names.get(who, who), held.get(names.get(who, who), []))
+        caller_rights, "look_up_account", lambda who: (names.get(who, who), held.get(names.get(who, who), []))
     )
-    monkeypatch.setattr(callers, "CACHE_TTL_S", 0)
+    monkeypatch.setattr(caller_rights, "CACHE_TTL_S", 0)
     return held
 
 

@@ -9,9 +9,9 @@ from types import SimpleNamespace
 from typing import Any, Callable
 
 from sundog.core.messages import request_codec
-from sundog.daemon.backlog import MAX_BUFFERED, LogBacklog
-from sundog.daemon.control import ControlServer
-from sundog.daemon.guard.deadline import DeadlineKeeper
+from sundog.daemon.control_server import ControlServer
+from sundog.daemon.log_backlog import MAX_BUFFERED, LogBacklog
+from sundog.daemon.protection.deadline import DeadlineKeeper
 from sundog.errors import NotPermitted
 from sundog.failfast.server import FailfastState
 from sundog.journal.writer import JournalWriter
@@ -197,7 +197,7 @@ def test_invalid_requests_are_refused_and_the_connection_stays_open(tmp_path):
 
 
 def test_oversized_line_is_refused_even_if_the_client_does_not_wait(tmp_path, monkeypatch) -> None:
-    monkeypatch.setattr("sundog.daemon.control.MAX_LINE_BYTES", 1000)
+    monkeypatch.setattr("sundog.daemon.control_server.MAX_LINE_BYTES", 1000)
 
     async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         with socket.socket(socket.AF_UNIX) as hasty:
@@ -396,7 +396,7 @@ def test_slow_journal_follower_learns_how_many_entries_were_dropped(tmp_path):
 
 
 def test_followers_are_limited_and_other_requests_still_work(tmp_path, monkeypatch):
-    monkeypatch.setattr("sundog.daemon.control.MAX_FOLLOWERS", 2)
+    monkeypatch.setattr("sundog.daemon.control_server.MAX_FOLLOWERS", 2)
 
     async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         async with Call(call.path) as one, Call(call.path) as two, Call(call.path) as three:
@@ -414,7 +414,7 @@ def test_followers_are_limited_and_other_requests_still_work(tmp_path, monkeypat
 
 
 def test_clients_leave_descriptors_for_everything_else(tmp_path, monkeypatch):
-    monkeypatch.setattr("sundog.daemon.control.max_connections", lambda: 2)
+    monkeypatch.setattr("sundog.daemon.control_server.max_connections", lambda: 2)
 
     async def scene(call: Call, desk: RecordingDaemon, control: ControlServer, journal: JournalWriter) -> None:
         assert (await call.ask({"op": "status"}))["ok"]

@@ -14,7 +14,7 @@ from sundog.config.model import Rules
 from sundog.control import client
 from sundog.control.operations import COMMAND, MANAGE, OPERATIONS, READ, ROOT, TEXT, Operation
 from sundog.control.rights import Denied, Rights, check_permission, derive_rights
-from sundog.daemon import control
+from sundog.daemon import control_server
 from sundog.solaris import rbac
 from sundog.solaris.run import CommandResult
 from unit.control.desk import UIDS, coordinator, install_users
@@ -96,7 +96,7 @@ def test_operations_of_methods_and_monitord_require_root():
 @pytest.fixture
 def shop(tmp_path, monkeypatch):
     def connect(user):
-        monkeypatch.setattr(control, "peer_uid", lambda connection: {**UIDS, "root": 0}.get(user))
+        monkeypatch.setattr(control_server, "peer_uid", lambda connection: {**UIDS, "root": 0}.get(user))
         return client.Control(made.path)
 
     with coordinator(tmp_path) as made:
@@ -182,7 +182,7 @@ def test_users_connections_and_line_sizes_are_limited_but_not_roots(shop):
         shop.called_by("operator").ask(op="note", text="x" * 70_000)
     reader = shop.called_by("reader")
     with ExitStack() as stack:
-        for _ in range(control.MAX_CONNECTIONS_PER_USER):
+        for _ in range(control_server.MAX_CONNECTIONS_PER_USER):
             stack.enter_context(reader.open(op="watch")).next(30)
         with pytest.raises(client.Refused, match="too many"):
             reader.status()
@@ -201,11 +201,11 @@ def test_connection_counts_for_its_user_until_the_last_reply_is_sent(shop, monke
         closing.set()
 
     reader = shop.called_by("reader")
-    peer_uid = control.peer_uid
+    peer_uid = control_server.peer_uid
     close = asyncio.StreamWriter.close
     closing = threading.Event()
-    monkeypatch.setattr(control, "peer_uid", with_small_buffer)
-    monkeypatch.setattr(control, "MAX_CONNECTIONS_PER_USER", 1)
+    monkeypatch.setattr(control_server, "peer_uid", with_small_buffer)
+    monkeypatch.setattr(control_server, "MAX_CONNECTIONS_PER_USER", 1)
     monkeypatch.setattr(asyncio.StreamWriter, "close", noting_the_end)
     shop.becomes(cluster="x" * 40_000)
     with socket.socket(socket.AF_UNIX) as slow:

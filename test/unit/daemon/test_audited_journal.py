@@ -7,7 +7,7 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.control.rights import ALL_RIGHTS, Rights
-from sundog.daemon.allowance import RateLimited, RateLimiter
+from sundog.daemon.rate_limits import RateLimited, RateLimiter
 from sundog.incident import clocks, entries
 from sundog.incident.entries import EntryFilter
 from sundog.journal.audited import AuditedJournal

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from sundog.daemon import boot
+from sundog.daemon import boot_identity
 from sundog.errors import ConfigProblem
 
 
@@ -14,13 +14,13 @@ def test_interrupted_start_does_not_block_later_starts(tmp_path: Path, monkeypat
     with monkeypatch.context() as killed:
         killed.setattr(os, "link", lambda *_: 1 / 0)
         with pytest.raises(ZeroDivisionError):
-            boot.load_boot_id(path)
-    made = boot.load_boot_id(path)
-    assert len(made) == 32 and boot.load_boot_id(path) == made
+            boot_identity.load_boot_id(path)
+    made = boot_identity.load_boot_id(path)
+    assert len(made) == 32 and boot_identity.load_boot_id(path) == made
     assert os.listdir(tmp_path) == ["boot_id"]
 
 
 def test_invalid_boot_id_is_reported(tmp_path: Path) -> None:
     (tmp_path / "boot_id").write_text("x")
     with pytest.raises(ConfigProblem, match="not a valid boot ID; remove"):
-        boot.load_boot_id(str(tmp_path / "boot_id"))
+        boot_identity.load_boot_id(str(tmp_path / "boot_id"))

@@ -12,9 +12,9 @@ from sundog.config.model import Protection, Timing
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.messages.effects import SetDeadline
 from sundog.daemon.effects import EffectRunner
-from sundog.daemon.groups.track import InstanceStatus
-from sundog.daemon.leaving import handover
-from sundog.daemon.loop import Daemon
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.groups.state_machine import InstanceStatus
+from sundog.daemon.handover import group_handover
 from sundog.errors import SundogError
 from unit.core.earlier_leader import forget_requests
 from unit.daemon import test_three as test_daemon_three
@@ -278,7 +278,7 @@ def test_last_node_keeps_its_group_when_the_others_are_disabled_in_turn(
 
 
 def test_shutdown_waits_for_a_group_with_blocking_processes(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(handover, "_FIRST_RETRY_S", 0.3)
+    monkeypatch.setattr(group_handover, "_FIRST_RETRY_S", 0.3)
 
     async def scene(cluster: ThreeNodes) -> None:
         node = await wait_until_online(cluster, "n1")

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from sundog.core.messages.frames import LedgerIs
-from sundog.daemon.leaving import handover
+from sundog.daemon.handover import group_handover
 from sundog.link.lan import HeartbeatLinks
 from unit.daemon.test_leave import wait_until_online
 from unit.daemon.test_three import ThreeNodes, run_on_three_nodes
@@ -27,7 +27,7 @@ def test_drain_ends_when_its_time_expires(tmp_path: Any, monkeypatch: pytest.Mon
         await cluster.until(lambda: cluster.owner() == "n2")
         rows = (await cluster["n1"].ask(op="status"))["status"]["maintenance"]
         assert [(row["what"], row["done"], row["by"]) for row in rows] == [("node n1", "drained", "ann")]
-        monkeypatch.setattr("sundog.daemon.ends.time", SimpleNamespace(time=lambda: time.time() + 300))
+        monkeypatch.setattr("sundog.daemon.maintenance_expiry.time", SimpleNamespace(time=lambda: time.time() + 300))
         await cluster.until(lambda: not three.run.node.ledger.maintenance)
         assert cluster.owner() == "n2"
 
@@ -37,7 +37,7 @@ def test_drain_ends_when_its_time_expires(tmp_path: Any, monkeypatch: pytest.Mon
 def test_disabled_coordinator_keeps_running_for_a_suspended_group_that_may_fail_over(
     tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(handover, "_FIRST_RETRY_S", 0.3)
+    monkeypatch.setattr(group_handover, "_FIRST_RETRY_S", 0.3)
 
     async def scene(cluster: ThreeNodes) -> None:
         one = await wait_until_online(cluster, "n1")
@@ -84,7 +84,7 @@ def test_coordinator_that_has_not_yet_received_a_suspension_does_not_stop_the_gr
         delivers = asyncio.Event()
         monkeypatch.setattr(HeartbeatLinks, "send", lose_ledgers)
         # as if the wait for the owner had timed out
-        monkeypatch.setattr("sundog.daemon.operations.suspending._MAX_HEARTBEATS", 0)
+        monkeypatch.setattr("sundog.daemon.operations.suspension_wait._MAX_HEARTBEATS", 0)
         assert (await leader.ask(op="maintain", request="suspend", for_s=300, **AUTHOR_FIELDS))["ok"]
         assert not owner.run.node.ledger.maintenance
         delivers.set()

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from sundog.daemon.settings import settle
+from sundog.daemon.config import rollout
 from sundog.errors import SundogError
 from unit.daemon import test_three as test_daemon_three
 from unit.daemon.test_three import ThreeNodes, run_on_three_nodes
@@ -62,7 +62,7 @@ def test_group_whose_instances_cannot_be_created_fails_over_to_another_node(
     tmp_path: Any, away: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The coordinator restarts in the middle of an apply while another group runs, and svccfg keeps failing."""
-    monkeypatch.setattr(settle, "_MAX_START_DELAY_S", 1.0)
+    monkeypatch.setattr(rollout, "_MAX_START_DELAY_S", 1.0)
 
     def fails(_: Any) -> None:
         raise SundogError("svccfg: repository server unavailable")

@@ -11,7 +11,7 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.core.lead import failback
-from sundog.daemon import windows
+from sundog.daemon import failback_windows
 from unit.config.test_docs import TOP
 from unit.daemon.test_leave import wait_until_online
 from unit.daemon.test_three import run_on_three_nodes
@@ -66,7 +66,7 @@ def test_group_fails_back_when_its_window_opens(tmp_path, monkeypatch):
         checks.append(hours[-1])
         return time.gmtime(3600 * hours[-1])
 
-    monkeypatch.setattr(windows, "time", SimpleNamespace(localtime=localtime))
+    monkeypatch.setattr(failback_windows, "time", SimpleNamespace(localtime=localtime))
     monkeypatch.setattr(failback, "_STABLE_TIMEOUTS", 0)
 
     async def scene(cluster):

@@ -14,10 +14,10 @@ from sundog.config.load import load
 from sundog.config.model import DiskHolder
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import STARTING
-from sundog.daemon.boot import load_stored_state
-from sundog.daemon.holders.known import QuorumDeviceRegistry
-from sundog.daemon.settings.bundle import BundleStore
-from sundog.daemon.store import VoteStore
+from sundog.daemon.boot_identity import load_stored_state
+from sundog.daemon.config.bundle import BundleStore
+from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
+from sundog.daemon.vote_store import VoteStore
 from sundog.journal.writer import JournalWriter
 from sundog.link.key import load_key
 from sundog.link.partition.disk import QuorumDiskClient

@@ -17,8 +17,8 @@ import pytest
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import GroupEntry
-from sundog.daemon.groups.host import HostOperations
-from sundog.daemon.groups.track import InstanceStatus
+from sundog.daemon.groups.host_operations import HostOperations
+from sundog.daemon.groups.state_machine import InstanceStatus
 from sundog.daemon.main import DaemonPaths, DaemonRun
 from sundog.errors import SundogError
 from sundog.failfast.server import FailfastState
@@ -350,7 +350,7 @@ def test_group_fails_over_after_a_power_cut_and_the_node_rejoins_without_it(tmp_
 def test_wall_clock_steps_on_all_nodes_move_no_group(tmp_path, monkeypatch):
     step_s = [0.0]
     real = time.time
-    monkeypatch.setattr("sundog.daemon.loop.time.time", lambda: real() + step_s[0])
+    monkeypatch.setattr("sundog.daemon.event_loop.time.time", lambda: real() + step_s[0])
 
     async def scene(cluster: ThreeNodes) -> None:
         await cluster.until(lambda: cluster.owner() == "n1")

@@ -5,7 +5,7 @@ from dataclasses import replace
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
-from sundog.daemon.chronicle import HistoryRecorder
+from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.history_store import HistoryStore
 from sundog.incident import queries
 from sundog.incident.cluster_clock import ClusterClock

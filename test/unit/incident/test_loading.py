@@ -5,9 +5,9 @@ import threading
 from types import SimpleNamespace
 
 from sundog.core.ledger.ledger import Ledger
+from sundog.daemon.health_reports.internal_errors import InternalErrors
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
-from sundog.daemon.reports.defects import InternalErrors
 from sundog.journal.writer import make_entry
 from sundog.peer_requests import PeerClient
 

@@ -15,7 +15,7 @@ from sundog.config.fields import AbsPath, Boolean, Command
 from sundog.config.load import validate
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.settings.resource_keys import check_readable_by_all_nodes
+from sundog.daemon.config.compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition
 from sundog.resource import exec as exec_

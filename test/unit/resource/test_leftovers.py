@@ -9,7 +9,7 @@ import pytest
 
 from sundog.config.fields import Cidr, Command, PoolName
 from sundog.config.model import Group, Resource
-from sundog.daemon.groups.host import LocalHostOperations
+from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.kinds import Permit
 from sundog.resource import exec as exec_type
 from sundog.resource import floating_ip, zpool

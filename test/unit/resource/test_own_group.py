@@ -7,7 +7,7 @@ import pytest
 
 from sundog.config.fields import Command, PoolName
 from sundog.config.load import validate
-from sundog.daemon.groups.host import LocalHostOperations
+from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.resource import exec as exec_
 from sundog.resource import parameters, zone, zpool
 from sundog.resource.parts import zoneneeds

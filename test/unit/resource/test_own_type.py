@@ -10,7 +10,7 @@ from sundog import alert, fence, method, monitor, resource
 from sundog.config import json_schema, schema
 from sundog.config.load import parse
 from sundog.config.model import Cluster
-from sundog.daemon.groups.host import LocalHostOperations
+from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.errors import ConfigProblem, SundogError
 from sundog.method_args import build_params
 from unit.scripted import host

@@ -7,7 +7,7 @@ import pytest
 
 from sundog.config.fields import Command, ZoneName
 from sundog.config.model import Cluster, Group, Resource
-from sundog.daemon.groups.host import LocalHostOperations
+from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.kinds import Permit
 from sundog.resource import exec as exec_
 from sundog.resource import zone

@@ -1,7 +1,7 @@
 """Moves a group back to a preferred node, either at once (`failback: automatic`) or in its daily failback window.
 
 The core has no wall clock. While a window is open, the leader's coordinator sends the request OpenFailbackWindow
-(daemon/windows.py).
+(daemon/failback_windows.py).
 """
 
 from dataclasses import replace

@@ -1,8 +1,8 @@
 """The ledger's maintenance records: a suspended cluster, group, resource or monitor, or a drained node.
 
 A record applies until it is removed, regardless of any clock. Its times are informational. When its end has passed by
-the wall clock of the leader's host, that host's coordinator requests its removal (daemon/ends.py). No lease, and no
-proof that an owner is gone, depends on these records.
+the wall clock of the leader's host, that host's coordinator requests its removal (daemon/maintenance_expiry.py). No
+lease, and no proof that an owner is gone, depends on these records.
 """
 
 from dataclasses import dataclass

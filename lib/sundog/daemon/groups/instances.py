@@ -3,8 +3,8 @@
 from typing import Mapping, Optional
 
 from sundog.config.model import Group
-from sundog.daemon.groups import doing
-from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, ONLINE, InstanceStatus, States
+from sundog.daemon.groups import progress
+from sundog.daemon.groups.actions import DISABLED, MAINTENANCE, OFFLINE, ONLINE, InstanceStatus, States
 
 
 class GroupInstances:
@@ -68,9 +68,9 @@ class GroupInstances:
         """Describe a stop method that has run longer than any normal stop, or return ""."""
         for one in self.group.resources:
             fmri = one.instance(self.group.name)
-            limit_s = doing.stop_timeout_s(one) * self._effective_multiplier
+            limit_s = progress.stop_timeout_s(one) * self._effective_multiplier
             if self.states[fmri] == InstanceStatus(ONLINE, True) and now - self._in_transition_since[fmri] >= limit_s:
-                return f"{one.name}: {doing.describe_stop(one)}, and has not finished after {limit_s:g} s"
+                return f"{one.name}: {progress.describe_stop(one)}, and has not finished after {limit_s:g} s"
         return ""
 
     def killed_at(self, resource: str) -> Optional[float]:
@@ -79,7 +79,7 @@ class GroupInstances:
         """
         one = next(one for one in self.group.resources if one.name == resource)
         since = self._in_transition_since.get(one.instance(self.group.name))
-        return None if since is None else since + doing.kill_timeout_s(one) * self._effective_multiplier
+        return None if since is None else since + progress.kill_timeout_s(one) * self._effective_multiplier
 
     def has_resource(self, resource: str) -> bool:
         return resource in self.names.values()
@@ -96,7 +96,7 @@ class GroupInstances:
         """Describe the starts and stops that SMF is running for the group, or return ""."""
         resources = {one.instance(self.group.name): one for one in self.group.resources}
         return ", ".join(
-            (doing.describe_start if status.state == OFFLINE else doing.describe_stop)(resources[fmri])
+            (progress.describe_start if status.state == OFFLINE else progress.describe_stop)(resources[fmri])
             for fmri, status in self.states.items()
             if status.in_transition and fmri in resources
         )

@@ -3,7 +3,7 @@
 from typing import Mapping
 
 from sundog.config.model import Group, Resource
-from sundog.daemon.groups.findings import DISABLED, OFFLINE, DirectStop, InstanceStatus, stop_order, with_dependents
+from sundog.daemon.groups.actions import DISABLED, OFFLINE, DirectStop, InstanceStatus, stop_order, with_dependents
 from sundog.resource import trait
 from sundog.solaris.smf import UNFINISHED
 

@@ -7,8 +7,8 @@ The resources are stopped through their old SMF instances. `GroupExecutor.reconf
 import asyncio
 from typing import Collection, Mapping, Optional, Sequence
 
-from sundog.daemon.groups.execute import GroupExecutor
-from sundog.daemon.groups.track import ACTIVE, HELD, IDLE, PAUSED
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.state_machine import ACTIVE, HELD, IDLE, PAUSED
 from sundog.errors import ConfigProblem
 
 _POLL_S = 0.02

@@ -9,9 +9,9 @@ import asyncio
 from typing import NamedTuple, Optional
 
 from sundog.config.model import Cluster
-from sundog.daemon.coordinator import Coordinator
-from sundog.daemon.groups.starts import HAS_STOPPED
-from sundog.daemon.groups.track import ACTIVE, GroupStateMachine
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.start_history import HAS_STOPPED
+from sundog.daemon.groups.state_machine import ACTIVE, GroupStateMachine
 from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.errors import SundogError
 from sundog.resource import by_hook

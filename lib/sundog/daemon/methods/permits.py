@@ -3,7 +3,7 @@
 import asyncio
 
 from sundog.core.messages import effects, events
-from sundog.daemon.coordinator import Coordinator
+from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.errors import NotPermitted
 

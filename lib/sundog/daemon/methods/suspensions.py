@@ -5,7 +5,7 @@ from typing import Optional
 from sundog.config.model import Cluster, Group
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import ONLINE, STOPPING, Ledger
-from sundog.daemon.coordinator import Coordinator
+from sundog.daemon.coordinator_interface import Coordinator
 from sundog.resource import by_hook
 from sundog.solaris.holds import HoldFiles
 

@@ -7,7 +7,7 @@ every few seconds, with the checks that it has completed since the last one.
 from typing import Any, Callable, Iterable, Optional
 
 from sundog.core.messages.check_result import UNKNOWN
-from sundog.daemon.monitors.verdicts import OFF
+from sundog.daemon.monitors.results import OFF
 
 #: monitord sends a keepalive every 2 s.
 SILENT_AFTER_S = 10.0

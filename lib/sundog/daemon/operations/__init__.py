@@ -13,9 +13,9 @@ from typing import Any, Awaitable, Callable, ContextManager, Coroutine, Optional
 from sundog.control.client import MAX_COMMENT_LENGTH
 from sundog.control.operations import BadRequest
 from sundog.control.rights import Rights, filter_reply
-from sundog.daemon.callers import Caller, CallerDirectory
-from sundog.daemon.changes.versions import ChangeOrigin
-from sundog.daemon.loop import Daemon
+from sundog.daemon.caller_rights import Caller, CallerDirectory
+from sundog.daemon.config_changes.versions import ChangeOrigin
+from sundog.daemon.event_loop import Daemon
 from sundog.journal.writer import JournalWriter
 from sundog.json_types import Answer as Answer
 from sundog.text import clean
@@ -26,7 +26,7 @@ Handler = Callable[..., Awaitable[Optional[Answer]]]
 
 
 class HandlerServices(Protocol):
-    """The parts of the control socket's server (daemon/control.py) that handlers use."""
+    """The parts of the control socket's server (daemon/control_server.py) that handlers use."""
 
     loop: asyncio.AbstractEventLoop
     path: str

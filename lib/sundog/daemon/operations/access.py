@@ -4,8 +4,8 @@ import pwd
 
 from sundog.control.operations import MANAGE, BadRequest
 from sundog.control.rights import AUTHORISATIONS
-from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.solaris import rbac

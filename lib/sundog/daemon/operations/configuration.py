@@ -4,13 +4,13 @@ import asyncio
 from functools import partial
 from typing import Optional
 
-from sundog.daemon.changes import checks, impact, past
-from sundog.daemon.changes.change import ConfigChange
-from sundog.daemon.changes.plan import ChangePlan, make_plan
-from sundog.daemon.changes.removal import NodeRemoval, RemovalDeadline
-from sundog.daemon.changes.undo import roll_back_change
-from sundog.daemon.changes.versions import ChangeOrigin
-from sundog.daemon.loop import Daemon
+from sundog.daemon.config_changes import history, impact, node_checks
+from sundog.daemon.config_changes.apply import ConfigChange
+from sundog.daemon.config_changes.auto_rollback import roll_back_change
+from sundog.daemon.config_changes.node_removal import NodeRemoval, RemovalDeadline
+from sundog.daemon.config_changes.plan import ChangePlan, make_plan
+from sundog.daemon.config_changes.versions import ChangeOrigin
+from sundog.daemon.event_loop import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
@@ -19,7 +19,7 @@ _REMOVAL_POLL_S = 0.2
 
 
 async def export_config(call: ClientCall, version: int, here: bool) -> Answer:
-    return {"ok": True, **await past.get_configuration(call.daemon, version, here)}
+    return {"ok": True, **await history.get_configuration(call.daemon, version, here)}
 
 
 async def get_layout_result(call: ClientCall, version: int) -> Answer:
@@ -34,7 +34,7 @@ async def receive_layout_report(call: ClientCall, node: str, run: str, causes: d
 
 
 async def check_config_locally(call: ClientCall, source: str, files: dict[str, str]) -> Answer:
-    return {"ok": True, "check": await checks.check_local_node(call.daemon, source, files)}
+    return {"ok": True, "check": await node_checks.check_local_node(call.daemon, source, files)}
 
 
 async def diff_config(
@@ -43,7 +43,7 @@ async def diff_config(
     daemon = call.daemon
     rollout = call.daemon.rollout
     if version:
-        stored = await past.get_configuration(daemon, version)
+        stored = await history.get_configuration(daemon, version)
         source = stored["source"]
         files = stored["files"]
     if base_version is None:
@@ -57,8 +57,8 @@ async def diff_config(
     change = plan.diff
     same = new.digest == ledger.config_digest
     refusal = "" if plan.refusal is None else str(plan.refusal)
-    hosts = await checks.check_all_nodes(daemon, new) if check and not same and not refusal else {}
-    times = await past.group_durations(daemon, old.groups)
+    hosts = await node_checks.check_all_nodes(daemon, new) if check and not same and not refusal else {}
+    times = await history.group_durations(daemon, old.groups)
     groups = await in_thread(daemon.loop, partial(plan.impacts, times))
     return {
         "ok": True,
@@ -72,7 +72,7 @@ async def diff_config(
             "nodes_added": change.coming,
             "nodes_removed": change.going,
             "interrupts": any(group_impact.action in impact.INTERRUPTING for group_impact in groups),
-            "refusal": refusal or checks.format_errors(hosts) or None,
+            "refusal": refusal or node_checks.format_errors(hosts) or None,
             "hosts": hosts,
         },
     }
@@ -105,7 +105,7 @@ async def roll_back_config(
     base = call.daemon.node.ledger.config_version if base_version is None else base_version
     if not version and base < 2:
         raise SundogError("there is no earlier configuration: the first one is active")
-    stored = await past.get_configuration(call.daemon, await past.rollback_target(call.daemon, version, base))
+    stored = await history.get_configuration(call.daemon, await history.rollback_target(call.daemon, version, base))
     reply = await apply_config(
         call,
         stored["source"],
@@ -135,7 +135,7 @@ async def _apply(
     if base is None and daemon.node.ledger.config_version:
         base = daemon.node.ledger.config_version
     new = await rollout.parse_config(source, files)
-    refusal = checks.format_errors(await checks.check_all_nodes(daemon, new)) if check else ""
+    refusal = node_checks.format_errors(await node_checks.check_all_nodes(daemon, new)) if check else ""
     if refusal:
         raise ConfigProblem(f"nothing was applied: {refusal}")
     plan = make_plan(rollout, rollout.cluster, new, base)

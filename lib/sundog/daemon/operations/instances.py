@@ -2,8 +2,8 @@
 
 from functools import partial
 
-from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.solaris.smf import DISABLED

@@ -18,11 +18,11 @@ from sundog.control.operations import BadRequest
 from sundog.core.ledger import maintenance
 from sundog.core.messages.check_result import UNKNOWN
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
-from sundog.daemon.answers.queries import EXTRA_TIME_S
-from sundog.daemon.answers.status import UnknownGroup
-from sundog.daemon.monitors.verdicts import OFF
+from sundog.daemon.monitors.results import OFF
 from sundog.daemon.operations import Answer, ClientCall, one_line
-from sundog.daemon.operations.suspending import await_owners
+from sundog.daemon.operations.suspension_wait import await_owners
+from sundog.daemon.rpc.monitor_queries import EXTRA_TIME_S
+from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.monitord import replay, trial
 
 YEAR_S = 366 * 86400

@@ -11,7 +11,7 @@ from sundog.core.messages.requests import QueryFitness, QueryLinks, QueryQuorum
 from sundog.core.placement import outage, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import voters
-from sundog.daemon.changes import preview
+from sundog.daemon.config_changes import preview
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import NotPermitted
 

@@ -12,12 +12,12 @@ from sundog.core.cause import codes, legacy
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.check_result import GOOD
-from sundog.daemon.answers.status import UnknownGroup
-from sundog.daemon.changes import preview
-from sundog.daemon.groups.findings import with_dependents
-from sundog.daemon.groups.track import ACTIVE
-from sundog.daemon.loop import Daemon
+from sundog.daemon.config_changes import preview
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.groups.actions import with_dependents
+from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import NotPermitted
 
 #: The time that the owner's reply may take in addition to the requested wait.

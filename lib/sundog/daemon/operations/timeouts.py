@@ -7,8 +7,8 @@ from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER, TimeoutMultiplier
 from sundog.core.messages.requests import ResetTimeouts, StretchTimeouts
-from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.operations import Answer, ClientCall, one_line
+from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import NotPermitted
 
 _MAX_DURATION_S = 366 * 86400

@@ -10,9 +10,9 @@ from typing import Any, Iterable, Optional
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
-from sundog.daemon.coordinator import Coordinator
-from sundog.daemon.groups.host import HostOperations
-from sundog.daemon.groups.track import ACTIVE
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.host_operations import HostOperations
+from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.strays.trust import LOCAL, ProbeTrust, is_file_test_probe, mentions_floating_address, probe_key
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError

@@ -12,7 +12,7 @@ from typing import Callable, Mapping, NamedTuple, Optional
 from sundog.config.model import Group
 from sundog.core.ledger.ledger import truncate_reason
 from sundog.core.messages.frames import StrayReport
-from sundog.daemon.groups.findings import stop_order
+from sundog.daemon.groups.actions import stop_order
 from sundog.kinds import Activity
 
 #: A stray that no check has confirmed for this long no longer blocks its group, unless it is writable storage: a pool

@@ -16,9 +16,9 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.messages.events import StraysFound
 from sundog.core.messages.frames import StrayReport
 from sundog.core.placement.constraints import is_owner_lost
-from sundog.daemon.coordinator import Coordinator
-from sundog.daemon.groups.host import HostOperations
-from sundog.daemon.groups.track import IDLE
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.host_operations import HostOperations
+from sundog.daemon.groups.state_machine import IDLE
 from sundog.daemon.strays.probes import StandbyProbes
 from sundog.daemon.strays.register import Key, StrayRegister
 from sundog.daemon.strays.trust import probe_key

@@ -5,7 +5,7 @@ from typing import Any, Mapping
 
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
-from sundog.daemon.coordinator import Coordinator
+from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.strays.scanner import StrayScanner
 from sundog.peer_requests import PeerClient
 

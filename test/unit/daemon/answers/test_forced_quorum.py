@@ -6,7 +6,7 @@ import pytest
 
 from sundog.cli.parts import forced_quorum
 from sundog.control.rights import Denied, Rights, check_permission
-from sundog.daemon.operations import forcing
+from sundog.daemon.operations import forced_quorum as operation_forced_quorum
 from sundog.errors import NotPermitted
 from unit.daemon.changes.test_commands import play  # noqa: F401  (fixture)
 
@@ -111,7 +111,7 @@ def test_one_command_serves_several_survivors_and_a_lost_node_can_be_removed(pla
 )
 def test_survivor_of_another_version_is_refused(answer):
     with pytest.raises(NotPermitted, match="n2 responds, but cannot take part"):
-        forcing._unpack_report("n2", answer)
+        operation_forced_quorum._unpack_report("n2", answer)
 
 
 def test_forcing_quorum_requires_the_right_to_configure():

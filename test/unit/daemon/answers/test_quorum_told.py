@@ -8,7 +8,7 @@ import pytest
 
 from sundog.config.model import Cluster, DiskHolder, NodeSpec, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.answers.quorum import build_quorum_status
+from sundog.daemon.status.quorum import build_quorum_status
 
 DEVICES = {
     "disk1": DiskHolder("disk1", "/dev/rdsk/c0t5d0s6"),

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.config.model import Group
 from sundog.core.ledger.ledger import GroupEntry
-from sundog.daemon.answers import status
+from sundog.daemon.status import cluster_status
 
 STAYS = "ill on n1: db: refused; stays: it has no other node"
 
@@ -16,7 +16,7 @@ def test_removed_quorum_disk_is_not_a_lost_link():
     daemon.cluster.timing.timeout_s = 1
     daemon.cluster.holders = {"kept": None}
     daemon.node.link_states.return_value = {"public": "up", "disk:kept": "lost", "disk:removed": "down"}
-    assert status._node_status(daemon, "n2", 0)["links"] == {"public": "up", "disk:kept": "lost"}
+    assert cluster_status._node_status(daemon, "n2", 0)["links"] == {"public": "up", "disk:kept": "lost"}
 
 
 @pytest.mark.parametrize(
@@ -30,4 +30,6 @@ def test_removed_quorum_disk_is_not_a_lost_link():
 )
 def test_group_is_unhealthy_only_while_it_stays_online_on_the_failing_node(state, why, ill):
     load = MagicMock(entries={"web": GroupEntry(state, "n1", reason=why)})
-    assert status._group_status(MagicMock(), Group("web", ("n1",), ()), load, MagicMock(), [], None)["ill"] == ill
+    assert (
+        cluster_status._group_status(MagicMock(), Group("web", ("n1",), ()), load, MagicMock(), [], None)["ill"] == ill
+    )

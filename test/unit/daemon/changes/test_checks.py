@@ -10,7 +10,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from sundog.config.model import ZooKeeperHolder
-from sundog.daemon.changes import checks
+from sundog.daemon.config_changes import node_checks
 from sundog.kinds import Activity
 from sundog.resource import zpool
 from sundog.resource.parts import precheck
@@ -24,8 +24,8 @@ NO_DATASET = (1, "", "cannot open 'tank/none': dataset does not exist\n")
 
 def check_results(
     old: str, new: str, running: Mapping[str, dict[str, str]] = {"web": {}}, preflight: Mapping[str, list[str]] = {}
-) -> dict[str, checks.NodeCheckResult]:
-    async def asked() -> dict[str, checks.NodeCheckResult]:
+) -> dict[str, node_checks.NodeCheckResult]:
+    async def asked() -> dict[str, node_checks.NodeCheckResult]:
         daemon = mock_daemon_on_n2(cluster(old))
         daemon.rollout.parse_config = AsyncMock(return_value=cluster(new))
         daemon.rollout.save_to_history = AsyncMock()
@@ -37,7 +37,7 @@ def check_results(
         daemon.peers.ask_all = AsyncMock(
             return_value={"n1": {"check": {"checked": True, "errors": [], "warnings": []}}}
         )
-        return await checks.check_all_nodes(daemon, cluster(new))
+        return await node_checks.check_all_nodes(daemon, cluster(new))
 
     return asyncio.run(asked())
 
@@ -47,7 +47,9 @@ def test_node_warns_of_missing_alert_file(tmp_path: Path) -> None:
     new = OLD + f"alerts:\n  chat: {{type: webhook, url: 'https://chat.example.com/', token_file: {token}}}\n"
     found = check_results(OLD, new)
     (warning,) = found["n2"]["warnings"]
-    assert warning.startswith(f"alert chat: password file {token}: No such file") and not checks.format_errors(found)
+    assert warning.startswith(f"alert chat: password file {token}: No such file") and not node_checks.format_errors(
+        found
+    )
     token.write_text("secret\n")
     token.chmod(0o600)
     assert check_results(OLD, new)["n2"]["warnings"] == []
@@ -56,7 +58,7 @@ def test_node_warns_of_missing_alert_file(tmp_path: Path) -> None:
 def test_removed_dataset_is_warned_of_once_with_remount_command() -> None:
     found = check_results(WITH_DATASET, OLD)
     (warning,) = (text for verdict in found.values() for text in verdict["warnings"])
-    assert "zfs set canmount=on tank/orders" in warning and not checks.format_errors(found)
+    assert "zfs set canmount=on tank/orders" in warning and not node_checks.format_errors(found)
 
 
 @pytest.mark.parametrize(
@@ -70,12 +72,12 @@ def test_a_dataset_that_a_resource_still_names_is_not_warned_of(new: str) -> Non
 
 def test_new_group_is_refused_only_if_no_node_could_start_it(tmp_path: Path) -> None:
     group = f"  new: {{nodes: [n2], resources: {{app: {{type: exec, start: {tmp_path}/app}}}}}}\n"
-    assert "none of its nodes: app: this host has no" in checks.format_errors(check_results(OLD, OLD + group))
-    assert not checks.format_errors(check_results(OLD, OLD + group.replace("[n2]", "[n2, n1]")))
+    assert "none of its nodes: app: this host has no" in node_checks.format_errors(check_results(OLD, OLD + group))
+    assert not node_checks.format_errors(check_results(OLD, OLD + group.replace("[n2]", "[n2, n1]")))
     (tmp_path / "app").write_text("#!/bin/sh\n")
-    assert "is not executable" in checks.format_errors(check_results(OLD, OLD + group))
+    assert "is not executable" in node_checks.format_errors(check_results(OLD, OLD + group))
     (tmp_path / "app").chmod(0o755)
-    assert not checks.format_errors(check_results(OLD, OLD + group))
+    assert not node_checks.format_errors(check_results(OLD, OLD + group))
 
 
 @pytest.mark.parametrize(
@@ -90,19 +92,21 @@ def test_new_group_is_refused_only_if_no_node_could_start_it(tmp_path: Path) -> 
 )
 def test_resource_on_pool_is_checked_where_pool_is_imported(resource: str, said: str) -> None:
     new = OLD.replace("pool: tank}", f"pool: tank}}, more: {{{resource}, needs: [data]}}")
-    assert said in checks.format_errors(check_results(OLD, new, {"db": {"data": "online"}}))
+    assert said in node_checks.format_errors(check_results(OLD, new, {"db": {"data": "online"}}))
     assert not check_results(OLD, new)["n2"]["warnings"]
 
 
 def test_quorum_device_that_would_prevent_coordinator_start_is_refused(tmp_path: Path) -> None:
     holder = ZooKeeperHolder("zookeeper", ("10.0.0.5:2181",), user="ann", password_file=str(tmp_path / "none"))
     new = replace(cluster(OLD), holders={holder.name: holder})
-    assert "would not start again" in checks._coordinator_start_errors(cluster(OLD), new)[0]
-    assert checks._coordinator_start_errors(new, new) == []
+    assert "would not start again" in node_checks._coordinator_start_errors(cluster(OLD), new)[0]
+    assert node_checks._coordinator_start_errors(new, new) == []
 
 
 def test_a_new_group_whose_pool_was_imported_by_hand_is_not_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     new = OLD + "  new: {nodes: [n2], resources: {data: {type: zpool, pool: made}}}\n"
-    assert checks.format_errors(check_results(OLD, new, preflight={"new": ["data: pool made is on no device"]}))
+    assert node_checks.format_errors(check_results(OLD, new, preflight={"new": ["data: pool made is on no device"]}))
     monkeypatch.setattr(zpool, "activity", lambda *_: Activity("pool made is imported", "", adoptable=True))
-    assert not checks.format_errors(check_results(OLD, new, preflight={"new": ["data: pool made is imported here"]}))
+    assert not node_checks.format_errors(
+        check_results(OLD, new, preflight={"new": ["data: pool made is imported here"]})
+    )

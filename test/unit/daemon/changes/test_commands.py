@@ -8,9 +8,9 @@ import pytest
 from sundog.cli.main import run
 from sundog.control.client import Control
 from sundog.control.user_label import current_user_label
-from sundog.daemon.changes import preflight, restart
-from sundog.daemon.groups.findings import InstanceStatus
-from sundog.daemon.settings.bundle import ConfigStoreError
+from sundog.daemon.config.bundle import ConfigStoreError
+from sundog.daemon.config_changes import group_restart, preflight
+from sundog.daemon.groups.actions import InstanceStatus
 from sundog.errors import SundogError
 from unit.core.earlier_leader import forget_requests
 from unit.daemon import test_three
@@ -132,7 +132,7 @@ def test_every_node_lists_the_same_versions_with_author_and_comment(play, monkey
         for missed in (cluster.tmp_path / "n2/var/configurations").glob("2*"):
             missed.unlink()
         (cluster.tmp_path / "n2/var/configurations/3.summary").write_text('{"version": "damaged"}')
-        monkeypatch.setattr("sundog.daemon.changes.versions._PEER_TIMEOUT_S", 25.0)
+        monkeypatch.setattr("sundog.daemon.config_changes.versions._PEER_TIMEOUT_S", 25.0)
         await ann.run_json("rollback", "--list", on="n1")
         lists = [(await ann.run_json("rollback", "--list", on=node))["versions"] for node in ("n1", "n2", "n3")]
         assert lists[0] == lists[1] == lists[2]
@@ -185,7 +185,7 @@ def test_a_change_that_fails_leaves_every_group_running(play, monkeypatch):
         assert (await ann.run_json("apply", file, "--yes", "--no-check"))["error"] == "no space left"
         assert (cluster.owner(), cluster.owner("web2")) == ("n1", "n2")
         await ann.wait_for_version(1)
-        monkeypatch.setattr(restart, "_CONFIRM_TIMEOUTS", 1)
+        monkeypatch.setattr(group_restart, "_CONFIRM_TIMEOUTS", 1)
         owner.holders = lambda *_: ["process 312 (sh)"]
         assert "process 312" in (await ann.run_json("apply", file, "--yes", "--no-check"))["error"]
         await ann.wait_for_version(1)
@@ -198,7 +198,9 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
         raise SundogError("it does not start")
 
     async def scene(cluster, ann):
-        monkeypatch.setattr(restart, "_CONFIRM_TIMEOUTS", 1000)  # a failure on every node is reported without this wait
+        monkeypatch.setattr(
+            group_restart, "_CONFIRM_TIMEOUTS", 1000
+        )  # a failure on every node is reported without this wait
         for machine in cluster.machines:
             machine.smf.enable = refuse
             machine.smf.stop_directly = lambda *_: None
@@ -207,7 +209,7 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
         await cluster.until(
             lambda: len(cluster.entry("n3").failures) == 3 and cluster.entry("n3").state == "offline", 30
         )
-        monkeypatch.setattr(restart, "_CONFIRM_TIMEOUTS", 1)
+        monkeypatch.setattr(group_restart, "_CONFIRM_TIMEOUTS", 1)
         assert list((await ann.run_json("apply", ann.file(cluster.text("/bin/as-bad"))))["failed"]) == ["web"]
         for machine in cluster.machines:
             del machine.smf.enable
@@ -219,8 +221,8 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
 
 
 def test_change_waiting_for_slow_stop_excludes_others_and_can_be_cancelled(play, monkeypatch):
-    monkeypatch.setattr(restart, "_CONFIRM_TIMEOUTS", 0.5)
-    monkeypatch.setattr("sundog.daemon.groups.doing.kill_timeout_s", lambda resource: 600.0)
+    monkeypatch.setattr(group_restart, "_CONFIRM_TIMEOUTS", 0.5)
+    monkeypatch.setattr("sundog.daemon.groups.progress.kill_timeout_s", lambda resource: 600.0)
 
     async def scene(cluster, ann):
         slow = cluster["n2"].smf

@@ -11,9 +11,9 @@ from sundog.cli.parts.dry_run import format_preview
 from sundog.config.diff import diff
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.placement.forecast import stable_ledger
-from sundog.daemon.changes import preflight, preview
-from sundog.daemon.changes.impact import forecast_impacts
-from sundog.daemon.changes.plan import make_plan
+from sundog.daemon.config_changes import preflight, preview
+from sundog.daemon.config_changes.impact import forecast_impacts
+from sundog.daemon.config_changes.plan import make_plan
 from sundog.errors import ConfigProblem
 from unit.daemon.changes.test_impact import OLD, cluster
 

@@ -7,9 +7,9 @@ import pytest
 from sundog.config.diff import diff
 from sundog.config.load import parse
 from sundog.core.placement.forecast import stable_ledger
-from sundog.daemon.changes.impact import forecast_impacts
-from sundog.daemon.changes.preflight import night_number
-from sundog.daemon.settings.history import MAX_VERSIONS, ConfigHistory
+from sundog.daemon.config.history import MAX_VERSIONS, ConfigHistory
+from sundog.daemon.config_changes.impact import forecast_impacts
+from sundog.daemon.config_changes.preflight import night_number
 from sundog.incident.experience import GroupDurations, measure_durations
 from sundog.resource import parameters
 from unit.two_nodes import WITNESS

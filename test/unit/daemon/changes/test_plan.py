@@ -7,8 +7,8 @@ import pytest
 
 from sundog.config import diff as diff_module
 from sundog.core.ledger.ledger import Ledger, Member
-from sundog.daemon.changes.plan import make_plan, submit
-from sundog.daemon.settings import settle
+from sundog.daemon.config import rollout
+from sundog.daemon.config_changes.plan import make_plan, submit
 from sundog.errors import ConfigProblem
 from unit.daemon.changes.test_commands import play  # noqa: F401
 from unit.daemon.settings import test_settle
@@ -42,7 +42,7 @@ def test_each_node_computes_one_difference_for_preview_and_apply_together(play, 
 
 
 def test_a_plan_is_validated_once_while_nothing_changes(tmp_path, monkeypatch, diffs):
-    monkeypatch.setattr(settle, "_COMMIT_TIMEOUT_S", 0.0)
+    monkeypatch.setattr(rollout, "_COMMIT_TIMEOUT_S", 0.0)
 
     async def scene():
         here = RolloutFixture(tmp_path)
@@ -56,7 +56,7 @@ def test_a_plan_is_validated_once_while_nothing_changes(tmp_path, monkeypatch, d
 @pytest.mark.parametrize(
     "meanwhile, error",
     [
-        ({"config_version": 2, "config_digest": "other"}, settle.OutdatedChange),
+        ({"config_version": 2, "config_digest": "other"}, rollout.OutdatedChange),
         ({"members": {"n3": Member("b", 1, "h")}}, ConfigProblem),
     ],
 )

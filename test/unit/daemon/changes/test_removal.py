@@ -7,7 +7,7 @@ import pytest
 from sundog.config import limits
 from sundog.config.edit import without_node
 from sundog.core.ledger import formats
-from sundog.daemon.changes import removal
+from sundog.daemon.config_changes import node_removal
 from unit.core.earlier_leader import forget_requests
 from unit.daemon.changes.test_commands import play  # noqa: F401
 
@@ -80,7 +80,7 @@ def test_under_an_earlier_leader_one_request_removes_a_node_although_its_client_
 
 
 def test_a_client_that_repeats_its_request_while_a_node_is_leaving_removes_it(play, earlier_leader, monkeypatch):  # noqa: F811
-    monkeypatch.setattr(removal.RemovalDeadline, "has_passed", lambda self: True)
+    monkeypatch.setattr(node_removal.RemovalDeadline, "has_passed", lambda self: True)
 
     async def scene(cluster, ann):
         request = {"op": "apply", "source": without_node(cluster.text(), "n1")}

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from sundog.core.ledger import formats
-from sundog.daemon.changes import verification
-from sundog.daemon.groups.findings import InstanceStatus
+from sundog.daemon.config_changes import verification
+from sundog.daemon.groups.actions import InstanceStatus
 from sundog.errors import SundogError
 from unit.daemon.changes.test_commands import play  # noqa: F401
 

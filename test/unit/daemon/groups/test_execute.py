@@ -11,9 +11,9 @@ import pytest
 from sundog.config.model import Cluster, Group, NodeSpec, Resource
 from sundog.core.messages.effects import Activate, Deactivate, Permit
 from sundog.core.messages.events import Activated, Deactivated, OperatorDisabled, OperatorEnabled
-from sundog.daemon.groups import execute, stopping
-from sundog.daemon.groups.execute import GroupExecutor, ServiceManager
-from sundog.daemon.groups.track import InstanceStatus
+from sundog.daemon.groups import execution, layered_stop
+from sundog.daemon.groups.execution import GroupExecutor, ServiceManager
+from sundog.daemon.groups.state_machine import InstanceStatus
 from sundog.errors import SundogError
 from sundog.resource.exec import CommandAbsent, CommandRefused, CommandStatus
 from sundog.solaris.run import CommandMissing, CommandNotRun
@@ -124,8 +124,8 @@ def test_start_is_one_enable_and_ends_with_the_outcome_of_the_group_instance():
 
 
 def test_stop_is_one_disable_per_layer_and_each_outcome_triggers_a_poll(monkeypatch):
-    monkeypatch.setattr(execute, "POLL_INTERVAL_S", 3600.0)
-    monkeypatch.setattr(execute, "_STOP_POLL_DELAYS_S", (3600.0,))
+    monkeypatch.setattr(execution, "POLL_INTERVAL_S", 3600.0)
+    monkeypatch.setattr(execution, "_STOP_POLL_DELAYS_S", (3600.0,))
 
     async def scene(stage: Stage) -> None:
         await stage.up()
@@ -177,7 +177,7 @@ def test_failed_disable_is_retried_before_the_stop_fails(
 
     Neither justifies a reset.
     """
-    monkeypatch.setattr(stopping, "RETRY_PERIOD_S", patience_s)
+    monkeypatch.setattr(layered_stop, "RETRY_PERIOD_S", patience_s)
 
     async def scene(stage: Stage) -> None:
         await stage.up()
@@ -231,7 +231,7 @@ def test_delayed_start_can_be_refused_in_favour_of_another_node() -> None:
 
 
 def test_group_disabled_by_an_operator_is_noticed_before_the_regular_poll(monkeypatch):
-    monkeypatch.setattr(execute, "POLL_INTERVAL_S", 3600.0)
+    monkeypatch.setattr(execution, "POLL_INTERVAL_S", 3600.0)
 
     async def scene(stage: Stage) -> None:
         await stage.up()
@@ -243,7 +243,7 @@ def test_group_disabled_by_an_operator_is_noticed_before_the_regular_poll(monkey
 
 
 def test_svcadm_requests_are_logged(monkeypatch):
-    monkeypatch.setattr(execute, "POLL_INTERVAL_S", 0.001)
+    monkeypatch.setattr(execution, "POLL_INTERVAL_S", 0.001)
 
     async def scene(stage: Stage) -> None:
         await stage.up()

@@ -10,8 +10,8 @@ from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
 from sundog.core.messages.effects import Deactivate, Restart
 from sundog.core.messages.events import Deactivated, Restarted
-from sundog.daemon.answers.progress import describe_progress
-from sundog.daemon.groups import attend, execute
+from sundog.daemon.groups import execution, stop_checks
+from sundog.daemon.status.progress import describe_progress
 from sundog.errors import SundogError
 from unit.daemon.groups.test_execute import DATA, GROUP, IP, SHOP, WEB, Stage, run_scenario
 
@@ -22,9 +22,9 @@ ANN = "process 312 (sh) of ann sits in /tank"
 
 @pytest.fixture(autouse=True)
 def soon(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(execute, "POLL_INTERVAL_S", 0.05)
-    monkeypatch.setattr(attend, "FIRST_CHECK_DELAY_S", 0.05)
-    monkeypatch.setattr(attend, "CHECK_INTERVAL_S", 0.05)
+    monkeypatch.setattr(execution, "POLL_INTERVAL_S", 0.05)
+    monkeypatch.setattr(stop_checks, "FIRST_CHECK_DELAY_S", 0.05)
+    monkeypatch.setattr(stop_checks, "CHECK_INTERVAL_S", 0.05)
 
 
 def test_restart_disables_in_layers_and_leaves_the_group_instance_alone() -> None:
@@ -138,7 +138,7 @@ def test_blocked_graceful_stop_stops_nothing_and_names_the_process() -> None:
 
 @pytest.mark.parametrize("how", ["fails", "hangs"])
 def test_failed_check_for_blocking_processes_does_not_block_the_stop(how: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(attend, "CHECK_TIMEOUT_S", 0.2)
+    monkeypatch.setattr(stop_checks, "CHECK_TIMEOUT_S", 0.2)
 
     async def scene(stage: Stage) -> None:
         late = threading.Event()
@@ -215,15 +215,15 @@ def test_lingering_processes_are_known_during_the_stop() -> None:
         stage.execution.deactivate(replace(GENTLE, graceful=False))
         stage.smf.set("online*", DATA, IP)
         while not describe_progress(stage.execution, "web").get("waits_for", "").startswith("data is being exported"):
-            await execute.asyncio.sleep(0.01)
+            await execution.asyncio.sleep(0.01)
         while (
             "; process 313 (httpd) of ip still running, to be killed at "
             not in describe_progress(stage.execution, "web")["waits_for"]
         ):
-            await execute.asyncio.sleep(0.01)
+            await execution.asyncio.sleep(0.01)
         stage.smf.set("maintenance", IP)
         while "process 313" in describe_progress(stage.execution, "web")["waits_for"]:
-            await execute.asyncio.sleep(0.01)
+            await execution.asyncio.sleep(0.01)
         stage.smf.set("disabled", DATA, IP, GROUP)
         assert await stage.next() == Deactivated("web", 4, True)
         assert describe_progress(stage.execution, "web") == {}

@@ -15,8 +15,8 @@ import pytest
 from sundog.config.fields import Cidr, PoolName
 from sundog.config.model import Cluster, FenceLevel, Group, NodeSpec, Resource
 from sundog.config.sections.scsi import Scsi
-from sundog.daemon.groups import host as host_module
-from sundog.daemon.groups.host import LocalHostOperations
+from sundog.daemon.groups import host_operations
+from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.errors import SundogError
 from sundog.resource import exec as exec_type
 from sundog.resource import floating_ip, zone, zpool
@@ -95,7 +95,7 @@ def test_command_that_does_not_exit_has_not_stopped(servers: Sequence[int], monk
 
 def test_stopped_process_is_continued_if_it_does_not_exit_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """A stop that finishes at once is not delayed by an extra command."""
-    monkeypatch.setattr(host_module, "_CONTINUE_DELAY_S", 0.1)
+    monkeypatch.setattr(host_operations, "_CONTINUE_DELAY_S", 0.1)
     host, _ = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
     server = subprocess.Popen(["sleep", "1000"])
     host.host, script = scripted.host(svcadm=(0, "", ""), ctstat=(0, scripted.contract(71, APP, server.pid), ""))
@@ -109,7 +109,7 @@ def test_stopped_process_is_continued_if_it_does_not_exit_at_once(monkeypatch: p
 def test_the_process_of_the_next_start_gets_no_signal(monkeypatch: pytest.MonkeyPatch) -> None:
     timers = []
     monkeypatch.setattr("threading.Timer.start", lambda timer: timers.append(timer))
-    monkeypatch.setattr(host_module, "_CONTINUE_DELAY_S", 0.0)
+    monkeypatch.setattr(host_operations, "_CONTINUE_DELAY_S", 0.0)
     host, _ = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
     host.host, script = scripted.host(svcadm=(0, "", ""), ctstat=(0, "", ""))
     host.disable((APP,), False)
@@ -223,7 +223,7 @@ def test_failed_pool_listing_is_no_proof_that_the_disks_are_fenced() -> None:
     fenced = replace(cluster, fence={"n1": (FenceLevel("scsi", Scsi(("/dev/rdsk/c0t1d0s2",), "shop")),)})
     assert "cannot determine the disks of pool tank" in host.find_unready_groups(fenced, "n1", ())["web"]
     address = Resource("ip", "floating-ip", (), floating_ip.Params(Cidr("10.0.0.9/24")))  # has no interface
-    assert host_module._find_unfenced_disks(host._check_host, fenced, "n1", [Group("db", ("n1",), (address,))]) == {
+    assert host_operations._find_unfenced_disks(host._check_host, fenced, "n1", [Group("db", ("n1",), (address,))]) == {
         "db": []
     }
 
@@ -252,7 +252,7 @@ def test_missing_datalink_is_reported_without_reading_the_disks() -> None:
 
 def test_groups_that_stop_at_the_same_time_share_one_ctstat(monkeypatch: pytest.MonkeyPatch) -> None:
     for shared_s, times in ((3600, 1), (0, 3)):
-        monkeypatch.setattr(host_module, "_COMMAND_CACHE_S", shared_s)
+        monkeypatch.setattr(host_operations, "_COMMAND_CACHE_S", shared_s)
         host, cluster = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
         host.host, script = scripted.host(ctstat=(0, "", ""))
         for _ in range(3):

@@ -11,7 +11,7 @@ import pytest
 
 from sundog.config.model import Group, Resource
 from sundog.core.messages import effects, events
-from sundog.daemon.groups.track import DirectStop, GroupStateMachine, InstanceStatus
+from sundog.daemon.groups.state_machine import DirectStop, GroupStateMachine, InstanceStatus
 from unit.core import test_node as core
 from unit.core.test_node import InstantCluster, effects_of
 

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.config.model import Group, Resource
 from sundog.core.messages.events import Activated, Deactivated
-from sundog.daemon.groups.track import DirectStop, GroupStateMachine, InstanceStatus
+from sundog.daemon.groups.state_machine import DirectStop, GroupStateMachine, InstanceStatus
 
 
 class EmptyParams(NamedTuple):

@@ -5,9 +5,9 @@ from typing import Any
 import pytest
 
 from sundog.core.messages.events import Activated, Deactivated, GroupFailed, OperatorDisabled, Restarted
-from sundog.daemon.groups.findings import DirectStop, Disable, Enable
-from sundog.daemon.groups.stopping import MAX_REPEATED_ORDERS, STUCK_S
-from sundog.daemon.groups.track import ACTIVE, HELD, GroupStateMachine
+from sundog.daemon.groups.actions import DirectStop, Disable, Enable
+from sundog.daemon.groups.layered_stop import MAX_REPEATED_ORDERS, STUCK_S
+from sundog.daemon.groups.state_machine import ACTIVE, HELD, GroupStateMachine
 from unit.daemon.groups.test_track import (
     COMMAND,
     DATA,

@@ -1,6 +1,6 @@
 """A standby that is not ready logs that once, but not for a group that is just leaving it."""
 
-from sundog.daemon.groups.standby import StandbyWarnings
+from sundog.daemon.groups.standby_warnings import StandbyWarnings
 
 GROUPS = {"web": None, "db": None}
 

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.config.model import Resource
 from sundog.core.messages.events import Restarted
-from sundog.daemon.groups.track import Disable, Enable, GroupStateMachine, InstanceStatus
+from sundog.daemon.groups.state_machine import Disable, Enable, GroupStateMachine, InstanceStatus
 from unit.daemon.groups.test_track import DATA, GROUP, IP, UP, WEB, EmptyParams, states
 
 LATE = "svc:/system/sundog/resource/vnic:web,late"

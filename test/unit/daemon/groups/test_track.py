@@ -6,8 +6,8 @@ import pytest
 
 from sundog.config.model import Group, Resource
 from sundog.core.messages.events import Activated, Deactivated, GroupFailed, OperatorDisabled, OperatorEnabled
-from sundog.daemon.groups.stopping import SETTLE_S, STUCK_S
-from sundog.daemon.groups.track import DirectStop, Disable, Enable, GroupStateMachine, InstanceStatus
+from sundog.daemon.groups.layered_stop import SETTLE_S, STUCK_S
+from sundog.daemon.groups.state_machine import DirectStop, Disable, Enable, GroupStateMachine, InstanceStatus
 from sundog.resource import exec as exec_type
 
 

@@ -17,7 +17,7 @@ from sundog.core.member.membership import Membership
 from sundog.core.messages.events import PingTargetsReached
 from sundog.core.messages.frames import GroupReport
 from sundog.core.vote import arbiter
-from sundog.daemon.guard import pinger as pings
+from sundog.daemon.quorum import pinger as pings
 
 
 class Ip(NamedTuple):

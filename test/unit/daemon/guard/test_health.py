@@ -7,16 +7,16 @@ from pathlib import Path
 
 import pytest
 
-import sundog.daemon.guard.health as health_module
+import sundog.daemon.protection.host_health as host_health
 import sundog.solaris.watchdog as watchdog_module
 from sundog.config.model import Probe, Protection, Watchdog
-from sundog.daemon.guard.health import HostHealth, HostProblem
-from sundog.daemon.guard.orders import FailfastSettings
-from sundog.daemon.guard.probes import ProbeThread, check_disk_write, check_memory, check_process_start
+from sundog.daemon.protection.failfast_settings import FailfastSettings
+from sundog.daemon.protection.host_health import HostHealth, HostProblem
+from sundog.daemon.protection.host_probes import ProbeThread, check_disk_write, check_memory, check_process_start
 from sundog.solaris.watchdog import missing_prerequisites
 from sundog.terminal.overview import host_problem_lines
 
-LIBRARY = str(Path(health_module.__file__).parents[3])
+LIBRARY = str(Path(host_health.__file__).parents[3])
 
 
 def test_a_healthy_host_passes_every_probe(tmp_path):
@@ -25,7 +25,7 @@ def test_a_healthy_host_passes_every_probe(tmp_path):
 
 def limited(limit, call):
     """Return a probe's result in a process that runs under a real kernel limit."""
-    code = f"import resource\n{limit}\nimport sundog.daemon.guard.probes as p\nprint(p.{call})"
+    code = f"import resource\n{limit}\nimport sundog.daemon.protection.host_probes as p\nprint(p.{call})"
     return subprocess.run(
         [sys.executable, "-c", code], env={"PYTHONPATH": LIBRARY}, stdout=subprocess.PIPE, text=True, check=True
     ).stdout.strip()

@@ -5,8 +5,8 @@ from dataclasses import replace
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.frames import Block
-from sundog.daemon.holders.known import QuorumDeviceRegistry
-from sundog.daemon.holders.workers import QuorumDevices
+from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
+from sundog.daemon.quorum.devices import QuorumDevices
 
 
 def cluster(**devices: str) -> Cluster:

@@ -10,9 +10,9 @@ from typing import Any, Callable, Optional
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.events import DiskReplied
 from sundog.core.messages.frames import Block
-from sundog.daemon.holders.aliases import DuplicateDeviceGuard
-from sundog.daemon.holders.known import QuorumDeviceRegistry
-from sundog.daemon.holders.worker import QuorumDeviceWorker
+from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
+from sundog.daemon.quorum.device_worker import QuorumDeviceWorker
+from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.link.holder import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
 from sundog.link.partition.disk import QuorumDiskClient
 
@@ -167,9 +167,9 @@ def test_unexpected_exception_reaches_event_loop() -> None:
 HANGS = """
 import asyncio, threading
 from sundog.core.messages.effects import WriteDisk
-from sundog.daemon.holders.aliases import DuplicateDeviceGuard as Aliases
-from sundog.daemon.holders.worker import QuorumDeviceWorker as HolderWorker
-from sundog.daemon.holders.known import QuorumDeviceRegistry as Racks
+from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard as Aliases
+from sundog.daemon.quorum.device_worker import QuorumDeviceWorker as HolderWorker
+from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry as Racks
 from sundog.link.holder import QuorumDeviceClient as Passive
 
 class Hangs(Passive):

@@ -13,9 +13,9 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.events import DiskReplied
 from sundog.core.messages.frames import Block
-from sundog.daemon.holders.aliases import DuplicateDeviceGuard
-from sundog.daemon.holders.worker import QuorumDeviceWorker
-from sundog.daemon.holders.workers import QuorumDevices
+from sundog.daemon.quorum.device_worker import QuorumDeviceWorker
+from sundog.daemon.quorum.devices import QuorumDevices
+from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.link.partition.disk import QuorumDiskClient
 
 KEY = bytes(32)

@@ -9,8 +9,8 @@ import pytest
 
 from sundog.config.model import Cluster, FenceLevel, Timing
 from sundog.config.sections.scsi import Scsi, reservation_key
-from sundog.daemon.holders import reservations
-from sundog.daemon.holders.reservations import ScsiReservations
+from sundog.daemon import scsi_reservations
+from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.errors import NotPermitted
 from sundog.solaris import sgpersist
 from unit.fence.array import FakeDiskArray
@@ -80,8 +80,8 @@ class World:
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sgpersist, "PATHS", ("/bin/sh",))
-    monkeypatch.setattr(reservations, "RECHECK_S", 0.01)
-    monkeypatch.setattr(reservations, "CHECK_INTERVAL_S", 0.01)
+    monkeypatch.setattr(scsi_reservations, "RECHECK_S", 0.01)
+    monkeypatch.setattr(scsi_reservations, "CHECK_INTERVAL_S", 0.01)
 
 
 def run(scenario: Callable[[], "Coroutine[Any, Any, None]"]) -> None:

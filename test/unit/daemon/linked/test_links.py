@@ -10,8 +10,8 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.config.load import parse
-from sundog.daemon.linked import outbox, wire
-from sundog.daemon.linked.records import EventRecord, EventStore
+from sundog.daemon.remote_events import outbox, protocol
+from sundog.daemon.remote_events.records import EventRecord, EventStore
 from sundog.errors import SundogError
 from unit.daemon.test_three import Machine, Task, ThreeNodes
 from unit.pauses import run_without_pauses
@@ -85,8 +85,8 @@ class ClusterPair:
         return (self.folder / "ran").read_text().split()
 
     async def send(self, host, name, number, key=KEY):
-        return await wire.send_event(
-            f"{self.net}.{host}", self.port, key, wire.RemoteEvent("data", "shop", name, number)
+        return await protocol.send_event(
+            f"{self.net}.{host}", self.port, key, protocol.RemoteEvent("data", "shop", name, number)
         )
 
     def play(self, scene):
@@ -200,13 +200,13 @@ def test_events_survive_their_node_while_receiver_is_down_and_arrive_in_order(tm
 
 
 def test_signature_is_valid_for_one_connection_and_one_text():
-    greeting = wire.make_greeting()
-    line = wire.sign_message(KEY, greeting, {"name": "one"})
-    assert wire.is_signed(KEY, greeting, line) and not wire.is_signed(KEY, wire.make_greeting(), line)
-    assert not wire.is_signed(KEY, greeting, line.replace(b"one", b"two"))
+    greeting = protocol.make_greeting()
+    line = protocol.sign_message(KEY, greeting, {"name": "one"})
+    assert protocol.is_signed(KEY, greeting, line) and not protocol.is_signed(KEY, protocol.make_greeting(), line)
+    assert not protocol.is_signed(KEY, greeting, line.replace(b"one", b"two"))
     for wrong in (b"", b"GET / HTTP/1.1", b"x 1", b"x " + b"[" * 9000, line):
         with pytest.raises(ValueError):
-            wire.parse_event(wrong)
+            protocol.parse_event(wrong)
 
 
 def test_old_records_are_removed(tmp_path):

@@ -9,9 +9,9 @@ from sundog.config.model import Monitor, Steps, Watch
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
 from sundog.core.messages.check_result import CheckResult, failed_check
 from sundog.core.messages.events import ResourceHealthy, ResourceUnhealthy
-from sundog.daemon.groups.track import ACTIVE
-from sundog.daemon.monitors.compare import compare_with_peers
-from sundog.daemon.monitors.own import HostMonitors
+from sundog.daemon.groups.state_machine import ACTIVE
+from sundog.daemon.monitors.host_monitors import HostMonitors
+from sundog.daemon.monitors.peer_comparison import compare_with_peers
 from unit.daemon.monitors import test_watched
 
 QUICK = Monitor("disk", "disk", (), "", Watch(True, 0, 0), start_wait_s=0)

@@ -5,11 +5,11 @@ import json
 
 import pytest
 
-from sundog.daemon.chronicle import HistoryRecorder
-from sundog.daemon.groups import doing
+from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon.groups import progress
+from sundog.daemon.health_reports import aggregator, disk_space, exchange, local_report
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.monitors import liveness
-from sundog.daemon.reports import board, exchange, own, space
 from sundog.health import model, observe
 from sundog.resource.parts import instances
 from sundog.terminal.overview import render_overview
@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 def roomy_hosts(monkeypatch):
     """The disk of the machine that runs the tests may be nearly full."""
     monkeypatch.setattr(instances, "param_names", lambda kind: Task._fields)
-    monkeypatch.setattr(space, "_LOW_BYTES", 0)
+    monkeypatch.setattr(disk_space, "_LOW_BYTES", 0)
 
 
 class Monitord:
@@ -98,7 +98,7 @@ def test_problem_on_one_node_is_reported_by_all(tmp_path, monkeypatch):
         monitords = await wait_until_healthy(cluster)
         for status in await wait_for_health(cluster, "ok"):
             assert status["groups"]["web"]["serving"] is True
-            assert all(0 <= one["age_s"] < board.REPORT_LIFETIME_S for one in status["reports"].values())
+            assert all(0 <= one["age_s"] < aggregator.REPORT_LIFETIME_S for one in status["reports"].values())
             assert status["reports"]["n2"]["daemons"]["monitord"]["age_s"] >= 0
 
         await monitords["n1"].finds("unknown", "status 403 \x1b[31mForbidden")
@@ -120,12 +120,14 @@ def test_problem_on_one_node_is_reported_by_all(tmp_path, monkeypatch):
         monitords["n1"].hangs = False
 
         with monkeypatch.context() as patch:
-            patch.setattr(space, "space_state", lambda folder: space.FULL if folder == cluster["n2"].paths.var else "")
+            patch.setattr(
+                disk_space, "space_state", lambda folder: disk_space.FULL if folder == cluster["n2"].paths.var else ""
+            )
             await wait_for_health(cluster, "degraded", [("state-disk-full", "n2", "n2")])
 
         with monkeypatch.context() as patch:
             patch.setattr(cluster["n3"], "reply", lambda datagram, sender: None)
-            cluster["n3"].run.daemon.failfast_settings.replied_at -= own.FAILFAST_TIMEOUT_S
+            cluster["n3"].run.daemon.failfast_settings.replied_at -= local_report.FAILFAST_TIMEOUT_S
             _, _, on_n3 = await wait_for_health(cluster, "degraded", [("failfast-down", "failfast", "n3")])
             assert "kill -9" in on_n3["problems"][0]["remedy"]
 
@@ -147,7 +149,7 @@ def test_problem_on_one_node_is_reported_by_all(tmp_path, monkeypatch):
 
 
 def test_a_failed_resource_is_critical_on_every_node_and_planned_work_is_not(tmp_path, monkeypatch):
-    monkeypatch.setattr(doing, "kill_timeout_s", lambda resource: 600.0)
+    monkeypatch.setattr(progress, "kill_timeout_s", lambda resource: 600.0)
 
     async def scene(cluster):
         monitords = await wait_until_healthy(cluster)
@@ -261,10 +263,10 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
         await wait_until_healthy(cluster)
         for where, name in (
             (model, "assess"),
-            (own.LocalReportBuilder, "make"),
+            (local_report.LocalReportBuilder, "make"),
             (observe, "cluster_view"),
-            (board.HealthAggregator, "message"),
-            (board.HealthAggregator, "take"),
+            (aggregator.HealthAggregator, "message"),
+            (aggregator.HealthAggregator, "take"),
             (exchange.HealthExchange, "_partners"),
         ):
             with monkeypatch.context() as patch:
@@ -277,7 +279,7 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
             await wait_for_health(cluster, "ok")
 
         with monkeypatch.context() as patch:
-            patch.setattr(board.HealthAggregator, "as_status", raise_defect)
+            patch.setattr(aggregator.HealthAggregator, "as_status", raise_defect)
             for op in ("status", "watch"):
                 assert (await cluster["n1"].ask(op=op))["code"] == "internal-error"
         assert [one.code for one in cluster["n1"].run.daemon.defects.problems()] == ["health-failed"]
@@ -307,7 +309,7 @@ def test_a_standby_whose_failfast_hangs_is_not_ready(tmp_path, monkeypatch):
         await wait_until_healthy(cluster)
         for node in ("n2", "n3"):
             monkeypatch.setattr(cluster[node], "reply", lambda datagram, sender: None)
-            cluster[node].run.daemon.failfast_settings.replied_at -= own.FAILFAST_TIMEOUT_S
+            cluster[node].run.daemon.failfast_settings.replied_at -= local_report.FAILFAST_TIMEOUT_S
         for status in await wait_for_health(
             cluster,
             "degraded",

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from sundog.daemon.reports.space import FULL, LOW, space_state
+from sundog.daemon.health_reports.disk_space import FULL, LOW, space_state
 
 MIB = 1 << 20
 GIB = 1 << 30

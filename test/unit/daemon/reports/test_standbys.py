@@ -9,7 +9,7 @@ import pytest
 from sundog.core.ledger.ledger import ONLINE, GroupEntry
 from sundog.core.placement import group_placement
 from sundog.core.placement.constraints import NodeConditions
-from sundog.daemon.reports.standbys import StandbySearch
+from sundog.daemon.health_reports.standby_cache import StandbySearch
 from unit.control.test_history import wait_until_settled
 from unit.core import large
 from unit.daemon.test_three import run_on_three_nodes

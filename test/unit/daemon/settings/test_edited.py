@@ -6,8 +6,8 @@ from typing import Any, Callable
 
 import pytest
 
-from sundog.daemon.settings.bundle import Bundle, BundleStore
-from sundog.daemon.settings.edited import load_active_config
+from sundog.daemon.config.bundle import Bundle, BundleStore
+from sundog.daemon.config.manual_edits import load_active_config
 from unit.daemon.test_three import SOURCE, Task, ThreeNodes, run_on_three_nodes
 
 pytestmark = pytest.mark.slow

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from sundog.config.load import parse
-from sundog.daemon.settings.identity import NodeIdentity
+from sundog.daemon.config.identity import NodeIdentity
 from sundog.errors import ConfigProblem
 from unit.daemon.test_three import SOURCE, Task, ThreeNodes, run_on_three_nodes
 

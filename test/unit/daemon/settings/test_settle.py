@@ -13,10 +13,10 @@ from sundog.config.edit import without_node
 from sundog.config.load import parse
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.messages.effects import FetchConfig
-from sundog.daemon.changes.plan import make_plan, submit
-from sundog.daemon.settings import settle
-from sundog.daemon.settings.bundle import Bundle, BundleStore
-from sundog.daemon.settings.settle import ConfigRollout
+from sundog.daemon.config import rollout
+from sundog.daemon.config.bundle import Bundle, BundleStore
+from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.config_changes.plan import make_plan, submit
 from sundog.errors import ConfigProblem, SundogError
 from sundog.resource.parts.layout import SmfSyncFailed
 
@@ -106,7 +106,7 @@ class RolloutFixture:
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(settle, "_RETRY_S", 0.02)
+    monkeypatch.setattr(rollout, "_RETRY_S", 0.02)
 
 
 def play(scene: Callable[[], Any]) -> None:
@@ -410,7 +410,7 @@ def test_smf_failures_back_off_until_an_operator_asks(tmp_path: Path, monkeypatc
 
         real = here.settlement._back_off
         monkeypatch.setattr(here.settlement, "_back_off", back_off)
-        monkeypatch.setattr(settle, "_ERROR_GRACE_S", 0.0)
+        monkeypatch.setattr(rollout, "_ERROR_GRACE_S", 0.0)
         insisting = asyncio.ensure_future(here.settlement._retry_until_done("configuration 3", attempt))
         await here.until(lambda: len(pauses) == 13)
         assert pauses[:3] == [0.02, 0.04, 0.08] and pauses[-2:] == [30.0, 30.0] and not insisting.done()
@@ -486,7 +486,7 @@ def test_node_missing_from_active_configuration_waits_and_logs_remedy(tmp_path: 
 
 
 def test_removed_node_gives_up_its_vote_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(settle, "_COMMIT_TIMEOUT_S", 0.0)
+    monkeypatch.setattr(rollout, "_COMMIT_TIMEOUT_S", 0.0)
 
     async def scene() -> None:
         one = RolloutFixture(tmp_path)
@@ -506,7 +506,7 @@ def test_node_with_outdated_configuration_does_not_remove_unknown_member(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Nothing would have checked whether that member has a group or a vote."""
-    monkeypatch.setattr(settle, "_COMMIT_TIMEOUT_S", 0.0)
+    monkeypatch.setattr(rollout, "_COMMIT_TIMEOUT_S", 0.0)
 
     async def scene() -> None:
         one = RolloutFixture(tmp_path)

@@ -1,0 +1,225 @@
+"""Carries out one configuration change: stops the affected groups, activates the configuration, and waits for the
+starts.
+"""
+
+import asyncio
+from functools import partial
+from typing import Collection, Mapping, Optional
+
+from sundog.core.lead import operator_requests, probation
+from sundog.daemon.config import layout_reports
+from sundog.daemon.config_changes import impact, preview, versions
+from sundog.daemon.config_changes.group_restart import GroupRestart
+from sundog.daemon.config_changes.plan import ChangePlan, submit
+from sundog.daemon.config_changes.resource_starts import wait_for_resources
+from sundog.daemon.config_changes.verification import Verification
+from sundog.daemon.config_changes.versions import ChangeOrigin
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.tasks import in_thread
+from sundog.errors import ConfigProblem, SundogError
+from sundog.json_types import Answer
+
+_POLL_S = 0.05
+#: The leader needs a heartbeat or two to learn that an owner has released a resource.
+_RELEASE_TIMEOUTS = 3  # multiples of timing.timeout
+
+
+class ConfigChange:
+    """Carries out a plan, which must be up to date. Raises SundogError if the plan is refused.
+
+    `stop` allows groups and resources to stop for the change. `in_steps` is `NodeRemoval.in_steps`. `undone` is the
+    change that this one rolls back.
+    """
+
+    def __init__(
+        self,
+        daemon: Daemon,
+        plan: ChangePlan,
+        stop: bool,
+        in_steps: bool = False,
+        undone: "Optional[ConfigChange]" = None,
+    ) -> None:
+        self.daemon = daemon
+        self.plan = plan
+        self._may_stop = stop
+        ledger = plan.ledger
+        self.verification: Verification = Verification(daemon, undone.verification.ignored if undone else {})
+        if plan.conflict is not None:
+            raise plan.conflict
+        self._failures = {name: probation.failure_keys(ledger.groups[name]) for name in plan.live_groups}
+        refusal = None if stop else operator_requests.refuse_if_active(plan.resources_to_stop, ledger)
+        if refusal is not None:
+            raise ConfigProblem(refusal.text, refusal.remedy)
+        # With a leader of an earlier version, nodes first give up their groups through an intermediate configuration
+        # that stops nothing else.
+        self._is_removal_step = in_steps and bool(plan.busy_nodes())
+        groups_to_restart: list[str] = []
+        if stop and not self._is_removal_step:
+            if plan.refusal is not None:
+                raise plan.refusal
+            groups_to_restart += plan.groups_to_stop
+        groups_to_restart += [
+            name
+            for name in sorted(plan.own_groups.difference(groups_to_restart))
+            if name in plan.old.groups and (ledger.groups[name].restarter or not impact.owner(ledger, name))
+        ]
+        self.restart: GroupRestart = GroupRestart(
+            daemon, groups_to_restart, plan.old, undone.restart.original_nodes if undone else {}
+        )
+        #: By group, why the change must be rolled back: its verification has failed, or its owner cannot complete the
+        #: change.
+        self.unhealthy: dict[str, str] = {}
+
+    async def protect_healthy_groups(self) -> None:
+        """Select the groups that `finish` verifies: those that are affected, healthy now, and meant to run
+        afterwards.
+        """
+        old = self.plan.old
+        new = self.plan.new
+        impacts = [] if self._is_removal_step else await in_thread(self.daemon.loop, partial(self.plan.impacts, {}))
+        affected = [
+            effect.group
+            for effect in impacts
+            if effect.node
+            and effect.to
+            and (
+                effect.action != impact.KEEP
+                or impact.has_monitoring_changed(old.groups[effect.group], new.groups[effect.group])
+            )
+        ]
+        self.verification = await Verification.for_healthy_groups(self.daemon, old, new, affected)
+
+    async def commit(self, origin: ChangeOrigin) -> Answer:
+        """Stop the affected groups and submit the configuration. Raises SundogError if nothing was applied.
+
+        Call `finish` afterwards, unless the reply has `leaving`.
+        """
+        daemon = self.daemon
+        restart = self.restart
+        previous_digest = self.daemon.node.ledger.config_digest
+        try:
+            await self._check_no_blockers()
+            await self.verification.begin(self.plan.base or 0)
+            await restart.stop()
+            reply = await submit(
+                daemon.rollout,
+                self.plan,
+                in_steps=self._is_removal_step,
+                stops_later=self._may_stop and self._is_removal_step,
+            )
+        except SundogError as error:
+            await self.verification.end()
+            failed = await restart.start()
+            error.what += "".join(
+                f"; group {name} did not come back online: {reason}" for name, reason in failed.items()
+            )
+            raise
+        if self.plan.new.digest != previous_digest and not reply.get("leaving"):
+            await versions.record_version(daemon, reply["version"], self.plan.new.digest, str(self.plan.diff), origin)
+        return reply
+
+    async def finish(self, version: int) -> Answer:
+        """Start the stopped groups again. Return the fields `failed` and `layout_failures` of the reply.
+
+        If `unhealthy` is set afterwards, the caller rolls the change back (auto_rollback.py).
+        """
+        restart = self.restart
+        self.unhealthy = await self._wait_for_owners(version, self.plan.resources_to_stop)
+        if self.unhealthy:
+            return {"failed": self.unhealthy, "layout_failures": []}
+        await self._wait_for_release()
+        # A group that kept running may already have failed under the new configuration. That failure must not be
+        # cleared.
+        cleared = [name for name in self.plan.resources_to_stop if self._failures[name]]
+        replaced = [name for name in self.plan.diff.changed if name not in self.plan.live_groups or name in cleared]
+        await restart.prepare_start(version, {*replaced, *self.plan.own_groups.intersection(restart.original_nodes)})
+        for name in cleared:
+            self._failures[name] &= probation.failure_keys(self.daemon.node.ledger.groups[name])
+        return await self._start_and_verify(version)
+
+    async def abandon(self) -> None:
+        """Hand the unhealthy groups over to normal recovery. Call this if no rollback follows."""
+        await self.verification.end()
+        entries = self.daemon.node.ledger.groups
+        others = [name for name in self.restart.original_nodes if entries[name].restarter not in ("", self.daemon.name)]
+        await self.restart.request_starts([*self.plan.diff.removed, *others])
+
+    async def _check_no_blockers(self) -> None:
+        """Raise SundogError if blocking processes use a resource that must stop, as before the stop of a
+        whole group.
+        """
+        for name, resources in {} if self._is_removal_step else self.plan.resources_to_stop.items():
+            blockers = await preview.blockers_on_node(
+                self.daemon, self.plan.old.groups[name], impact.owner(self.daemon.node.ledger, name), resources
+            )
+            if blockers:
+                raise SundogError(
+                    f"nothing was applied: group {name} is in use: {'; '.join(blockers)}",
+                    f"end the blocking processes, or first run 'sundog group offline {name} --force'",
+                )
+
+    async def _wait_for_owners(self, version: int, groups: Collection[str]) -> dict[str, str]:
+        """Wait until the owners of these groups have activated the configuration.
+
+        Return, by group, why an owner failed to.
+        """
+        owners = {name: impact.owner(self.daemon.node.ledger, name) or "" for name in groups}
+        failures = await self.daemon.layouts.wait_for_nodes(version, set(owners.values())) if owners else []
+        return {
+            name: f"{node}: {failure['cause']}"
+            for name, node in owners.items()
+            for failure in failures
+            if failure["node"] == node and failure["group"] in (None, name)
+        }
+
+    async def _wait_for_release(self) -> None:
+        """Wait until the ledger no longer reserves the stopped resources, which another group may be about to take."""
+        daemon = self.daemon
+        until = daemon.loop.time() + _RELEASE_TIMEOUTS * daemon.cluster.timing.timeout_s
+        while daemon.loop.time() < until and any(
+            daemon.node.ledger.groups[name].exclusive_resources != self.plan.new.groups[name].holds
+            for name in self.plan.resources_to_stop
+        ):
+            await asyncio.sleep(_POLL_S)
+
+    async def _start_and_verify(self, version: int) -> Answer:
+        daemon = self.daemon
+        restart = self.restart
+        verification = self.verification
+        verification.record_existing_failures()
+        refused = await restart.request_starts(self.plan.diff.removed)
+        verified = list(verification.ignored)
+        self.unhealthy = (
+            {name: reason for name, reason in refused.items() if name in verified}
+            or await self._wait_for_owners(version, [name for name in verified if name not in restart.original_nodes])
+            or await verification.wait_for_result(self.plan.new, {*restart.original_nodes, *self.plan.live_groups})
+        )
+        if self.unhealthy:
+            return {"failed": self.unhealthy, "layout_failures": []}
+        await verification.end()
+        not_back, failures = await asyncio.gather(
+            restart.wait_until_online(self.plan.diff.removed, refused), daemon.layouts.wait_for_nodes(version)
+        )
+        outdated_nodes = {failure["node"] for failure in failures if failure["group"] is None}
+        starting = {
+            name: names
+            for name, names in self._starting_resources().items()
+            if name not in verified and impact.owner(daemon.node.ledger, name) not in outdated_nodes
+        }
+        not_started = await wait_for_resources(daemon, starting, self._failures)
+        return {
+            "failed": {**not_back, **not_started, **layout_reports.messages_by_group(failures)},
+            "layout_failures": failures,
+        }
+
+    def _starting_resources(self) -> Mapping[str, list[str]]:
+        """Return, for each group that stays online, the resources that start."""
+        return {
+            name: [
+                resource.name
+                for resource in self.plan.new.groups[name].resources
+                if resource not in self.plan.old.groups[name].resources
+                or resource.name in self.plan.resources_to_stop.get(name, ())
+            ]
+            for name in self.plan.live_groups
+        }

@@ -1,0 +1,63 @@
+"""Rolls back a change that has made a healthy group unhealthy, or whose resources could not be stopped.
+
+The coordinator does this, so the rollback also happens if the operator's terminal is lost.
+"""
+
+from sundog.daemon.config_changes.apply import ConfigChange
+from sundog.daemon.config_changes.plan import make_plan
+from sundog.daemon.config_changes.versions import ChangeOrigin
+from sundog.errors import ConfigProblem, SundogError
+from sundog.json_types import Answer
+
+#: A group may change its state between the planning of the rollback and the leader's reply.
+_ATTEMPTS = 3
+
+
+async def roll_back_change(change: ConfigChange, version: int, author: str) -> Answer:
+    """Roll the change back. Return the fields for the reply to `apply`: `rolled_back`, or `not_rolled_back` with the
+    reason.
+    """
+    daemon = change.daemon
+    causes = "; ".join(f"group {name}: {reason}" for name, reason in change.unhealthy.items())
+    origin = ChangeOrigin(author, f"automatic rollback of configuration {version}", undoes=version)
+    try:
+        reply = await _apply_previous(change, version, origin)
+    except SundogError as error:
+        daemon.log("CHANGE-NOT-UNDONE", "error", f"configuration {version} was not rolled back: {error.what}; {causes}")
+        await change.abandon()
+        return {"not_rolled_back": error.what}
+    text = f"configuration {version} was rolled back: {causes}"
+    daemon.log("CHANGE-UNDONE", "warning", text, min(change.unhealthy))
+    return {
+        "text": text,
+        "version": reply["version"],
+        "layout_failures": reply["layout_failures"],
+        "rolled_back": {"version": version, "restored": change.plan.base, "failed": reply["failed"]},
+    }
+
+
+async def _apply_previous(change: ConfigChange, version: int, origin: ChangeOrigin) -> Answer:
+    """Apply the configuration from before the change, and return the reply. Raises SundogError."""
+    daemon = change.daemon
+    attempts = 0
+    failed_plan = change.plan
+    if failed_plan.diff.coming or failed_plan.diff.going:
+        raise SundogError("the change adds or removes nodes")
+    previous = await daemon.rollout.parse_config(failed_plan.old.source, failed_plan.old.files)
+    own_groups = {*change.restart.original_nodes, *change.verification.ignored}
+    while True:
+        if daemon.node.ledger.config_version > version:
+            raise SundogError(f"configuration {daemon.node.ledger.config_version} was applied meanwhile")
+        plan = make_plan(daemon.rollout, failed_plan.new, previous, version, own_groups)
+        rollback = ConfigChange(daemon, plan, stop=True, undone=change)
+        try:
+            reply = await rollback.commit(origin)
+            break
+        except ConfigProblem:
+            attempts += 1
+            if attempts == _ATTEMPTS:
+                raise
+    reply.update(await rollback.finish(reply["version"]))
+    if rollback.unhealthy:
+        await rollback.abandon()
+    return reply

@@ -1,0 +1,96 @@
+"""Decides from the status of a group's owner whether the group is healthy. All functions are pure."""
+
+from typing import Any, Iterator, Mapping, NamedTuple
+
+from sundog.config.model import Group
+from sundog.core.cause.legacy import is_unverified
+from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN
+from sundog.core.recovery import failures
+from sundog.daemon.groups.actions import MAINTENANCE, ONLINE
+from sundog.daemon.monitors.results import OFF, WAITING
+
+#: The time that a server may take to come up, unless its resource allows more. Also the longest wait for a check's
+#: first run.
+STARTUP_GRACE_S = 60.0
+#: A new monitor fails when it has used up its tries, or has had no good result for this long.
+_NEW_MONITOR_GRACE_S = 20.0
+
+#: A group's entry in the status of its owner.
+OwnerStatus = Mapping[str, Any]
+
+
+class GroupHealth(NamedTuple):
+    """`failure` says why the group is unhealthy, and `pending` what is still awaited.
+
+    If both are empty, it is healthy.
+    """
+
+    failure: str = ""
+    pending: str = ""
+
+
+def is_healthy(status: OwnerStatus) -> bool:
+    """Return whether all resources are online and no check has failed. This is the test before a change."""
+    return all(state == ONLINE for state in status.get("resources", {}).values()) and all(
+        row["state"] != BAD for _, row in _effective_checks(status)
+    )
+
+
+def unknown_checks(status: OwnerStatus) -> set[str]:
+    """Return the checks whose result is unknown.
+
+    If it was unknown before a change, it says nothing about the change.
+    """
+    return {name for name, row in _effective_checks(status) if row["state"] == UNKNOWN}
+
+
+def evaluate_group(
+    group: Group, status: OwnerStatus, online_s: float, has_started: bool, ignored: set[str]
+) -> GroupHealth:
+    """Evaluate a group after a change.
+
+    `online_s` is the time since all its resources came online. `has_started` is true if some of them started for this
+    change. The checks in `ignored` count only if their result is bad.
+    """
+    states = status.get("resources", {})
+    broken = [name for name, state in states.items() if state == MAINTENANCE]
+    if broken:
+        return GroupHealth(failure=f"{', '.join(broken)} does not start")
+    results = [
+        _evaluate_check(group, name, row, online_s, has_started)
+        for name, row in _effective_checks(status)
+        if row["state"] == BAD or row["state"] not in (GOOD, OFF) and name not in ignored
+    ]
+    pending: list[str] = [f"{name} is {state}" for name, state in states.items() if state != ONLINE]
+    pending += [result.pending for result in results if result.pending]
+    return GroupHealth("; ".join(result.failure for result in results if result.failure), ", ".join(pending))
+
+
+def _effective_checks(status: OwnerStatus) -> Iterator[tuple[str, OwnerStatus]]:
+    """Yield the name and status row of each health check, and of each monitor that can trigger recovery."""
+    yield from status.get("watch", {}).items()
+    yield from ((name, row) for name, row in status.get("monitors", {}).items() if row.get("acts", True))
+
+
+def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, has_started: bool) -> GroupHealth:
+    monitor = next((item for item in group.monitors if item.name == name), None)
+    resource = next((item for item in group.resources if item.name == (monitor.resource if monitor else name)), None)
+    if resource is None:
+        return GroupHealth()  # the check belongs to a later configuration
+    check = f"monitor {name}" if monitor else f"the health check of {name}"
+    failed = GroupHealth(failure=f"{check} fails: {row['said'] or 'it has no result'}")
+    if row["state"] == BAD:
+        return failed
+    if row["state"] == WAITING:
+        # A waiting check has a text only if sundog-monitord is not running. Neither that nor a check with a long
+        # interval may delay the command.
+        is_rare = (monitor or resource).watch.every_s > STARTUP_GRACE_S
+        if row["said"] or is_rare and online_s >= STARTUP_GRACE_S:
+            return GroupHealth()
+    if monitor is not None and is_unverified(row):
+        tries_s = min((monitor.tries - 1) * monitor.watch.every_s, _NEW_MONITOR_GRACE_S)
+        if row["for_s"] >= tries_s and (not has_started or online_s >= monitor.start_wait_s):
+            return failed
+    if online_s >= STARTUP_GRACE_S + failures.verification_period_s(group, resource):
+        return failed
+    return GroupHealth(pending=f"{check} has no good result yet")

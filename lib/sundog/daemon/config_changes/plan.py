@@ -1,0 +1,202 @@
+"""The plan of one configuration change: the difference, the groups to stop, and the reasons to refuse it.
+
+`diff`, `apply`, `rollback` and the automatic rollback all start with `make_plan` and hand the result on.
+
+The difference depends only on the two configurations, so a coordinator computes it once (ConfigRollout.difference). The
+rest of a plan also depends on the state of the cluster, which can change across any await: while nodes are emptied or
+groups stop, for example. After such a wait, `ChangePlan.updated` evaluates that part again if the state has changed.
+
+Other nodes never get the plan. The leader judges the request by its own ledger (core/lead/operator_requests.py), and
+each node compares the new configuration with the one that it has, which may be an older one (daemon/config/rollout.py).
+"""
+
+from dataclasses import dataclass
+from typing import Any, Collection, Mapping, Optional, Sequence
+
+from sundog.config.diff import ConfigDiff, resources_to_stop
+from sundog.config.model import Cluster
+from sundog.core.lead import operator_requests
+from sundog.core.ledger import maintenance
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.placement import group_restarts
+from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.config_changes import impact
+from sundog.daemon.config_changes.node_removal import check_fenced
+from sundog.errors import ConfigProblem, SundogError
+from sundog.incident.experience import GroupDurations
+
+LinkStatesByNode = Mapping[str, Mapping[str, str]]
+
+
+@dataclass(frozen=True)
+class ChangePlan:
+    """The steps needed to get from the active configuration `old` to `new`."""
+
+    old: Cluster
+    new: Cluster
+    #: The version on which the operator based the change; None if any version will do.
+    base: Optional[int]
+    diff: ConfigDiff
+    #: The groups that this coordinator has stopped for the change that this one rolls back.
+    own_groups: frozenset[str]
+
+    # The state by which the fields below were evaluated.
+    ledger: Ledger
+    local_config: Cluster
+    link_states: LinkStatesByNode
+
+    #: The groups that stay online while their resources change, each with its exclusive resources afterwards.
+    live_groups: Mapping[str, tuple[str, ...]]
+    #: The running groups that stop as a whole, including those that run `after` one of them.
+    groups_to_stop: tuple[str, ...]
+    #: For each live group that restarts in part, the resources that stop.
+    resources_to_stop: Mapping[str, Sequence[str]]
+
+    #: Another change is under way.
+    conflict: Optional[SundogError]
+    #: The change is outdated, or this cluster cannot use the new configuration.
+    invalid: Optional[SundogError]
+    #: A group or resource that must stop cannot: it is suspended, or its node is down and not fenced.
+    blocked: Optional[SundogError]
+
+    @property
+    def refusal(self) -> Optional[SundogError]:
+        """The reason why the change would be refused even if groups may stop for it."""
+        return self.conflict or self.invalid or self.blocked
+
+    def updated(self, settlement: ConfigRollout) -> "ChangePlan":
+        """Return the plan for the present state of the cluster: this one, unless that state has changed."""
+        if (
+            settlement.ledger() is self.ledger
+            and settlement.cluster is self.local_config
+            and _link_states(settlement, self.old, self.diff) == self.link_states
+        ):
+            return self
+        return _evaluate(settlement, self.old, self.new, self.base, self.diff, self.own_groups)
+
+    def impacts(self, times: Mapping[str, GroupDurations]) -> list[impact.ImpactForecast]:
+        """Forecast the effect on each group. This is slow in a large cluster, so call it in a thread."""
+        return impact.forecast_impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times)
+
+    def busy_nodes(self) -> dict[str, str]:
+        """Return the nodes to be removed that still have a group or a vote, each with the reason."""
+        reasons = {node: operator_requests.removal_obstacle(node, self.ledger) for node in self.diff.going}
+        return {node: reason for node, reason in reasons.items() if reason}
+
+
+def make_plan(
+    settlement: ConfigRollout, old: Cluster, new: Cluster, base: Optional[int], own_groups: Collection[str] = ()
+) -> ChangePlan:
+    """Plan a change. Refusals are recorded in the plan and not raised, so that a preview can show them."""
+    return _evaluate(settlement, old, new, base, settlement.difference(old, new), frozenset(own_groups))
+
+
+async def submit(
+    settlement: ConfigRollout, plan: ChangePlan, in_steps: bool = False, stops_later: bool = False
+) -> dict[str, Any]:
+    """Ask the leader to activate the new configuration. Raises SundogError.
+
+    `in_steps` is for a leader of an earlier version: nodes to be removed first give up their groups and votes, through
+    an intermediate configuration. The reply then names them under `leaving`, and the change must be submitted again.
+    `stops_later` says that the groups that change will have been stopped by then.
+    """
+    bundle = await settlement.prepare(plan.new)
+    # No await may come between this check and the request: the leader takes this node's configuration as the base.
+    plan = plan.updated(settlement)
+    if plan.invalid is not None:
+        raise plan.invalid
+    refused = operator_requests.refuse_if_active(
+        impact.groups_to_stop(plan.diff, plan.ledger, plan.live_groups), plan.ledger
+    )
+    if refused is not None and not stops_later:
+        raise ConfigProblem(refused.text, refused.remedy)
+    leaving = plan.busy_nodes()
+    if leaving and in_steps:
+        return {**await settlement.propose_removal_step(list(leaving)), "leaving": leaving}
+    return await settlement.propose(plan.new, plan.diff, bundle, plan.live_groups)
+
+
+def _evaluate(
+    settlement: ConfigRollout,
+    old: Cluster,
+    new: Cluster,
+    base: Optional[int],
+    diff: ConfigDiff,
+    own_groups: frozenset[str],
+) -> ChangePlan:
+    ledger = settlement.ledger()
+    live_groups = settlement.live_groups(diff, new)
+    groups = impact.groups_to_stop(diff, ledger, live_groups)
+    groups += impact.running_dependents(old, ledger, groups)
+    resources = {name: resources_to_stop(old, new, name) for name in diff.partial if name in live_groups}
+    return ChangePlan(
+        old=old,
+        new=new,
+        base=base,
+        diff=diff,
+        own_groups=own_groups,
+        ledger=ledger,
+        local_config=settlement.cluster,
+        link_states=_link_states(settlement, old, diff),
+        live_groups=live_groups,
+        groups_to_stop=tuple(groups),
+        resources_to_stop=resources,
+        conflict=_find_conflict(settlement, ledger, own_groups),
+        invalid=_validate(settlement, new, base, diff),
+        blocked=_find_blocker(ledger, diff, groups, resources),
+    )
+
+
+def _link_states(settlement: ConfigRollout, old: Cluster, diff: ConfigDiff) -> LinkStatesByNode:
+    """Copy the states of the links, if the change depends on them. They are not in the ledger."""
+    if not diff.heartbeat_sections:
+        return {}
+    return {node: dict(settlement.link_states(node)) for node in old.nodes if node not in diff.going}
+
+
+def _find_conflict(settlement: ConfigRollout, ledger: Ledger, own_groups: Collection[str]) -> Optional[SundogError]:
+    """Return an error if another change has stopped a group.
+
+    A change that overtook another would be verified against groups that are down only because of that other change.
+    """
+    for name, entry in ledger.groups.items():
+        is_own = name in own_groups and entry.restarter == settlement.name
+        if entry.restarter not in ("", group_restarts.LEADER) and name in settlement.cluster.groups and not is_own:
+            return SundogError(
+                f"another change is under way on {entry.restarter}, and has stopped group {name}",
+                f"wait until it ends ('sundog status --watch'), or cancel it with 'sundog group online {name}'",
+            )
+    return None
+
+
+def _validate(settlement: ConfigRollout, new: Cluster, base: Optional[int], diff: ConfigDiff) -> Optional[SundogError]:
+    try:
+        settlement.check_base_version(base, new)
+        settlement.validate_change(diff, new)
+    except SundogError as error:
+        return error
+    return None
+
+
+def _find_blocker(
+    ledger: Ledger, diff: ConfigDiff, groups: Sequence[str], resources: Mapping[str, Sequence[str]]
+) -> Optional[SundogError]:
+    try:
+        check_fenced(diff.going, ledger)
+    except SundogError as error:
+        return error
+    for name in (*groups, *resources):
+        if maintenance.find_suspension(ledger.maintenance, name) is not None:
+            return ConfigProblem(
+                f"group {name} is suspended, and the change would stop it",
+                f"resume it, or first run 'sundog group offline {name}'",
+            )
+    for name, stopping in resources.items():
+        suspended = maintenance.suspended_parts(ledger.maintenance, name).intersection(stopping)
+        if suspended:
+            resource = min(suspended)
+            return ConfigProblem(
+                f"{name}.{resource} is suspended, and the change would stop it",
+                f"first run 'sundog resource resume {name}.{resource}'",
+            )
+    return None

@@ -1,0 +1,118 @@
+"""Runs the preflight of every group for which this node is a standby, on request and every night.
+
+The preflight performs the harmless steps of a failover: it queries the owner's fence devices, looks up the SMF
+instances, and checks each resource and monitor. Nothing is powered off, imported, mounted or started.
+"""
+
+import asyncio
+import time
+from datetime import datetime, timedelta
+from typing import Any, Mapping, Sequence
+
+from sundog.config.model import Group
+from sundog.daemon.config_changes.impact import owner
+from sundog.daemon.config_changes.node_checks import dry_start
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.groups.actions import MAINTENANCE, States
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+
+READY = "ready"
+NOT_READY = "unfit"
+ACTIVE = "active"
+UNKNOWN = "unknown"
+NIGHTLY_HOUR = 3
+_POLL_S = 30.0
+
+ResultRow = dict[str, Any]
+
+
+def make_row(group: str, node: str, state: str, problems: Sequence[str] = ()) -> ResultRow:
+    return {"group": group, "node": node, "state": state, "problems": list(problems)}
+
+
+async def run_local_preflight(daemon: Daemon, names: Sequence[str]) -> list[ResultRow]:
+    """Return one result for each of the named groups that may run on this node."""
+    cluster = daemon.rollout.cluster
+    active = set(daemon.execution.active())
+    local_groups = [group for group in cluster.groups.values() if group.name in names and daemon.name in group.nodes]
+    standby_groups = [group for group in local_groups if group.name not in active]
+    try:
+        start_problems, states, fences = await asyncio.gather(
+            dry_start(daemon, cluster, standby_groups),
+            in_thread(daemon.loop, daemon.execution.smf.states),
+            daemon.fencer.test(),
+        )
+    except SundogError as error:
+        return [make_row(group.name, daemon.name, UNKNOWN, [str(error)]) for group in local_groups]
+    active.update(daemon.execution.active())  # a group that began to start in the meantime looked like a leftover
+    node_problems = [
+        daemon.host_health.unready_reason,
+        daemon.identity_problem,
+        "" if daemon.rollout.version is not None else "this node does not have the active configuration",
+    ]
+
+    def result_for(group: Group) -> ResultRow:
+        if group.name in active:
+            return make_row(group.name, daemon.name, ACTIVE)
+        problems = [
+            *filter(None, node_problems),
+            *_fence_problems(owner(daemon.node.ledger, group.name) or "", fences),
+            *_instance_problems(group, states, daemon.rollout.layout_errors),
+            *start_problems.get(group.name, ()),
+            *daemon.strays.register.problems(group.name),
+        ]
+        return make_row(group.name, daemon.name, NOT_READY if problems else READY, problems)
+
+    return [result_for(group) for group in local_groups]
+
+
+def _fence_problems(node: str, fences: Mapping[str, list[ResultRow]]) -> list[str]:
+    errors = [level["error"] for level in fences.get(node, ()) if level["state"] != "operator"]
+    return [f"no fence device of {node} is reachable from this node: {errors[0]}"] if errors and all(errors) else []
+
+
+def _instance_problems(group: Group, states: States, refused: Mapping[str, str]) -> list[str]:
+    if group.name in refused:
+        return [f"its SMF instances cannot be set up: {refused[group.name]}"]
+    fmris = [*(resource.instance(group.name) for resource in group.resources), group.instance]
+    return [
+        f"{fmri} is in maintenance; see svcs -x"
+        if fmri in states
+        else f"SMF has no instance {fmri}; the next 'sundog apply' or reboot creates it"
+        for fmri in fmris
+        if fmri not in states or states[fmri].state == MAINTENANCE
+    ]
+
+
+def night_number(now: float, minutes: int) -> int:
+    """Return a number that grows by one each night, `minutes` after NIGHTLY_HOUR in local time."""
+    return (datetime.fromtimestamp(now) - timedelta(hours=NIGHTLY_HOUR, minutes=minutes)).toordinal()
+
+
+async def run_nightly(daemon: Daemon) -> None:
+    """Run the preflight every night. The nodes start a minute apart, because a fence device has few sessions."""
+    position = list(daemon.cluster.nodes).index(daemon.name)
+    last = night_number(time.time(), position)
+    while True:
+        await asyncio.sleep(_POLL_S)
+        before = last
+        last = night_number(time.time(), position)
+        if last > before:
+            log_results(daemon, await run_local_preflight(daemon, list(daemon.rollout.cluster.groups)))
+
+
+def log_results(daemon: Daemon, rows: Sequence[ResultRow]) -> None:
+    """Log each group's problems, and a summary, to the journal."""
+    for result in rows:
+        if result["problems"]:
+            daemon.log(
+                "PREFLIGHT-FAILED",
+                "warning",
+                f"group {result['group']} could not fail over to {daemon.name}: " + "; ".join(result["problems"]),
+                result["group"],
+            )
+    ready = sum(result["state"] == READY for result in rows)
+    standing_by = sum(result["state"] != ACTIVE for result in rows)
+    if standing_by:
+        daemon.log("PREFLIGHT-DONE", "notice", f"{daemon.name} is ready for {ready} of {standing_by} groups")

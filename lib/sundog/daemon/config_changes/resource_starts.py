@@ -1,0 +1,53 @@
+"""Waits for resources that a change adds to running groups, or restarts in them.
+
+Only their owners know their states.
+"""
+
+import asyncio
+from typing import Mapping
+
+from sundog.config import time_limits
+from sundog.daemon.config_changes.impact import owner
+from sundog.daemon.event_loop import Daemon
+
+START_TIMEOUT_S = 300.0
+_POLL_S = 0.5
+#: Each poll costs every owner a TLS handshake and a full status, while it is busy with the starts.
+_POLL_PER_GROUP_S = 0.02
+_MAX_POLL_S = 3.0
+
+
+async def wait_for_resources(
+    daemon: Daemon, added: Mapping[str, list[str]], failures: Mapping[str, set[tuple[str, int]]]
+) -> dict[str, str]:
+    """Wait for the resources in `added`. Return, by group, why one of them has not started.
+
+    A group that is stopped in the meantime is left out. `failures` has each group's failures from before the change. A
+    new failure counts as a failed start, because recovery may move the group before its owner is polled.
+    """
+    timeout_s = START_TIMEOUT_S + time_limits.ordered_restart_s(daemon.rollout.cluster, added)
+    failed = {}
+    waiting = dict(added)
+    until = daemon.loop.time() + timeout_s
+    while waiting and daemon.loop.time() < until:
+        await asyncio.sleep(min(_POLL_S + _POLL_PER_GROUP_S * len(waiting), _MAX_POLL_S))
+        owners = {name: owner(daemon.node.ledger, name) or "" for name in waiting}
+        replies = await daemon.peers.ask_all({"op": "status"}, sorted({*owners.values()} - {"", daemon.name}))
+        for name, node in owners.items():
+            states = (
+                daemon.execution.states(name)
+                if node == daemon.name
+                else replies.get(node, {}).get("status", {}).get("groups", {}).get(name, {}).get("resources", {})
+            )
+            broken = [resource for resource in waiting[name] if states.get(resource) == "maintenance"]
+            for failure in daemon.node.ledger.groups[name].failures:
+                if (failure.node, failure.count) not in failures[name]:
+                    failed[name] = f"failed on {failure.node}: {failure.reason}"
+            if broken:
+                failed[name] = f"it runs on {node} without {', '.join(broken)}, which does not start"
+            if name in failed or not node or all(states.get(resource) == "online" for resource in waiting[name]):
+                del waiting[name]
+    return {
+        **failed,
+        **{name: f"{', '.join(names)} has not started within {timeout_s:g} s" for name, names in waiting.items()},
+    }

@@ -1,0 +1,200 @@
+"""Verifies that the groups that were healthy before a change are healthy after it.
+
+During the verification the groups are on probation (core/lead/probation.py): a group that fails is neither restarted
+nor moved.
+"""
+
+import asyncio
+from dataclasses import dataclass, field
+from typing import Any, Collection, Iterable, Mapping, Optional
+
+from sundog.config import time_limits
+from sundog.config.model import Cluster, Group
+from sundog.core.cause import codes
+from sundog.core.lead import probation
+from sundog.core.ledger import formats, reasons
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.messages.requests import BeginProbation, EndProbation
+from sundog.daemon.config_changes import group_health
+from sundog.daemon.event_loop import Daemon
+from sundog.errors import NotPermitted
+
+VERIFY_TIMEOUT_S = 900.0
+#: A started group must stay healthy this long, because a server that rejects its new arguments exits shortly after its
+#: start.
+STEADY_S = 3.0
+_POLL_S = 0.05
+#: Each poll costs every owner a TLS handshake and a full status.
+_OWNER_POLL_S = 0.5
+_POLL_PER_GROUP_S = 0.02
+_MAX_POLL_S = 3.0
+#: A problem in the ledger must last this many times `timing.timeout`, because it may stem from the previous
+#: configuration.
+_CONFIRM_TIMEOUTS = 3
+
+
+@dataclass
+class VerificationProgress:
+    """The state of one group's verification. Times are from the event loop's clock."""
+
+    ignored: set[str]  # checks whose result was unknown before the change
+    failures: set[tuple[str, int]] = field(default_factory=set)  # failures from before the group's start
+    pending: str = "it has not started"
+    problem_since: Optional[float] = None  # since when the group is unhealthy, or no node can run it
+    online_at: Optional[float] = None
+    healthy_at: Optional[float] = None
+
+
+class Verification:
+    def __init__(self, daemon: Daemon, ignored: Mapping[str, set[str]]) -> None:
+        """`ignored` maps each group to verify to the checks that do not count."""
+        self._daemon = daemon
+        self.ignored = ignored
+        self._progress = {name: VerificationProgress(checks) for name, checks in ignored.items()}
+        self._mark = ""
+
+    @classmethod
+    async def for_healthy_groups(
+        cls, daemon: Daemon, old: Cluster, new: Cluster, groups: Iterable[str]
+    ) -> "Verification":
+        """Create a verification for those of `groups` that are healthy now."""
+        ledger = daemon.node.ledger
+        online = [
+            name
+            for name in groups
+            if ledger.groups.get(name, NEW_ENTRY).state == ONLINE
+            and not ledger.groups[name].is_unhealthy
+            and find_suspension(ledger.maintenance, name) is None
+        ]
+        statuses = await _fetch_owner_statuses(daemon, online)
+        edited = {
+            name: {monitor.name for monitor in new.groups[name].monitors if monitor not in old.groups[name].monitors}
+            for name in online
+        }
+        return cls(
+            daemon,
+            {
+                name: group_health.unknown_checks(statuses.get(name, {})) - edited[name]
+                for name in online
+                if group_health.is_healthy(statuses.get(name, {}))
+            },
+        )
+
+    async def begin(self, base_version: int) -> None:
+        """Put the groups on probation. Raises NotPermitted.
+
+        In a partly upgraded cluster there is no probation, and recovery works as usual.
+        """
+        if self._progress and self._daemon.node.ledger.format >= formats.THIRD:
+            self._mark = probation.make_mark(self._daemon.name, base_version)
+            await self._daemon.request(BeginProbation(tuple(self.ignored), self._mark))
+
+    async def end(self) -> None:
+        """End the probation. Without a leader, retry later: while this coordinator runs, nothing else ends it."""
+        if not self._mark:
+            return
+        try:
+            await self._daemon.request(EndProbation(tuple(self.ignored), self._mark))
+            self._mark = ""
+        except NotPermitted:
+            self._daemon.start_task(self._end_later())
+
+    async def _end_later(self) -> None:
+        await asyncio.sleep(_MAX_POLL_S)
+        await self.end()
+
+    def record_existing_failures(self) -> None:
+        """Remember the current failures, so that they are not blamed on the coming start."""
+        for name, progress in self._progress.items():
+            progress.failures = probation.failure_keys(self._entry(name))
+
+    async def wait_for_result(self, new: Cluster, started: Collection[str]) -> dict[str, str]:
+        """Wait until all groups are healthy, and return {}. As soon as one fails, return the reasons by group.
+
+        `started` names the groups in which resources start for the change.
+        """
+        loop = self._daemon.loop
+        timeout_s = VERIFY_TIMEOUT_S + time_limits.ordered_restart_s(new, self._progress)
+        until = loop.time() + timeout_s
+        poll_at = loop.time()
+        while self._progress and loop.time() < until:
+            failed = {name: self._check_ledger(name) for name in list(self._progress)}
+            if not any(failed.values()) and loop.time() >= poll_at:
+                statuses = await _fetch_owner_statuses(self._daemon, self._progress)
+                failed = {
+                    name: self._check_owner_status(new.groups[name], item, name in started)
+                    for name, item in statuses.items()
+                }
+                poll_at = loop.time() + min(_OWNER_POLL_S + _POLL_PER_GROUP_S * len(self._progress), _MAX_POLL_S)
+            if any(failed.values()):
+                return {name: reason for name, reason in failed.items() if reason}
+            await asyncio.sleep(_POLL_S)
+        return {name: f"after {timeout_s:g} s {item.pending}" for name, item in self._progress.items()}
+
+    def _entry(self, name: str) -> GroupEntry:
+        return self._daemon.node.ledger.groups.get(name, NEW_ENTRY)
+
+    def _check_ledger(self, name: str) -> str:
+        """Return why the group has failed according to the ledger, or ""."""
+        entry = self._entry(name)
+        progress = self._progress[name]
+        now = self._daemon.loop.time()
+        progress.failures &= probation.failure_keys(entry)
+        for failure in entry.failures:
+            if (failure.node, failure.count) not in progress.failures:
+                return entry.reason if entry.restarter else f"failed on {failure.node}: {failure.reason}"
+        if entry.wanted != ONLINE and not entry.restarter:
+            del self._progress[name]  # an operator has taken it offline
+            return ""
+        if entry.state != ONLINE:
+            progress.online_at = progress.healthy_at = None
+            progress.pending = f"it is {entry.state}: {entry.reason}"
+        if entry.state == STOP_FAILED:
+            return entry.reason
+        has_no_node = entry.state == OFFLINE and entry.cause.code in codes.UNPLACED
+        problem = entry.reason if has_no_node else reasons.render_unhealthy(entry)
+        progress.problem_since = (progress.problem_since or now) if problem else None
+        confirm_s = _CONFIRM_TIMEOUTS * self._daemon.cluster.timing.timeout_s
+        return problem if now >= (progress.problem_since or now) + confirm_s else ""
+
+    def _check_owner_status(self, group: Group, status: group_health.OwnerStatus, has_started: bool) -> str:
+        """Return why the group has failed according to its owner, or "". Stop tracking a group that has passed."""
+        entry = self._entry(group.name)
+        progress = self._progress[group.name]
+        now = self._daemon.loop.time()
+        if entry.state != ONLINE:
+            return ""
+        if progress.online_at is None and all(state == ONLINE for state in status.get("resources", {}).values()):
+            progress.online_at = now
+        result = group_health.evaluate_group(
+            group, status, now - (progress.online_at or now), has_started, progress.ignored
+        )
+        if result.failure:
+            # Only the owner's error names the cause of a failed start.
+            return f"on {entry.owner}, {status.get('start_error') or result.failure}"
+        if result.pending or entry.is_unhealthy:
+            progress.pending = result.pending or reasons.render_unhealthy(entry)
+            progress.healthy_at = None
+        elif progress.healthy_at is None:
+            progress.healthy_at = now
+        elif now >= progress.healthy_at + (STEADY_S if has_started else 0.0):
+            del self._progress[group.name]
+        return ""
+
+
+async def _fetch_owner_statuses(daemon: Daemon, groups: Iterable[str]) -> dict[str, group_health.OwnerStatus]:
+    """Return the owner's status of each online group whose owner replies.
+
+    It is empty if the owner's version is too old.
+    """
+    entries = daemon.node.ledger.groups
+    owners = {name: entries[name].owner or "" for name in groups if entries.get(name, NEW_ENTRY).state == ONLINE}
+    answers: dict[str, Any] = await daemon.peers.ask_all({"op": "status"}, sorted(set(owners.values())))
+    if daemon.name in owners.values():
+        answers[daemon.name] = {"ok": True, "status": daemon.status()}
+    return {
+        name: answers[node].get("status", {}).get("groups", {}).get(name, {})
+        for name, node in owners.items()
+        if answers[node].get("ok") or answers[node].get("older")
+    }

@@ -1,0 +1,609 @@
+"""Carries out the core's group orders through SMF, and reports the results as events.
+
+Orders go out through svcadm. A start is one svcadm call for the whole group, and a stop is one call for each layer
+(daemon/groups/layered_stop.py). The methods report their own outcomes, and polling reveals everything else.
+
+A poll is one svcs call for all of Sundog's instances. It runs every second, and sooner when a change is expected: after
+a method's outcome, and at short, bounded intervals while a group stops.
+"""
+
+import asyncio
+from concurrent.futures import Executor
+from functools import partial
+from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, Sequence
+
+from sundog.config.model import Cluster, Group
+from sundog.core.messages.effects import Activate, Deactivate, Restart
+from sundog.core.messages.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
+from sundog.daemon.groups import recovery_script
+from sundog.daemon.groups.actions import (
+    DirectStop,
+    Disable,
+    Enable,
+    GroupAction,
+    InstanceStatus,
+    ResourceAdded,
+    ResourcesResumed,
+    with_dependents,
+)
+from sundog.daemon.groups.external_stops import active_dependents
+from sundog.daemon.groups.layered_stop import RETRY_PERIOD_S
+from sundog.daemon.groups.state_machine import (
+    ACTIVE,
+    DEACTIVATING,
+    IDLE,
+    PAUSED,
+    RESTARTING,
+    RETURNING,
+    GroupStateMachine,
+)
+from sundog.daemon.groups.stop_checks import StopChecker, StopObstacles, StopQueries
+from sundog.daemon.tasks import TaskSet, in_thread
+from sundog.errors import SundogError
+from sundog.kinds import CommandAbsent, CommandRefused
+from sundog.resource.parts import precheck as prechecks
+from sundog.solaris.contract import ProcessStuck
+from sundog.solaris.run import CommandMissing, CommandNotRun
+from sundog.solaris.smf import RestarterProperties
+
+POLL_INTERVAL_S = 1.0
+_STOP_POLL_DELAYS_S = (0.02, 0.03, 0.05, 0.05, 0.1, 0.15, 0.25)
+_AFTER_OUTCOME_S = 0.01
+#: After a group instance stops without an order, SMF is polled quickly for this long, to see if an operator disabled
+#: it.
+_FAST_POLL_PERIOD_S = 0.5
+_FAST_POLL_INTERVAL_S = 0.05
+
+LogFunction = Callable[..., None]
+
+
+def _has_nothing_to_stop(order: DirectStop, resource: str, error: SundogError) -> bool:
+    """Return whether a stop command failed because there was nothing to stop.
+
+    A command that never ran proves nothing.
+    """
+    return (isinstance(error, CommandRefused) and resource in order.never_started) or (
+        isinstance(error, CommandAbsent) and resource in order.stranded
+    )
+
+
+class ServiceManager(StopQueries):
+    """The SMF operations that are needed to carry out orders. Each call blocks and may raise SundogError."""
+
+    def states(self) -> Mapping[str, InstanceStatus]:
+        raise NotImplementedError
+
+    def explanation(self, fmris: list[str]) -> str:
+        """Return the output of `svcs -x` for these instances."""
+        return ""
+
+    def restarter(self, fmris: Sequence[str]) -> Mapping[str, RestarterProperties]:
+        """Return svc.startd's restarter properties of these instances, which may also be services of the host."""
+        return {}
+
+    def refresh(self, fmri: str) -> None:
+        raise NotImplementedError
+
+    def enable(self, fmris: tuple[str, ...]) -> None:
+        raise NotImplementedError
+
+    def disable(self, fmris: tuple[str, ...], lasting: bool) -> None:
+        raise NotImplementedError
+
+    def dry_start(
+        self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
+    ) -> dict[str, list[str]]:
+        """Return, by group, the prerequisites that this host lacks to start and monitor it. Changes nothing."""
+        return {}
+
+    def precheck(
+        self, plans: Sequence[prechecks.PlannedResource], files: Mapping[str, str]
+    ) -> list[prechecks.PrecheckProblem]:
+        """Return the problems, beyond those of `dry_start`, that would fail the starts of these resources.
+
+        Changes nothing.
+        """
+        return []
+
+    def is_coordinator_disabled(self) -> bool:
+        """Return whether this daemon is being stopped for good: by an operator, a milestone change or a host shutdown.
+
+        A host shutdown disables the daemon last, after all services that depend on it.
+        """
+        raise NotImplementedError
+
+
+class GroupExecutor:
+    """Starts, stops and tracks all groups of this node.
+
+    `submit` passes an event to the core. `sweep` stops one resource directly, without SMF, and blocks.
+    """
+
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        pool: Executor,
+        smf: ServiceManager,
+        cluster: Cluster,
+        submit: Callable[[Event], None],
+        log: LogFunction,
+        sweep: Callable[[str, str], None],
+    ) -> None:
+        self.loop = loop
+        self.pool = pool
+        self.smf = smf
+        self.submit = submit
+        self.log = log
+        self.sweep = sweep
+        self.tracks = {name: GroupStateMachine(group) for name, group in cluster.groups.items()}
+        self._ready_at: dict[str, float] = {}  # polls that began before this time are stale for the group
+        self._pending: dict[str, int] = {}  # number of unfinished svcadm calls
+        self._locks: dict[str, asyncio.Lock] = {}
+        self._sweeps: dict[str, asyncio.Lock] = {}  # a stop that supersedes another waits for that one's direct stops
+        self._poll_timer: Optional[asyncio.TimerHandle] = None
+        self._is_polling = False
+        self._next_poll_not_before = 0.0  # a pause as long as the last poll leaves CPU time for the methods
+        self._poll_again = False
+        self._stop_poll_index = 0
+        self._polled_at = float("-inf")  # start time of the last finished poll
+        self._after_poll: Optional[Callable[[], None]] = None
+        self._fast_poll_until = 0.0
+        self.shutting_down = asyncio.Event()  # set when the host shuts down or this daemon is disabled
+        self._tasks = TaskSet(loop, "carrying out an order")
+        self._last_svcs_error = ""
+        self._stop_checker = StopChecker(loop, smf)
+        self._stop_check_tasks: "dict[str, asyncio.Task[None]]" = {}  # by group: the checks of its stop
+        self._preparations: "dict[str, asyncio.Task[None]]" = {}  # those checks that precede a stop
+        # groups whose instances are being changed, with any waiting start
+        self._held: dict[str, Optional[Activate]] = {}
+        self._making_way: set[str] = set()  # instances whose waiting stop method has caused a restart
+        self._progress: "Optional[asyncio.Future[None]]" = None
+        #: Confirms a stop that SMF has finished. Takes the group and whether the stop was graceful
+        #: (daemon/strays/stop_confirmation.py).
+        self.confirmation: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]] = lambda group, gentle: None
+        self._confirming: "dict[str, asyncio.Future[str]]" = {}
+
+    # ---- orders
+
+    async def adopt(self, assigned: Mapping[str, str]) -> dict[str, str]:
+        """Begin polling, and return the state of each group that already runs here.
+
+        `assigned` is as in `Node.assigned`.
+        """
+        states = await self.loop.run_in_executor(self.pool, self.smf.states)
+        adopted = {name: track.adopt(states, assigned.get(name)) for name, track in self.tracks.items()}
+        self._schedule_poll(POLL_INTERVAL_S)
+        return {name: state for name, state in adopted.items() if state is not None}
+
+    def adopt_assigned(self, assigned: Mapping[str, str]) -> None:
+        """Adopt the idle groups that may be active here according to the first ledger received after `adopt`."""
+        for name, track in self.tracks.items():
+            if name in assigned and track.phase == IDLE:
+                track.adopt(track.states, assigned[name])
+
+    def activate(self, order: Activate) -> None:
+        if order.group not in self.tracks:
+            self.submit(Activated(order.group, order.permit.epoch, False, "not in this node's configuration"))
+            return
+        track = self.tracks[order.group]
+        if order.group in self._held:
+            self._held[order.group] = order if track.phase == IDLE else None
+            if track.phase == IDLE:
+                return
+        self._handle_findings(track, track.activate(order.permit.epoch))
+
+    def restart(self, order: Restart) -> None:
+        """Restart a resource and its dependents in order.
+
+        SMF's own restart would stop a pool while its zone still runs.
+        """
+        self._tasks.start_task(self._restart(order))
+
+    async def _restart(self, order: Restart) -> None:
+        group = self.tracks.get(order.group)
+        refused = "the resource is not in this node's configuration"
+        if group is not None and group.has_resource(order.resource):
+            await recovery_script.run_script(self.loop, self.log, recovery_script.call_for_restart(group.group, order))
+            await self.wait_until(lambda: not self._is_restarting(order.group))
+            track = self.tracks.get(order.group)
+            if track is not None and track.phase == ACTIVE and track.has_resource(order.resource):
+                self._begin_restart(track, order.epoch, order.resource)
+                return
+            refused = "its group is no longer online on this node"
+        self.submit(Restarted(order.group, order.epoch, order.resource, False, refused))
+
+    def _begin_restart(self, track: GroupStateMachine, epoch: int, resource: str) -> None:
+        self._queue_svcadm(track.group.name, self._disable, track.restart(epoch, resource))
+        preparation = self._preparations.get(track.group.name)
+        if preparation is None or preparation.done():  # otherwise the pending stop of the group would be lost
+            self._begin_stop_checks(track)
+
+    def pause(self, group: str, resources: Sequence[str]) -> None:
+        """Stop these resources of a running group. They start again with `resume` or `reconfigure`."""
+        track = self.tracks[group]
+        self._queue_svcadm(group, self._disable, track.pause(resources))
+        self._begin_stop_checks(track)
+
+    def resume(self, group: str) -> None:
+        self._handle_findings(self.tracks[group], self.tracks[group].resume())
+
+    def is_settled(self, group: str) -> bool:
+        """Return whether no start or stop of the group is in progress or being prepared."""
+        track = self.tracks[group]
+        preparation = self._preparations.get(group)
+        return not (track.is_stopping or track.is_starting) and (preparation is None or preparation.done())
+
+    def _is_restarting(self, group: str) -> bool:
+        """Return whether part of the group is already restarting, paused or starting again."""
+        return group in self.tracks and self.tracks[group].phase in (RESTARTING, PAUSED, RETURNING)
+
+    def deactivate(self, order: Deactivate) -> None:
+        if order.group not in self.tracks:
+            # A group is removed from the configuration only while offline, so none of its instances can be running.
+            self.submit(Deactivated(order.group, order.epoch, True))
+            return
+        track = self.tracks[order.group]
+        if order.group in self._held:
+            self._held[order.group] = None
+            if track.phase == IDLE:  # a running group is also held if svccfg has failed
+                self.submit(Deactivated(order.group, order.epoch, True))
+                return
+        if track.phase == PAUSED and order.graceful:
+            # An aborted stop would start instances that are being rewritten.
+            self.submit(Deactivated(order.group, order.epoch, False, "its resources are being changed", aborted=True))
+            return
+        step = recovery_script.call_for_stop(track.group, order.cause)
+        if track.phase == ACTIVE and (order.graceful or step is not None):
+            self._begin_stop_checks(track, self._prepare_stop(track, order, step))
+            self._preparations[order.group] = self._stop_check_tasks[order.group]
+        else:
+            self._stop(track, order)
+
+    def _stop(self, track: GroupStateMachine, order: Deactivate) -> None:
+        if order.group in self._confirming:
+            self._confirming.pop(order.group).cancel()
+        self._queue_svcadm(order.group, self._disable, track.deactivate(order.epoch, order.graceful))
+        self._begin_stop_checks(track)
+
+    async def _prepare_stop(
+        self, track: GroupStateMachine, order: Deactivate, step: Optional[recovery_script.ScriptCall]
+    ) -> None:
+        """Run the recovery script, then stop the group.
+
+        A graceful stop does not begin if it is known that it would fail.
+        """
+        await recovery_script.run_script(self.loop, self.log, step)
+        obstacles = await self._stop_checker.check_before_stop(track.group) if order.graceful else StopObstacles("", [])
+        if obstacles.lost:
+            self._handle_findings(track, track.fail_stop_early(order.epoch, obstacles.lost))
+        elif obstacles.holders:
+            self._handle_findings(track, track.abort_stop(order.epoch, ", ".join(obstacles.holders)))
+        else:
+            self._stop(track, order)
+
+    def _begin_stop_checks(
+        self, track: GroupStateMachine, before: "Optional[Coroutine[Any, Any, None]]" = None
+    ) -> None:
+        """Begin the checks for a stop that is starting or being prepared, and cancel those of any earlier stop of the
+        group.
+        """
+        name = track.group.name
+        old = self._stop_check_tasks.pop(name, None)
+        if old is not None and old is not asyncio.current_task():
+            old.cancel()
+        self._stop_check_tasks[name] = self._tasks.start_task(
+            before
+            or self._stop_checker.watch_stop(
+                track.group,
+                lambda: track.is_stopping,
+                lambda reason: self._handle_findings(track, track.fail_hopeless_stop(reason)),
+            )
+        )
+
+    def record_permit(self, group: str, resource: str) -> None:
+        """Record that a start method has been granted its permit."""
+        if group in self.tracks:
+            self.tracks[group].record_permit(resource)
+
+    async def stop_waits_for(self, fmri: str, group: str) -> tuple[str, ...]:
+        """Return the resources that a stop method must wait for (daemon/groups/external_stops.py). Raises
+        SundogError.
+        """
+        track = self.tracks.get(group)
+        above: tuple[str, ...] = ()
+        if track is not None and fmri in track.names and not track.has_disabled(fmri):
+            above = active_dependents(track, fmri, await self.loop.run_in_executor(self.pool, self.smf.states))
+        if track is None or not above:
+            self._making_way.discard(fmri)
+            return ()
+        if fmri in self._making_way and track.phase == ACTIVE:
+            self._making_way.discard(fmri)
+            raise SundogError(f"{', '.join(above)} of group {group} did not stop", f"svcs -x {track.group.instance}")
+        if track.phase == ACTIVE:
+            self._making_way.add(fmri)
+            self._begin_restart(track, track.epoch, track.names[fmri])
+        elif track.is_starting and fmri not in self._making_way:
+            self._handle_findings(track, track.interrupt_start(fmri))
+        return above
+
+    def record_outcome(self, fmri: str, group: str, method: str, ok: bool, error: str, refused: bool = False) -> bool:
+        """Record the outcome of a method. `refused` means that a start had no permit.
+
+        Return False if a failed method must not be retried, because its failure aborts a graceful stop.
+        """
+        track = self.tracks.get(group)
+        if track is None:
+            return True
+        was_ordered = track.is_stopping
+        self._handle_findings(track, track.record_outcome(fmri, method, ok, error, refused))
+        if not ok or (method == "stop" and was_ordered):
+            self._stop_poll_index = 0
+            self._schedule_poll(_AFTER_OUTCOME_S)
+        elif method == "stop" and fmri == track.group.instance and track.phase == ACTIVE:
+            self._fast_poll_until = self.loop.time() + _FAST_POLL_PERIOD_S
+            self._schedule_poll(_AFTER_OUTCOME_S)
+        return not (track.is_stopping_gracefully and method == "stop")
+
+    def hold(self, groups: Iterable[str] = ()) -> None:
+        """Delay the starts of these groups until the next call, and begin the starts that were delayed before.
+
+        A group that is active here is not affected until it has stopped.
+        """
+        waiting = self._held
+        self._held = dict.fromkeys(groups)
+        for order in waiting.values():
+            if order is not None:
+                self.activate(order)
+
+    def refuse_held(self, reason: str) -> None:
+        """Fail the delayed starts, so that another node can start those groups."""
+        for group, order in list(self._held.items()):
+            if order is not None:
+                self._held[group] = None
+                self.submit(Activated(group, order.permit.epoch, False, reason))
+
+    def reconfigure(self, cluster: Cluster) -> None:
+        """Switch to a new configuration. Active groups and unchanged groups keep their tracked state."""
+        old = self.tracks
+        self.tracks = {}
+        for name, group in cluster.groups.items():
+            same = name in old and (old[name].phase != IDLE or old[name].group.resources == group.resources)
+            track = self.tracks[name] = old[name] if same else GroupStateMachine(group)
+            self._handle_findings(track, track.reconfigure(group))
+
+    def states(self, group: str) -> dict[str, str]:
+        """Return the state of each resource at the last poll."""
+        return self.tracks[group].resource_states() if group in self.tracks else {}
+
+    def start_error(self, group: str) -> dict[str, str]:
+        """Return the status field that explains why a resource of the running group is in maintenance, if one is."""
+        error = self.tracks[group].start_error() if group in self.tracks else ""
+        return {"start_error": error} if error else {}
+
+    def lingering(self, group: str) -> Mapping[str, str]:
+        """Return, by resource, the processes that the stop in progress is waiting for."""
+        return self._stop_checker.lingering.get(group, {})
+
+    def active(self) -> tuple[str, ...]:
+        """Return the groups that have, or may have, active resources on this node."""
+        return tuple(name for name, track in self.tracks.items() if track.phase != IDLE)
+
+    async def stop_all(self) -> None:
+        """Stop every group that is active here without consulting the leader, and wait until none is active."""
+        for name, track in self.tracks.items():
+            if track.phase not in (IDLE, DEACTIVATING):
+                self.deactivate(Deactivate(name, track.epoch, "the coordinator is stopped on this node"))
+        await self.wait_until(lambda: not self.active())
+
+    async def wait_until(self, condition: Callable[[], bool]) -> None:
+        """Wait until `condition` is true. It is tested whenever a group makes progress."""
+        while not condition():
+            if self._progress is None or self._progress.done():
+                self._progress = self.loop.create_future()
+            await self._progress
+
+    def close(self) -> None:
+        if self._poll_timer is not None:
+            self._poll_timer.cancel()
+        self._tasks.cancel()
+
+    # ---- svcadm
+
+    def _queue_svcadm(self, group: str, call: Callable[[tuple[str, ...]], None], fmris: tuple[str, ...]) -> None:
+        self._pending[group] = self._pending.get(group, 0) + 1
+        self._tasks.start_task(self._run_svcadm(group, call, fmris))
+
+    async def _run_svcadm(self, group: str, call: Callable[[tuple[str, ...]], None], fmris: tuple[str, ...]) -> None:
+        """Run one svcadm call. The calls for one group run one at a time, in the order in which they were queued."""
+        async with self._locks.setdefault(group, asyncio.Lock()):
+            try:
+                await self.loop.run_in_executor(self.pool, call, fmris)
+            except SundogError as error:
+                self._handle_svcadm_failure(group, error, call == self._enable)
+            self._pending[group] -= 1
+            self._ready_at[group] = self.loop.time()
+        track = self.tracks.get(group)
+        if track is not None and track.is_stopping:
+            self._stop_poll_index = 0
+            self._schedule_poll(_STOP_POLL_DELAYS_S[0])
+
+    def _enable(self, fmris: tuple[str, ...]) -> None:
+        self.smf.enable(fmris)
+
+    def _disable(self, fmris: tuple[str, ...]) -> None:
+        self.smf.disable(fmris, False)
+
+    def _disable_persistently(self, fmris: tuple[str, ...]) -> None:
+        self.smf.disable(fmris, True)
+
+    def _handle_svcadm_failure(self, group: str, error: SundogError, enabling: bool) -> None:
+        self.log("SVCADM-FAILED", "error", f"group {group}: {error}", group=group)
+        if group in self.tracks:
+            self._handle_findings(
+                self.tracks[group], self.tracks[group].handle_svcadm_failure(self.loop.time(), str(error), enabling)
+            )
+
+    # ---- polling
+
+    def _schedule_poll(self, delay_s: float) -> None:
+        """Make sure that a poll begins within `delay_s`."""
+        if self._is_polling:
+            self._poll_again = self._poll_again or delay_s < POLL_INTERVAL_S
+            return
+        at = max(self.loop.time() + delay_s, self._next_poll_not_before)
+        if self._poll_timer is not None:
+            if self._poll_timer.when() <= at:
+                return
+            self._poll_timer.cancel()
+        self._poll_timer = self.loop.call_at(at, self._start_poll)
+
+    def poll_if_older(self, at: float, then: Callable[[], None]) -> bool:
+        """Return whether the states are older than `at`.
+
+        If so, poll at once, and call `then` when the next poll has finished.
+        """
+        if self._polled_at >= at:
+            return False
+        self._after_poll = then
+        self._schedule_poll(0.0)
+        return True
+
+    def _start_poll(self) -> None:
+        self._poll_timer = None
+        self._is_polling = True
+        self._tasks.start_task(self._poll())
+
+    async def _poll(self) -> None:
+        began_at = self.loop.time()
+        try:
+            states = await self.loop.run_in_executor(self.pool, self.smf.states)
+        except SundogError as error:
+            if str(error) != self._last_svcs_error:
+                self._last_svcs_error = str(error)
+                self.log("SVCS-FAILED", "error", self._last_svcs_error)
+        else:
+            self._last_svcs_error = ""
+            self._apply_states(began_at, states)
+        self._is_polling = False
+        self._next_poll_not_before = self.loop.time() + min(self.loop.time() - began_at, POLL_INTERVAL_S)
+        self._schedule_poll(self._next_poll_delay_s())
+        self._polled_at, then, self._after_poll = began_at, self._after_poll, None
+        if then is not None:
+            then()
+
+    def _apply_states(self, began_at: float, states: Mapping[str, InstanceStatus]) -> None:
+        for name, track in list(self.tracks.items()):
+            if not self._pending.get(name) and began_at >= self._ready_at.get(name, 0.0):
+                self._handle_findings(track, track.handle_poll(self.loop.time(), states))
+
+    def _next_poll_delay_s(self) -> float:
+        if self._poll_again:
+            self._poll_again = False
+            return _AFTER_OUTCOME_S
+        if any(track.is_stopping for track in self.tracks.values()):
+            self._stop_poll_index += 1
+            return _STOP_POLL_DELAYS_S[min(self._stop_poll_index, len(_STOP_POLL_DELAYS_S) - 1)]
+        return _FAST_POLL_INTERVAL_S if self.loop.time() < self._fast_poll_until else POLL_INTERVAL_S
+
+    def _handle_findings(self, track: GroupStateMachine, findings: list[GroupAction]) -> None:
+        for finding in findings:
+            if isinstance(finding, Enable):
+                self._queue_svcadm(track.group.name, self._enable, finding.fmris)
+            elif isinstance(finding, Disable):
+                if finding.why:
+                    self.log(
+                        "DISABLED-HERE",
+                        "notice",
+                        f"svcadm disable {' '.join(finding.fmris)}: {finding.why}",
+                        group=track.group.name,
+                    )
+                call = self._disable_persistently if finding.lasting else self._disable
+                self._queue_svcadm(track.group.name, call, finding.fmris)
+            elif isinstance(finding, (ResourceAdded, ResourcesResumed)):
+                self.log(*finding.journal_entry(track.group.name), group=track.group.name)
+            elif isinstance(finding, DirectStop):
+                self._tasks.start_task(self._run_direct_stops(track, finding))
+            elif isinstance(finding, OperatorDisabled):
+                self._fast_poll_until = 0.0
+                self._tasks.start_task(self._handle_operator_disable(track, finding))
+            elif isinstance(finding, OperatorEnabled):
+                self._submit_svcadm_request(finding, "online", finding.group)
+            elif isinstance(finding, Deactivated) and finding.ok:
+                self._confirm_stop(track, finding)
+            else:
+                self.submit(finding)
+        if findings and self._progress is not None and not self._progress.done():
+            self._progress.set_result(None)
+
+    def _confirm_stop(self, track: GroupStateMachine, stopped: Deactivated) -> None:
+        """Report a stop that SMF has finished to the core, once the probes confirm it."""
+        confirmation = self.confirmation(track.group, track.was_graceful)
+        if confirmation is None:
+            self.submit(stopped)
+            return
+        self._confirming[stopped.group] = self.loop.create_task(confirmation)
+        self._tasks.start_task(self._await_confirmation(track, stopped, self._confirming[stopped.group]))
+
+    async def _await_confirmation(
+        self, track: GroupStateMachine, stopped: Deactivated, result: "asyncio.Future[str]"
+    ) -> None:
+        failure = await result
+        if self._confirming.get(stopped.group) is result:
+            del self._confirming[stopped.group]
+            if failure:
+                self._handle_findings(track, track.fail_unconfirmed_stop(failure))
+            else:
+                self.submit(stopped)
+
+    def _submit_svcadm_request(self, event: Event, request: str, group: str) -> None:
+        self.log("ASKED", "notice", f"requested with svcadm: {request} {group}", group=group)
+        self.submit(event)
+
+    async def _handle_operator_disable(self, track: GroupStateMachine, finding: OperatorDisabled) -> None:
+        """Take a disabled group offline in the whole cluster, unless the host is shutting down, which disables every
+        service.
+        """
+        try:
+            if not await self.loop.run_in_executor(self.pool, self.smf.is_coordinator_disabled):
+                self._submit_svcadm_request(finding, "offline", finding.group)
+                return
+            self.shutting_down.set()
+        except SundogError as error:
+            self.log("SVCS-FAILED", "error", str(error))
+        track.forget_operator_disable()
+
+    async def _stop_directly(self, group: str, resource: str) -> None:
+        """Stop a resource without SMF. Raises SundogError.
+
+        The stop is retried while the host cannot create a process, because that failure says nothing about the
+        resource.
+        """
+        until = self.loop.time() + RETRY_PERIOD_S
+        while True:
+            try:
+                await in_thread(self.loop, partial(self.sweep, group, resource))
+                return
+            except CommandNotRun as error:
+                if isinstance(error, CommandMissing) or self.loop.time() >= until:
+                    raise
+            await asyncio.sleep(POLL_INTERVAL_S)
+
+    async def _run_direct_stops(self, track: GroupStateMachine, order: DirectStop) -> None:
+        reason = ""
+        culprit = ""
+        final = False
+        failed: set[str] = set()
+        async with self._sweeps.setdefault(order.group, asyncio.Lock()):
+            for resource in order.resources:
+                if failed & with_dependents(track.group, resource):
+                    continue  # a dependent has not stopped
+                try:
+                    await self._stop_directly(order.group, resource)
+                except SundogError as error:
+                    if not _has_nothing_to_stop(order, resource, error):
+                        failed.add(resource)
+                        culprit = culprit or resource
+                        reason = reason or f"{resource}: {error}"
+                        final = final or isinstance(error, ProcessStuck)
+        if track.direct_stop is order:
+            self._handle_findings(track, track.finish_direct_stop(not reason, reason, final, culprit))

@@ -1,0 +1,396 @@
+"""The coordinator's operations on this host, built on the adapters in solaris/ and the types in resource/. All calls
+block.
+"""
+
+import contextlib
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import Mapping, Optional, Sequence
+
+import sundog.solaris.smf as smf
+from sundog import resource
+from sundog.config.fields import Cidr, PoolName
+from sundog.config.model import Cluster, Group, Resource
+from sundog.config.sections import scsi
+from sundog.daemon.groups import blockers
+from sundog.daemon.groups.actions import InstanceStatus
+from sundog.daemon.groups.execution import ServiceManager
+from sundog.errors import SundogError
+from sundog.kinds import Activity, defect
+from sundog.resource.parts import activity, layout
+from sundog.resource.parts.precheck import PlannedResource, PrecheckProblem, check_planned_resources
+from sundog.resource.parts.preflight import cache_commands, run_preflight, tidy_standby
+from sundog.solaris.contract import continue_stopped, kill_all
+from sundog.solaris.host import Host
+from sundog.solaris.run import CommandNotRun, CommandResult, Run, run
+from sundog.solaris.storage import zfs, zpool
+
+COORDINATOR = "svc:/system/sundog/coordinator:default"
+MONITOR = "svc:/system/sundog/monitor:default"
+_CANCEL_TIMEOUT_S = 0.2
+_CONTINUE_DELAY_S = (
+    1.0  # delay before stopped processes are continued, so that they can exit; most processes exit at once
+)
+_COMMAND_CACHE_S = 1.0
+_MAX_PARALLEL_CHECKS = 16
+
+
+class HostOperations(ServiceManager):
+    """The interface through which the coordinator uses its host. Each call blocks and may raise SundogError."""
+
+    def pool_commands(self) -> Optional[Run]:
+        """Return the runner for the commands that check pool devices, or None on a host without ZFS."""
+        return None
+
+    def hostid(self) -> str:
+        raise NotImplementedError
+
+    def file_system_id(self, path: str) -> str:
+        """Return a value that distinguishes the file system of `path` from its clones, or "" if none is known."""
+        return ""
+
+    def apply(self, cluster: Cluster) -> None:
+        """Make the SMF instances match `cluster`. Raises SmfSyncFailed if that fails for only some groups."""
+        raise NotImplementedError
+
+    def layout_fingerprint(self, cluster: Cluster) -> str:
+        """Return a value that changes when a new release writes different instances for the same configuration."""
+        return ""
+
+    def stretch(self, cluster: Cluster, factors: Mapping[str, float]) -> None:
+        """Multiply SMF's method timeouts by these factors, which are given by group."""
+
+    def came_up(self, cluster: Cluster) -> tuple[str, ...]:
+        """Return the groups with a resource that the host itself has activated at boot."""
+        return ()
+
+    def stop_directly(self, group: Group, name: str) -> None:
+        """Stop a resource without SMF, to clean up after a failed start."""
+        raise NotImplementedError
+
+    def find_unready_groups(
+        self, cluster: Cluster, node: str, active: tuple[str, ...], known: Mapping[str, Mapping[str, str]] = {}
+    ) -> dict[str, str]:
+        """Return the groups that this node could not run now, with the reasons. Groups that are active here are
+        skipped.
+
+        `known` holds the resource identities of each group.
+        """
+        raise NotImplementedError
+
+    def find_groups_without_network(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
+        """Like `unfit`, but check only the network. This is fast, whereas `unfit` may read every disk of the host."""
+        return {}
+
+    def find_failing_groups(
+        self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
+    ) -> set[str]:
+        """Return the groups in which one of the given resources fails its preflight or is on a datalink
+        that is down.
+        """
+        return set()
+
+    def check_activity(self, questions: Sequence[activity.ActivityQuery]) -> dict[int, Optional[Activity]]:
+        """Return the activity of these resources on this host, by position. A check that fails has no entry."""
+        return dict.fromkeys(range(len(questions)))
+
+    def run_probe(self, one: Resource) -> Optional[bool]:
+        """Return whether the operator's probe command reports the resource as running, or None if the result is
+        unknown.
+        """
+        return None
+
+    def enable_monitor(self) -> None:
+        """Enable the monitor service, unless that was done before: an operator may have disabled it since."""
+
+    def cancel_checks(self) -> None:
+        """Cancel the commands that `unfit` runs in another thread, because their results are no longer needed."""
+        raise NotImplementedError
+
+
+class LocalHostOperations(HostOperations):
+    """The operations on the real host."""
+
+    def __init__(self) -> None:
+        self.host, self._check_host = Host(), Host(self._run_cancellable)
+        self._check_lock = threading.Lock()
+        self._cancelled = threading.Event()
+        self._layout = layout.SmfSync()
+        self._explain_lock = threading.Lock()
+        self._being_killed: set[str] = set()  # instances that SMF was told to kill, and has not started since
+        self._shared = self.host
+        self._shared_until = float("-inf")
+
+    def pool_commands(self) -> Optional[Run]:
+        return self._run_cancellable
+
+    def hostid(self) -> str:
+        return self.host.hostid()
+
+    def file_system_id(self, path: str) -> str:
+        try:
+            return zfs.creation_time(self.host.run, path)
+        except SundogError:
+            return ""
+
+    def states(self) -> Mapping[str, InstanceStatus]:
+        # svc.startd has not loaded an unfinished instance, so none of its processes run.
+        return {
+            fmri: InstanceStatus(smf.DISABLED if seen.state in smf.UNFINISHED else seen.state, seen.moving)
+            for fmri, seen in smf.read_states(self.host.run, *layout.INSTANCE_PATTERNS).items()
+        }
+
+    def explanation(self, fmris: list[str]) -> str:
+        with self._explain_lock:  # any reader may request this, and must not be able to fill the host with processes
+            return smf.explain_states(self.host.run, fmris)
+
+    def restarter(self, fmris: Sequence[str]) -> Mapping[str, smf.RestarterProperties]:
+        return smf.read_restarter_properties(self.host.run, fmris)
+
+    def refresh(self, fmri: str) -> None:
+        smf.run_svcadm(self.host.run, "refresh", [], [fmri])
+
+    def enable(self, fmris: tuple[str, ...]) -> None:
+        self._being_killed.difference_update(fmris)
+        smf.enable(self.host.run, fmris)
+
+    def disable(self, fmris: tuple[str, ...], lasting: bool) -> None:
+        smf.disable(self.host.run, fmris, lasting=lasting)
+        killed = [fmri for fmri in fmris if _is_killed_by_smf(fmri)]
+        if killed:
+            self._being_killed.update(killed)
+            later = threading.Timer(_CONTINUE_DELAY_S, self._continue_processes, (killed,))
+            later.daemon = True
+            with contextlib.suppress(RuntimeError):  # no memory for a thread
+                later.start()
+
+    def _continue_processes(self, killed: Sequence[str]) -> None:
+        still = self._being_killed.intersection(killed)
+        if still:
+            with contextlib.suppress(SundogError):
+                continue_stopped(self._caching_host().run, still)
+
+    def _caching_host(self) -> Host:
+        """Return a host that caches command output, so that groups which stop together share one ctstat of all
+        contracts.
+        """
+        if time.monotonic() >= self._shared_until:
+            self._shared = Host(cache_commands(self.host.run))
+            self._shared_until = time.monotonic() + _COMMAND_CACHE_S
+        return self._shared
+
+    def apply(self, cluster: Cluster) -> None:
+        self._layout.apply(self.host.run, cluster)
+
+    def layout_fingerprint(self, cluster: Cluster) -> str:
+        return layout.fingerprint(cluster)
+
+    def is_coordinator_disabled(self) -> bool:
+        return not smf.is_enabled(self.host.run, COORDINATOR) or smf.current_milestone(self.host.run) != "all"
+
+    def stretch(self, cluster: Cluster, factors: Mapping[str, float]) -> None:
+        self._layout.set_timeout_multipliers(self.host.run, cluster, factors)
+
+    def came_up(self, cluster: Cluster) -> tuple[str, ...]:
+        candidates = [
+            (group.name, one)
+            for group in cluster.groups.values()
+            for one in group.resources
+            if resource.hook(one.type, "came_up") is not None
+        ]
+        if not candidates:
+            return ()
+        host = Host(cache_commands(self.host.run, lambda: False))
+        # Check in parallel: a check that hangs takes its whole timeout, and the coordinator waits for all of them.
+        with ThreadPoolExecutor(min(len(candidates), _MAX_PARALLEL_CHECKS)) as executor:
+            results = executor.map(partial(_was_started_at_boot, host), [one for _, one in candidates])
+            return tuple(dict.fromkeys(name for (name, _), is_active in zip(candidates, results) if is_active))
+
+    def stop_directly(self, group: Group, name: str) -> None:
+        target = next(one for one in group.resources if one.name == name)
+        try:
+            _stop_resource(self.host, target, target.instance(group.name))
+        except OSError as error:
+            raise SundogError(
+                f"{name} cannot be stopped: {error.strerror}",
+                f"check the host's health with 'sundog status', and stop {name} by hand",
+            ) from error
+        except SundogError:
+            raise
+        except Exception as error:
+            raise defect(target.type, error) from error
+
+    def holders(self, group: Group, name: str) -> list[str]:
+        return blockers.find_blocking_processes(self.host, group, name)
+
+    def lost(self, group: Group) -> str:
+        return blockers.find_unstoppable(self.host, group)
+
+    def lingering(self, group: Group) -> dict[str, str]:
+        return blockers.find_lingering_processes(self._caching_host(), group)
+
+    def find_unready_groups(
+        self, cluster: Cluster, node: str, active: tuple[str, ...], known: Mapping[str, Mapping[str, str]] = {}
+    ) -> dict[str, str]:
+        waiting = [group for group in cluster.groups.values() if node in group.nodes and group.name not in active]
+        with self._check_lock:
+            tidy_standby(self._check_host, waiting)
+        problems_by_group = self._find_problems(cluster, node, waiting, known)
+        return {name: "; ".join(problems) for name, problems in problems_by_group.items() if problems}
+
+    def dry_start(
+        self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
+    ) -> dict[str, list[str]]:
+        problems = self._find_problems(cluster, node, groups, known) if groups else {}
+        return {
+            group.name: list(dict.fromkeys([*problems[group.name], *_missing_prerequisites(cluster, group)]))
+            for group in groups
+        }
+
+    def precheck(self, plans: Sequence[PlannedResource], files: Mapping[str, str]) -> list[PrecheckProblem]:
+        return check_planned_resources(Host(cache_commands(self._check_host.run, self._cancelled.is_set)), plans, files)
+
+    def _find_problems(
+        self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
+    ) -> dict[str, list[str]]:
+        host = Host(cache_commands(self._check_host.run, self._cancelled.is_set))
+        with self._check_lock:
+            unguarded = _find_unfenced_disks(host, cluster, node, groups)
+            return {
+                group.name: [
+                    f"{name}: {text}"
+                    for name, text in (*run_preflight(host, group, known.get(group.name, {})), *unguarded[group.name])
+                ]
+                for group in groups
+            }
+
+    def find_groups_without_network(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
+        host = Host(cache_commands(self._check_host.run, self._cancelled.is_set))
+        reasons: dict[str, str] = {}
+        for group in cluster.groups.values():
+            addresses = tuple(
+                one
+                for one in group.resources
+                if any(
+                    isinstance(value, Cidr) or getattr(value, "exclusive", "") == "vnic" for value in one.param_values
+                )
+            )
+            if node in group.nodes and group.name not in active:
+                for name, text in run_preflight(host, group, only=addresses)[:1]:
+                    reasons[group.name] = f"{name}: {text}"
+        return reasons
+
+    def find_failing_groups(
+        self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
+    ) -> set[str]:
+        host = Host(cache_commands(self._check_host.run, self._cancelled.is_set))
+        with self._check_lock:
+            return {
+                name
+                for name, resources in asked.items()
+                if run_preflight(host, cluster.groups[name], known[name], only=resources)
+                or blockers.has_link_down(host, resources)
+            }
+
+    def check_activity(self, questions: Sequence[activity.ActivityQuery]) -> dict[int, Optional[Activity]]:
+        return activity.check_resources(Host(cache_commands(self._check_host.run, self._cancelled.is_set)), questions)
+
+    def run_probe(self, one: Resource) -> Optional[bool]:
+        return activity.run_probe(self._check_host.run, one)
+
+    def enable_monitor(self) -> None:
+        smf.enable_once(self.host.run, MONITOR)
+
+    def cancel_checks(self) -> None:
+        self._cancelled.set()
+        if self._check_lock.acquire(timeout=_CANCEL_TIMEOUT_S):
+            self._check_lock.release()
+
+    def _run_cancellable(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
+        if self._cancelled.is_set():
+            raise CommandNotRun(f"{argv[0]} was not run: the coordinator is shutting down")
+        return run(argv, timeout_s=timeout_s, input=input, over=self._cancelled.is_set)
+
+
+def _missing_prerequisites(cluster: Cluster, group: Group) -> list[str]:
+    """Return the commands, packages and password files that the group's resources and monitors need but the
+    host lacks.
+    """
+    from sundog import monitor
+
+    hooks = ((one, resource.hook(one.type, "lacks")) for one in group.resources)
+    try:
+        return [
+            *(f"{one.name}: {text}" for one, lacks in hooks if lacks for text in lacks(one.params, cluster.files)),
+            *(text for one in group.monitors for text in monitor.lacks(one)),
+        ]
+    except OSError as error:
+        return [f"{error.filename or group.name}: {error.strerror}"]
+
+
+def _is_killed_by_smf(fmri: str) -> bool:
+    """Return whether SMF itself kills the processes of this instance if it has no stop command."""
+    _, ours, instance = fmri.partition("svc:/system/sundog/resource/")
+    return bool(ours) and bool(resource.trait(instance.partition(":")[0], "IN_CONTRACT"))
+
+
+def _was_started_at_boot(host: Host, one: Resource) -> bool:
+    try:
+        return bool(resource.module(one.type).came_up(host, one.params))
+    except Exception:  # noqa: BLE001  # a host must keep its vote even if ZFS hangs or a type is defective
+        return False
+
+
+def _stop_resource(host: Host, one: Resource, fmri: str) -> None:
+    end = resource.hook(one.type, "end")
+    if end is not None:
+        end(host, one.params, fmri)
+        return
+    # A restarted svc.startd forgets a running start method, which would then continue after this stop.
+    kill_all(host.run, fmri)
+    resource.module(one.type).stop(host, one.params)
+
+
+def _find_unfenced_disks(
+    host: Host, cluster: Cluster, node: str, groups: Sequence[Group]
+) -> dict[str, list[tuple[str, str]]]:
+    """Return, by group, the pools and disks that SCSI fencing would not protect from this node.
+
+    A successful fence would prove nothing for those disks. All pools are listed in one call, because each listing reads
+    every disk of the host.
+    """
+    problems: dict[str, list[tuple[str, str]]] = {group.name: [] for group in groups}
+    if not scsi.disks_to_register(cluster, node):
+        return problems
+    fragile = [
+        (group.name, one, value)
+        for group in groups
+        for one in group.resources
+        for value in one.param_values
+        if getattr(value, "fragile", False)
+    ]
+    pools = [held for held in fragile if isinstance(held[2], PoolName)]
+    for group, one, disk in fragile:
+        if not isinstance(disk, PoolName) and scsi.unfenced_disks(cluster, node, (disk,)):
+            problems[group].append((one.name, f"the scsi fence of {node} does not list {disk}; add it to fence.{node}"))
+    if not pools:
+        return problems
+    try:
+        listed = zpool.importable_by_name(host.run)
+    except SundogError as error:
+        for group, one, pool in pools:
+            problems[group].append((one.name, f"cannot determine the disks of pool {pool}: {error}"))
+        return problems
+    for group, one, pool in pools:
+        disks = scsi.unfenced_disks(cluster, node, listed[pool].disks if pool in listed else ())
+        if disks:
+            problems[group].append(
+                (
+                    one.name,
+                    f"pool {pool} is on {', '.join(disks)}, which the scsi fence of {node} does not list; add it to "
+                    f"fence.{node}",
+                )
+            )
+    return problems

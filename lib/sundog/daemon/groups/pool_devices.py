@@ -1,0 +1,203 @@
+"""Keeps the ledger's record of current devices up to date for the pools that are imported on this host (rule 15).
+
+It is part of the coordinator, so it works without the monitor, with `watch: off`, and while a group is suspended.
+"""
+
+import asyncio
+import time
+from functools import partial
+from typing import Callable, Collection, Iterator, Optional
+
+from sundog.core.group import device_records
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
+from sundog.core.ledger.pool_devices import PoolDevices
+from sundog.core.messages.events import DevicesChecked, Event
+from sundog.daemon.groups.actions import ONLINE
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.resource.parts.poolsurvey import DeviceSurvey, PoolSurveyor, survey_pools
+from sundog.solaris.run import Run
+
+CHECK_INTERVAL_S = 1.0
+#: A method waits 15 s for its reply.
+RECORD_TIMEOUT_S = 10.0
+#: Checks that keep failing for this long cause a warning.
+_WARN_AFTER_S = 30.0
+_POLL_S = 0.02
+
+
+class WatchedPool:
+    """A pool under one epoch of its group."""
+
+    def __init__(self, group: str, name: str, entry: GroupEntry, run: Run) -> None:
+        self.group = group
+        self.name = name
+        self.epoch = entry.epoch
+        self.exclusive_name = f"pool {name}"
+        recorded = entry.devices.get(self.exclusive_name, PoolDevices(()))
+        self.surveyor = PoolSurveyor(run, recorded.current)
+        self.stale_since = recorded.stale_since
+        self.devices: Optional[PoolDevices] = None
+        self.stale: tuple[str, ...] = ()
+        self.logged_stale: tuple[str, ...] = ()
+        self.is_warned = False
+
+
+class PoolDeviceRecorder:
+    """Checks the devices of the imported pools, and submits the results to the core.
+
+    `run` is None on a host without ZFS.
+    """
+
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        run: Optional[Run],
+        execution: GroupExecutor,
+        ledger: Callable[[], Ledger],
+        submit: Callable[[Event], None],
+        log: Callable[..., None],
+    ) -> None:
+        self._loop = loop
+        self.run = run
+        self._execution = execution
+        self._ledger = ledger
+        self._submit = submit
+        self._log = log
+        self._pools: dict[str, WatchedPool] = {}  # by FMRI
+        self._check_lock = asyncio.Lock()  # an older result must not overtake a newer one
+        self._checked_at = loop.time()
+
+    async def watch(self) -> None:
+        while self.run is not None:
+            await asyncio.sleep(CHECK_INTERVAL_S)
+            await self._check()
+
+    async def record_now(self, group: str, fmri: str) -> None:
+        """Check a pool that was just imported, or is about to be exported, and wait until the ledger has the result.
+
+        Nothing that needs the pool runs meanwhile, so no write is acknowledged that the record does not cover.
+        """
+        if not self._entry(group).devices or all(one != fmri for one, _, _ in self._imported_pools({fmri})):
+            return
+        deadline = self._loop.time() + RECORD_TIMEOUT_S
+        try:
+            pool = (await asyncio.wait_for(asyncio.shield(self._check({fmri})), RECORD_TIMEOUT_S)).get(fmri)
+        except asyncio.TimeoutError:
+            return
+        while pool is not None and self._is_pending(pool) and self._loop.time() < deadline:
+            await asyncio.sleep(_POLL_S)
+
+    def _entry(self, group: str) -> GroupEntry:
+        return self._ledger().groups.get(group, NEW_ENTRY)
+
+    def _is_pending(self, pool: WatchedPool) -> bool:
+        entry = self._entry(pool.group)
+        return (
+            pool.devices not in (None, entry.devices.get(pool.exclusive_name))
+            and entry.epoch == pool.epoch
+            and entry.state != OFFLINE
+        )
+
+    def _imported_pools(self, forced: Collection[str]) -> Iterator[tuple[str, str, str]]:
+        """Yield the FMRI, group and name of each pool that has started.
+
+        A pool that its start refuses is not recorded.
+        """
+        for group in self._execution.active():
+            track = self._execution.tracks[group]
+            for resource in track.group.resources:
+                fmri = resource.instance(group)
+                if fmri in forced or fmri in track.states and track.states[fmri].state == ONLINE:
+                    yield from (
+                        (fmri, group, exclusive_name.removeprefix("pool "))
+                        for exclusive_name in resource.holds
+                        if exclusive_name.startswith("pool ")
+                    )
+
+    async def _check(self, forced: Collection[str] = ()) -> dict[str, WatchedPool]:
+        """Check the pools, and return them by FMRI."""
+        async with self._check_lock:
+            if self.run is not None and self._ledger().format >= formats.THIRD:
+                self._follow_imports(self.run, forced)
+                await self._survey(self.run, [pool.name for fmri, pool in self._pools.items() if fmri in forced])
+            return self._pools
+
+    async def _survey(self, run: Run, forced: Collection[str]) -> None:
+        surveyors = {pool.name: pool.surveyor for pool in self._pools.values()}
+        is_wanted = forced or any(one.current or one.is_due for one in surveyors.values())
+        try:
+            surveys = await in_thread(self._loop, partial(survey_pools, run, surveyors, forced)) if is_wanted else {}
+        except SundogError as error:
+            self._handle_failed_check(error, forced)
+            return
+        self._checked_at = self._loop.time()
+        for pool in self._pools.values():
+            if pool.name in surveys:
+                self._apply_survey(pool, surveys[pool.name])
+            self._report(pool)
+
+    def _follow_imports(self, run: Run, forced: Collection[str]) -> None:
+        before = self._pools
+        self._pools = {}
+        for fmri, group, name in self._imported_pools(forced):
+            pool = before.get(fmri)
+            entry = self._entry(group)
+            if pool is None or (pool.name, pool.epoch) != (name, entry.epoch):
+                pool = WatchedPool(group, name, entry, run)
+            self._pools[fmri] = pool
+
+    def _handle_failed_check(self, error: SundogError, forced: Collection[str]) -> None:
+        is_overdue = self._loop.time() >= self._checked_at + _WARN_AFTER_S
+        for pool in self._pools.values():
+            if pool.surveyor.current and (is_overdue or pool.name in forced):
+                self._warn(pool, error.what)
+
+    def _apply_survey(self, pool: WatchedPool, survey: DeviceSurvey) -> None:
+        pool.stale, pool.stale_since = survey.stale, (pool.stale_since or int(time.time())) if survey.stale else 0
+        devices = PoolDevices(survey.current, pool.stale_since)
+        if not survey.current:
+            self._warn(pool, "none of its device labels can be read")
+        elif pool.exclusive_name in self._entry(pool.group).devices or device_records.has_room(self._ledger(), devices):
+            pool.devices = devices
+            pool.is_warned = False
+            self._submit(DevicesChecked(pool.group, pool.epoch, pool.exclusive_name, devices))
+        else:
+            self._warn(pool, f"the ledger has room for only {device_records.max_devices(self._ledger())} devices")
+
+    def _report(self, pool: WatchedPool) -> None:
+        """Resubmit a result until the ledger has it. Only then may the journal report it as recorded."""
+        if pool.devices is None:
+            return
+        if self._is_pending(pool):
+            self._submit(DevicesChecked(pool.group, pool.epoch, pool.exclusive_name, pool.devices))
+        elif pool.stale != pool.logged_stale:
+            pool.logged_stale = pool.stale
+            if pool.stale:
+                self._log(
+                    "POOL-STALE",
+                    "warning",
+                    f"{pool.exclusive_name} of group {pool.group} has stale devices: "
+                    f"{', '.join(pool.stale)}; no node starts the group on them alone",
+                    pool.group,
+                )
+            else:
+                self._log(
+                    "POOL-CURRENT",
+                    "notice",
+                    f"all devices of {pool.exclusive_name} of group {pool.group} are current",
+                    pool.group,
+                )
+
+    def _warn(self, pool: WatchedPool, cause: str) -> None:
+        if not pool.is_warned:
+            pool.is_warned = True
+            self._log(
+                "POOL-UNRECORDED",
+                "warning",
+                f"the current devices of {pool.exclusive_name} of group {pool.group} "
+                f"cannot be recorded, so a failover could import a stale one: {cause}",
+                pool.group,
+            )

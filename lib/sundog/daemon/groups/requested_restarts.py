@@ -1,0 +1,47 @@
+"""Restarts of single resources that an operator or an event from a remote cluster requests.
+
+These restarts bypass the core, so they do not count as failures. Each start method still needs a permit from the core.
+"""
+
+import asyncio
+from typing import Callable
+
+from sundog.core.messages import effects, events
+from sundog.daemon.groups.execution import GroupExecutor
+
+
+class RequestedRestarts:
+    """The requested restarts in progress. `submit` passes an event to the core."""
+
+    def __init__(self, execution: GroupExecutor, submit: Callable[[events.Event], None]) -> None:
+        self._execution = execution
+        self._submit = submit
+        # by group: the resource, and the future for its error
+        self._running: "dict[str, tuple[str, asyncio.Future[str]]]" = {}
+
+    def begin(self, group: str, epoch: int, resource: str, reason: str) -> "asyncio.Future[str]":
+        """Begin a restart. Return a future whose result is the error text, or "" on success."""
+        ended: "asyncio.Future[str]" = self._execution.loop.create_future()
+        self._running[group] = resource, ended
+        self._execution.restart(effects.Restart(group, epoch, resource, reason))
+        return ended
+
+    def is_restarting(self, group: str) -> bool:
+        return group in self._running
+
+    def handle_event(self, event: events.Event) -> None:
+        """Complete the restart that this event ends, if any. Called after each step of the core."""
+        if not isinstance(event, (events.Restarted, events.Deactivated)) or event.group not in self._running:
+            return
+        resource, ended = self._running[event.group]
+        if isinstance(event, events.Deactivated):
+            ended.set_result("the group was stopped during the restart")
+        elif event.resource != resource:
+            return
+        else:
+            ended.set_result("" if event.ok else event.reason or "the resource did not start")
+            track = self._execution.tracks.get(event.group)
+            if not event.ok and not (track is not None and track.is_being_added(resource)):
+                # The core knows nothing of this restart, and has to recover the group.
+                self._submit(events.GroupFailed(event.group, resource, ended.result()))
+        del self._running[event.group]

@@ -1,0 +1,172 @@
+"""Asks the leader to move or stop the groups of a node whose coordinator shuts down.
+
+If the host shuts down, all groups stop. If only the coordinator is disabled, nothing is forced: a group with blocking
+processes stays online, and the coordinator keeps running, reports what it waits for, and retries. Suspended groups keep
+running without a coordinator (detach.py).
+"""
+
+import asyncio
+from typing import Any, Awaitable, Callable, Coroutine
+
+from sundog.config import time_limits
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.ledger import reasons
+from sundog.core.ledger.ledger import ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.messages.requests import HandOverGroup
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.handover.detach import can_exit_detached, detach
+from sundog.errors import NotPermitted
+
+_REPLY_TIMEOUT_S = 5.0
+_LEDGER_LAG_S = 3.0  # after this time, a request that the leader has accepted is in this node's ledger
+_FIRST_RETRY_S = 5.0
+_MAX_RETRY_S = 60.0
+_POLL_S = 1.0
+_LEDGER_SYNC_HEARTBEATS = 4
+
+
+async def run_unless_reenabled(
+    daemon: Coordinator, end: Coroutine[Any, Any, None], disabled: Callable[[], Awaitable[bool]]
+) -> None:
+    """Run the shutdown `end`. Cancel it if the coordinator is enabled again while it waits for blocking processes."""
+    task = asyncio.ensure_future(end)
+    try:
+        while not (await asyncio.wait({task}, timeout=_POLL_S))[0]:
+            if daemon.shutdown_wait_reason and not await disabled() and daemon.shutdown_wait_reason:
+                daemon.log(
+                    "END-CALLED-OFF",
+                    "notice",
+                    "the coordinator was enabled again: its groups keep running, and SMF starts a new coordinator "
+                    "for them",
+                )
+                return
+        task.result()
+    finally:
+        task.cancel()
+
+
+async def hand_over_groups(daemon: Coordinator) -> None:
+    """Hand over groups until the ledger assigns none to this boot, or no leader accepts requests.
+
+    The daemon itself stops any group that is left.
+    """
+    pause_s = _FIRST_RETRY_S
+    last_logged = ""
+    while not can_exit_detached(daemon):
+        groups = sorted(daemon.node.ledger.groups_assigned_to(daemon.name, daemon.boot.boot_id))
+        if not groups or not all(await asyncio.gather(*(_hand_over_group(daemon, group) for group in groups))):
+            break
+        await detach(daemon)
+        if can_exit_detached(daemon):
+            break
+        held = daemon.node.ledger.groups_assigned_to(daemon.name, daemon.boot.boot_id)
+        blocked = [
+            f"{name}: {_suspension_reason(daemon, name) or entry.reason}"
+            for name, entry in sorted(held.items())
+            if name in groups
+        ]
+        if blocked and daemon.is_shutting_down:
+            break  # none of them runs here, and failfast is no longer contacted
+        if blocked:
+            daemon.shutdown_wait_reason = (
+                f"its coordinator is disabled, and exits when these groups can stop: {'; '.join(blocked)}"
+            )
+            if daemon.shutdown_wait_reason != last_logged:
+                last_logged = daemon.shutdown_wait_reason
+                daemon.log(
+                    "END-WAITS",
+                    "warning",
+                    f"{last_logged}; to force a group to stop, run 'sundog group offline {groups[0]} --force'",
+                )
+            # Waiting for blocking processes is not a hang, so extend the shutdown deadline.
+            daemon.failfast_settings.set_shutdown_deadline(
+                daemon.loop.time() + pause_s + time_limits.shutdown_s(daemon.cluster)
+            )
+            await _wait_for_retry(daemon, pause_s)
+            pause_s = min(2 * pause_s, _MAX_RETRY_S)
+    daemon.shutdown_wait_reason = ""
+
+
+async def await_current_ledger(daemon: Coordinator) -> None:
+    """Wait for the leader's answer to a new heartbeat, which brings this node's ledger up to date.
+
+    An operator may have suspended the groups on another node a moment ago. They must then keep running.
+    """
+    node = daemon.node
+    beat_s = daemon.cluster.timing.beat_s
+    began_at = daemon.loop.time()
+    while node.leased_from < began_at and daemon.loop.time() < began_at + _LEDGER_SYNC_HEARTBEATS * beat_s:
+        matters = daemon.execution.active() and not daemon.execution.shutting_down.is_set()
+        if not matters or node.leader in (None, daemon.name):
+            return
+        await asyncio.sleep(beat_s / 10)
+
+
+async def _wait_for_retry(daemon: Coordinator, pause_s: float) -> None:
+    """Wait for `pause_s`, or until the host begins to shut down."""
+    host_shutdown = asyncio.ensure_future(daemon.execution.shutting_down.wait())
+    await asyncio.wait({host_shutdown}, timeout=pause_s)
+    host_shutdown.cancel()
+
+
+async def _hand_over_group(daemon: Coordinator, group: str) -> bool:
+    """Request the group's move or stop, and wait until that has finished or was aborted.
+
+    Return False if no leader accepts the request.
+    """
+    before = _entry(daemon, group)
+    if _suspension_reason(daemon, group):
+        return True
+    if before.state in (STARTING, ONLINE):
+        try:
+            await _request_handover(daemon, group)
+        except (NotPermitted, asyncio.TimeoutError) as error:
+            if _entry(daemon, group) != before:
+                return True  # something else has changed the group in the meantime, so the caller checks again
+            if not daemon.is_shutting_down:
+                daemon.log(
+                    "NOT-HANDED-OVER",
+                    "notice",
+                    f"group {group} is stopped without a switchover: {error or 'the leader does not reply'}",
+                    group,
+                )
+            return False
+    current_at = daemon.loop.time() + _LEDGER_LAG_S
+    while True:
+        entry = _entry(daemon, group)
+        if not entry.is_assigned_to(daemon.name, daemon.boot.boot_id):
+            return True
+        if entry.state == STOP_FAILED:
+            return not daemon.execution.shutting_down.is_set()
+        is_aborted = entry != before and entry.cause.code == codes.STOP_ABORTED
+        if entry.state != STOPPING and (is_aborted or daemon.loop.time() >= current_at):
+            return True
+        if daemon.node.leader is None and daemon.loop.time() >= current_at:
+            return False
+        await asyncio.sleep(daemon.cluster.timing.beat_s / 4)
+
+
+async def _request_handover(daemon: Coordinator, group: str) -> None:
+    """Request a graceful handover, or a forced one if the host shuts down. Raises NotPermitted or TimeoutError."""
+    if not daemon.execution.shutting_down.is_set():
+        try:
+            await asyncio.wait_for(daemon.request(HandOverGroup(group)), _REPLY_TIMEOUT_S)
+            return
+        except NotPermitted as refused:
+            if refused.code != codes.UNKNOWN_REQUEST:
+                raise  # otherwise the leader has an earlier version, which only knows the forced handover
+    await asyncio.wait_for(daemon.request(HandOverGroup(group, force=True)), _REPLY_TIMEOUT_S)
+
+
+def _suspension_reason(daemon: Coordinator, group: str) -> str:
+    """Return the suspension that keeps a group running here, or "". It does not count if the host shuts down."""
+    suspension = find_suspension(daemon.node.ledger.maintenance, group)
+    if suspension is None or daemon.is_shutting_down or daemon.execution.shutting_down.is_set():
+        return ""
+    return reasons.render_unplaced(Cause(codes.SUSPENDED, detail=str(suspension)))
+
+
+def _entry(daemon: Coordinator, group: str) -> GroupEntry:
+    return daemon.node.ledger.groups.get(group, GroupEntry())

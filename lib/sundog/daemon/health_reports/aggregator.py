@@ -1,0 +1,245 @@
+"""Holds the health reports of all nodes, and assesses the cluster's health from them. It never waits for a peer.
+
+One node of a partition is the collector: the leader, or without a leader the first reachable node by name. The other
+nodes send it their reports. They get back all reports, the collector's view of the cluster, and the time when each
+problem began. Each node then runs the same model on the same evidence. Times are seconds of the event loop's clock.
+"""
+
+import time
+from dataclasses import replace
+from typing import Any, Mapping, NamedTuple, Optional, cast
+
+from sundog.config.model import Cluster
+from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.placement.constraints import NodeConditions
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.health_reports.internal_errors import HEALTH, InternalErrors
+from sundog.daemon.health_reports.local_report import LocalReportBuilder
+from sundog.daemon.health_reports.standby_cache import StandbySearch
+from sundog.daemon.status.quorum import explain_no_leader
+from sundog.health import model, observe, wire
+from sundog.health.evidence import ClusterView, Evidence, NodeReport
+from sundog.health.model import Assessment
+from sundog.health.onsets import Onset, Onsets
+from sundog.health.problem import Problem, overall_health, sort_worst_first
+from sundog.json_types import Plain
+
+#: An unchanged report is repeated at this interval, and counts as missing after three were lost.
+REFRESH_S = 10.0
+REPORT_LIFETIME_S = 3.5 * REFRESH_S
+#: The leader's view is the most expensive part, so status requests in quick succession share it.
+_VIEW_CACHE_S = 0.2
+
+
+class ReceivedReport(NamedTuple):
+    """A node's report. `run` is the incarnation of its coordinator, and `daemons` has the ages of its
+    daemons at `at`.
+    """
+
+    report: NodeReport
+    run: int
+    at: float
+    daemons: Mapping[str, Optional[float]]
+
+    def as_plain(self, now: float) -> Plain:
+        return {"report": self.report._asdict(), "run": self.run, "age_s": now - self.at, "daemons": self.daemons}
+
+    @classmethod
+    def read(cls, plain: Mapping[str, Any], now: float) -> "ReceivedReport":
+        daemons = {str(name): None if age_s is None else float(age_s) for name, age_s in plain["daemons"].items()}
+        return cls(wire.read_report(plain["report"]), int(plain["run"]), now - float(plain["age_s"]), daemons)
+
+
+class ReceivedView(NamedTuple):
+    view: ClusterView
+    is_of_leader: bool
+    at: float
+
+
+class HealthAggregator:
+    """The evidence that this node has.
+
+    `older` names the nodes that have refused an exchange because of their version.
+    """
+
+    def __init__(self, daemon: Coordinator, own: LocalReportBuilder, defects: InternalErrors) -> None:
+        self._daemon = daemon
+        self._own = own
+        self._name = daemon.name
+        self._clock = daemon.loop.time
+        self._defects = defects
+        self.older: set[str] = set()
+        self._reports: dict[str, ReceivedReport] = {}
+        self._view: Optional[ReceivedView] = None
+        self._view_inputs: tuple[object, ...] = ()
+        self._newest: dict[str, tuple[int, float]] = {}  # node -> incarnation and clock of its last message
+        self._onsets = Onsets()
+        self._standbys = StandbySearch(self._clock)
+        self._latest: Optional[Assessment] = None
+
+    @property
+    def latest(self) -> Assessment:
+        return self._latest or self.assess()
+
+    def collector(self) -> str:
+        """Return the node that collects the reports in this partition."""
+        node = self._daemon.node
+        return node.leader or min(observe.heard_nodes(node, self._clock()), default=self._name)
+
+    def assess(self) -> Assessment:
+        """Assess the cluster's health from this node's current state and the reports of the other nodes."""
+        daemon = self._daemon
+        node = self._daemon.node
+        now = self._clock()
+        self._reports[self._name] = self._own_report(now)
+        has_quorum = observe.has_quorum(node, now)
+        reports = {name: item.report for name, item in self._reports.items() if self._is_current(name, item, now)}
+        evidence = Evidence(
+            daemon.rollout.cluster,
+            node.ledger,
+            node.leader,
+            has_quorum,
+            None,
+            reports,
+            older=tuple(sorted(self.older)),
+        )
+        with self._defects.suppress(HEALTH):
+            evidence = evidence._replace(
+                view=self._current_view(now, has_quorum),
+                waits=explain_no_leader(daemon),
+                layout_failures=daemon.layouts.failures(),
+            )
+        problems: list[Problem] = []
+        with self._defects.suppress(HEALTH):
+            problems = model.assess_health(evidence)
+        defects = self._defects.problems()
+        if defects:
+            problems = sort_worst_first([*problems, *defects])
+        is_complete = node.leader is not None and not any(item.code == "health-failed" for item in problems)
+        self._onsets.follow((item.key for item in problems), Onset(now, int(time.time())), is_complete)
+        self._latest = Assessment(evidence, problems)
+        return self._latest
+
+    def _own_report(self, now: float) -> ReceivedReport:
+        report = NodeReport()
+        ages: Mapping[str, Optional[float]] = {}
+        with self._defects.suppress(HEALTH):
+            report = self._own.build()
+            ages = self._own.daemon_ages()
+        report = report._replace(problems=(*report.problems, *self._defects.problems()))
+        return ReceivedReport(report, self._daemon.boot.incarnation, now, ages)
+
+    def _is_current(self, name: str, received: ReceivedReport, now: float) -> bool:
+        """Return whether a report is still valid: it has not expired, and its coordinator has not restarted."""
+        member = self._daemon.node.ledger.members.get(name)
+        is_replaced = member is not None and received.run < member.incarnation
+        return name == self._name or (now - received.at < REPORT_LIFETIME_S and not is_replaced)
+
+    def _current_view(self, now: float, has_quorum: bool) -> Optional[ClusterView]:
+        """Return the view of the cluster.
+
+        The last leader's view is used during an election, so that problems do not seem to end.
+        """
+        node = self._daemon.node
+        view = self._view
+        if view is not None and (view.is_of_leader != has_quorum or now - view.at >= REPORT_LIFETIME_S):
+            view = None
+        is_collector = node.leader == self._name or (not has_quorum and self.collector() == self._name)
+        if is_collector:
+            inputs = (node.ledger.version, node.cluster.digest, node.leader)
+            if view is None or inputs != self._view_inputs or now - view.at > _VIEW_CACHE_S:
+                self._view = None  # If no new view can be made, the old one must not be sent as current.
+                view = ReceivedView(observe.cluster_view(node, now, self._groups_without_standby), has_quorum, now)
+                self._view = view
+                self._view_inputs = inputs
+        elif view is None and not has_quorum:
+            return observe.cluster_view(node, now)
+        return None if view is None else view.view
+
+    def _groups_without_standby(self, cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Mapping[str, str]:
+        """Return the groups without a standby.
+
+        A node whose failfast hangs starts no group, though its heartbeats do not show that.
+        """
+        now = self._clock()
+        unable = {
+            name: "its failfast does not answer"
+            for name, item in self._reports.items()
+            if self._is_current(name, item, now)
+            and any(problem.code == "failfast-down" for problem in item.report.problems)
+        }
+        return self._standbys.find(cluster, replace(nodes, down={**unable, **nodes.down}), ledger)
+
+    def as_status(self, assessment: Assessment) -> ClusterHealth:
+        """Return the fields `health`, `problems` and `reports` of the status."""
+        now = self._clock()
+        onsets = self._onsets.by_key
+        return {
+            "health": overall_health(assessment.problems),
+            "problems": [
+                cast(HealthProblem, item.as_json(onsets[item.key].since, max(now - onsets[item.key].at, 0.0)))
+                for item in assessment.problems
+            ],
+            "reports": {name: self._ages(name, now) for name in assessment.evidence.cluster.nodes},
+        }
+
+    def _ages(self, name: str, now: float) -> NodeReportAge:
+        received = self._reports.get(name)
+        if received is None:
+            return {"age_s": None, "daemons": {}}
+        age_s = max(now - received.at, 0.0)
+        return {
+            "age_s": round(age_s, 1),
+            "daemons": {
+                daemon: {"age_s": None if then_s is None else round(then_s + age_s, 1)}
+                for daemon, then_s in received.daemons.items()
+            },
+        }
+
+    # ---- messages
+
+    def message(self) -> Plain:
+        """Return this node's report as of the last `assess`; from the collector also all other evidence."""
+        now = self._clock()
+        message: Plain = {"clock": now, "own": self._reports[self._name].as_plain(now)}
+        if self.collector() == self._name and self._view is not None:
+            message["collected"] = {
+                "reports": {
+                    name: item.as_plain(now)
+                    for name, item in self._reports.items()
+                    if name != self._name and name in self._daemon.cluster.nodes
+                },
+                "view": self._view.view._asdict(),
+                "is_of_leader": self._view.is_of_leader,
+                "older": sorted(self.older),
+                "onsets": wire.write_onsets(self._onsets.by_key, now),
+            }
+        return message
+
+    def receive(self, sender: str, message: Mapping[str, Any]) -> None:
+        """Store another node's message, unless a later one has overtaken it. Raises one of wire.MALFORMED."""
+        now = self._clock()
+        own = ReceivedReport.read(message["own"], now)
+        stamp = (own.run, float(message["clock"]))
+        newest = self._newest.get(sender)
+        if newest is not None and newest[0] == own.run and stamp < newest:
+            return
+        if "collected" in message and sender == self.collector():
+            self._receive_collected(message["collected"], now)
+        self._newest[sender] = stamp
+        self._reports[sender] = own
+        self.older.discard(sender)
+
+    def _receive_collected(self, collected: Mapping[str, Any], now: float) -> None:
+        reports = {
+            str(name): ReceivedReport.read(item, now)
+            for name, item in collected["reports"].items()
+            if name != self._name
+        }
+        view = ReceivedView(wire.read_view(collected["view"]), bool(collected["is_of_leader"]), now)
+        older = set(map(str, collected["older"]))
+        onsets = wire.read_onsets(collected["onsets"], now)
+        self._reports.update(reports)
+        self._view, self.older = view, older - {self._name}
+        self._onsets.adopt(onsets)

@@ -1,0 +1,155 @@
+"""Carries health reports between each node and the collector (aggregator.py), at every change and every ten seconds.
+
+The messages travel over the control connections of peers.py. They take no room in a heartbeat or in the ledger, and no
+lease depends on them. A node of an earlier version refuses them, and is then listed as such.
+"""
+
+import asyncio
+import json
+import time
+from typing import Any, Callable, NamedTuple
+
+from sundog.control.operations import BadRequest
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.health_reports.aggregator import REFRESH_S, HealthAggregator
+from sundog.daemon.health_reports.internal_errors import HEALTH, InternalErrors
+from sundog.health import wire
+from sundog.health.problem import Problem
+from sundog.peer_requests import PeerClient
+
+OPERATION = "health-exchange"
+#: The health is assessed at this interval, or less often if that would take more than `_CPU_SHARE` of the time.
+_ASSESS_INTERVAL_S = 0.4
+_MAX_ASSESS_INTERVAL_S = 2.0
+_CPU_SHARE = 0.01
+_RETRY_S = 2.0
+#: The delay between two connections from or to the collector, so that its heartbeats never wait behind many TLS
+#: handshakes.
+_STAGGER_S = 0.025
+
+
+class SentMessage(NamedTuple):
+    """The content last sent to a peer, and when the next message is due even if nothing changes."""
+
+    content: object
+    due_at: float
+
+
+class HealthExchange:
+    """Sends and receives health reports. `changed` is called when the list of problems changes."""
+
+    def __init__(
+        self,
+        daemon: Coordinator,
+        board: HealthAggregator,
+        peers: PeerClient,
+        changed: Callable[[], None],
+        defects: InternalErrors,
+    ) -> None:
+        self._daemon = daemon
+        self._aggregator = board
+        self._peers = peers
+        self._changed = changed
+        self._clock = daemon.loop.time
+        self._defects = defects
+        self._sent: dict[str, SentMessage] = {}
+        self._busy: set[str] = set()
+
+    async def run(self) -> None:
+        previous: list[Problem] = []
+        while True:
+            began = time.thread_time()
+            problems = self._aggregator.assess().problems
+            took_s = time.thread_time() - began
+            if problems != previous:
+                previous = problems
+                self._changed()
+            with self._defects.suppress(HEALTH):
+                await self._begin_exchanges()
+            await asyncio.sleep(min(max(_ASSESS_INTERVAL_S, took_s / _CPU_SHARE), _MAX_ASSESS_INTERVAL_S))
+
+    async def _begin_exchanges(self) -> None:
+        for peer in self._partners():
+            if self._is_due(peer):
+                self._busy.add(peer)
+                self._daemon.start_task(self._try_exchange_with(peer))
+                await asyncio.sleep(_STAGGER_S)
+
+    def _partners(self) -> list[str]:
+        collector = self._aggregator.collector()
+        evidence = self._aggregator.latest.evidence
+        partners = [collector]
+        if collector == self._daemon.name:
+            partners = [peer for peer in self._peers.others() if evidence.is_up(peer)]
+        self._sent = {peer: sent for peer, sent in self._sent.items() if peer in partners}
+        return partners
+
+    def _content(self, peer: str) -> object:
+        """Return a value that changes whenever the peer needs a new message, including when its coordinator
+        restarts.
+        """
+        evidence = self._aggregator.latest.evidence
+        name = self._daemon.name
+        member = evidence.ledger.members.get(peer)
+        run = None if member is None else member.incarnation
+        if self._aggregator.collector() != name:
+            return run, evidence.leader, evidence.reports[name]
+        keys = [problem.key for problem in self._aggregator.latest.problems]
+        return run, evidence.leader, evidence.reports, evidence.view, evidence.older, keys
+
+    def _is_due(self, peer: str) -> bool:
+        sent = self._sent.get(peer)
+        if peer in self._busy:
+            return False
+        if sent is None or self._clock() >= sent.due_at:
+            return True
+        return sent.content is not None and sent.content != self._content(peer)
+
+    async def _try_exchange_with(self, peer: str) -> None:
+        with self._defects.suppress(HEALTH):
+            await self._exchange_with(peer)
+            return
+        self._busy.discard(peer)
+        self._sent[peer] = SentMessage(None, self._clock() + _RETRY_S)
+
+    async def _exchange_with(self, peer: str) -> None:
+        if self._aggregator.collector() != self._daemon.name:
+            # After an election or the loss of a node, all nodes have news at once.
+            await asyncio.sleep(_STAGGER_S * sum(name < self._daemon.name for name in self._peers.others()))
+        content = self._content(peer)
+        request = {"op": OPERATION, "node": self._daemon.name, "message": json.dumps(self._aggregator.message())}
+        answer = (await self._peers.ask_all(request, [peer]))[peer]
+        self._busy.discard(peer)
+        if answer.get("ok") and self._receive(peer, answer.get("message")):
+            self._sent[peer] = SentMessage(content, self._refresh_at())
+        elif answer.get("older") or not (answer.get("ok") or answer.get("unreachable") or answer.get("code")):
+            self._aggregator.older.add(peer)  # an earlier version refuses without a code
+            self._sent[peer] = SentMessage(None, self._clock() + REFRESH_S)
+        else:
+            self._sent[peer] = SentMessage(None, self._clock() + _RETRY_S)
+
+    def _refresh_at(self) -> float:
+        """Return when the next refresh is due.
+
+        The collector waits longer, and so contacts only nodes that missed their own.
+        """
+        is_collector = self._aggregator.collector() == self._daemon.name
+        return self._clock() + (2 * REFRESH_S if is_collector else REFRESH_S)
+
+    def _receive(self, peer: str, text: Any) -> bool:
+        try:
+            self._aggregator.receive(peer, json.loads(text))
+        except (*wire.MALFORMED, RecursionError):
+            return False
+        return True
+
+    def handle_message(self, peer: str, text: str) -> str:
+        """Store the message of a peer, and return this node's message. Raises SundogError."""
+        if peer not in self._peers.others():
+            raise BadRequest("the sender is not another node of this cluster", "sundog status lists the nodes")
+        with self._defects.convert(HEALTH):
+            if not self._receive(peer, text):
+                raise BadRequest("the message is not a health report")
+            message = json.dumps(self._aggregator.message())
+            self._sent[peer] = SentMessage(self._content(peer), self._refresh_at())
+        return message

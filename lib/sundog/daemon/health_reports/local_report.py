@@ -1,0 +1,247 @@
+"""Builds this node's health report from its core, its host probes, its daemons and its health checks."""
+
+from typing import Iterator, Optional
+
+from sundog.alertd import status_report
+from sundog.core.ledger.ledger import ONLINE
+from sundog.core.vote import voters
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.state_machine import ACTIVE, RESTARTING
+from sundog.daemon.health_reports import disk_space
+from sundog.health import checks, observe
+from sundog.health.evidence import FenceTest, NodeReport
+from sundog.health.problem import Problem, sort_worst_first
+from sundog.text import clean
+
+#: The coordinator asks failfast for its state every 2 s.
+FAILFAST_TIMEOUT_S = 10.0
+#: The reports of all nodes travel in one message. Each node gets an equal share of this many problems.
+MAX_PROBLEMS = 1000
+_MAX_MESSAGE_CHARS = 400
+_MAX_ERROR_CHARS = 200
+
+
+class LocalReportBuilder:
+    def __init__(self, daemon: Coordinator, space_watch: disk_space.DiskSpaceMonitor) -> None:
+        self._daemon = daemon
+        self._space = space_watch
+        self._name = daemon.name
+        self._started_at = daemon.loop.time()
+
+    def build(self) -> NodeReport:
+        daemon = self._daemon
+        report = observe.core_report(daemon.node, daemon.loop.time())
+        resources: dict[str, dict[str, str]] = {}
+        problems = [
+            *self._group_problems(resources),
+            *self._host_problems(),
+            *self._daemon_problems(),
+            *self._alert_problems(),
+        ]
+        report = report._replace(
+            problems=self._limit_problems(problems), resources=resources, fence_tests=self._fence_tests()
+        )
+        arbiter = daemon.pinger.state()
+        if arbiter and arbiter["reached"]:
+            return report._replace(reached=(*report.reached, voters.ARBITER))
+        if arbiter:
+            return report._replace(unreached=(*report.unreached, voters.ARBITER))
+        return report
+
+    def daemon_ages(self) -> dict[str, Optional[float]]:
+        """Return the time since each daemon last responded, or None for one that has not responded yet."""
+        daemon = self._daemon
+        failfast_at = daemon.failfast_settings.replied_at
+        return {
+            "monitord": daemon.health_tracker.liveness.age_s,
+            "failfast": None if failfast_at is None else daemon.loop.time() - failfast_at,
+            **({"alertd": daemon.alerting.summary()["age_s"]} if daemon.cluster.alerts else {}),
+        }
+
+    def _limit_problems(self, problems: list[Problem]) -> tuple[Problem, ...]:
+        """Keep the worst problems, as many as this node's share, and make their texts safe."""
+        share = MAX_PROBLEMS // len(self._daemon.cluster.nodes)
+        kept = sort_worst_first(problems)
+        if len(kept) > share:
+            kept[share:] = [
+                Problem(
+                    "report-missing",
+                    self._name,
+                    self._name,
+                    f"{self._name} has {len(kept) - share} more problems than its report can hold",
+                    f"see 'sundog status --all' on {self._name}",
+                )
+            ]
+        return tuple(problem._replace(message=clean(problem.message, _MAX_MESSAGE_CHARS)) for problem in kept)
+
+    def _group_problems(self, resources: dict[str, dict[str, str]]) -> Iterator[Problem]:
+        """Yield the problems of the groups that are online here, and add their resources that are not online to
+        `resources`.
+        """
+        daemon = self._daemon
+        ledger = self._daemon.node.ledger
+        now = self._daemon.loop.time()
+        groups = daemon.rollout.cluster.groups
+        is_checked = self._is_checking()
+        for name, track in daemon.execution.tracks.items():
+            entry = ledger.groups.get(name)
+            if name not in groups or entry is None or (entry.state, entry.owner) != (ONLINE, self._name):
+                continue
+            group = groups[name]
+            states = daemon.execution.states(name)
+            not_online = {resource: state for resource, state in states.items() if state != "online"}
+            if not_online:
+                resources[name] = not_online
+            if track.phase != ACTIVE:
+                yield self._interruption_problem(name, track.phase)
+                continue
+            rows = (
+                {**daemon.health_tracker.resource_rows(group), **daemon.health_tracker.monitor_rows(group)}
+                if is_checked
+                else {}
+            )
+            online_s = daemon.group_timestamps.status_fields(now, name)["since_s"] or 0.0
+            yield from checks.find_group_check_problems(group, self._name, ledger, states, rows, online_s)
+
+    def _interruption_problem(self, group: str, phase: str) -> Problem:
+        """Return the problem of a group whose owner restarts a resource or pauses it for a change.
+
+        The ledger shows it as online.
+        """
+        name = self._name
+        remedy = f"if this lasts, see 'sundog explain {group}'"
+        if phase == RESTARTING and not self._daemon.requested_restarts.is_restarting(group):
+            return Problem(
+                "group-unhealthy",
+                group,
+                name,
+                f"group {group} is unhealthy on {name}: a failed resource is being restarted",
+                remedy,
+                group,
+            )
+        return Problem(
+            "group-in-transition",
+            group,
+            name,
+            f"resources of group {group} stop or start on {name}",
+            remedy,
+            group,
+            planned=True,
+        )
+
+    def _is_checking(self) -> bool:
+        """Return whether monitord works.
+
+        If not, all checks are unknown, and only the problem of monitord is reported.
+        """
+        liveness = self._daemon.health_tracker.liveness
+        return liveness.is_connected and not liveness.is_hung
+
+    def _host_problems(self) -> Iterator[Problem]:
+        daemon = self._daemon
+        name = self._name
+        if self._is_checking():
+            yield from checks.find_host_monitor_problems(
+                daemon.rollout.cluster, name, daemon.node.ledger, daemon.health_tracker.host_rows()
+            )
+        reasons = [
+            *(problem.text for problem in daemon.host_health.problems.values()),
+            daemon.identity_problem,
+            daemon.shutdown_wait_reason,
+            *daemon.reservations.start_problems(),
+        ]
+        if daemon.failfast_settings.state.get("watchdog") == "failing":
+            reasons.append("the watchdog of its management controller does not accept commands")
+        if any(reasons):
+            yield Problem(
+                "host-unhealthy",
+                name,
+                name,
+                f"{name} is unhealthy: {'; '.join(filter(None, reasons))}",
+                f"see 'sundog log --local' on {name}",
+            )
+        directory = self._space.directory
+        if self._space.state == disk_space.FULL:
+            yield Problem(
+                "state-disk-full",
+                name,
+                name,
+                f"{directory} is full on {name}: the node cannot store its vote, its journal or alerts",
+                f"free space there before its coordinator restarts: 'df -h {directory}'",
+            )
+        elif self._space.state == disk_space.LOW:
+            yield Problem(
+                "state-disk-low",
+                name,
+                name,
+                f"{directory} is nearly full on {name}",
+                f"free space there: 'df -h {directory}'",
+            )
+
+    def _daemon_problems(self) -> Iterator[Problem]:
+        daemon = self._daemon
+        name = self._name
+        liveness = self._daemon.health_tracker.liveness
+        if not liveness.is_connected:
+            yield Problem(
+                "monitord-down",
+                "monitord",
+                name,
+                f"health checks are not running on {name}",
+                self._enable_monitor_remedy(),
+            )
+        elif liveness.is_hung:
+            yield Problem(
+                "monitord-hung",
+                "monitord",
+                name,
+                f"monitord on {name} does not respond, so the health of its resources is unknown",
+                f"run 'svcadm restart system/sundog/monitor' on {name}",
+            )
+        if daemon.loop.time() - (daemon.failfast_settings.replied_at or self._started_at) > FAILFAST_TIMEOUT_S:
+            yield Problem(
+                "failfast-down",
+                "failfast",
+                name,
+                f"failfast on {name} does not answer, so no group can start there",
+                f"see 'svcs -p system/sundog/failfast' on {name}; if it is online, it hangs, and "
+                "'kill -9' of those processes makes SMF restart it",
+            )
+
+    def _enable_monitor_remedy(self) -> str:
+        return f"run 'svcadm enable system/sundog/monitor' on {self._name}; see 'svcs -x system/sundog/monitor'"
+
+    def _alert_problems(self) -> Iterator[Problem]:
+        name = self._name
+        summary = self._daemon.alerting.summary()
+        if summary["state"] in (status_report.SILENT, status_report.FAILING):
+            condition = (
+                f"cannot work: {summary['error']}"
+                if summary["state"] == status_report.FAILING
+                else "is absent or hangs"
+            )
+            # alertd is a process of monitord's service, and a restart does nothing while that is disabled.
+            remedy = (
+                f"see the log of system/sundog/monitor on {name}, and restart that service"
+                if self._daemon.health_tracker.liveness.is_connected
+                else self._enable_monitor_remedy()
+            )
+            yield Problem("alertd-down", "alertd", name, f"alertd on {name} {condition}", remedy)
+            return
+        for channel in (item for item in summary["channels"] if item["failing"]):
+            yield Problem(
+                "alert-channel-failed",
+                channel["alert"],
+                name,
+                f"{name} cannot deliver to alert {channel['alert']}: {channel['error']}",
+                f"check the receiver, then run 'sundog alert test {channel['alert']}' on {name}",
+            )
+
+    def _fence_tests(self) -> tuple[FenceTest, ...]:
+        return tuple(
+            FenceTest(target, level["device"], clean(level["error"], _MAX_ERROR_CHARS), bool(level["tested"]))
+            for target, levels in self._daemon.fencer.device_states().items()
+            if target != self._name
+            for level in levels
+            if level["state"] != "operator"
+        )

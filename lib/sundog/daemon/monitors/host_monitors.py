@@ -1,0 +1,149 @@
+"""Connects the host monitors to their recovery (core/recovery/host.py).
+
+This module keeps the check results for the status, passes them to the core, and carries out the core's effects.
+"""
+
+import asyncio
+from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional
+
+from sundog.config.model import Monitor
+from sundog.core.cause import legacy
+from sundog.core.ledger import maintenance
+from sundog.core.messages.check_result import CheckResult
+from sundog.core.messages.effects import JournalMessage
+from sundog.core.messages.events import Tick
+from sundog.core.recovery.host import (
+    HostChecked,
+    HostEffect,
+    HostEvent,
+    HostFailuresRecalled,
+    HostMonitorsConfigured,
+    HostRecovery,
+    HostScriptEnded,
+    RunHostScript,
+)
+from sundog.core.recovery.monitors import HOST, unchanged_monitors
+from sundog.daemon.groups import recovery_script
+from sundog.daemon.monitors import results
+from sundog.daemon.monitors.results import WAITING, status_row
+from sundog.incident.facts import check_result_fields
+from sundog.json_types import Plain
+
+
+def _monitor_of(entry: Mapping[str, Any]) -> str:
+    """Return the monitor that a journal entry is about. Entries of earlier versions have no fields."""
+    return str(entry.get("fields", {}).get("monitor") or legacy.finding_of(entry["text"]).monitor)
+
+
+class HostMonitors:
+    """`entries` returns the ledger's maintenance entries, `begin` starts a task, and `condemn` resets the host."""
+
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        entries: Callable[[], maintenance.MaintenanceRecords],
+        log: Callable[..., None],
+        begin: Callable[[Coroutine[Any, Any, None]], object],
+        condemn: Callable[[], None],
+    ) -> None:
+        self._loop = loop
+        self._entries = entries
+        self._log = log
+        self._begin = begin
+        self._condemn = condemn
+        self.monitors: tuple[Monitor, ...] = ()
+        self._results: dict[
+            str, tuple[CheckResult, float]
+        ] = {}  # by monitor: its result, and when it entered that state
+        self._recovery = HostRecovery()
+        self._timer: Optional[asyncio.TimerHandle] = None
+
+    def recall(self, journal: Iterable[Mapping[str, Any]]) -> None:
+        """Take over the failures that an earlier coordinator has logged, so that their end is logged too."""
+        last = {
+            _monitor_of(one): one["code"]
+            for one in journal
+            if one.get("code") in ("HOST-MONITOR-BAD", "HOST-MONITOR-GOOD")
+        }
+        self._submit(HostFailuresRecalled(frozenset(name for name, code in last.items() if code == "HOST-MONITOR-BAD")))
+
+    def configure(self, monitors: tuple[Monitor, ...]) -> None:
+        unchanged = unchanged_monitors(self.monitors, monitors)
+        self.monitors = monitors
+        self._results = {name: one for name, one in self._results.items() if name in unchanged}
+        self._submit(HostMonitorsConfigured(monitors))
+        self.evaluate()
+
+    @property
+    def failed_monitors(self) -> tuple[str, ...]:
+        """The monitors that were logged as failed, and have had no good result since."""
+        return self._recovery.failed_monitors
+
+    def forget(self) -> None:
+        """Drop all results, because monitord has gone: stale results must not lead to recovery."""
+        self._results.clear()
+        self._submit(HostChecked({}))
+
+    def record_result(self, name: str, result: CheckResult) -> None:
+        if any(one.name == name for one in self.monitors):
+            self._store_result(name, result)
+            self.evaluate()
+
+    def evaluate(self) -> None:
+        """Compute the results of `any` and `all` monitors, and pass all results to the core."""
+        for name, result in results.combined_results(self.monitors, self._entries(), HOST, self._result).items():
+            self._store_result(name, result)
+        self._submit(HostChecked({name: result for name, (result, _) in self._results.items()}))
+
+    def rows(self, waiting: str) -> Plain:
+        """Return the status rows. `waiting` explains why a monitor has no result yet."""
+        now = self._loop.time()
+        rows = {}
+        for monitor in self.monitors:
+            result, since = self._results.get(monitor.name, (CheckResult(WAITING, waiting), now))
+            rows[monitor.name] = {"type": monitor.type, **status_row(result, now - since)}
+        return rows
+
+    def close(self) -> None:
+        self._set_timer(None)
+
+    def _result(self, name: str) -> Optional[CheckResult]:
+        return self._results[name][0] if name in self._results else None
+
+    def _store_result(self, name: str, result: CheckResult) -> None:
+        before, since = self._results.get(name, (CheckResult(WAITING, ""), 0.0))
+        self._results[name] = result, since if before.state == result.state else self._loop.time()
+        if result.warning and result.warning_key != before.warning_key:
+            self._log(
+                "RESOURCE-WARNING",
+                "warning",
+                f"{name}: {result.warning}",
+                fields=check_result_fields(result.warning, resource=name),
+            )
+
+    # ---- events in, effects out
+
+    def _submit(self, event: HostEvent) -> None:
+        for effect in self._recovery.step(self._loop.time(), event, self._entries()):
+            self._carry_out(effect)
+        self._set_timer(self._recovery.wake_at)
+
+    def _set_timer(self, at: Optional[float]) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = None if at is None else self._loop.call_at(at, self._submit, Tick())
+
+    def _carry_out(self, effect: HostEffect) -> None:
+        if isinstance(effect, JournalMessage):
+            self._log(effect.code, effect.severity, effect.text, fields=effect.fields)
+        elif isinstance(effect, RunHostScript):
+            self._begin(self._run_script(effect))
+        else:
+            self._condemn()
+
+    async def _run_script(self, effect: RunHostScript) -> None:
+        name = recovery_script.FINAL if effect.is_final else recovery_script.RESTART
+        await recovery_script.run_script(
+            self._loop, self._log, recovery_script.ScriptCall(name, HOST, effect.monitor, effect.reason, effect.script)
+        )
+        self._submit(HostScriptEnded(effect.monitor))

@@ -1,0 +1,166 @@
+"""Operations behind `sundog quorum force`.
+
+The coordinator queries every node that responds, decides with core/lead/forced_quorum.py, and begins a new generation.
+Only the last step changes anything: this node stores the forced ledger. The other survivors receive it with the
+heartbeats.
+"""
+
+import base64
+import math
+import time
+from typing import Optional, Sequence
+
+from sundog.core.lead import forced_quorum
+from sundog.core.lead.forced_quorum import ForceRefusal, Survivor
+from sundog.core.ledger import maintenance
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
+from sundog.core.messages import events
+from sundog.core.vote import voters
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.operations import Answer, ClientCall
+from sundog.errors import NotPermitted
+from sundog.link import codec
+from sundog.text import clean
+
+_REPORT_REQUEST = {"op": "quorum-survivor"}
+_MAX_NAME_LENGTH = 50  # characters of the operator's name in the ledger
+
+
+async def report_survivor(call: ClientCall) -> Answer:
+    packed = codec.pack(call.daemon.node.build_survivor_report(call.daemon.loop.time()))
+    return {"ok": True, "survivor": base64.b64encode(packed).decode()}
+
+
+async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]], by: str) -> Answer:
+    daemon = call.daemon
+    others = [] if daemon.node.leader is not None else await call.await_while_connected(_query_survivors(daemon))
+    # Nothing is awaited from here on, so this node's report still holds when the ledger is stored.
+    survivors = [daemon.node.build_survivor_report(daemon.loop.time()), *others]
+    objection = forced_quorum.check_force(daemon.cluster, survivors)
+    if objection is not None and objection.cause == forced_quorum.LISTENING:
+        return {"ok": True, "wait_s": round(objection.seconds, 3), "changed": False}
+    lost_now = forced_quorum.lost_nodes(daemon.cluster, forced_quorum.newest_ledger(survivors)[0], survivors)
+    if not dry_run:
+        call.log_request(
+            by, "quorum force" + (f" without {', '.join(lost_now)}" if lost_now and objection is None else "")
+        )
+    if objection is not None:
+        raise _refusal_error(objection, lost_now)
+    if lost is not None and sorted(lost) != list(lost_now):
+        raise NotPermitted(
+            f"the lost nodes are now {_join_names(lost_now)}, but you confirmed {_join_names(lost)}",
+            "run 'sundog quorum force' again",
+        )
+    operator = clean(by, _MAX_NAME_LENGTH) or "a program"
+    ledger = forced_quorum.build_first_ledger(daemon.cluster, survivors, time.time_ns() // 1000, operator)
+    plan = _describe_plan(daemon, survivors, ledger, lost_now)
+    if not dry_run:
+        daemon.submit(events.QuorumForced(ledger))
+        if daemon.node.ledger.generation != ledger.generation:
+            raise NotPermitted(
+                f"the coordinator of {daemon.name} is shutting down", "run the command again when it is back"
+            )
+    return {"ok": True, "force": plan, "changed": not dry_run}
+
+
+async def _query_survivors(daemon: Daemon) -> list[Survivor]:
+    """Return the reports of the other nodes that respond.
+
+    Each is queried twice, because its first report becomes outdated while the queries to the lost nodes time out.
+    """
+    first = await daemon.peers.ask_all(_REPORT_REQUEST)
+    present = [node for node, reply in first.items() if reply.get("older") or not reply.get("unreachable")]
+    return [
+        _unpack_report(node, reply) for node, reply in (await daemon.peers.ask_all(_REPORT_REQUEST, present)).items()
+    ]
+
+
+def _unpack_report(node: str, reply: Answer) -> Survivor:
+    """Decode a node's report. Raises NotPermitted if the node cannot take part."""
+    if reply.get("unreachable") and not reply.get("older"):
+        raise NotPermitted(f"{node} responded a moment ago, but no longer does", "run the command again")
+    try:
+        report: Survivor = codec.unpack(Survivor, base64.b64decode(reply["survivor"]))
+    except (KeyError, ValueError, codec.FrameError):
+        raise NotPermitted(
+            f"{node} responds, but cannot take part in a forced quorum: it has a different Sundog version or cluster "
+            "key, or no openssl",
+            f"give {node} the same version and key as this node, or power it off",
+        ) from None
+    return report
+
+
+def _refusal_error(objection: ForceRefusal, lost: Sequence[str]) -> NotPermitted:
+    node = objection.node
+    if objection.cause == forced_quorum.HAS_QUORUM:
+        return NotPermitted(
+            f"the cluster has quorum: {node} is its leader",
+            "there is no need to force quorum; 'sundog fence confirm NODE' releases groups that wait for fencing, and "
+            "'sundog quorum remove NAME' removes a lost quorum disk",
+        )
+    if objection.cause == forced_quorum.STILL_HEARD:
+        return NotPermitted(
+            f"{node} is not lost: {objection.seen_by} still hears it on link {objection.link}",
+            f"repair the network to {node}, or power it off and run the command again",
+        )
+    if objection.cause == forced_quorum.HOLDS_LEASE:
+        return NotPermitted(
+            f"{node} still holds a lease, for {math.ceil(objection.seconds)} s",
+            "run the command again when the lease has ended",
+        )
+    return NotPermitted(
+        "not every node is known to run a Sundog version that supports forced quorum: "
+        f"{_join_names(lost, ' or ')} could "
+        "return and start groups that also run on the survivors",
+        "bring back enough votes for a majority, or begin a new cluster with a new key: "
+        "docs/reference/quorum.md, 'Begin a new cluster'",
+    )
+
+
+def _join_names(names: Sequence[str], separator: str = ", ") -> str:
+    return separator.join(names) or "none"
+
+
+def _describe_plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger, lost: Sequence[str]) -> Answer:
+    """Describe the consequences of the forced ledger for the operator."""
+    old, source = forced_quorum.newest_ledger(survivors)
+    voted = {name for item in voters.active_sets(old, voters.configured_set(daemon.cluster)) for name in item}
+    answering = {name for item in survivors for name in (item.node, *item.answering)}
+    return {
+        "survivors": sorted(item.node for item in survivors),
+        "lost_nodes": list(lost),
+        "lost_holders": sorted(voted - answering - set(lost)),
+        "voters": sorted(ledger.voters),
+        "ledger": old.version,
+        "ledger_of": source,
+        "config_version": ledger.config_version,
+        "config_replaced": ledger.config_digest != old.config_digest,
+        "detached": sorted(node for node in old.detached if node in lost),
+        "redundant_pools": sorted(
+            identity_key.removeprefix("pool ") for entry in ledger.groups.values() for identity_key in entry.devices
+        ),
+        "wait_s": ledger.wait_s(daemon.cluster.timing),
+        "groups": _group_outcomes(daemon, ledger, lost),
+    }
+
+
+def _group_outcomes(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict[str, Answer]:
+    """Return the previous owner of each group, and what happens to the group."""
+    groups = {}
+    for name, group in daemon.cluster.groups.items():
+        entry = ledger.groups.get(name, NEW_ENTRY)
+        if entry.state != OFFLINE and entry.owner not in lost and not entry.force:
+            outcome = "runs"
+        elif entry.wanted != ONLINE:
+            outcome = "offline"
+        elif maintenance.find_failover_block(ledger.maintenance, name) is not None:
+            outcome = "suspended"
+        elif all(node in lost or maintenance.find_drain(ledger.maintenance, node) for node in group.nodes):
+            outcome = "no-node"
+        else:
+            outcome = "manual" if group.rules.start == "manual" else "starts"
+        groups[name] = {"owner": None if entry.state == OFFLINE else entry.owner, "outcome": outcome}
+    return groups
+
+
+HANDLERS = {"quorum-force": force_quorum, "quorum-survivor": report_survivor}

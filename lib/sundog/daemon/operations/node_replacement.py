@@ -1,0 +1,45 @@
+"""The operation that replaces a node with a reinstalled host."""
+
+import asyncio
+
+from sundog.core.messages.requests import ReplaceNode
+from sundog.daemon.config_changes import versions
+from sundog.daemon.config_changes.node_removal import has_current_leader
+from sundog.daemon.operations import Answer, ClientCall
+from sundog.errors import SundogError
+
+_LEDGER_TIMEOUT_S = 8.0
+_POLL_S = 0.05
+
+
+async def replace_node(call: ClientCall, node: str, dry_run: bool, by: str, comment: str) -> Answer:
+    daemon = call.daemon
+    origin = call.origin(by, comment)
+    if node not in daemon.rollout.cluster.nodes:
+        raise SundogError(f"there is no node {node}", "'sundog node list' shows the nodes; 'sundog invite' adds one")
+    if not dry_run:
+        call.log_request(by, f"replace node {node}")
+        await daemon.rollout.save_to_history()
+    version = daemon.node.ledger.config_version
+    try:
+        if not await has_current_leader(daemon):
+            raise SundogError(
+                f"the leader, {daemon.node.leader}, runs an earlier version of Sundog, which cannot replace a node",
+                "upgrade it first",
+            )
+        reply = await daemon.request(ReplaceNode(node, version, dry_run))
+    except SundogError as error:
+        if daemon.node.leader is None:
+            error.remedy = "a replacement needs quorum; if the other votes are lost too, see 'sundog quorum force'"
+        raise
+    if dry_run:
+        return {**reply, "version": version}
+    deadline = daemon.loop.time() + _LEDGER_TIMEOUT_S
+    while daemon.node.ledger.config_version == version and daemon.loop.time() < deadline:
+        await asyncio.sleep(_POLL_S)
+    await versions.record_version(daemon, version + 1, daemon.rollout.cluster.digest, f"node replaced: {node}", origin)
+    await daemon.rollout.save_to_history()
+    return {**reply, "version": version + 1}
+
+
+HANDLERS = {"node-replace": replace_node}

@@ -1,0 +1,91 @@
+"""Operations that predict an outcome and change nothing: preview, preflight, rehearse."""
+
+import asyncio
+
+from sundog.config.model import Group
+from sundog.control.operations import BadRequest
+from sundog.daemon.config_changes import history, node_checks, preflight, preview
+from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.status.cluster_status import UnknownGroup
+from sundog.errors import SundogError
+
+REHEARSAL_TIMEOUT_S = 50.0
+
+
+async def preview_request(call: ClientCall, group: str, request: str, node: str) -> Answer:
+    result = await preview.preview_request(call.daemon, _require_group(call, group), request, node)
+    rights = call.caller.rights
+    others = [other for other in result["others"] if rights.read or other["group"] in rights.groups]
+    return {"ok": True, "preview": {**result, "others": others}}
+
+
+async def find_blockers(call: ClientCall, group: str, resources: list[str]) -> Answer:
+    return {"ok": True, "obstacles": await preview.local_blockers(call.daemon, _require_group(call, group), resources)}
+
+
+async def run_preflight(call: ClientCall, groups: list[str], node: str, here: bool) -> Answer:
+    daemon = call.daemon
+    cluster = call.daemon.rollout.cluster
+    names = list(dict.fromkeys(groups or cluster.groups))
+    if here:
+        return {"ok": True, "preflight": await preflight.run_local_preflight(daemon, names)}
+    if node and node not in cluster.nodes:
+        raise SundogError(f"there is no node {node}", "see 'sundog node list'")
+    wanted = [(name, host) for name in names for host in _require_group(call, name).nodes if node in ("", host)]
+    hosts = {host for _, host in wanted}
+    local, replies = await asyncio.gather(
+        preflight.run_local_preflight(daemon, names if daemon.name in hosts else ()),
+        daemon.peers.ask_all(
+            {"op": "preflight", "groups": names, "here": True},
+            [host for host in daemon.peers.up() if host in hosts],
+            2 * node_checks.CHECK_TIMEOUT_S,
+        ),
+    )
+    results = {
+        (row["group"], row["node"]): row
+        for rows in (local, *(peer_reply.get("preflight", ()) for peer_reply in replies.values()))
+        for row in rows
+    }
+    errors = {host: reply.get("error", "it has a different configuration") for host, reply in replies.items()}
+    return {
+        "ok": True,
+        "preflight": [
+            results.get((name, host))
+            or preflight.make_row(name, host, preflight.UNKNOWN, [errors.get(host, "it is not up")])
+            for name, host in wanted
+        ],
+    }
+
+
+async def run_rehearsal(call: ClientCall, faults: int) -> Answer:
+    daemon = call.daemon
+    cluster = call.daemon.rollout.cluster
+    if faults < 1:
+        raise BadRequest("faults must be at least 1")
+    return {
+        "ok": True,
+        "rehearsal": await daemon.child_runner.call(
+            "sundog.rehearsal.report:of_texts",
+            2 * REHEARSAL_TIMEOUT_S,
+            source=cluster.source,
+            files=dict(cluster.files),
+            times=await history.group_durations(daemon, cluster.groups),
+            faults=faults,
+            within_s=REHEARSAL_TIMEOUT_S,
+        ),
+    }
+
+
+def _require_group(call: ClientCall, name: str) -> Group:
+    groups = call.daemon.rollout.cluster.groups
+    if name not in groups:
+        raise UnknownGroup(f"there is no group {name}", "see 'sundog group list'")
+    return groups[name]
+
+
+HANDLERS = {
+    "preview": preview_request,
+    "obstacles": find_blockers,
+    "preflight": run_preflight,
+    "rehearse": run_rehearsal,
+}

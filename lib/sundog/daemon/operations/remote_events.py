@@ -1,0 +1,66 @@
+"""Operations on the events that are exchanged with remote clusters (daemon/remote_events/)."""
+
+import os
+import time
+
+from sundog.config.fields import Name
+from sundog.control.operations import BadRequest
+from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.remote_events.outbox import MAX_WAITING
+from sundog.daemon.remote_events.protocol import ID_PATTERN
+from sundog.daemon.remote_events.records import EventRecord
+from sundog.text import shorten
+
+
+async def list_events(call: ClientCall, lines: int, id: str) -> Answer:
+    links = call.daemon.cluster_links
+    rows = [
+        {"direction": direction, **record._asdict()}
+        for direction, records in (("to", links.outbox.records), ("from", links.inbox.records))
+        for record in records.all()
+        if id in ("", record.id)
+    ]
+    return {"ok": True, "events": sorted(rows, key=lambda row: row["time"])[-max(lines, 1) :]}
+
+
+async def send_event(call: ClientCall, link: str, event: str, id: str, by: str) -> Answer:
+    daemon = call.daemon
+    outbox = call.daemon.cluster_links.outbox
+    reachable = [name for name, remote in daemon.cluster.cluster_links.items() if remote.addresses]
+    if link not in reachable:
+        raise BadRequest(
+            f"there is no remote cluster {shorten(link, 40)!r} with addresses",
+            f"choose one of {', '.join(reachable)}" if reachable else "add one under cluster_links",
+        )
+    if Name.objection(event):
+        raise BadRequest(f"{shorten(event, 40)!r} is not a valid event name: {Name.objection(event)}")
+    if id and not ID_PATTERN.fullmatch(id):
+        raise BadRequest("an ID has at most 160 characters: letters, digits and _.:-")
+    if len(outbox.waiting(link)) >= MAX_WAITING:
+        raise BadRequest(
+            f"{MAX_WAITING} events are already waiting for cluster {link}", "run 'sundog event list' to see why"
+        )
+    call.log_request(by, f"send event {event} to cluster {link}")
+    record = EventRecord(link, event, id or os.urandom(8).hex(), "", time.time())
+    is_new = outbox.records.find(record) is None
+    await outbox.add(record, at_once=True)
+    await daemon.peers.ask_all(
+        {"op": "event-step", "step": "stand-by", "link": link, "event": event, "id": record.id}, daemon.peers.up()
+    )
+    return {"ok": True, "id": record.id, "changed": is_new}
+
+
+async def run_event_step(
+    call: ClientCall, step: str, link: str, event: str, id: str, group: str, state: str, text: str
+) -> Answer:
+    links = call.daemon.cluster_links
+    record = EventRecord(link, event, id, group, time.time(), state, text)
+    if step == "find":
+        return {"ok": True, "record": links.inbox.records.find(record)}
+    if step == "carry-out":
+        return {"ok": True, "result": await links.inbox.carry_out(record)}
+    await (links.inbox.records.put_best_effort(record) if step == "keep" else links.outbox.add(record, at_once=False))
+    return {"ok": True}
+
+
+HANDLERS = {"events": list_events, "event-send": send_event, "event-step": run_event_step}

@@ -1,0 +1,142 @@
+"""Operations behind `sundog group online --accept-loss`: find the stale devices, and record the operator's consent."""
+
+import asyncio
+from functools import partial
+from typing import Any, Callable, Mapping
+
+from sundog.config.model import Group
+from sundog.core.group import device_records, stale_devices
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
+from sundog.core.messages.requests import AcceptDataLoss
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.operations import Answer, ClientCall, one_line
+from sundog.daemon.status.cluster_status import UnknownGroup, format_utc
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.resource.parts import poolcheck, poollabels
+from sundog.resource.parts.preflight import cache_commands
+from sundog.solaris.run import Run
+
+_SETTLE_TIMEOUT_S = 10.0
+_POLL_S = 0.05
+
+StalePoolInfo = dict[str, Any]
+
+
+async def find_stale_devices(call: ClientCall, group: str) -> Answer:
+    daemon = call.daemon
+    _require_group(daemon, group)
+    entry = _ledger_entry(daemon, group)
+    run = daemon.pools.run
+    survey = {} if run is None else await in_thread(daemon.loop, partial(_survey_pools, cache_commands(run), entry))
+    return {"ok": True, "stale": [], "usable": False, **survey}
+
+
+def _survey_pools(run: Run, entry: GroupEntry) -> Answer:
+    """Return the stale pools of a group.
+
+    `usable` says whether this host sees devices of every recorded pool, stale or not.
+    """
+    verdicts = {
+        identity_key: poolcheck.StaleDeviceCheck(
+            run, identity_key.removeprefix("pool "), device_records.identities_with_devices(entry)
+        ).assess_all_devices()
+        for identity_key in entry.devices
+    }
+    stale = [
+        {
+            "pool": identity_key.removeprefix("pool "),
+            "devices": poolcheck.disk_names(verdict.stale),
+            "last_written": format_utc(poolcheck.written_at(verdict.stale)),
+            "tags": stale_devices.tags_after_accepting(entry.devices[identity_key].current, verdict),
+        }
+        for identity_key, verdict in verdicts.items()
+        if verdict.stale
+    ]
+    return {"stale": stale, "usable": all(verdict.usable for verdict in verdicts.values())}
+
+
+async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by: str) -> Answer:
+    daemon = call.daemon
+    nodes = _require_group(daemon, group).nodes
+    if node and node not in nodes:
+        raise SundogError(f"{node} is not among the nodes of group {group}", f"choose one of {', '.join(nodes)}")
+    if not dry_run:
+        call.log_request(by, f"accept-loss {group} {node}", group)
+    await _wait_until(daemon, lambda: _ledger_entry(daemon, group).state in (OFFLINE, ONLINE))
+    entry = _ledger_entry(daemon, group)
+    if entry.state != OFFLINE or not entry.devices:
+        return {"ok": True, "node": None, "stale": []}
+    node, stale = _choose_least_loss(await _ask_nodes(call, group, (node,) if node else nodes))
+    if stale and not dry_run:
+        tags = {f"pool {pool['pool']}": tuple(pool["tags"]) for pool in stale}
+        await daemon.request(AcceptDataLoss(group, node, entry.epoch, tags))
+        # support/anonymous/sources.py finds the user's name by the wording of this entry.
+        for pool in stale:
+            daemon.log(
+                "LOSS-ACCEPTED",
+                "warning",
+                f"{one_line(by) or 'a program'} accepts the loss of data: group "
+                f"{group} starts on {node} with pool {pool['pool']} on stale {', '.join(pool['devices'])}, last "
+                f"written {pool['last_written']}",
+                group,
+            )
+        await _wait_until(daemon, lambda: _ledger_entry(daemon, group).epoch != entry.epoch)
+    return {
+        "ok": True,
+        "node": node or None,
+        "stale": [{key: value for key, value in pool.items() if key != "tags"} for pool in stale],
+    }
+
+
+async def _ask_nodes(call: ClientCall, group: str, nodes: tuple[str, ...]) -> dict[str, Answer]:
+    """Return the devices that each running node sees.
+
+    Raises SundogError if a node does not respond, because that node might see a current device.
+    """
+    daemon = call.daemon
+    replies = await daemon.peers.ask_all(
+        {"op": "stale-devices", "group": group},
+        [node for node in daemon.peers.up() if node in nodes],
+        poollabels.ALL_DISKS_TIMEOUT_S + _SETTLE_TIMEOUT_S,
+    )
+    if daemon.name in nodes:
+        replies[daemon.name] = await find_stale_devices(call, group)
+    for node, reply in replies.items():
+        if not reply.get("ok"):
+            raise SundogError(
+                f"no data loss was accepted, because {node} did not report which devices it sees: {reply.get('error')}",
+                "repeat the command, or choose another node with --node",
+            )
+    return {node: replies[node] for node in nodes if node in replies}
+
+
+def _choose_least_loss(replies: Mapping[str, Answer]) -> tuple[str, list[StalePoolInfo]]:
+    """Return the node with the newest stale devices, and its stale pools.
+
+    Return no node if any node sees current devices.
+    """
+    usable = {node: reply["stale"] for node, reply in replies.items() if reply["usable"]}
+    if not usable or not all(usable.values()):
+        return "", []
+    return max(usable.items(), key=lambda item: min(pool["last_written"] for pool in item[1]))
+
+
+def _require_group(daemon: Daemon, name: str) -> Group:
+    if name not in daemon.rollout.cluster.groups:
+        raise UnknownGroup(f"there is no group {name}", "see 'sundog group list'")
+    return daemon.rollout.cluster.groups[name]
+
+
+def _ledger_entry(daemon: Daemon, group: str) -> GroupEntry:
+    return daemon.node.ledger.groups.get(group, NEW_ENTRY)
+
+
+async def _wait_until(daemon: Daemon, condition: Callable[[], bool]) -> None:
+    """Wait until the condition holds, or until a short timeout expires."""
+    deadline = daemon.loop.time() + _SETTLE_TIMEOUT_S
+    while not condition() and daemon.loop.time() < deadline:
+        await asyncio.sleep(_POLL_S)
+
+
+HANDLERS = {"stale-devices": find_stale_devices, "accept-loss": accept_loss}

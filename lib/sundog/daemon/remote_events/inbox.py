@@ -1,0 +1,200 @@
+"""Carries out the events of remote clusters, once for each group, on the node that runs the group.
+
+The owner asks all members whether the event was begun before, records it on all of them, and only then acts. An action
+that a crash interrupts is reported and not repeated.
+"""
+
+import asyncio
+import time
+from collections import defaultdict
+from functools import partial
+from typing import Optional
+
+from sundog.config.model import Reaction
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
+from sundog.core.ledger.maintenance import find_suspension, suspended_parts
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.state_machine import ACTIVE
+from sundog.daemon.remote_events.protocol import ACTION_TIMEOUT_S, DONE, FAILED, WAITING, EventResult, RemoteEvent
+from sundog.daemon.remote_events.records import EventRecord, EventStore
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.json_types import Answer
+from sundog.peer_requests import PeerClient
+from sundog.solaris.run import CommandResult, run
+from sundog.text import clean, shorten_message
+
+BEGUN = "begun"
+
+
+class EventInbox:
+    def __init__(self, daemon: Coordinator, peers: PeerClient, records: EventStore) -> None:
+        self._daemon = daemon
+        self._peers = peers
+        self.records = records
+        self._locks: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+
+    async def receive(self, event: RemoteEvent) -> EventResult:
+        """Forward an event to the owner of each of its groups, and return the combined result. Any node can do this."""
+        reaction = self._reaction(event.sender, event.name)
+        if reaction is None:
+            return EventResult(
+                FAILED, f"cluster {event.to} has no {event.name} under cluster_links.{event.sender}.receive"
+            )
+        results = await asyncio.gather(
+            *(
+                self._forward(EventRecord(event.sender, event.name, event.id, group, time.time()))
+                for group in reaction.groups
+            )
+        )
+        state = next(state for state in (WAITING, FAILED, DONE) if any(result.state == state for result in results))
+        return EventResult(
+            state,
+            shorten_message("; ".join(result.text for result in results if result.state == state), 1000),
+            all(result.repeated for result in results),
+        )
+
+    async def _forward(self, record: EventRecord) -> EventResult:
+        node = self._responsible_node(record.group)
+        if node in (None, self._daemon.name):
+            return await self.carry_out(record)
+        try:
+            return EventResult(
+                *(await self._peers.ask(str(node), _step_request("carry-out", record), ACTION_TIMEOUT_S + 30))["result"]
+            )
+        except SundogError as error:
+            return EventResult(WAITING, error.what)
+
+    async def carry_out(self, record: EventRecord) -> EventResult:
+        """Carry out an event for one group on this node, unless it was begun before."""
+        async with self._locks[record.group]:
+            try:
+                existing = self.records.find(record) or await self._find_on_peers(record)
+                if existing is not None and existing.state == BEGUN:
+                    return EventResult(FAILED, f"{existing.text}, but interrupted; it is not repeated")
+                if existing is not None:
+                    return EventResult(existing.state, existing.text, repeated=True)
+                reaction = self._check_ready(record)
+                begun = record._replace(state=BEGUN, text=f"begun for {record.group} on {self._daemon.name}")
+                await self.records.put(begun)
+            except SundogError as error:
+                return EventResult(WAITING, str(error))
+            await self._replicate(begun)
+            result = await self._run_action(record, reaction)
+            message = f"event {record.event} of cluster {record.link}: {result.text}"
+            if result.state == DONE:
+                self._daemon.log("EVENT-DONE", "notice", message, record.group)
+            else:
+                self._daemon.log("EVENT-FAILED", "error", message, record.group)
+            ended = record._replace(state=result.state, text=result.text)
+            await self.records.put_best_effort(ended)
+            await self._replicate(ended)
+            return result
+
+    def _reaction(self, link: str, event: str) -> Optional[Reaction]:
+        remote = self._daemon.cluster.cluster_links.get(link)
+        return remote.receive.get(event) if remote else None
+
+    def _entry(self, group: str) -> GroupEntry:
+        return self._daemon.node.ledger.groups.get(group, GroupEntry())
+
+    def _responsible_node(self, group: str) -> Optional[str]:
+        """Return the group's owner, or the leader if the group is offline."""
+        entry = self._entry(group)
+        return self._daemon.node.leader if entry.state == OFFLINE else entry.owner
+
+    def _check_ready(self, record: EventRecord) -> Reaction:
+        """Return the configured reaction to the event. Raises SundogError if this node may not act now."""
+        daemon = self._daemon
+        group = record.group
+        entry = self._entry(group)
+        track = daemon.execution.tracks.get(group)
+        reaction = self._reaction(record.link, record.event)
+        if reaction is None or group not in reaction.groups:
+            raise SundogError(f"{daemon.name} has a different configuration")
+        if daemon.is_shutting_down or not daemon.node.leader or self._responsible_node(group) != daemon.name:
+            raise SundogError(f"{daemon.name} cannot act for group {group} now")
+        if entry.state != OFFLINE and find_suspension(daemon.node.ledger.maintenance, group):
+            raise SundogError(f"group {group} is suspended")
+        if entry.state != OFFLINE and reaction.restart in suspended_parts(daemon.node.ledger.maintenance, group):
+            raise SundogError(f"{group}.{reaction.restart} is suspended")
+        if entry.state != OFFLINE and (entry.state != ONLINE or track is None or track.phase != ACTIVE):
+            raise SundogError(f"group {group} is starting or stopping")
+        if entry.state != OFFLINE and daemon.requested_restarts.is_restarting(group):
+            raise SundogError(f"a resource of group {group} is restarting")
+        return reaction
+
+    async def _find_on_peers(self, record: EventRecord) -> Optional[EventRecord]:
+        """Return another member's record of the event, or None if no member has one.
+
+        Raises SundogError if none was found and a member does not reply, because that member may have carried the event
+        out.
+        """
+        answers = (await self._peers.ask_all(_step_request("find", record), self._peers.up())).values()
+        records = [EventRecord(*answer["record"]) for answer in answers if answer.get("record")]
+        errors = [answer["error"] for answer in answers if not answer["ok"]]
+        if errors and not records:
+            raise SundogError(errors[0])
+        return min(records, key=lambda candidate: candidate.state == BEGUN, default=None)
+
+    async def _replicate(self, record: EventRecord) -> None:
+        await self._peers.ask_all(
+            {**_step_request("keep", record), "state": record.state, "text": record.text}, self._peers.up()
+        )
+
+    async def _run_action(self, record: EventRecord, reaction: Reaction) -> EventResult:
+        action = (
+            f"the restart of {record.group}.{reaction.restart}"
+            if reaction.restart
+            else f"the command for {record.group}"
+        )
+        try:
+            self._check_ready(record)  # Check again, because recording the event took time.
+            if self._entry(record.group).state == OFFLINE:
+                return EventResult(DONE, f"group {record.group} is offline: nothing to do")
+            failure = await (
+                self._restart_resource(record, reaction.restart)
+                if reaction.restart
+                else self._run_command(record, reaction.run)
+            )
+        except SundogError as error:
+            failure = str(error)
+        return (
+            EventResult(FAILED, f"{action} failed on {self._daemon.name}: {failure}")
+            if failure
+            else EventResult(DONE, f"{action} is done on {self._daemon.name}")
+        )
+
+    async def _run_command(self, record: EventRecord, command: str) -> str:
+        variables = {"LINK": record.link, "EVENT": record.event, "EVENT_ID": record.id, "GROUP": record.group}
+        argv = [
+            "/usr/bin/env",
+            *(f"SUNDOG_{name}={value}" for name, value in variables.items()),
+            "/bin/sh",
+            "-c",
+            command,
+        ]
+        result: CommandResult = await in_thread(
+            self._daemon.loop, partial(run, argv, timeout_s=ACTION_TIMEOUT_S, most=1 << 20)
+        )
+        if result.timed_out:
+            return f"it did not finish within {ACTION_TIMEOUT_S:g} s"
+        return "" if result.ok else clean(f"status {result.rc} {result.last_line or ''}", 300)
+
+    async def _restart_resource(self, record: EventRecord, resource: str) -> str:
+        ended = self._daemon.requested_restarts.begin(
+            record.group, self._entry(record.group).epoch, resource, f"event {record.event} of cluster {record.link}"
+        )
+        await asyncio.wait([ended], timeout=ACTION_TIMEOUT_S)
+        return ended.result() if ended.done() else f"it did not finish within {ACTION_TIMEOUT_S:g} s"
+
+
+def _step_request(step: str, record: EventRecord) -> Answer:
+    return {
+        "op": "event-step",
+        "step": step,
+        "link": record.link,
+        "event": record.event,
+        "id": record.id,
+        "group": record.group,
+    }

@@ -1,0 +1,25 @@
+"""The process that daemon/rpc/child_process.py starts.
+
+Its argument is MODULE:FUNCTION, and its standard input holds the function's keyword arguments as JSON.
+"""
+
+import json
+import sys
+from importlib import import_module
+
+from sundog.errors import SundogError
+
+
+def main() -> int:
+    module, _, name = sys.argv[1].partition(":")
+    try:
+        result = getattr(import_module(module), name)(**json.load(sys.stdin))
+    except SundogError as error:
+        sys.stdout.write(json.dumps(error.answer()))
+        return 1
+    sys.stdout.write(json.dumps(result))
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

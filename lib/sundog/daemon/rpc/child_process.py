@@ -1,0 +1,68 @@
+"""Calls a function in a child process, with JSON input and output.
+
+In the coordinator itself, work on large files would delay the heartbeats.
+"""
+
+import asyncio
+import json
+import os
+import sys
+from functools import partial
+from typing import Any
+
+from sundog import version
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.solaris.run import CommandResult, run
+
+MAX_RUNNING = 3
+MAX_PENDING = 32
+_MAX_OUTPUT_BYTES = 15 << 20
+_CHILD_COMMAND = (
+    sys.executable,
+    "-I",
+    os.path.join(os.path.dirname(version.__file__), "launch.py"),
+    "-m",
+    "sundog.daemon.rpc.child_main",
+)
+
+
+class ChildRunner:
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        self._slots = asyncio.Semaphore(MAX_RUNNING)
+        self._calls = 0
+
+    async def call(self, function: str, limit_s: float = 25.0, **arguments: Any) -> dict[str, Any]:
+        """Call "module:function" with these keyword arguments, and return its result.
+
+        Raises SundogError, which includes the errors that the function itself raises.
+        """
+        if self._calls >= MAX_PENDING:
+            raise SundogError(f"the coordinator is already handling {MAX_PENDING} such requests", "try again")
+        self._calls += 1
+        try:
+            async with self._slots:
+                process: CommandResult = await in_thread(
+                    self._loop,
+                    partial(run, [*_CHILD_COMMAND, function], timeout_s=limit_s, input=json.dumps(arguments)),
+                )
+        finally:
+            self._calls -= 1
+        if process.timed_out or len(process.out) > _MAX_OUTPUT_BYTES:
+            raise SundogError(
+                f"the result takes more than {limit_s:g} s or is larger than {_MAX_OUTPUT_BYTES >> 20} MiB",
+                "request less data",
+            )
+        try:
+            result: dict[str, Any] = json.loads(process.out)
+        except ValueError:
+            raise SundogError(f"{function} ended with status {process.rc}", said=process.last_line) from None
+        if not process.ok:
+            raise SundogError(
+                result.get("error", "the child process failed"),
+                result.get("remedy", ""),
+                code=result.get("code", ""),
+                fields=result.get("fields"),
+            )
+        return result

@@ -1,0 +1,260 @@
+"""Builds the replies for `sundog status` and `sundog explain`."""
+
+import time
+from typing import Callable, Mapping, Optional, cast
+
+from sundog.config import time_limits
+from sundog.config.model import Group
+from sundog.control.replies.common import LayoutFailure, StateCause
+from sundog.control.replies.groups import (
+    GroupExplanation,
+    GroupExtras,
+    GroupStalePools,
+    GroupStatus,
+    StalePool,
+    StrayStatus,
+)
+from sundog.control.replies.status import ClusterState, NodeLiveness
+from sundog.core.cause.codes import Cause
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
+from sundog.core.ledger.reasons import render_unhealthy
+from sundog.core.messages.requests import QueryPlacement
+from sundog.core.placement.constraints import violated_constraint
+from sundog.core.placement.group_placement import Candidate, with_current_owner
+from sundog.core.placement.node_load import LoadIndex
+from sundog.core.vote import voters
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.status import disk_heartbeats, maintenance
+from sundog.daemon.status.progress import describe_progress
+from sundog.daemon.status.quorum import explain_no_leader
+from sundog.errors import NotPermitted, SundogError
+from sundog.health import groups
+from sundog.health.evidence import Evidence, NodeReport
+from sundog.health.model import Assessment
+
+
+class UnknownGroup(SundogError):
+    """The configuration has no such group."""
+
+    code = "unknown-group"
+
+
+def build_status(
+    daemon: Coordinator, assessment: Assessment, untrusted_probes: Callable[[Group], list[str]]
+) -> ClusterState:
+    """Return the state of the whole cluster as this node knows it. Durations are in seconds."""
+    node = daemon.node
+    now = daemon.loop.time()
+    ledger = node.ledger
+    lease_until = node.lease_until
+    load = LoadIndex(daemon.rollout.cluster).update(ledger.groups)
+    serving = groups.availability_by_group(assessment.evidence, assessment.problems)
+    return {
+        "cluster": daemon.cluster.name,
+        "node": daemon.name,
+        "leader": node.leader,
+        "version": ledger.version,
+        "config_version": ledger.config_version,
+        "waits": explain_no_leader(daemon),
+        "maintenance": maintenance.maintenance_rows(ledger) + maintenance.multiplier_rows(ledger),
+        "timeouts": maintenance.active_timeouts(ledger, daemon.cluster.timing),
+        "lease_s": None
+        if lease_until is None or lease_until <= now or daemon.cluster.single
+        else round(lease_until - now, 3),
+        "nodes": {
+            name: {**_node_status(daemon, name, now), **maintenance.node_software(ledger, name, daemon.name)}
+            for name in daemon.cluster.nodes
+        },
+        "groups": {
+            name: _group_status(daemon, group, load, assessment.evidence, untrusted_probes(group), serving[name])
+            for name, group in daemon.rollout.cluster.groups.items()
+        },
+        "arbiter": daemon.pinger.state()
+        if voters.ARBITER in {*ledger.voters, *voters.configured_names(daemon.cluster)}
+        else {},
+        "host": {
+            **daemon.host_health.status(),
+            "identity": daemon.identity_problem or "well",
+            "coordinator": daemon.shutdown_wait_reason or "well",
+            "failfast": dict(daemon.failfast_settings.state),
+        },
+        "mode": "single" if daemon.cluster.single else "cluster",
+        "monitors": daemon.health_tracker.host_rows(),
+        "layout_failures": cast(list[LayoutFailure], daemon.layouts.failures()),
+        "fence": daemon.fencer.device_states(),
+        "counters": {
+            "frames": daemon.lan.received,
+            "sent": daemon.lan.sent,
+            "dropped": dict(daemon.lan.dropped),
+            "damaged": daemon.lan.damaged,
+            "unsent": dict(daemon.lan.unsent),
+        },
+    }
+
+
+def _node_status(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
+    timeout_s = daemon.cluster.timing.timeout_s
+    member = daemon.node.ledger.members.get(name)
+    boot, hostid = (member.boot_id, member.hostid) if member is not None else ("", "")
+    if name == daemon.name:
+        return {
+            "state": "out" if daemon.rollout.exclusion_reason else "up",
+            "boot_id": daemon.boot.boot_id,
+            "hostid": daemon.boot.hostid,
+            "links": {},
+            "since_s": daemon.node_timestamps.since_s(name, True, now),
+        }
+    heard_at = max(daemon.node.last_heard_by_link(name).values(), default=float("-inf"))
+    # The other nodes do not talk to a host that was removed from the cluster.
+    is_member = member is not None and not daemon.rollout.exclusion_reason
+    if now - heard_at <= timeout_s:
+        state = "up"
+    elif is_member:
+        state = "down"
+    else:
+        state = "unknown"
+    if state == "down" and member is not None:
+        # A follower talks only to its leader, so it takes the state of other followers from the ledger.
+        if not member.joined:
+            state = "out"
+        elif daemon.node.leader not in (None, daemon.name, name):
+            state = "up"
+    # The core still remembers the heartbeats on a disk that was removed.
+    links = {
+        link: link_state
+        for link, link_state in daemon.node.link_states(now, name).items()
+        if not link.startswith(disk_heartbeats.DISK_PREFIX)
+        or link.removeprefix(disk_heartbeats.DISK_PREFIX) in daemon.cluster.holders
+    }
+    return {
+        "state": state,
+        "boot_id": boot,
+        "hostid": hostid,
+        "links": links,
+        "since_s": daemon.node_timestamps.since_s(name, state == "up", now),
+    }
+
+
+def _group_status(
+    daemon: Coordinator,
+    group: Group,
+    load: LoadIndex,
+    evidence: Evidence,
+    untrusted_probes: list[str],
+    serving: Optional[bool],
+) -> GroupStatus:
+    name = group.name
+    entry = load.entries[name]
+    extras: GroupExtras = {}
+    if limits_s := time_limits.restart_s(group):
+        extras["limits_s"] = limits_s
+    if start_error := daemon.execution.start_error(name).get("start_error"):
+        extras["start_error"] = start_error
+    return {
+        "state": entry.state,
+        "owner": entry.owner,
+        "epoch": entry.epoch,
+        "wanted": entry.wanted,
+        "why": entry.reason,
+        **daemon.group_timestamps.status_fields(daemon.loop.time(), name),
+        **describe_progress(daemon.execution, name),
+        **_stale_pools(entry),
+        "cause": _cause_as_json(entry.cause),
+        **extras,
+        "ill": render_unhealthy(entry),
+        "waits_for_groups": list(entry.waits_for),
+        "misplaced": violated_constraint(group, load),
+        "strays": _strays(entry),
+        "watch": daemon.health_tracker.resource_rows(group),
+        "monitors": daemon.health_tracker.monitor_rows(group),
+        "failures": [
+            {
+                "node": failure.node,
+                "count": failure.count,
+                "reason": failure.reason,
+                "cause": _cause_as_json(failure.finding),
+            }
+            for failure in entry.failures
+        ],
+        "untrusted_probes": untrusted_probes,
+        "resources": _resource_states(daemon, group, entry, evidence),
+        "serving": serving,
+    }
+
+
+def _cause_as_json(cause: Cause) -> StateCause:
+    """Convert a cause to its reply type, which the core cannot import."""
+    return cast(StateCause, cause.as_json())
+
+
+def _resource_states(daemon: Coordinator, group: Group, entry: GroupEntry, evidence: Evidence) -> dict[str, str]:
+    """Return the state of each resource of the group.
+
+    For a group on another node, the ledger implies the states, and the owner reports the exceptions.
+    """
+    reported: Mapping[str, str] = {}
+    if entry.owner is None or entry.owner == daemon.name:
+        reported = daemon.execution.states(group.name)
+        implied = "online" if entry.state == ONLINE else "disabled"
+    elif entry.state == ONLINE and evidence.has_quorum and not groups.is_owner_down(entry, evidence):
+        reported = evidence.reports.get(entry.owner, NodeReport()).resources.get(group.name, {})
+        implied = "online"
+    else:
+        implied = "disabled" if entry.state == OFFLINE else "unknown"
+    return {resource.name: reported.get(resource.name, implied) for resource in group.resources}
+
+
+def _strays(entry: GroupEntry) -> list[StrayStatus]:
+    return [{"node": stray.node, "adoptable": stray.adoptable, "text": str(stray)} for stray in entry.strays]
+
+
+def _stale_pools(entry: GroupEntry) -> GroupStalePools:
+    """Return the group's pools that have a stale device, or {} if there are none."""
+    pools: list[StalePool] = [
+        {
+            "pool": identity_key.removeprefix("pool "),
+            "since": format_utc(record.stale_since),
+            "since_s": max(int(time.time()) - record.stale_since, 0),
+            "loss_accepted": bool(record.accepted),
+        }
+        for identity_key, record in entry.devices.items()
+        if record.stale_since
+    ]
+    return {"stale_pools": pools} if pools else {}
+
+
+def format_utc(seconds: int) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
+
+
+async def explain_group(daemon: Coordinator, group: str) -> GroupExplanation:
+    """Explain the placement of a group for each node, as the leader sees it. Raises UnknownGroup.
+
+    Only the leader knows which nodes are alive and ready. Without a leader, this node's copy of the ledger is used.
+    """
+    if group not in daemon.rollout.cluster.groups:
+        raise UnknownGroup(f"there is no group {group}", "see 'sundog group list'")
+    seen_by = daemon.node.leader
+    verdicts = daemon.node.explain(daemon.loop.time(), group).verdicts
+    if seen_by not in (None, daemon.name):
+        try:
+            verdicts = (await daemon.request(QueryPlacement(group)))["verdicts"]
+        except NotPermitted:
+            seen_by = None
+    entry = daemon.node.ledger.groups.get(group, GroupEntry())
+    candidates = with_current_owner((Candidate(*pair) for pair in verdicts.items()), entry)
+    return {
+        "group": group,
+        "owner": entry.owner,
+        "state": entry.state,
+        "why": entry.reason,
+        "seen_by": seen_by,
+        "cause": _cause_as_json(entry.cause),
+        **daemon.group_timestamps.status_fields(daemon.loop.time(), group),
+        **describe_progress(daemon.execution, group),
+        "waits": explain_no_leader(daemon),
+        "waits_for_groups": list(entry.waits_for),
+        "strays": _strays(entry),
+        **_stale_pools(entry),
+        "candidates": [{"node": candidate.node, "verdict": candidate.verdict} for candidate in candidates],
+    }

@@ -1,0 +1,213 @@
+"""Builds the reply for `sundog quorum status`: the voters, their states, and any change of voters in progress."""
+
+import time
+from typing import Optional
+
+from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
+from sundog.config.witness import DIRECTORY
+from sundog.control.replies.quorum import ForcedQuorumStatus, QuorumStatus, VoterStatus
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.requests import QueryQuorum
+from sundog.core.vote import voters
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.errors import NotPermitted
+
+_OUTDATED_STORE = "cannot vote: its stored data is older than the data that it acknowledged"
+
+
+async def build_quorum_status(daemon: Coordinator) -> QuorumStatus:
+    """Return the voters in this node's ledger, with the leader's view of their responses. Ages are in seconds.
+
+    Without a leader the responses are unknown, and `answered_s` is null for every voter.
+    """
+    node = daemon.node
+    ledger = daemon.node.ledger
+    leader = node.leader
+    waits = ""
+    heard: dict[str, tuple[float, str]] = {}
+    if leader is not None:
+        try:
+            reply = await daemon.request(QueryQuorum())
+            waits = reply["waits"]
+            heard = reply["holders"]
+        except NotPermitted:
+            leader = None
+    else:
+        waits = explain_no_leader(daemon)
+    names = sorted({*ledger.voters, *ledger.next_voters, *voters.configured_names(daemon.cluster)})
+    voter_sets = [voter_set for voter_set in (ledger.voters, ledger.next_voters) if voter_set]
+    return {
+        "leader": leader,
+        "version": ledger.version,
+        "config_digest": ledger.config_digest,
+        "format": ledger.format,
+        "majority": [voters.majority(voter_set) for voter_set in voter_sets],
+        "changing": bool(ledger.next_voters),
+        "waits": waits,
+        "holders": {name: _voter_status(daemon, name, heard.get(name), leader) for name in names},
+        "forced": _forced_quorum_status(ledger),
+        "this_node": {
+            "life": node.voting.store_id,
+            "votes": node.voting.roll.has_vote,
+            "distrust": node.voting.roll.distrust,
+        },
+    }
+
+
+def _forced_quorum_status(ledger: Ledger) -> Optional[ForcedQuorumStatus]:
+    """Return the last forced quorum, with the lost nodes that have not joined since."""
+    forced = ledger.forced
+    if forced is None:
+        return None
+    return {
+        "time": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(forced.at)),
+        "by": forced.by,
+        "survivors": sorted(forced.survivors),
+        "absent": list(forced.written_off),
+    }
+
+
+def explain_no_leader(daemon: Coordinator) -> str:
+    """Explain what a cluster without a leader is waiting for. Return "" if it waits for no host.
+
+    A new cluster waits for all voters, because a missing voter might be the one that remembers an earlier cluster.
+    """
+    if daemon.node.leader is not None:
+        return ""
+    if daemon.rollout.exclusion_reason:
+        return daemon.rollout.exclusion_reason
+    if daemon.node.ledger.version:
+        return _explain_missing_votes(daemon)
+    answered = {daemon.name, voters.ARBITER, *daemon.node.voting.store_ids.by_voter}
+    silent = [name for name in voters.configured_names(daemon.cluster) if name not in answered]
+    reason = "a new cluster starts when all voters have responded"
+    if not silent:
+        return reason
+    return (
+        f"{reason}; no response yet from {', '.join(silent)}; bring each one up, or remove it from cluster.yaml on "
+        "every node"
+    )
+
+
+def _explain_missing_votes(daemon: Coordinator) -> str:
+    votes = daemon.node.ledger.voters
+    since = daemon.loop.time() - daemon.cluster.timing.timeout_s
+    silent = [
+        name
+        for name in votes
+        if name in daemon.cluster.nodes
+        and name != daemon.name
+        and max(daemon.node.last_heard_by_link(name).values(), default=float("-inf")) < since
+    ]
+    if not silent:
+        return ""
+    return (
+        f"a leader needs {voters.majority(votes)} of {len(votes)} votes, but there is no heartbeat from "
+        f"{', '.join(silent)}"
+    )
+
+
+def _voter_status(
+    daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]
+) -> VoterStatus:
+    ledger = daemon.node.ledger
+    ledger_store_id = ledger.next_voters.get(name, ledger.voters.get(name, ""))
+    seen_store_id = daemon.node.voting.store_ids.by_voter.get(name, "")
+    if heard is not None and heard[1]:
+        seen_store_id = heard[1]
+    elif name == daemon.name:
+        seen_store_id = daemon.node.voting.store_id
+    elif leader not in (None, daemon.name) and seen_store_id not in (ledger_store_id, ledger.distrusted.get(name)):
+        seen_store_id = ""  # a follower remembers the store IDs from its last election, which may be outdated
+    is_responding, state = _voter_state(daemon, name, ledger_store_id, seen_store_id, heard, leader, ledger)
+    return {
+        "kind": _voter_kind(daemon, name),
+        "life": ledger_store_id,
+        "seen_life": seen_store_id,
+        "votes": name in ledger.voters,
+        "wanted": name in voters.configured_names(daemon.cluster),
+        "answered_s": None if heard is None else round(heard[0], 3),
+        "answers": is_responding,
+        "state": state,
+    }
+
+
+def _voter_kind(daemon: Coordinator, name: str) -> str:
+    """Return node, ping, disk, witness or zookeeper, or unknown if no configuration on this node has named
+    the voter.
+    """
+    if name == voters.ARBITER:
+        return "ping"
+    if name in daemon.cluster.nodes:
+        return "node"
+    device = daemon.quorum_devices.registry.devices.get(name)
+    return "unknown" if device is None else device.kind
+
+
+def _outdated_store_remedy(daemon: Coordinator, name: str) -> str:
+    """Return the steps that give a new store ID to a voter whose stored data is outdated."""
+    device = daemon.quorum_devices.registry.devices.get(name)
+    cluster = daemon.cluster.name
+    if isinstance(device, DiskHolder):
+        return f"sundog quorum init-disk {device.on(daemon.name)} --force sundog"
+    if isinstance(device, WitnessHolder):
+        return (
+            f"stop the witness at {device.address}, remove {cluster} from its directory ({DIRECTORY}/{cluster} by "
+            "default) and start it again"
+        )
+    if isinstance(device, ZooKeeperHolder):
+        return f"remove {device.path} from the ensemble, and run 'sundog quorum force'"
+    return (
+        "remove /var/sundog/ledger there and restart its coordinator. "
+        "After 'sundog node replace', only join and start the new installation"
+    )
+
+
+def _tie_breaker_state(daemon: Coordinator) -> tuple[bool, str]:
+    """Return whether the tie-breaker can vote on this node, and its state. Each node casts that vote for itself."""
+    # A console of an earlier version takes a state that begins with "stands by:" or "votes" as a working vote.
+    if not daemon.pinger.state().get("reached"):
+        return False, f"too few ping targets respond on this node: {daemon.pinger.describe_targets()}"
+    other = daemon.node.voting.arbiter.other
+    if not daemon.node.voting.alone.has_current_timeout:
+        return False, (
+            f"stands by until {other} has answered: timing.timeout was changed, and {other} might not know of it"
+        )
+    if daemon.node.voting.arbiter.absent:
+        return True, f"votes in place of {other}"
+    return True, f"stands by: {daemon.pinger.describe_targets()}"
+
+
+def _voter_state(
+    daemon: Coordinator,
+    name: str,
+    ledger_store_id: str,
+    seen_store_id: str,
+    heard: Optional[tuple[float, str]],
+    leader: Optional[str],
+    ledger: Ledger,
+) -> tuple[bool, str]:
+    """Return whether the voter responds with a vote that counts, and its state as text.
+
+    A console of an earlier version takes a state that begins with "answers" or "votes" as a working vote.
+    """
+    if (
+        seen_store_id
+        and ledger.distrusted.get(name) == seen_store_id
+        or name == daemon.name
+        and daemon.node.voting.roll.distrust
+    ):
+        return False, f"{_OUTDATED_STORE}; {_outdated_store_remedy(daemon, name)}"
+    if seen_store_id and ledger_store_id and seen_store_id != ledger_store_id:
+        return False, f"has a new store ID ({seen_store_id}), and cannot vote until the other voters have readmitted it"
+    if name == voters.ARBITER:
+        return _tie_breaker_state(daemon)
+    if name not in ledger.voters and name not in ledger.next_voters:
+        return False, "is to be added"
+    if leader is None:
+        return False, "unknown: no leader"
+    if ledger_store_id == voters.NO_STORE or heard is None:
+        return False, "has not answered yet"
+    is_responding = heard[0] <= daemon.cluster.timing.timeout_s
+    state = "answers" if is_responding else "silent"
+    return is_responding, state if name in voters.configured_names(daemon.cluster) else f"{state}; is to be removed"

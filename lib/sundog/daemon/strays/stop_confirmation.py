@@ -1,0 +1,137 @@
+"""Confirms stops with trusted probes: after the stop of a group, and before a resource is restarted in place.
+
+SMF knows only the processes that it has started. A server that an operator has started by hand survives every stop.
+"""
+
+import asyncio
+from typing import Any, Coroutine, Optional
+
+from sundog.config.model import Group, Resource
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
+from sundog.core.placement import moves
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups import progress
+from sundog.daemon.groups.state_machine import IDLE
+from sundog.daemon.strays.scanner import StrayScanner
+from sundog.daemon.strays.trust import probe_key
+from sundog.errors import NotPermitted
+from sundog.resource import trait
+from sundog.resource.parts.activity import probe_command
+
+#: A server may still respond for a moment after its stop command has returned.
+GRACE_S = 3.0
+#: How long a stop waits for a negative probe, if a failed stop would not reset the host and `stop_timeout` is not set.
+DEFAULT_WAIT_S = 15.0
+_RETRY_S = 0.5
+#: A start method waits 15 s for its permit.
+_BEFORE_START_S = 8.0
+_CHECK_S = 5.0
+_UNPROVEN_S = 3.0
+
+
+class StopConfirmer:
+    def __init__(self, daemon: Coordinator, scanner: StrayScanner) -> None:
+        self._daemon = daemon
+        self._scanner = scanner
+        self._probes = scanner.probes
+
+    def after_stop(self, group: Group, gentle: bool) -> Optional[Coroutine[Any, Any, str]]:
+        """Return the confirmation of a stop that SMF has finished, or None if it needs none.
+
+        The coroutine returns why the stop has failed, or "".
+        """
+        probed = [one for one in group.resources if self._probes.is_trusted(group.name, one)]
+        # A graceful stop applies to a healthy group, so it has stopped the cluster's own copies.
+        missed = [
+            one for _, one in self._scanner.targets([group.name]) if not gentle and trait(one.type, "STOP_MAY_MISS")
+        ]
+        if self._daemon.is_shutting_down or not (probed or missed):
+            return None
+        for one in probed if gentle else ():
+            self._probes.trust.record_graceful_stop(probe_key(group.name, one))
+        return self._confirm(group.name, probed, missed, gentle)
+
+    async def before_start(self, group: str, name: str) -> None:
+        """Raise NotPermitted if a resource of an online group is about to be restarted although it still runs."""
+        configured = self._daemon.rollout.cluster.groups.get(group)
+        one = next((one for one in configured.resources if one.name == name), None) if configured else None
+        runs = False
+        if one is not None and self._is_online_here(group) and self._probes.is_trusted(group, one):
+            try:
+                is_positive = await asyncio.wait_for(self._stays_positive(one), _BEFORE_START_S)
+                runs = self._probes.evaluate_after_stop(group, one, is_positive)
+            except asyncio.TimeoutError:
+                runs = (group, name) in self._scanner.refused
+            self._scanner.record_probe(group, one, runs)
+        if runs:
+            self._scanner.refused.add((group, name))
+        else:
+            self._scanner.refused.discard((group, name))
+        self._scanner.report()
+        if runs:
+            raise NotPermitted(
+                f"{name} is not started a second time: its probe reports that it runs outside the cluster",
+                "end its processes by hand",
+            )
+        track = self._daemon.execution.tracks.get(group)
+        if one is not None and probe_command(one) and track is not None and track.phase != IDLE:
+            await self._probes.record_start(group, one)
+
+    async def _confirm(self, group: str, probed: list[Resource], missed: list[Resource], gentle: bool) -> str:
+        """Return why the stop has failed, or "".
+
+        The stray reports reach the leader before the stop does, so that no other node starts the group in between.
+        """
+        checked = self._scanner.check([(group, one) for one in missed], _CHECK_S)
+        confirmed = asyncio.gather(*(self._await_negative_probe(group, one, gentle) for one in probed))
+        _, failures = await asyncio.gather(checked, confirmed)
+        return "; ".join(failure for failure in failures if failure)
+
+    async def _await_negative_probe(self, group: str, one: Resource, gentle: bool) -> str:
+        """Wait until the probe is negative, and return an error text if it stays positive.
+
+        An unknown result does not fail the stop, unless the probe was positive before.
+        """
+        loop = self._daemon.loop
+        key = (group, one.name)
+        began_at = loop.time()
+        try:
+            # A probe of the floating address may hang now that the address is gone, so only a proven one is awaited.
+            within_s = None if self._probes.is_proven(group, one) else GRACE_S + _UNPROVEN_S
+            is_positive = await asyncio.wait_for(self._stays_positive(one), within_s)
+            runs = self._probes.evaluate_after_stop(group, one, is_positive, gentle)
+        except asyncio.TimeoutError:
+            runs = False
+        self._scanner.record_probe(group, one, runs)
+        self._scanner.report()
+        while key in self._scanner.register.sightings:  # the scanner keeps probing
+            if loop.time() >= began_at + self._limit_s(group, one, gentle):
+                return f"{one.name}: its probe reports that it still runs after its stop; end its processes by hand"
+            await asyncio.sleep(_RETRY_S)
+        return ""
+
+    def _limit_s(self, group: str, one: Resource, gentle: bool) -> float:
+        """Return how long to wait.
+
+        If a failed stop resets the host, the operator gets the whole stop timeout to intervene.
+        """
+        daemon = self._daemon
+        resets = not gentle and moves.should_self_fence(daemon.cluster.recovery.on_stop_failed)
+        is_set = getattr(one.params, "stop_timeout", None) is not None
+        if daemon.execution.shutting_down.is_set() or not (resets or is_set):
+            return min(DEFAULT_WAIT_S, progress.kill_timeout_s(one))
+        track = daemon.execution.tracks.get(group)
+        return progress.kill_timeout_s(one) * (track.timeout_multiplier if track else 1.0)
+
+    async def _stays_positive(self, one: Resource) -> Optional[bool]:
+        """Return whether the probe stays positive for the grace period, or None if its result is unknown."""
+        until = self._daemon.loop.time() + GRACE_S
+        while is_positive := await self._probes.run(one):
+            if self._daemon.loop.time() >= until:
+                return True
+            await asyncio.sleep(_RETRY_S)
+        return is_positive
+
+    def _is_online_here(self, group: str) -> bool:
+        entry = self._daemon.node.ledger.groups.get(group, NEW_ENTRY)
+        return entry.state == ONLINE and entry.is_assigned_to(self._daemon.name, self._daemon.boot.boot_id)
