@@ -73,7 +73,7 @@ from sundog.daemon.tasks import is_abandoned_error
 from sundog.daemon.vote_store import VoteStore
 from sundog.directories import PRIVATE, make_directory, make_files_private, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
-from sundog.failfast.ending import reset_host
+from sundog.failfast.host_reset import reset_host
 from sundog.journal.audited import AuditedJournal
 from sundog.link.lan import HeartbeatLinks
 from sundog.link.tcp.connections import is_accept_failure, raise_descriptor_limit

@@ -14,7 +14,7 @@ import signal
 import sys
 
 from sundog.directories import make_run_directory
-from sundog.failfast.ending import (
+from sundog.failfast.host_reset import (
     IN_A_ZONE,
     USE_GLOBAL_ZONE,
     ResetChild,

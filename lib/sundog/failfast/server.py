@@ -2,7 +2,7 @@
 
 The server is deliberately isolated. It imports only directories.py from the rest of Sundog, is locked in memory, and
 runs in the real-time class if the host allows it. Once a deadline has expired, nothing is written to a file or read
-from a disk (failfast/ending.py).
+from a disk (failfast/host_reset.py).
 
 Requests are datagrams of the form `VERB ID …`, and replies are `ok ID …` (docs/developer/architecture.md). Deadlines
 are kept in a mapped file, so that a restarted failfast restores them. failfast/main.py starts the server.
@@ -21,7 +21,7 @@ import time
 import zlib
 
 from sundog.failfast import sockets
-from sundog.failfast.ending import DEFAULT_EXPIRY, EXPIRY_ACTIONS, reset_host
+from sundog.failfast.host_reset import DEFAULT_EXPIRY, EXPIRY_ACTIONS, reset_host
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:

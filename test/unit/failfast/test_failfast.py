@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from sundog.failfast import ending, server
+from sundog.failfast import host_reset, server
 from sundog.failfast.server import FMRI, FailfastState, MappedDeadline, listen, now, serve
 
 
@@ -244,8 +244,8 @@ def test_refused_system_call_is_reported_with_its_reason(monkeypatch):
         ctypes.set_errno(errno.EPERM)
         return -1
 
-    monkeypatch.setattr(ending, "_uadmin_call", refuses)
-    assert os.strerror(errno.EPERM) in ending.disable_sync_on_panic()
+    monkeypatch.setattr(host_reset, "_uadmin_call", refuses)
+    assert os.strerror(errno.EPERM) in host_reset.disable_sync_on_panic()
 
 
 def test_failfast_imports_only_the_standard_library_and_a_few_modules(tmp_path):
@@ -261,7 +261,7 @@ def test_failfast_imports_only_the_standard_library_and_a_few_modules(tmp_path):
         "sundog",
         "sundog.aliases",
         "sundog.failfast",
-        "sundog.failfast.ending",
+        "sundog.failfast.host_reset",
         "sundog.failfast.main",
         "sundog.failfast.server",
         "sundog.failfast.sockets",
@@ -275,8 +275,8 @@ class Host:
     def __init__(self, monkeypatch) -> None:
         self.calls = []
         self.pid = os.getpid()
-        monkeypatch.setattr(ending, "_uadmin_call", self.uadmin)
-        monkeypatch.setattr(ending, "run_uadmin", lambda *words: self.calls.append(("uadmin", *words)))
+        monkeypatch.setattr(host_reset, "_uadmin_call", self.uadmin)
+        monkeypatch.setattr(host_reset, "run_uadmin", lambda *words: self.calls.append(("uadmin", *words)))
 
     def uadmin(self, command, function, mdep):
         self.calls.append((command, function))
@@ -286,10 +286,10 @@ class Host:
 
 def test_a_reset_that_waits_for_a_device_becomes_a_panic_at_once(monkeypatch):
     host = Host(monkeypatch)
-    ready = ending.ResetChild()
+    ready = host_reset.ResetChild()
     began = now()
-    monkeypatch.setattr(ending, "_RETRY_DELAY_S", 0.0)
-    ending.reset_host("reset", ready)
+    monkeypatch.setattr(host_reset, "_RETRY_DELAY_S", 0.0)
+    host_reset.reset_host("reset", ready)
     assert host.calls == [(5, 1), ("uadmin", 5, 1)] and now() - began < 0.5
     os.kill(ready.pid, 9)
     os.waitpid(ready.pid, 0)
@@ -298,10 +298,10 @@ def test_a_reset_that_waits_for_a_device_becomes_a_panic_at_once(monkeypatch):
 def test_second_caller_lets_failfast_reset_first(monkeypatch):
     host = Host(monkeypatch)
     waited = []
-    monkeypatch.setattr(ending.time, "sleep", waited.append)
-    ending.reset_host("reset")
+    monkeypatch.setattr(host_reset.time, "sleep", waited.append)
+    host_reset.reset_host("reset")
     assert waited == [0.1] and host.calls[0] == (5, 1)
-    ending.reset_host("panic")
+    host_reset.reset_host("panic")
     assert waited == [0.1]
 
 

@@ -3,7 +3,7 @@
 import ctypes
 
 from sundog.console.login import pam
-from sundog.failfast import ending, server
+from sundog.failfast import host_reset, server
 from sundog.link import lan
 from sundog.solaris import login, unlocked
 from sundog.solaris.net.neighbours import Dlpi
@@ -12,11 +12,11 @@ from sunlab.standin import abi
 
 def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
     ours = {
-        "A_REBOOT": ending.EXPIRY_ACTIONS["reset"][0],
-        "A_DUMP": ending.EXPIRY_ACTIONS["panic"][0],
-        "AD_BOOT": ending.EXPIRY_ACTIONS["panic"][1],
-        "AD_NOSYNC": ending.NOSYNC[1],
-        "GLOBAL_ZONEID": ending.GLOBAL_ZONEID,
+        "A_REBOOT": host_reset.EXPIRY_ACTIONS["reset"][0],
+        "A_DUMP": host_reset.EXPIRY_ACTIONS["panic"][0],
+        "AD_BOOT": host_reset.EXPIRY_ACTIONS["panic"][1],
+        "AD_NOSYNC": host_reset.NOSYNC[1],
+        "GLOBAL_ZONEID": host_reset.GLOBAL_ZONEID,
         "MCL_CURRENT | MCL_FUTURE": server.LOCK_ALL_MEMORY,
         "SO_EXCLBIND": lan.SO_EXCLBIND,
         "POSIX_SPAWN_SETPGROUP": unlocked._SETPGROUP,

@@ -4,7 +4,7 @@ import asyncio
 from typing import Callable, Optional
 
 from sundog.failfast import sockets
-from sundog.failfast.ending import reset_host
+from sundog.failfast.host_reset import reset_host
 
 _RETRY_S = 0.25
 
