@@ -16,7 +16,7 @@ from sundog.config.load import validate
 from sundog.config.model import Resource
 from sundog.config.schema import PluginSections
 from sundog.errors import ConfigProblem
-from sundog.fence.parts.sequence import create_device
+from sundog.fence.parts.power_control import create_device
 from sundog.kinds import ALERTS, FENCES, MONITORS, Family
 from sundog.method_args import build_params, format_param, parse_args
 from sundog.resource import RESOURCES

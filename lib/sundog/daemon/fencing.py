@@ -20,7 +20,7 @@ from sundog.core.messages.events import Event, FenceDone
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.fence.parts.device import OFF, Device, FenceFailed, NoAnswer
-from sundog.fence.parts.sequence import PowerOffResult, create_device, read_power_state, switch_off, switch_on
+from sundog.fence.parts.power_control import PowerOffResult, create_device, read_power_state, switch_off, switch_on
 from sundog.json_types import Plain
 from sundog.kinds import FENCES
 

@@ -11,8 +11,8 @@ from sundog.config.model import Cluster
 from sundog.config.sections import scsi
 from sundog.daemon.tasks import in_thread
 from sundog.errors import NoThread, NotPermitted
-from sundog.fence.parts.claim import BARRED, HELD, OPEN, DiskRegistration, Registrant, register_on_disks
 from sundog.fence.parts.device import FenceFailed, NoAnswer
+from sundog.fence.parts.scsi_registration import BARRED, HELD, OPEN, DiskRegistration, Registrant, register_on_disks
 from sundog.solaris.run import Run, run
 
 CHECK_INTERVAL_S = 10.0

@@ -1,7 +1,7 @@
 """Fences a node from shared disks with SCSI-3 persistent reservations of type Write Exclusive - Registrants Only.
 
-Every node registers its key on every disk (fence/parts/claim.py). A node is fenced when all its disks are reserved and
-none has its key. The disks themselves then refuse each of its writes, whenever the node resumes.
+Every node registers its key on every disk (fence/parts/scsi_registration.py). A node is fenced when all its disks are
+reserved and none has its key. The disks themselves then refuse each of its writes, whenever the node resumes.
 """
 
 import os
@@ -10,7 +10,7 @@ import time
 from sundog.config.model import FenceLevel
 from sundog.config.sections import scsi
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed
-from sundog.fence.parts.disks import call_on_all_disks, check_no_foreign_keys, seconds_until, with_fence_errors
+from sundog.fence.parts.scsi_disks import call_on_all_disks, check_no_foreign_keys, seconds_until, with_fence_errors
 from sundog.solaris.run import Run, run
 from sundog.solaris.sgpersist import ScsiDisk, find_sg_persist
 

@@ -23,7 +23,7 @@ from sundog.fence.parts.device import (
     OperatorNeeded,
     read_password,
 )
-from sundog.fence.parts.sequence import create_device, read_power_state, switch_off
+from sundog.fence.parts.power_control import create_device, read_power_state, switch_off
 from sundog.fence.redfish import Params as Redfish
 from sundog.fence.redfish import RedfishDevice
 from sundog.solaris.run import CommandResult

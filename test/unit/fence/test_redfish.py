@@ -14,7 +14,7 @@ import pytest
 
 from sundog.config.model import FenceLevel
 from sundog.fence.parts.device import OFF, ON, FenceFailed, LoginRefused
-from sundog.fence.parts.sequence import switch_off
+from sundog.fence.parts.power_control import switch_off
 from sundog.fence.redfish import Params as Redfish
 from sundog.fence.redfish import Port, RedfishDevice
 

@@ -13,9 +13,17 @@ import pytest
 from sundog.config.model import FenceLevel
 from sundog.config.sections.scsi import PREEMPT, Scsi, is_cluster_key, reservation_key, whole_disk
 from sundog.errors import SundogError
-from sundog.fence.parts.claim import BARRED, HELD, KEYLESS, OPEN, DiskRegistration, Registrant, register_on_disks
 from sundog.fence.parts.device import OFF, ON, FenceFailed, NoAnswer
-from sundog.fence.parts.sequence import create_device, switch_off
+from sundog.fence.parts.power_control import create_device, switch_off
+from sundog.fence.parts.scsi_registration import (
+    BARRED,
+    HELD,
+    KEYLESS,
+    OPEN,
+    DiskRegistration,
+    Registrant,
+    register_on_disks,
+)
 from sundog.fence.scsi import ScsiDevice
 from sundog.solaris import sgpersist, unended
 from sundog.solaris.run import CommandNotRun, CommandResult
@@ -349,7 +357,7 @@ def kill_stuck_commands(disk: str, pid: str) -> None:
 def test_hung_disk_gets_no_further_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     begun = tmp_path / "begun"
     begun.touch()
-    monkeypatch.setattr("sundog.fence.parts.claim.seconds_until", lambda until: 0.3)
+    monkeypatch.setattr("sundog.fence.parts.scsi_registration.seconds_until", lambda until: 0.3)
     tool = tmp_path / "sg_persist"
     tool.write_text(f"#!/bin/sh\necho $$ >> {begun}\nexec sleep 77\n")
     tool.chmod(0o755)

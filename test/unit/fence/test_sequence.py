@@ -16,7 +16,7 @@ from sundog.fence.parts.device import (
     FenceFailed,
     NoAnswer,
 )
-from sundog.fence.parts.sequence import switch_off, switch_on
+from sundog.fence.parts.power_control import switch_off, switch_on
 from sundog.solaris.run import CommandNotRun, CommandResult
 from unit.fence.test_devices import FakeTool, agent_with
 

@@ -176,7 +176,7 @@ def describe_unreachable(what: str, address: str, port: int) -> str:
 def check_fence_devices(cluster: Cluster, name: str) -> list[str]:
     """Return the missing password files, ipmitool and agents that the fence devices need. No device is contacted."""
     from sundog.fence.parts.device import FenceFailed
-    from sundog.fence.parts.sequence import create_device
+    from sundog.fence.parts.power_control import create_device
 
     problems = []
     for node, levels in cluster.fence.items():
