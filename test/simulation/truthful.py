@@ -20,7 +20,7 @@ from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_drain
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.vote import voters
-from sundog.health import checks, model, observe
+from sundog.health import assessment, checks, core_evidence
 from sundog.health.catalogue import OK
 from sundog.health.evidence import Evidence, FenceTest, NodeReport
 from sundog.health.problem import Problem, overall_health
@@ -123,13 +123,13 @@ def problems_of(world: "World", leader: "Machine") -> list[Problem]:
         for machine in world.machines.values()
         if world.is_up(machine.key) and machine.node is not None and machine.node.leader == leader.name
     }
-    return model.assess_health(
+    return assessment.assess_health(
         Evidence(
             node.cluster,
             _with_stale_pools(world, node.ledger),
             node.leader,
-            observe.has_quorum(node, now),
-            observe.cluster_view(node, now),
+            core_evidence.has_quorum(node, now),
+            core_evidence.cluster_view(node, now),
             reports,
         )
     )
@@ -150,7 +150,7 @@ def _report(world: "World", machine: "Machine") -> NodeReport:
     node = machine.node
     name = machine.name
     assert node is not None and machine.smf is not None
-    report = observe.core_report(node, machine.clock.read())
+    report = core_evidence.core_report(node, machine.clock.read())
     problems = (
         [Problem("host-unhealthy", name, name, "its key is not on its disks", "")] if machine.is_disk_fenced else []
     )

@@ -7,8 +7,8 @@ from typing import Any, Mapping
 
 from sundog.health.catalogue import PROBLEM_TYPES
 from sundog.health.evidence import ClusterView, FenceTest, NodeReport
-from sundog.health.onsets import Onset
 from sundog.health.problem import Key, Problem
+from sundog.health.start_times import Onset
 
 #: The exceptions that the readers raise for malformed values.
 MALFORMED = (AttributeError, IndexError, KeyError, OverflowError, TypeError, ValueError)

@@ -18,11 +18,11 @@ from sundog.daemon.health_reports.internal_errors import HEALTH, InternalErrors
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.health_reports.standby_cache import StandbySearch
 from sundog.daemon.status.quorum import explain_no_leader
-from sundog.health import model, observe, wire
+from sundog.health import assessment, core_evidence, wire
+from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
-from sundog.health.model import Assessment
-from sundog.health.onsets import Onset, Onsets
 from sundog.health.problem import Problem, overall_health, sort_worst_first
+from sundog.health.start_times import Onset, Onsets
 from sundog.json_types import Plain
 
 #: An unchanged report is repeated at this interval, and counts as missing after three were lost.
@@ -85,7 +85,7 @@ class HealthAggregator:
     def collector(self) -> str:
         """Return the node that collects the reports in this partition."""
         node = self._daemon.node
-        return node.leader or min(observe.heard_nodes(node, self._clock()), default=self._name)
+        return node.leader or min(core_evidence.heard_nodes(node, self._clock()), default=self._name)
 
     def assess(self) -> Assessment:
         """Assess the cluster's health from this node's current state and the reports of the other nodes."""
@@ -93,7 +93,7 @@ class HealthAggregator:
         node = self._daemon.node
         now = self._clock()
         self._reports[self._name] = self._own_report(now)
-        has_quorum = observe.has_quorum(node, now)
+        has_quorum = core_evidence.has_quorum(node, now)
         reports = {name: item.report for name, item in self._reports.items() if self._is_current(name, item, now)}
         evidence = Evidence(
             daemon.rollout.cluster,
@@ -112,7 +112,7 @@ class HealthAggregator:
             )
         problems: list[Problem] = []
         with self._defects.suppress(HEALTH):
-            problems = model.assess_health(evidence)
+            problems = assessment.assess_health(evidence)
         defects = self._defects.problems()
         if defects:
             problems = sort_worst_first([*problems, *defects])
@@ -150,11 +150,13 @@ class HealthAggregator:
             inputs = (node.ledger.version, node.cluster.digest, node.leader)
             if view is None or inputs != self._view_inputs or now - view.at > _VIEW_CACHE_S:
                 self._view = None  # If no new view can be made, the old one must not be sent as current.
-                view = ReceivedView(observe.cluster_view(node, now, self._groups_without_standby), has_quorum, now)
+                view = ReceivedView(
+                    core_evidence.cluster_view(node, now, self._groups_without_standby), has_quorum, now
+                )
                 self._view = view
                 self._view_inputs = inputs
         elif view is None and not has_quorum:
-            return observe.cluster_view(node, now)
+            return core_evidence.cluster_view(node, now)
         return None if view is None else view.view
 
     def _groups_without_standby(self, cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Mapping[str, str]:

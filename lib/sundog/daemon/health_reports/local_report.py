@@ -8,7 +8,7 @@ from sundog.core.vote import voters
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.state_machine import ACTIVE, RESTARTING
 from sundog.daemon.health_reports import disk_space
-from sundog.health import checks, observe
+from sundog.health import checks, core_evidence
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem, sort_worst_first
 from sundog.text import clean
@@ -30,7 +30,7 @@ class LocalReportBuilder:
 
     def build(self) -> NodeReport:
         daemon = self._daemon
-        report = observe.core_report(daemon.node, daemon.loop.time())
+        report = core_evidence.core_report(daemon.node, daemon.loop.time())
         resources: dict[str, dict[str, str]] = {}
         problems = [
             *self._group_problems(resources),

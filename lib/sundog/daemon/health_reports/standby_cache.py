@@ -10,7 +10,7 @@ from typing import Callable, Mapping
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.placement.constraints import NodeConditions
-from sundog.health.observe import groups_without_standby
+from sundog.health.core_evidence import groups_without_standby
 
 #: A search that takes more CPU time than this is followed by a pause of so many times its duration, up to a limit.
 _SLOW_S = 0.05

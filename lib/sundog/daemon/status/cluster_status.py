@@ -29,8 +29,8 @@ from sundog.daemon.status.progress import describe_progress
 from sundog.daemon.status.quorum import explain_no_leader
 from sundog.errors import NotPermitted, SundogError
 from sundog.health import groups
+from sundog.health.assessment import Assessment
 from sundog.health.evidence import Evidence, NodeReport
-from sundog.health.model import Assessment
 
 
 class UnknownGroup(SundogError):

@@ -10,7 +10,7 @@ from sundog.daemon.groups import progress
 from sundog.daemon.health_reports import aggregator, disk_space, exchange, local_report
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.monitors import liveness
-from sundog.health import model, observe
+from sundog.health import assessment, core_evidence
 from sundog.resource.parts import instances
 from sundog.terminal.overview import render_overview
 from sundog.terminal.show import TerminalSize
@@ -262,9 +262,9 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
     async def scene(cluster):
         await wait_until_healthy(cluster)
         for where, name in (
-            (model, "assess"),
+            (assessment, "assess"),
             (local_report.LocalReportBuilder, "make"),
-            (observe, "cluster_view"),
+            (core_evidence, "cluster_view"),
             (aggregator.HealthAggregator, "message"),
             (aggregator.HealthAggregator, "take"),
             (exchange.HealthExchange, "_partners"),
