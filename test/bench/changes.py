@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from lab.site import Site, layout
-from sundog.incident.story import parse_timestamp
+from sundog.incident.correlate import parse_timestamp
 from sunlab.lab import Lab
 from sunlab.measure import cost
 

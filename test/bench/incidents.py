@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 from sundog.incident import queries
-from sundog.incident.story import format_timestamp
+from sundog.incident.correlate import format_timestamp
 
 FAILOVER = (
     ("MOVE", "n1", "moves from n1 to n2"),

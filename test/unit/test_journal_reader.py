@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from sundog.incident import entries, reader
-from sundog.incident.reader import NoJournal, SkippedData, stream_entries
+from sundog.incident import entry_parser, journal_entries
+from sundog.incident.entry_parser import NoJournal, SkippedData, stream_entries
 
 GOOD = {
     "time": "2026-12-21T10:00:00.000Z",
@@ -30,7 +30,7 @@ BAD = {
     "no object": b"[1]",
     "nested": LINE[:-2] + b', "x": ' + b"[" * 200 + b"]" * 200 + b"}",
     "too long": changed(text="x" * (1 << 20)),
-    "an entry at the end of a long line": b"x" * (reader.LONGEST_LINE + 1) + LINE[:-1],
+    "an entry at the end of a long line": b"x" * (entry_parser.LONGEST_LINE + 1) + LINE[:-1],
     "no time": changed(time="yesterday"),
     "no date": changed(time="2026-13-45T10:00:00.000Z"),
     "list as code": changed(code=["x"]),
@@ -52,16 +52,16 @@ def test_a_damaged_line_is_skipped_and_counted(tmp_path, kind):
 
 def test_an_entry_after_a_gap_of_nul_bytes_is_read(tmp_path):
     (tmp_path / "journal").write_bytes(b"\0" * 4096 + LINE)
-    assert entries.read_journal_file(str(tmp_path / "journal")) == [GOOD]
+    assert journal_entries.read_journal_file(str(tmp_path / "journal")) == [GOOD]
 
 
 @pytest.mark.parametrize("device", ["/dev/zero", "/dev/urandom"])
 def test_an_endless_file_is_refused_at_a_stated_limit(device):
     with pytest.raises(NoJournal, match=r"reading ends after (64 MiB|100000 lines) without an entry"):
-        entries.read_journal_file(device)
+        journal_entries.read_journal_file(device)
 
 
 def test_damaged_rotated_journal_does_not_hide_the_current_one(tmp_path):
     (tmp_path / "journal.1").write_bytes(b"\xff\xfe garbage")
     (tmp_path / "journal").write_bytes(LINE)
-    assert entries.read_local_journal(str(tmp_path / "journal")) == [GOOD]
+    assert journal_entries.read_local_journal(str(tmp_path / "journal")) == [GOOD]

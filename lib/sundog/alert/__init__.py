@@ -61,7 +61,7 @@ class Message(NamedTuple):
     cluster: str
     incident: str  # the incident's ID; a problem gets a new ID each time that it occurs
     number: int
-    kinds: tuple[str, ...]  # as sundog.incident.words.KINDS, or DEGRADED, UNKNOWN or PING
+    kinds: tuple[str, ...]  # as sundog.incident.render.KINDS, or DEGRADED, UNKNOWN or PING
     severity: str  # notice, warning or error
     headline: str  # one line, of printable characters
     text: str

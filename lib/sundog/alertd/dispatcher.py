@@ -23,8 +23,8 @@ from sundog.alertd.sender_thread import SenderThread, log_line
 from sundog.alertd.state_message import build_state_message
 from sundog.config.model import Alert, Cluster
 from sundog.errors import SundogError
-from sundog.incident.read import FILE, read_history
-from sundog.incident.story import build_incidents
+from sundog.incident.correlate import build_incidents
+from sundog.incident.history_files import FILE, read_history
 
 #: While a message waits, other nodes are asked at this interval whether they have delivered it.
 POLL_INTERVAL_S = 3.0

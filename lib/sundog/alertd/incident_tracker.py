@@ -10,9 +10,9 @@ from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.alertd.messages import DueMessage, closing_message, digest, incident_message
 from sundog.alertd.state_files import parse_rows, read_object, write_object
-from sundog.incident import words
+from sundog.incident import render
 from sundog.incident.model import Incident
-from sundog.incident.times import ClusterClockReading, parse_timestamp
+from sundog.incident.timestamps import ClusterClockReading, parse_timestamp
 
 FILE = "incidents"
 EARLIER_FILE = "notes"
@@ -122,7 +122,7 @@ class IncidentTracker:
             opened = None if message.resolved else _summary(incident)
             self._notes[incident.id] = IncidentRecord(state, now, note.messages + 1, opened)
             del self._changed[incident.id]
-            yield DueMessage(message, state, note.only, json.dumps(words.state_signature(incident)))
+            yield DueMessage(message, state, note.only, json.dumps(render.state_signature(incident)))
         yield from self._close_vanished(cluster, wall)
 
     def _is_due(self, incident: Incident, now: float) -> bool:
@@ -151,7 +151,7 @@ class IncidentTracker:
 
 
 def _state(incident: Incident) -> str:
-    return digest(json.dumps(words.state_signature(incident)))
+    return digest(json.dumps(render.state_signature(incident)))
 
 
 def _is_about_quorum(incident: Incident) -> bool:
@@ -159,11 +159,11 @@ def _is_about_quorum(incident: Incident) -> bool:
 
 
 def _is_unresolved(incident: Incident) -> bool:
-    return not words.incident_kinds(incident).isdisjoint((words.AWAY, words.HOST_LOST))
+    return not render.incident_kinds(incident).isdisjoint((render.AWAY, render.HOST_LOST))
 
 
 def _summary(incident: Incident) -> dict[str, Any]:
-    return {"headline": words.render_headline(incident), "groups": [one.group for one in incident.groups]}
+    return {"headline": render.render_headline(incident), "groups": [one.group for one in incident.groups]}
 
 
 def _parse(row: Any, now: float) -> IncidentRecord:

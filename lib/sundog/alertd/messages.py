@@ -7,13 +7,13 @@ from sundog import alert
 from sundog.alert import Message
 from sundog.alert.parts.sanitize import sanitized
 from sundog.config.model import Alert
-from sundog.incident import words
+from sundog.incident import render
 from sundog.incident.model import Incident, NodeFinding
-from sundog.incident.times import format_timestamp
+from sundog.incident.timestamps import format_timestamp
 from sundog.text import clean
 
 _LONGEST_HEADLINE = 400
-_PROBLEM_KINDS = {"critical": words.AWAY, "unknown": alert.UNKNOWN}
+_PROBLEM_KINDS = {"critical": render.AWAY, "unknown": alert.UNKNOWN}
 
 
 class DueMessage(NamedTuple):
@@ -31,21 +31,21 @@ def digest(text: str) -> str:
 
 def incident_message(cluster: str, incident: Incident, number: int) -> Message:
     text = (
-        f"{words.render_text(incident)}\n\nCluster {cluster}, incident {incident.id}: sundog incident show "
+        f"{render.render_text(incident)}\n\nCluster {cluster}, incident {incident.id}: sundog incident show "
         f"{incident.id}\n"
     )
     # A message without a kind would be taken for a test.
-    kinds = tuple(sorted(words.incident_kinds(incident, number > 0))) or (words.WELL,)
+    kinds = tuple(sorted(render.incident_kinds(incident, number > 0))) or (render.WELL,)
     return sanitized(
         Message(
             cluster,
             incident.id,
             number,
             kinds,
-            words.incident_severity(incident),
-            clean(words.render_headline(incident), _LONGEST_HEADLINE),
+            render.incident_severity(incident),
+            clean(render.render_headline(incident), _LONGEST_HEADLINE),
             text,
-            words.as_json(incident),
+            render.as_json(incident),
         )
     )
 
@@ -60,8 +60,8 @@ def closing_message(cluster: str, incident: str, number: int, opened: Mapping[st
         f"{headline}\n\nIt is no longer in the incident history, and no open incident concerns its groups.\n"
         "See 'sundog health' and 'sundog incident list'.\n"
     )
-    facts = {**_plain_facts(incident, headline, wall, wall), "kinds": [words.WELL], "severity": "notice"}
-    return Message(cluster, incident, number, (words.WELL,), "notice", headline, text, facts)
+    facts = {**_plain_facts(incident, headline, wall, wall), "kinds": [render.WELL], "severity": "notice"}
+    return Message(cluster, incident, number, (render.WELL,), "notice", headline, text, facts)
 
 
 def problem_message(cluster: str, problem: Mapping[str, Any], ended: Optional[float] = None) -> Message:
@@ -70,17 +70,17 @@ def problem_message(cluster: str, problem: Mapping[str, Any], ended: Optional[fl
     began = float(problem["since"])
     name = f"{problem['code']}-{digest(alert.problem_key(problem))[:6]}-{int(began)}"
     headline = clean(problem["message"] if is_open else f"resolved: {problem['message']}", _LONGEST_HEADLINE)
-    kind = problem_kind(problem) if is_open else words.WELL
+    kind = problem_kind(problem) if is_open else render.WELL
     if not is_open:
         severity = "notice"
-    elif kind == words.AWAY:
+    elif kind == render.AWAY:
         severity = "error"
     else:
         severity = "warning"
     todo = [problem["remedy"]] if is_open and problem["remedy"] else []
-    lines = [problem["message"], "", f"Since: {words.format_local_time(format_timestamp(began))}"]
+    lines = [problem["message"], "", f"Since: {render.format_local_time(format_timestamp(began))}"]
     if ended is not None:
-        lines.append(f"Resolved: {words.format_local_time(format_timestamp(ended))}")
+        lines.append(f"Resolved: {render.format_local_time(format_timestamp(ended))}")
     lines += [f"To do: {remedy}" for remedy in todo]
     lines += ["", f"Cluster {cluster}, problem {problem['code']}: sundog health", ""]
     finding = NodeFinding(problem.get("node") or "", problem.get("group") or "", problem["subject"]["name"], False)
@@ -127,7 +127,7 @@ def is_wanted_by(config: Alert, message: Message) -> bool:
     if problem and problem["subject"] == {"kind": "alert", "name": config.name}:
         return False  # The message would arrive only after the alert works again.
     kinds = (problem_kind(problem),) if problem else message.kinds
-    wanted = not set(config.when).isdisjoint(kinds) if config.when else words.WARNING not in kinds
+    wanted = not set(config.when).isdisjoint(kinds) if config.when else render.WARNING not in kinds
     return wanted and (not config.groups or not set(message.groups).isdisjoint(config.groups))
 
 
@@ -137,4 +137,4 @@ def _plain_facts(name: str, headline: str, began: float, ended: Optional[float])
     incident = Incident(
         name, format_timestamp(began), end, end or format_timestamp(began), False, "", (), (), "", False, False, ()
     )
-    return {**words.as_json(incident), "headline": headline}
+    return {**render.as_json(incident), "headline": headline}

@@ -8,7 +8,7 @@ from sundog.alert import problem_key
 from sundog.alertd.messages import DueMessage, problem_message
 from sundog.alertd.state_files import parse_rows, read_object, write_object
 from sundog.config.model import Cluster
-from sundog.incident.story import Incident
+from sundog.incident.correlate import Incident
 
 FILE = "problems"
 OPEN = "open"

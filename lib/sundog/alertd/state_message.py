@@ -3,8 +3,8 @@
 from typing import Any, Mapping, Sequence
 
 from sundog.alert import DEGRADED, STATE, Message
-from sundog.incident import words
-from sundog.incident.story import OFF, SERVES, Incident
+from sundog.incident import render
+from sundog.incident.correlate import OFF, SERVES, Incident
 
 
 def build_state_message(
@@ -27,15 +27,15 @@ def build_state_message(
         one.leaderless or one.finding and not groups for one in open_incidents
     )
     if is_critical or down.intersection(groups or down):
-        kind = words.AWAY
+        kind = render.AWAY
         severity = "error"
     elif not groups and any(node["state"] != "up" for node in status.get("nodes", {}).values()):
-        kind = words.HOST_LOST
+        kind = render.HOST_LOST
         severity = "warning"
     elif problems or not status:
         kind = DEGRADED
         severity = "warning"
     else:
-        kind = words.WELL
+        kind = render.WELL
         severity = "notice"
     return Message(cluster, STATE, 0, (kind,), severity, kind, "", {"groups": [], "nodes": []})

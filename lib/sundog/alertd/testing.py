@@ -16,8 +16,8 @@ from sundog.config.model import Alert, Cluster
 from sundog.config.shape import closest_match
 from sundog.control.client import Control
 from sundog.errors import ConfigProblem, SundogError
-from sundog.incident import read, words
-from sundog.incident.story import Incident, build_incidents, format_timestamp
+from sundog.incident import history_files, render
+from sundog.incident.correlate import Incident, build_incidents, format_timestamp
 from sundog.kinds import ALERTS
 from sundog.resource import parameters
 
@@ -92,7 +92,7 @@ def build_test_message(cluster: str, name: str, now: float) -> alert.Message:
         "notice",
         headline,
         f"{headline}. No action is needed.\n",
-        {**words.as_json(test), "headline": headline},
+        {**render.as_json(test), "headline": headline},
     )
 
 
@@ -100,7 +100,7 @@ def _current_state_message(cluster: Cluster, config: Alert, folder: str, control
     all_incidents = []
     status = {}
     with contextlib.suppress(SundogError):  # An alert may be tested before the cluster runs.
-        all_incidents = build_incidents(read.read_history(folder), time.time())
+        all_incidents = build_incidents(history_files.read_history(folder), time.time())
         status = Control(control).status()
     return build_state_message(cluster.name, all_incidents, status, config.groups)
 

@@ -9,7 +9,7 @@ from sundog.alertd import status_report
 from sundog.cli.parts import completion
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import FENCE_TEST_TIMEOUT_S, Control, NoDaemon
-from sundog.incident.read import DIRECTORY
+from sundog.incident.history_files import DIRECTORY
 from sundog.terminal import show
 
 ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"

@@ -9,8 +9,8 @@ import click
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.control.client import Control
 from sundog.errors import ConfigProblem, SundogError
-from sundog.incident import queries, words
-from sundog.incident.read import DIRECTORY
+from sundog.incident import queries, render
+from sundog.incident.history_files import DIRECTORY
 from sundog.language import localise
 from sundog.support.journals import report_skipped
 from sundog.terminal import show
@@ -98,7 +98,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
         raise ConfigProblem("no incidents are recorded", "see 'sundog log' for the journal")
     details = answer["incidents"][0]
     session.print_result(
-        f"{details['headline']}\n\n{words.render_report(details, localise)}".rstrip(),
+        f"{details['headline']}\n\n{render.render_report(details, localise)}".rstrip(),
         {"ok": True, "incident": details, "skipped": answer["skipped"]},
     )
 

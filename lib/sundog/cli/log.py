@@ -12,8 +12,8 @@ from sundog.cli.parts import completion
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session, until_interrupted
 from sundog.config.fields import BadValue
 from sundog.errors import SundogError
-from sundog.incident import entries
-from sundog.incident.entries import SEVERITIES, EntryFilter
+from sundog.incident import journal_entries
+from sundog.incident.journal_entries import SEVERITIES, EntryFilter
 from sundog.language import localise as local_words
 from sundog.support import journals
 from sundog.terminal import show
@@ -23,7 +23,7 @@ _MAX_NAMES = 10000
 
 def parse_time_option(context: click.Context, option: click.Parameter, value: str) -> str:
     try:
-        return entries.parse_time_argument(value, datetime.now().astimezone()) if value else ""
+        return journal_entries.parse_time_argument(value, datetime.now().astimezone()) if value else ""
     except BadValue as error:
         raise click.BadParameter(str(error), context, option) from error
 
@@ -64,7 +64,7 @@ def parse_time_option(context: click.Context, option: click.Parameter, value: st
     default="",
     metavar="TIME",
     callback=parse_time_option,
-    help=f"Only entries from this time on: {entries.TIME_EXAMPLES}.",
+    help=f"Only entries from this time on: {journal_entries.TIME_EXAMPLES}.",
 )
 @click.option("--until", default="", metavar="TIME", callback=parse_time_option, help="Only entries up to this time.")
 @click.option(
@@ -138,7 +138,7 @@ def command(
         raise click.UsageError("give --local or --host, not both")
     has_default_limit = lines is None and not follow
     if lines is None:
-        lines = entries.MAX_LINES if since else 20
+        lines = journal_entries.MAX_LINES if since else 20
     choice = EntryFilter(
         tuple(groups),
         tuple(nodes),
@@ -153,7 +153,7 @@ def command(
     selected = journals.read_journal_files(files, lines, choice) if files else source(session, lines, follow, choice)
     printed = 0
     with until_interrupted():
-        for entry in map(entries.with_remedy, selected) if advice else selected:
+        for entry in map(journal_entries.with_remedy, selected) if advice else selected:
             printed += 1
             remedy = entry["remedy"] if advice else ""
             to_do = f"\n  {local_words('to do')}: {local_words(remedy)}" if remedy else ""
@@ -204,9 +204,9 @@ def known_names(session: Session, files: Sequence[str]) -> tuple[str, dict[str, 
     known: dict[str, set[str]] = {"group": set(), "node": set()}
     # A pipe cannot be read a second time.
     sources = (
-        [entries.iter_journal_file(file) for file in files if os.path.isfile(file)]
+        [journal_entries.iter_journal_file(file) for file in files if os.path.isfile(file)]
         if files
-        else [entries.iter_local_journal()]
+        else [journal_entries.iter_local_journal()]
     )
     try:
         for entry in chain.from_iterable(sources):

@@ -11,8 +11,8 @@ from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.errors import ConfigProblem
-from sundog.incident import read
-from sundog.incident.experience import measure_durations
+from sundog.incident import history_files
+from sundog.incident.durations import measure_durations
 from sundog.support.host_check import ACTIVE_CONFIG
 from sundog.terminal import show
 
@@ -43,7 +43,7 @@ _REPLY_TIMEOUT_S = 180.0
     help="The random seed. The same seed gives the same faults.",
 )
 @click.option(
-    "--directory", metavar="PATH", help=f"The directory with the cluster history.  [default: {read.DIRECTORY}]"
+    "--directory", metavar="PATH", help=f"The directory with the cluster history.  [default: {history_files.DIRECTORY}]"
 )
 @json_option
 @pass_session
@@ -85,12 +85,12 @@ def rehearse_file(
 
     cluster, _ = config_change.load_file(session, file)
     try:
-        entries = read.read_history(directory or read.DIRECTORY)
+        entries = history_files.read_history(directory or history_files.DIRECTORY)
     except ConfigProblem as error:
         if directory:
             raise
         click.echo(f"sundog: warning: all times are assumed: {error.what}", err=True)
-        entries = read.History()
+        entries = history_files.History()
     with Progress() as progress:
         return rehearse(
             cluster,

@@ -10,8 +10,8 @@ from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.client import NoDaemon, Refused
 from sundog.incident import queries
-from sundog.incident.moves import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
-from sundog.incident.read import DIRECTORY
+from sundog.incident.history_files import DIRECTORY
+from sundog.incident.timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.support.journals import report_skipped
 from sundog.terminal import show
 

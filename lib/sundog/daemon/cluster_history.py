@@ -3,7 +3,7 @@
 The journal of a leader holds only its decisions, and that of an owner only its actions. The ledger reaches every node,
 so each node writes the ledger changes that it sees to its own history file, /var/sundog/chronicle. It adds the few
 entries of its journal that no other node can know. The nodes merge these records into one history
-(daemon/history_sync.py), and incident/records.py describes their fields.
+(daemon/history_sync.py), and incident/history_merge.py describes their fields.
 
 A health check that fails during a suspension is recorded when the suspension ends.
 """
@@ -17,10 +17,10 @@ from sundog.core.lead import cluster_stop, journal_entries
 from sundog.core.ledger import maintenance as ledger_maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOPPING, GroupEntry, Ledger
 from sundog.core.messages.effects import JournalMessage as Line
-from sundog.incident import facts
+from sundog.incident import entry_fields
 from sundog.incident.cluster_clock import ClusterClock
-from sundog.incident.read import FILE
-from sundog.incident.times import format_timestamp
+from sundog.incident.history_files import FILE
+from sundog.incident.timestamps import format_timestamp
 from sundog.journal.writer import Entry, JournalWriter, make_entry
 
 MAX_FILE_BYTES = 1 << 20
@@ -28,12 +28,12 @@ MAX_FILE_BYTES = 1 << 20
 NO_LEADER_DELAY_S = 30.0
 _IGNORED_CODES = ("VOTERS", "VOTERS-CHANGE", "CONFIG-VERSION", "FORMAT", "VOTE-DISTRUSTED")
 _LOCAL_CODES = (
-    *facts.HEALTH_CHECK_CODES,
+    *entry_fields.HEALTH_CHECK_CODES,
     "ADOPTED",
     "HOST-MONITOR-BAD",
     "HOST-MONITOR-GOOD",
     "LAST-WORDS",
-    *facts.WARNING_SOURCES,
+    *entry_fields.WARNING_SOURCES,
 )
 #: A node was cut off if it hears no leader for this long, and then finds that it has missed ledger versions.
 _ISOLATION_S = 5.0
@@ -90,7 +90,7 @@ class HistoryRecorder:
         code = entry["code"]
         if code not in _LOCAL_CODES:
             return
-        key = entry["group"], facts.entry_check_result(entry).resource
+        key = entry["group"], entry_fields.entry_check_result(entry).resource
         if code in ("RESOURCE-ILL", "RESOURCE-WELL"):
             self._withheld.pop(key, None)
         if code in ("RESOURCE-ILL", "STARTED-AGAIN") and _is_suspended(entry, self._ledger().maintenance):
@@ -172,11 +172,11 @@ class HistoryRecorder:
         self._orders[author] = max(self._orders.get(author, 0.0), record.get("order", 0.0))
         if record["code"] == "RESOURCE-ILL":
             failed = self._failed_checks.setdefault(record["group"], {})
-            resource = facts.entry_check_result(record).resource
+            resource = entry_fields.entry_check_result(record).resource
             if resource not in failed or failed[resource].get("epoch") != record.get("epoch"):
                 failed[resource] = record
         elif record["code"] == "RESOURCE-WELL":
-            self._failed_checks.get(record["group"], {}).pop(facts.entry_check_result(record).resource, None)
+            self._failed_checks.get(record["group"], {}).pop(entry_fields.entry_check_result(record).resource, None)
         elif record["code"] == "ADOPTED":
             self._failed_checks = {
                 group: {name: failure for name, failure in failed.items() if failure["node"] != author}
@@ -271,7 +271,7 @@ class HistoryRecorder:
                 [
                     at_latest,
                     *(
-                        failure["clock"][1] - facts.silent_s(failure)
+                        failure["clock"][1] - entry_fields.silent_s(failure)
                         for failure in self._failed_checks.get(group, {}).values()
                         if failure.get("epoch") == epoch and failure.get("clock", [""])[0] == clock
                     ),
@@ -404,7 +404,7 @@ def _describe_offline(name: str, entry: GroupEntry, cause: Cause) -> Line:
 def _is_suspended(entry: Entry, entries: ledger_maintenance.MaintenanceRecords) -> bool:
     """Return whether the cluster, or the group, resource or monitor of this entry, is suspended."""
     group = entry["group"]
-    finding = facts.entry_check_result(entry)
+    finding = entry_fields.entry_check_result(entry)
     return ledger_maintenance.find_suspension(entries, group) is not None or not ledger_maintenance.suspended_parts(
         entries, group
     ).isdisjoint((finding.resource, finding.monitor))

@@ -1,4 +1,4 @@
-"""This node's copy of the cluster history (incident/records.py), in memory and in a file.
+"""This node's copy of the cluster history (incident/history_merge.py), in memory and in a file.
 
 The methods block, so the coordinator calls them in threads. Records are grouped in buckets, each with a digest. Two
 nodes find their differences by comparing the digests, no matter which records either has missed.
@@ -13,8 +13,8 @@ from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.install import temp_path, write_atomically
 from sundog.errors import SundogError
-from sundog.incident import read, reader, records
-from sundog.incident.records import Entry, Order
+from sundog.incident import entry_parser, history_files, history_merge
+from sundog.incident.history_merge import Entry, Order
 
 #: The size of the records in one reply to another node.
 PAGE_BYTES = 256 << 10
@@ -36,7 +36,7 @@ def bucket_of(record: Entry) -> str:
     """
     if record.get("own"):
         return f"{record.get('by')}/{record['time'][:13]}"
-    generation, version = records.version(record)
+    generation, version = history_merge.version(record)
     return f"{generation}/{version // _VERSIONS_PER_BUCKET}"
 
 
@@ -44,7 +44,7 @@ class HistoryStore:
     def __init__(self, directory: str, cluster: str) -> None:
         self._directory = directory
         self._cluster = cluster
-        self._path = os.path.join(directory, read.HISTORY)
+        self._path = os.path.join(directory, history_files.HISTORY)
         self._lock = threading.Lock()
         self._records: dict[Order, HistoryItem] = {}
         self._digests: dict[str, int] = {}
@@ -59,9 +59,14 @@ class HistoryStore:
         """
         skipped: list[str] = []
         with self._lock:
-            kept = [record for record in read.read_history_file(self._path, skipped) if records.is_shared(record)]
+            kept = [
+                record
+                for record in history_files.read_history_file(self._path, skipped)
+                if history_merge.is_shared(record)
+            ]
             if any(
-                self._is_foreign(record) or (new_ledger_at is not None and records.version(record) > new_ledger_at)
+                self._is_foreign(record)
+                or (new_ledger_at is not None and history_merge.version(record) > new_ledger_at)
                 for record in kept
             ):
                 kept = []
@@ -70,28 +75,30 @@ class HistoryStore:
             self._lines = len(kept)
             self._is_file_complete = bool(kept) and not skipped
             loaded = self._insert(kept)
-            _, local = records.split_at_current_ledger(read.read_local_history(self._directory, []))
-            added = self._insert(records.records_from_local_history(local))
+            _, local = history_merge.split_at_current_ledger(history_files.read_local_history(self._directory, []))
+            added = self._insert(history_merge.records_from_local_history(local))
             self._write(added)
-        return sorted([*loaded, *added], key=records.record_position)
+        return sorted([*loaded, *added], key=history_merge.record_position)
 
     def add(self, entries: Iterable[Entry]) -> None:
         """Add entries that this node has written."""
         with self._lock:
-            self._write(self._insert(filter(records.is_shared, entries)))
+            self._write(self._insert(filter(history_merge.is_shared, entries)))
 
     def merge(self, lines: Iterable[Any]) -> list[Entry]:
         """Add the lines that another node has sent. Return the records that are new."""
-        parsed = (reader.parse_entry(line.encode(errors="replace")) for line in lines if isinstance(line, str))
+        parsed = (entry_parser.parse_entry(line.encode(errors="replace")) for line in lines if isinstance(line, str))
         usable = [
-            record for record in parsed if record is not None and records.is_valid(record) and records.is_shared(record)
+            record
+            for record in parsed
+            if record is not None and history_merge.is_valid(record) and history_merge.is_shared(record)
         ]
         with self._lock:
             added = self._insert(usable)
             self._write(added)
         if added:
             with contextlib.suppress(OSError):  # Alerts are sent when this file has changed.
-                os.utime(os.path.join(self._directory, read.FILE))
+                os.utime(os.path.join(self._directory, history_files.FILE))
         return added
 
     def digests(self) -> dict[str, str]:
@@ -116,13 +123,13 @@ class HistoryStore:
     def _insert(self, entries: Iterable[Entry]) -> list[Entry]:
         added: dict[Order, Entry] = {}
         for entry in entries:
-            key = records.record_key(entry)
-            rank = records.record_rank(entry)
+            key = history_merge.record_key(entry)
+            rank = history_merge.record_rank(entry)
             if not self._is_foreign(entry) and (key not in self._records or rank < self._records[key].rank):
                 digest = int.from_bytes(hashlib.sha256(repr((key, rank)).encode()).digest()[:8], "big")
                 self._drop(key)
                 self._records[key] = HistoryItem(
-                    records.record_position(entry),
+                    history_merge.record_position(entry),
                     rank,
                     bucket_of(entry),
                     digest,
@@ -130,9 +137,9 @@ class HistoryStore:
                 )
                 self._toggle_digest(self._records[key])
                 added[key] = entry
-        if len(self._records) > records.MAX_RECORDS:
+        if len(self._records) > history_merge.MAX_RECORDS:
             for key in sorted(self._records, key=lambda stored_key: self._records[stored_key].position)[
-                : -records.MAX_RECORDS
+                : -history_merge.MAX_RECORDS
             ]:
                 self._drop(key)
         return [entry for key, entry in added.items() if key in self._records]
@@ -152,7 +159,7 @@ class HistoryStore:
         try:
             if (
                 not self._is_file_complete
-                or self._lines > records.MAX_RECORDS * 5 // 4
+                or self._lines > history_merge.MAX_RECORDS * 5 // 4
                 or not os.path.isfile(self._path)
             ):
                 write_atomically(self._path, _encode_lines(sorted(self._records.values())))
@@ -161,7 +168,7 @@ class HistoryStore:
             elif added:
                 self._lines += len(added)
                 with open(self._path, "ab") as file:
-                    file.write(_encode_lines(self._records[records.record_key(record)] for record in added))
+                    file.write(_encode_lines(self._records[history_merge.record_key(record)] for record in added))
         except (OSError, SundogError):
             self._is_file_complete = False
             with contextlib.suppress(OSError):  # The ledger needs the space more.

@@ -19,7 +19,7 @@ from sundog.daemon.health_reports.internal_errors import HISTORY, InternalErrors
 from sundog.daemon.history_store import HistoryStore, bucket_of, total_digest
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.incident.times import ClusterClockReading
+from sundog.incident.timestamps import ClusterClockReading
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
 from sundog.peer_requests import PeerClient, PeerTooOld

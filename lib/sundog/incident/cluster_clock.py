@@ -11,7 +11,7 @@ import os
 import time
 from typing import Callable, Optional
 
-from sundog.incident.times import ClusterClockReading
+from sundog.incident.timestamps import ClusterClockReading
 
 #: The file is in a directory that is emptied at boot, when the monotonic clock restarts too.
 FILE = "history-clock"

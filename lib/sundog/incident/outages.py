@@ -4,8 +4,8 @@ import time
 from collections import Counter
 from typing import Iterable
 
-from sundog.incident import read
-from sundog.incident.story import OFF, SERVES, Incident, build_incidents, parse_timestamp
+from sundog.incident import history_files
+from sundog.incident.correlate import OFF, SERVES, Incident, build_incidents, parse_timestamp
 from sundog.json_types import Answer
 
 WINDOWS_S = {"1d": 86400, "30d": 30 * 86400}
@@ -41,7 +41,7 @@ def read_outages(folder: str) -> Answer:
     `gaps` is true if the history has the result of an outage, but not its duration.
     """
     now = time.time()
-    found = build_incidents(read.read_history(folder), now)
+    found = build_incidents(history_files.read_history(folder), now)
     return {
         "outages": sum_outages(found, now),
         "gaps": any(one.late and now - parse_timestamp(one.changed) <= max(WINDOWS_S.values()) for one in found),

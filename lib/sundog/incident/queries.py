@@ -10,11 +10,11 @@ from typing import Any, Iterable, Mapping, Sequence
 
 from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
-from sundog.incident import entries, ids, read, story, words
-from sundog.incident.entries import Entry, EntryFilter
+from sundog.incident import correlate, history_files, id_lookup, journal_entries, render
+from sundog.incident.entry_parser import NoJournal
+from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
-from sundog.incident.moves import OWNER_CODES, find_moves, with_first_checks, with_handover, with_steps
-from sundog.incident.reader import NoJournal
+from sundog.incident.timeline import OWNER_CODES, find_moves, with_first_checks, with_handover, with_steps
 from sundog.json_types import Answer
 
 #: A timeline uses at most this many of the latest entries about its group from each journal file.
@@ -22,7 +22,7 @@ _MAX_ENTRIES = 100_000
 
 
 def journal(path: str, lines: int, choice: Mapping[str, Any]) -> Answer:
-    return {"entries": EntryFilter(**choice).last(entries.iter_journal_with_audit(path), lines)}
+    return {"entries": EntryFilter(**choice).last(journal_entries.iter_journal_with_audit(path), lines)}
 
 
 def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planned: bool = False) -> Answer:
@@ -30,9 +30,9 @@ def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planne
 
     `skipped` describes damaged data. Raises ConfigProblem.
     """
-    history = read.read_history(folder)
+    history = history_files.read_history(folder)
     now = time.time()
-    every = story.build_incidents(history, now, warnings=bool(wanted))
+    every = correlate.build_incidents(history, now, warnings=bool(wanted))
     every = [*_incidents_of_earlier_ledger(history, now, {one.id for one in every}), *every]
     listed = [one for one in every if planned or not _is_hidden(one)]
     found = [_find_by_id(wanted, every, listed, history, now)] if wanted else listed
@@ -44,9 +44,9 @@ def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planne
     return {
         "incidents": [
             {
-                **words.as_json(one),
-                "lasted": words.describe_duration(one),
-                "text": words.render_text(one),
+                **render.as_json(one),
+                "lasted": render.describe_duration(one),
+                "text": render.render_text(one),
                 "late": one.late,
             }
             for one in found[-lines:]
@@ -64,13 +64,13 @@ def _is_hidden(incident: Incident) -> bool:
 
 
 def _find_by_id(
-    wanted: str, every: list[Incident], listed: list[Incident], history: read.History, now: float
+    wanted: str, every: list[Incident], listed: list[Incident], history: history_files.History, now: float
 ) -> Incident:
     """Return the incident with this ID. An ID that has left the cluster history may still be in this node's own
     history.
     """
-    found = ids.find_incident(every, wanted) or ids.find_incident(
-        story.build_incidents(history.local, now, warnings=True), wanted
+    found = id_lookup.find_incident(every, wanted) or id_lookup.find_incident(
+        correlate.build_incidents(history.local, now, warnings=True), wanted
     )
     if found is None:
         latest = f"the latest is {listed[-1].id}; " if listed else ""
@@ -81,14 +81,14 @@ def _find_by_id(
     return found
 
 
-def _incidents_of_earlier_ledger(history: read.History, now: float, taken: set[str]) -> list[Incident]:
+def _incidents_of_earlier_ledger(history: history_files.History, now: float, taken: set[str]) -> list[Incident]:
     """Return the incidents from before the ledger was started again. That restart ended any open incidents."""
     if not history.earlier:
         return []
     ended = history.local[len(history.earlier)]["time"]
     return [
         one._replace(id=f"{one.id}.old" if one.id in taken else one.id, ended=one.ended or ended, leaderless="")
-        for one in story.build_incidents(history.earlier, min(now, story.parse_timestamp(ended)))
+        for one in correlate.build_incidents(history.earlier, min(now, correlate.parse_timestamp(ended)))
     ]
 
 
@@ -99,23 +99,23 @@ def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), for
     there was a move that no node saw.
     """
     try:
-        history = read.read_history(folder)
+        history = history_files.read_history(folder)
     except ConfigProblem:  # The first release wrote no history.
-        history = read.History()
+        history = history_files.History()
         if not os.path.lexists(os.path.join(folder, "journal")):
             raise
     skipped = history.skipped
     path = os.path.join(folder, "journal")
     own = [
-        *_entries_about(group, read.read_history_file(path + ".1", skipped)),
-        *_entries_about(group, read.read_history_file(path, skipped)),
+        *_entries_about(group, history_files.read_history_file(path + ".1", skipped)),
+        *_entries_about(group, history_files.read_history_file(path, skipped)),
     ]
     copies = [_read_journal_copy(group, one, skipped) for one in files]
     if history.is_shared:
         known: Sequence[Entry] = [*history.earlier, *history]
-        foreign = entries.merge_journals([foreign or own, *copies])
+        foreign = journal_entries.merge_journals([foreign or own, *copies])
     else:
-        known = entries.merge_journals(
+        known = journal_entries.merge_journals(
             [history, [one for one in own if one["code"] in OWNER_CODES or not history], *copies]
         )
     found = find_moves(known, group)[-count - 1 :]
@@ -136,6 +136,6 @@ def _entries_about(group: str, found: Iterable[Entry]) -> Sequence[Entry]:
 def _read_journal_copy(group: str, path: str, skipped: list[str]) -> Sequence[Entry]:
     """Read a journal that the operator has named. Raises NoJournal."""
     try:
-        return _entries_about(group, read.iter_valid_entries(path, skipped))
+        return _entries_about(group, history_files.iter_valid_entries(path, skipped))
     except OSError as error:
         raise NoJournal(f"{path}: {error.strerror}") from error

@@ -1,6 +1,6 @@
 """A node's journal, which numbers its entries and keeps separate copies of audit lines, refusals and notes.
 
-incident/copies.py defines the copies.
+incident/audit_files.py defines the copies.
 """
 
 import os
@@ -8,9 +8,9 @@ from collections import Counter
 from contextlib import suppress
 from typing import Callable
 
-from sundog.incident import copies, reader
-from sundog.incident.clocks import seq_of
-from sundog.incident.copies import AuditFile
+from sundog.incident import audit_files, entry_parser
+from sundog.incident.audit_files import AuditFile
+from sundog.incident.journal_order import seq_of
 from sundog.journal.writer import MAX_FILE_BYTES, RECENT_ENTRIES, Entry, JournalWriter, read_last_entries
 
 
@@ -31,9 +31,9 @@ class AuditedJournal(JournalWriter):
         self._bytes_used = self._measure_shares()
 
     def _read(self, count: int) -> tuple[list[Entry], bool]:
-        paths = [self.path, *(copies.path_of(self.path, copy) for copy in copies.AUDIT_FILES)]
+        paths = [self.path, *(audit_files.path_of(self.path, copy) for copy in audit_files.AUDIT_FILES)]
         files = [read_last_entries(path, max(count, 1)) for path in paths]
-        entries = list(copies.merge_in_order(file_entries for file_entries, _ in files))
+        entries = list(audit_files.merge_in_order(file_entries for file_entries, _ in files))
         self.seq = max(map(seq_of, entries), default=0)
         # Before the first entry of a file that has more, the merged entries would have gaps.
         start = max(
@@ -45,13 +45,13 @@ class AuditedJournal(JournalWriter):
     def _measure_shares(self) -> "Counter[AuditFile]":
         """Return the bytes that each kind of line takes in the current file."""
         used: "Counter[AuditFile]" = Counter()
-        marks = tuple(f'"code":"{code}"'.encode() for code in copies.BY_CODE)
+        marks = tuple(f'"code":"{code}"'.encode() for code in audit_files.BY_CODE)
         with suppress(OSError):
-            for line in reader.last_lines(self.path, self.largest)[0]:
+            for line in entry_parser.last_lines(self.path, self.largest)[0]:
                 # Only these lines are parsed: a restart has little time.
                 if line.startswith(marks, line.find(b'"code"')):
-                    entry = reader.parse_entry(line)
-                    copy = entry and copies.audit_file_for(entry)
+                    entry = entry_parser.parse_entry(line)
+                    copy = entry and audit_files.audit_file_for(entry)
                     if copy:
                         used[copy] += len(line) + 1
         return used
@@ -65,10 +65,10 @@ class AuditedJournal(JournalWriter):
         super().put(entry)
 
     def _store(self, entry: Entry, line: bytes) -> None:
-        copy = copies.audit_file_for(entry)
+        copy = audit_files.audit_file_for(entry)
         if copy is not None:
             if copy not in self._copies:
-                self._copies[copy] = JournalWriter(copies.path_of(self.path, copy), self.log_line, copy.largest, 0)
+                self._copies[copy] = JournalWriter(audit_files.path_of(self.path, copy), self.log_line, copy.largest, 0)
             self._copies[copy].put(entry)
             if self._bytes_used[copy] + len(line) > copy.share * self.largest:
                 return

@@ -10,7 +10,7 @@ from datetime import datetime, timezone
 from io import FileIO
 from typing import Any, Callable, Mapping, Optional
 
-from sundog.incident import reader
+from sundog.incident import entry_parser
 from sundog.text import masked, printable, shorten_message
 
 Entry = dict[str, Any]
@@ -176,11 +176,11 @@ def read_last_entries(path: str, count: int) -> tuple[list[Entry], bool]:
     entries: list[Entry] = []
     for file_path in (path, path + ".1") if count else ():
         try:
-            lines, is_all = reader.last_lines(file_path, count * _BYTES_PER_ENTRY + reader.LONGEST_LINE)
+            lines, is_all = entry_parser.last_lines(file_path, count * _BYTES_PER_ENTRY + entry_parser.LONGEST_LINE)
         except OSError:
             continue
         wanted = lines[-count:]
-        entries[:0] = [entry for entry in map(reader.parse_entry, wanted) if entry is not None]
+        entries[:0] = [entry for entry in map(entry_parser.parse_entry, wanted) if entry is not None]
         if not is_all or len(wanted) < len(lines) or len(entries) >= count:
             return entries[-count:], False
     return entries, bool(count)

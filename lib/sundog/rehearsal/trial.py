@@ -8,7 +8,7 @@ from typing import Mapping, Optional, Sequence
 from sundog.config.model import Cluster
 from sundog.core.messages.events import Requested
 from sundog.core.messages.requests import OnlineGroup
-from sundog.incident.experience import GroupDurations
+from sundog.incident.durations import GroupDurations
 from sundog.rehearsal.faults import COORDINATOR, HOST, RESOURCE, Fault
 from sundog.rehearsal.host import RehearsalHost
 from sundog.rehearsal.site import SimulatedEnvironment

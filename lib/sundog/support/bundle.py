@@ -140,7 +140,7 @@ def list_parts(session: DiagnosticClient) -> list[BundlePart]:
 
 
 def cluster_log(session: DiagnosticClient) -> str:
-    from sundog.incident.entries import RECENT_ENTRIES, EntryFilter
+    from sundog.incident.journal_entries import RECENT_ENTRIES, EntryFilter
     from sundog.support.journals import read_cluster_journal
 
     return "".join(

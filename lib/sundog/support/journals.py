@@ -9,9 +9,9 @@ import click
 
 from sundog.control.client import NoDaemon, Refused
 from sundog.control.operations import UNKNOWN_OP
-from sundog.incident import entries
-from sundog.incident.entries import MAX_LINES, RECENT_ENTRIES, Entry, EntryFilter, NoJournal
-from sundog.incident.reader import SkippedData
+from sundog.incident import journal_entries
+from sundog.incident.entry_parser import SkippedData
+from sundog.incident.journal_entries import MAX_LINES, RECENT_ENTRIES, Entry, EntryFilter, NoJournal
 from sundog.support import elsewhere
 from sundog.support.client import DiagnosticClient
 from sundog.terminal import show
@@ -66,8 +66,8 @@ def _follow(session: DiagnosticClient, choice: EntryFilter, answer: Mapping[str,
     while True:
         for entry in answer["entries"]:
             after[entry["host"]] = max(after.get(entry["host"], ""), entry["time"])
-            seen.pop(entries.entry_identity(entry), None)
-            seen[entries.entry_identity(entry)] = None
+            seen.pop(journal_entries.entry_identity(entry), None)
+            seen[journal_entries.entry_identity(entry)] = None
         if len(seen) > 4 * MAX_LINES:
             seen = dict.fromkeys(list(seen)[-2 * MAX_LINES :])
         cursors.update(answer.get("cursors", {}))
@@ -76,13 +76,15 @@ def _follow(session: DiagnosticClient, choice: EntryFilter, answer: Mapping[str,
         answer = session.control.ask(**choice.request(MAX_LINES), after=after, cursors=cursors)
         session.close()
         report_missing({node: reason for node, reason in answer["missing"].items() if node not in missed})
-        yield from [entry for entry in answer["entries"] if entries.entry_identity(entry) not in seen]
+        yield from [entry for entry in answer["entries"] if journal_entries.entry_identity(entry) not in seen]
 
 
 def read_journal_files(paths: Sequence[str], lines: int, choice: EntryFilter) -> list[Entry]:
     """Return the last entries of journal files, which are read line by line. Raises NoJournal."""
     damages = {path: SkippedData() for path in paths}
-    merged = choice.last_merged((entries.iter_journal_file(path, damage) for path, damage in damages.items()), lines)
+    merged = choice.last_merged(
+        (journal_entries.iter_journal_file(path, damage) for path, damage in damages.items()), lines
+    )
     for path, damage in damages.items():
         if damage:
             _warn(f"{path}: {damage}")
@@ -96,8 +98,8 @@ def _read_without_coordinator(
     name = os.uname().nodename.split(".")[0]
     try:
         own = [
-            *choice.last(entries.read_final_log_lines(), lines),
-            *choice.last(({"host": name, **entry} for entry in entries.iter_journal_with_audit()), lines),
+            *choice.last(journal_entries.read_final_log_lines(), lines),
+            *choice.last(({"host": name, **entry} for entry in journal_entries.iter_journal_with_audit()), lines),
         ]
     except NoJournal:
         if not any(answer["ok"] for answer in answers.values()):
@@ -106,14 +108,14 @@ def _read_without_coordinator(
     if not choice:
         _warn(f"{error.what}: showing its stored journal" + (", and those of the other nodes" if answers else ""))
     here = {"ok": True, "entries": own, "clock": time.time(), "at": time.monotonic()}
-    return entries.merge_node_replies({name: here, **answers}, lines, lines)
+    return journal_entries.merge_node_replies({name: here, **answers}, lines, lines)
 
 
 def read_local_journal(session: DiagnosticClient, lines: int, follow: bool, choice: EntryFilter) -> Iterator[Entry]:
     """Yield the entries of this node only. Raises NoDaemon."""
     if not follow and (choice or lines > RECENT_ENTRIES):
         try:
-            yield from choice.last(entries.iter_journal_with_audit(), lines)
+            yield from choice.last(journal_entries.iter_journal_with_audit(), lines)
             return
         except NoJournal:  # The coordinator serves users who may not read its files.
             pass
@@ -125,7 +127,7 @@ def read_local_journal(session: DiagnosticClient, lines: int, follow: bool, choi
         if follow:
             raise
         try:
-            stored = choice.last(entries.iter_journal_with_audit(), lines)
+            stored = choice.last(journal_entries.iter_journal_with_audit(), lines)
         except NoJournal:
             raise error from None
         _warn(f"{error.what}: showing its stored journal")

@@ -20,7 +20,7 @@ from lab.console import shop_site
 from lab.console.stand_in import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE, chromium, open_window
 from sundog.health.problem import Problem
-from sundog.incident.story import parse_timestamp
+from sundog.incident.correlate import parse_timestamp
 from unit.console.served import serve
 
 #: `shown(selector)` resolves to the wall-clock time, in seconds, after the first frame that has such an element.

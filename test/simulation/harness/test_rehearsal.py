@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from simulation.world import World
-from sundog.incident.experience import GroupDurations
+from sundog.incident.durations import GroupDurations
 from sundog.rehearsal.faults import COORDINATOR, HOST, PART, Fault
 from sundog.rehearsal.site import ALL
 from sundog.rehearsal.trial import SimulationRun

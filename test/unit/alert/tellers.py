@@ -10,7 +10,7 @@ from sundog.alertd.status_report import LatestReport
 from sundog.config.load import validate
 from sundog.errors import SundogError
 from sundog.health.problem import Problem
-from sundog.incident.read import FILE
+from sundog.incident.history_files import FILE
 from sundog.resource import parameters
 from unit.alert.test_incident import BEGAN, db, lost
 from unit.two_nodes import TWO

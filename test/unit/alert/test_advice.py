@@ -6,8 +6,8 @@ import re
 import pytest
 
 from sundog.cli.main import run
-from sundog.incident import story, words
-from sundog.incident.read import FILE
+from sundog.incident import correlate, render
+from sundog.incident.history_files import FILE
 from sundog.language import translate_line
 from unit.alert.test_incident import BEGAN, db, entry, lost
 
@@ -28,7 +28,7 @@ def ill(reason):
 
 
 def todo(lines):
-    return words.next_steps(story.build_incidents(lines, BEGAN + 10)[0])
+    return render.next_steps(correlate.build_incidents(lines, BEGAN + 10)[0])
 
 
 @pytest.mark.parametrize(

@@ -10,9 +10,9 @@ from sundog.alertd import state_files
 from sundog.alertd.incident_tracker import OLD_S, CurrentTime
 from sundog.alertd.rate_limit import REPEAT_INTERVAL_S
 from sundog.errors import SundogError
-from sundog.incident.read import FILE
-from sundog.incident.story import build_incidents
-from sundog.incident.times import ClusterClockReading
+from sundog.incident.correlate import build_incidents
+from sundog.incident.history_files import FILE
+from sundog.incident.timestamps import ClusterClockReading
 from unit.alert.mailserver import MailServer
 from unit.alert.tellers import BACK, FALLS, SERVES, Site, away, fails, serves
 from unit.alert.test_incident import BEGAN, db, lost

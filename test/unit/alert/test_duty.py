@@ -8,8 +8,8 @@ import pytest
 from sundog.alertd import legacy_receipts
 from sundog.alertd.sender_election import TURN_S, UNREPORTED_TURN_S
 from sundog.errors import SundogError
-from sundog.incident import words
-from sundog.incident.story import build_incidents
+from sundog.incident import render
+from sundog.incident.correlate import build_incidents
 from unit.alert.tellers import FALLS, SERVES, Site, away, fails, serves
 from unit.alert.test_incident import BEGAN, entry
 
@@ -196,7 +196,7 @@ def test_a_leader_of_an_earlier_version_gets_time_to_send(site, waiting, senders
         json.dumps(
             {
                 incident.id: {
-                    "news": json.dumps(words.state_signature(incident)),
+                    "news": json.dumps(render.state_signature(incident)),
                     "at": BEGAN + 12,
                     "alerts": ["ops"],
                     "waiting": waiting,

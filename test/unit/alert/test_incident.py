@@ -11,9 +11,9 @@ from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.daemon import cluster_history
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.errors import ConfigProblem
-from sundog.incident import words
-from sundog.incident.read import FILE, read_history
-from sundog.incident.story import Incident, build_incidents, format_timestamp, parse_timestamp
+from sundog.incident import render
+from sundog.incident.correlate import Incident, build_incidents, format_timestamp, parse_timestamp
+from sundog.incident.history_files import FILE, read_history
 from sundog.journal.writer import JournalWriter
 
 DATA = Path(__file__).parents[2] / "data/chronicles"
@@ -49,23 +49,23 @@ def db(after_s: float, code: str, node: str, why: str, was: str = "") -> dict[st
 
 def test_lost_node_and_the_failover_of_its_group_are_one_incident() -> None:
     moved, taken, offline = recorded("moved")
-    assert (moved.asked, moved.cause, words.render_headline(moved)) == (
+    assert (moved.asked, moved.cause, render.render_headline(moved)) == (
         True,
         "an operator moves it to n2",
         "web switched over to n2",
     )
-    assert (taken.asked, words.render_headline(taken)) == (False, "web failed over to n1; n2 is back")
+    assert (taken.asked, render.render_headline(taken)) == (False, "web failed over to n1; n2 is back")
     assert taken.cause == "n2 is down, or cut off from the others"
     (group,) = taken.groups
     assert (group.was, group.node, group.state) == ("n2", "n1", "serves") and 1 <= (group.away_s or 0) < 3
-    assert words.incident_kinds(taken) == {"moved", "well"} and not words.next_steps(taken)
-    assert (offline.asked, words.render_headline(offline)) == (True, "web is offline as requested")
+    assert render.incident_kinds(taken) == {"moved", "well"} and not render.next_steps(taken)
+    assert (offline.asked, render.render_headline(offline)) == (True, "web is offline as requested")
 
 
 def test_rejoining_node_lists_missed_incidents_without_durations() -> None:
     _, missed, _ = recorded("returned")
     assert missed.late and missed.groups[0].away_s is None
-    assert "when this node rejoined" in words.render_text(missed)
+    assert "when this node rejoined" in render.render_text(missed)
 
 
 def test_unplaceable_group_and_lost_quorum_are_reported_while_they_last() -> None:
@@ -76,24 +76,24 @@ def test_unplaceable_group_and_lost_quorum_are_reported_while_they_last() -> Non
         return build_incidents(lines[:end], parse_timestamp(lines[end - 1]["time"]) + 10)[0]
 
     nowhere = until("OFFLINE")
-    assert words.render_headline(nowhere) == "web is down: no node can run it; n1 is lost" and not nowhere.ended
-    assert words.incident_kinds(nowhere) == {"down", "no-host", "host-lost"}
-    assert words.next_steps(nowhere)[0] == "run 'sundog explain web' to see why no node can run it"
+    assert render.render_headline(nowhere) == "web is down: no node can run it; n1 is lost" and not nowhere.ended
+    assert render.incident_kinds(nowhere) == {"down", "no-host", "host-lost"}
+    assert render.next_steps(nowhere)[0] == "run 'sundog explain web' to see why no node can run it"
     assert (nowhere.groups[0].away_s or 0) > 10
     two = nowhere._replace(groups=(*nowhere.groups, nowhere.groups[0]._replace(group="db")))
-    assert words.render_headline(two) == "web, db are down: no node can run them; n1 is lost"
-    assert words.render_headline(until("NO-LEADER")) == "n2 has no quorum; n1 is lost"
+    assert render.render_headline(two) == "web, db are down: no node can run them; n1 is lost"
+    assert render.render_headline(until("NO-LEADER")) == "n2 has no quorum; n1 is lost"
     (whole,) = recorded("nowhere")
     assert (
-        words.render_headline(whole) == "web failed over to n3; n1 is lost" and whole.ended and whole.id == nowhere.id
+        render.render_headline(whole) == "web failed over to n3; n1 is lost" and whole.ended and whole.id == nowhere.id
     )
 
 
 def test_group_that_waits_for_fencing_has_advice_for_the_operator() -> None:
     story = [lost(0), db(0, "WAITS-FOR-FENCE", "n1", "waits for fencing of n1: ipmi is silent", "n1")]
     (one,) = build_incidents(story, BEGAN + 30)
-    assert words.render_headline(one) == "db is down: failover waits for fencing of n1; n1 is lost"
-    assert "make sure that n1 is powered off, then run 'sundog fence confirm n1'" in words.next_steps(one)
+    assert render.render_headline(one) == "db is down: failover waits for fencing of n1; n1 is lost"
+    assert "make sure that n1 is powered off, then run 'sundog fence confirm n1'" in render.next_steps(one)
     story += [db(40, "TAKEOVER", "n2", "an operator confirms that n1 is off"), db(41, "GROUP-ONLINE", "n2", "")]
     (one,) = build_incidents(story, BEGAN + 9999)
     assert one.groups[0].away_s == 43 and one.ended == format_timestamp(BEGAN + 41)
@@ -110,7 +110,7 @@ def test_a_restart_lasts_until_the_group_is_back_or_removed(last: tuple[str, str
     why = "an operator restarts it"
     story = [db(0, "STOPPING", "n1", why, "n1"), db(1, "OFFLINE", "n1", why), db(9, *last)]
     (one,) = build_incidents(story, BEGAN + 60)
-    assert (one.asked, words.render_headline(one), one.groups[0].away_s) == (True, headline, 9)
+    assert (one.asked, render.render_headline(one), one.groups[0].away_s) == (True, headline, 9)
 
 
 def test_clean_node_shutdown_is_planned_work() -> None:
@@ -131,16 +131,17 @@ def test_failure_soon_after_another_joins_its_incident_and_a_later_one_does_not(
 
     soon, later = build_incidents([*falls(0), *falls(30), *falls(200)], BEGAN + 300)
     assert (soon.groups[0].away_s, later.groups[0].away_s, soon.id, later.id) == (10, 5, "100", "300")
-    assert words.render_headline(later) == "resource db of db failed on n1; db recovered on n1"
-    assert words.incident_kinds(later) == {"well"}
-    assert words.next_steps(later)[0].startswith("on n1, read the resource's log, whose path this shows")
+    assert render.render_headline(later) == "resource db of db failed on n1; db recovered on n1"
+    assert render.incident_kinds(later) == {"well"}
+    assert render.next_steps(later)[0].startswith("on n1, read the resource's log, whose path this shows")
 
 
 def test_incident_of_an_unhealthy_group_stays_open_until_it_recovers() -> None:
     ill = db(0, "GROUP-ILL", "n1", "db: it does not answer; stays: it has no other node", "n1")
     (one,) = build_incidents([ill], BEGAN + 5)
     assert (
-        words.render_headline(one) == "db is unhealthy on n1" and "fix the reported problem" in words.next_steps(one)[0]
+        render.render_headline(one) == "db is unhealthy on n1"
+        and "fix the reported problem" in render.next_steps(one)[0]
     )
     (one,) = build_incidents([ill, db(9, "GROUP-WELL", "n1", "")], BEGAN + 20)
     assert one.ended and one.groups[0].away_s == 9
@@ -152,12 +153,17 @@ def test_local_restart_is_a_node_local_incident_unless_the_group_fails_over() ->
     restarts = {**db(1, "RESTARTING", "n1", "refused"), **own}
     well = {**db(6, "RESOURCE-WELL", "n1", ""), **own}
     (one,) = build_incidents([ill, restarts, well], BEGAN + 20)
-    assert (one.own, one.id, one.cause, words.render_headline(one)) == (True, "100-n1", "refused", "db recovered on n1")
+    assert (one.own, one.id, one.cause, render.render_headline(one)) == (
+        True,
+        "100-n1",
+        "refused",
+        "db recovered on n1",
+    )
     assert one.ended and one.groups[0].away_s == 6
     moves = [db(20, "MOVE", "n1", "ill on n1: db: refused", "n1"), db(25, "GROUP-ONLINE", "n2", "")]
     (one,) = build_incidents([ill, restarts, *moves], BEGAN + 30)
     assert (one.own, one.id, one.cause) == (False, "120", "refused")
-    assert words.render_headline(one) == "db failed on n1; db failed over to n2"
+    assert render.render_headline(one) == "db failed on n1; db failed over to n2"
     adopted = {**entry(40, "ADOPTED", "n1", "n1 adopts what runs: db (online)"), **own}
     assert build_incidents([ill, adopted], BEGAN + 50)[
         0

@@ -7,8 +7,8 @@ import pytest
 
 from sundog.alertd import queue
 from sundog.alertd.queue import MAX_MESSAGES, AlertQueue, summarize_queue
-from sundog.incident import words
-from sundog.incident.story import build_incidents
+from sundog.incident import render
+from sundog.incident.correlate import build_incidents
 from unit.alert.tellers import FALLS, SERVES, Site, away, fails, serves
 from unit.alert.test_incident import BEGAN
 from unit.alert.test_types import DOWN
@@ -88,7 +88,7 @@ def test_the_files_of_the_last_release_are_taken_over(tmp_path, monkeypatch, by,
     folder = site["n2"].folder / "alerts"
     folder.mkdir()
     stored = {
-        "notes": {incident.id: [json.dumps(words.state_signature(incident)), BEGAN + 12, by, 0, waiting, BEGAN]},
+        "notes": {incident.id: [json.dumps(render.state_signature(incident)), BEGAN + 12, by, 0, waiting, BEGAN]},
         "sent-ops": {"web: well": [BEGAN + 9 * 3600, 4]},
         "00000003-ops.json": {
             "alert": "ops",

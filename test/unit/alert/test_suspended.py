@@ -9,9 +9,9 @@ import pytest
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.maintenance import CLUSTER, MaintenanceRecord, record_key
 from sundog.daemon.cluster_history import HistoryRecorder
-from sundog.incident import words
-from sundog.incident.read import read_history
-from sundog.incident.story import build_incidents
+from sundog.incident import render
+from sundog.incident.correlate import build_incidents
+from sundog.incident.history_files import read_history
 from sundog.journal.writer import make_entry
 
 
@@ -43,7 +43,7 @@ class Owner:
 
     def ill(self) -> list[str]:
         return [
-            words.render_headline(one)
+            render.render_headline(one)
             for one in build_incidents(read_history(self.folder), time.time(), warnings=True)
             if one.finding or any(line["code"] == "RESOURCE-ILL" for line in one.entries)
         ]

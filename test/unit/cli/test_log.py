@@ -7,7 +7,7 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.config.fields import BadValue
-from sundog.incident import entries
+from sundog.incident import journal_entries
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 
 NOW = datetime(2026, 12, 21, 14, 0, tzinfo=timezone.utc)
@@ -39,7 +39,7 @@ def journal(tmp_path, monkeypatch):
     path = tmp_path / "journal"
     (tmp_path / "journal.1").write_text("".join(json.dumps(one) + "\n" for one in ENTRIES[:2]))
     path.write_text("".join(json.dumps(one) + "\r\n" for one in ENTRIES[2:]) + '{"time": "2026')
-    monkeypatch.setattr(entries, "JOURNAL", str(path))
+    monkeypatch.setattr(journal_entries, "JOURNAL", str(path))
     return path
 
 
@@ -112,12 +112,12 @@ def test_a_mistyped_name_gets_a_hint_from_the_coordinator(journal, coordinator, 
     ],
 )
 def test_times_are_accepted_in_everyday_forms(word, time):
-    assert entries.parse_time_argument(word, NOW) == time
+    assert journal_entries.parse_time_argument(word, NOW) == time
 
 
 def test_invalid_time_is_refused_with_the_valid_forms(sundog):  # noqa: F811
     with pytest.raises(BadValue, match="use 2h"):
-        entries.parse_time_argument("soon", NOW)
+        journal_entries.parse_time_argument("soon", NOW)
     code, _, err = sundog("log", "--since", "soon")
     assert code == 2 and "'soon' is not a valid time" in err
 

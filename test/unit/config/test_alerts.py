@@ -15,7 +15,7 @@ from sundog.config.sections.alerts import AlertCondition
 from sundog.core.ledger import formats
 from sundog.daemon.config.compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
-from sundog.incident.words import KINDS
+from sundog.incident.render import KINDS
 from sundog.resource import parameters
 from unit.alert.mailserver import MailServer
 from unit.ports import free_port

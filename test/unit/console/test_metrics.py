@@ -13,8 +13,8 @@ from sundog.console.grafana_dashboard import build_dashboard
 from sundog.console.metrics import METRICS, ScrapeCollector
 from sundog.console.settings import ApiToken
 from sundog.daemon.operations import history
+from sundog.incident.correlate import SERVES, GroupOutcome, format_timestamp
 from sundog.incident.outages import read_outages, sum_outages
-from sundog.incident.story import SERVES, GroupOutcome, format_timestamp
 from unit.console.scrapes import make_replies, problem, values
 from unit.console.served import serve
 from unit.control.desk import coordinator

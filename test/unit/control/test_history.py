@@ -14,9 +14,9 @@ from sundog.cli.main import run
 from sundog.cli.parts.session import Session
 from sundog.core.ledger import formats
 from sundog.daemon.operations import history
-from sundog.incident import entries
-from sundog.incident.moves import STARTED, GroupMove, TimelinePhase, with_steps
-from sundog.incident.story import format_timestamp
+from sundog.incident import journal_entries
+from sundog.incident.correlate import format_timestamp
+from sundog.incident.timeline import STARTED, GroupMove, TimelinePhase, with_steps
 from sundog.journal import writer as journal
 from sundog.support import elsewhere, journals
 from unit.daemon.test_three import run_on_three_nodes
@@ -56,7 +56,7 @@ def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path
         one, two, three = cluster.machines
         for machine in (two, three, one):
             assert (await sundog(machine, "log", f"Backup of {machine.name}"))[0] == 0
-        for _ in range(entries.RECENT_ENTRIES):  # n2 has to read its files now.
+        for _ in range(journal_entries.RECENT_ENTRIES):  # n2 has to read its files now.
             two.run.journal.add("JOINED", "notice", "filler")
             await asyncio.sleep(0)  # all three daemons live in this loop
         out = ""
@@ -70,7 +70,7 @@ def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path
 
         monkeypatch.setattr(journals, "POLL_S", 0.02)
         followed = journals.read_cluster_journal(
-            Session(one.smf.control), 1, True, entries.EntryFilter(codes=("NOTE",))
+            Session(one.smf.control), 1, True, journal_entries.EntryFilter(codes=("NOTE",))
         )
         assert "Backup of n1" in (await asyncio.to_thread(next, followed))["text"]
         for text in ("later", "last"):
@@ -81,7 +81,7 @@ def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path
         monkeypatch.setattr(elsewhere, "can_query_peers", lambda control: True)
         monkeypatch.setattr(elsewhere, "TIMEOUT_S", 20)
         monkeypatch.setattr(peer_requests, "load_peer_client", lambda path: three.run.daemon.peers)
-        monkeypatch.setattr(entries, "JOURNAL", os.path.join(three.paths.var, "journal"))
+        monkeypatch.setattr(journal_entries, "JOURNAL", os.path.join(three.paths.var, "journal"))
         assert (await sundog(three, "log", "--grep", "backup"))[1].count("Backup") == 3
         assert "lines of n3 are missing" in (await sundog(one, "log"))[2]
         await cluster.until(lambda: one.run.node.leader in ("n1", "n2"), 30)
@@ -132,7 +132,7 @@ def test_merged_log_is_truncated_where_one_nodes_entries_would_be_missing():
         host: {"ok": True, "entries": [{"time": one} for one in times]}
         for host, times in (("busy", "567"), ("quiet", "18"))
     }
-    told = entries.merge_node_replies(answers, 10, 3)
+    told = journal_entries.merge_node_replies(answers, 10, 3)
     assert [one["time"] for one in told["entries"]] == list("5678") and told["truncated"]
 
 
@@ -148,7 +148,7 @@ def test_log_continues_after_the_clocks_are_set_back(tmp_path, sundog, monkeypat
         await two.ask(op="note", text="before")
         monkeypatch.setattr(journals, "POLL_S", 0.02)
         followed = journals.read_cluster_journal(
-            Session(one.smf.control), 1, True, entries.EntryFilter(codes=("NOTE",))
+            Session(one.smf.control), 1, True, journal_entries.EntryFilter(codes=("NOTE",))
         )
         before = await asyncio.to_thread(next, followed)
         monkeypatch.setattr(journal, "datetime", SetBack)

@@ -8,7 +8,7 @@ from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.events import Tick
 from sundog.core.recovery.budget import RestartBudget
 from sundog.core.recovery.host import HostChecked, HostMonitorsConfigured, HostRecovery, HostScriptEnded, RunHostScript
-from sundog.incident.facts import check_result_fields
+from sundog.incident.entry_fields import check_result_fields
 
 STEPS = Steps(restarts=1, restart_window_s=100.0, final="reset-host", script="/opt/fix")
 DISK = Monitor("disk", "disk", (), "", Watch(True, 2.0, 3.0), start_wait_s=5.0, steps=STEPS)

@@ -8,8 +8,8 @@ import pytest
 from sundog.cli.main import run
 from sundog.control.rights import ALL_RIGHTS, Rights
 from sundog.daemon.rate_limits import RateLimited, RateLimiter
-from sundog.incident import clocks, entries
-from sundog.incident.entries import EntryFilter
+from sundog.incident import journal_entries, journal_order
+from sundog.incident.journal_entries import EntryFilter
 from sundog.journal.audited import AuditedJournal
 
 START = 1_800_000_000.0
@@ -46,10 +46,10 @@ def test_flood_of_user_entries_displaces_neither_events_nor_audit_entries(opened
     for number in range(300):
         journal = opened() if number % 10 == 0 else journal
         journal.add(code, "notice", str(number), fields=fields)
-    assert texts(entries.read_local_journal(journal.path))[:3] == ["event", "audit", "0"]
-    assert texts(entries.read_journal_file(str(tmp_path / "audit"))) == ["audit"]
+    assert texts(journal_entries.read_local_journal(journal.path))[:3] == ["event", "audit", "0"]
+    assert texts(journal_entries.read_journal_file(str(tmp_path / "audit"))) == ["audit"]
     everything = ["event", "audit", *map(str, range(300))]
-    assert texts(entries.iter_journal_with_audit(journal.path)) == texts(opened().last(1000)) == everything
+    assert texts(journal_entries.iter_journal_with_audit(journal.path)) == texts(opened().last(1000)) == everything
 
 
 def test_audit_lines_outlive_the_rotation_of_the_journal(opened):
@@ -57,8 +57,8 @@ def test_audit_lines_outlive_the_rotation_of_the_journal(opened):
     journal.add("ASKED", "notice", "ann asks: offline web")
     for _ in range(300):
         journal.add("JOINED", "notice", "filler")
-    assert not EntryFilter(codes=("ASKED",)).last(entries.read_local_journal(journal.path), 9)
-    assert texts(EntryFilter(codes=("ASKED",)).last(entries.iter_journal_with_audit(journal.path), 9)) == [
+    assert not EntryFilter(codes=("ASKED",)).last(journal_entries.read_local_journal(journal.path), 9)
+    assert texts(EntryFilter(codes=("ASKED",)).last(journal_entries.iter_journal_with_audit(journal.path), 9)) == [
         "ann asks: offline web"
     ]
     assert opened().has_older() is False and opened().last(1000)[0]["code"] == "ASKED"
@@ -80,7 +80,11 @@ def test_coordinator_starts_on_a_damaged_journal_and_its_next_entry_is_intact(op
     for name in ("journal", "journal.1", "audit"):
         (tmp_path / name).write_bytes(damage)
     opened().add("ASKED", "notice", "after")
-    assert texts(opened().last(9)) == texts(entries.iter_journal_with_audit(str(tmp_path / "journal"))) == ["after"]
+    assert (
+        texts(opened().last(9))
+        == texts(journal_entries.iter_journal_with_audit(str(tmp_path / "journal")))
+        == ["after"]
+    )
 
 
 def test_a_follower_misses_no_line_of_a_run_that_reuses_lost_numbers(opened, tmp_path):
@@ -116,7 +120,7 @@ def test_each_user_has_a_rate_limit_that_refills_with_time():
 
 def make_entry(host, seq, at, set_back_s=0):
     return {
-        "time": clocks.format_entry_time(START + at - set_back_s),
+        "time": journal_order.format_entry_time(START + at - set_back_s),
         "code": "NOTE",
         "severity": "notice",
         "group": "",
@@ -138,13 +142,13 @@ STEPPED = [
 
 @pytest.mark.parametrize(("since_at", "first"), [(200, 1), (300, 2), (500 - HOURS_3, 0), (700, 4)])
 def test_since_filter_works_after_the_clock_was_set_back(since_at, first):
-    assert EntryFilter(since=clocks.format_entry_time(START + since_at)).last(STEPPED, 9) == STEPPED[first:]
+    assert EntryFilter(since=journal_order.format_entry_time(START + since_at)).last(STEPPED, 9) == STEPPED[first:]
 
 
 def test_clock_drift_over_a_month_is_not_taken_for_a_step():
     month = [make_entry("n1", 1, 100), make_entry("n1", 2, 2_600_000, 130)]
-    assert EntryFilter(since=clocks.format_entry_time(START + 2_600_000 - 100)).last(month, 9) == []
-    assert clocks.adjust_to_current_clock(month, START + 2_600_000, 2_600_130)[0] == START + 100
+    assert EntryFilter(since=journal_order.format_entry_time(START + 2_600_000 - 100)).last(month, 9) == []
+    assert journal_order.adjust_to_current_clock(month, START + 2_600_000, 2_600_130)[0] == START + 100
 
 
 @pytest.mark.parametrize("n2_set_back_s", [0, HOURS_3])
@@ -154,7 +158,7 @@ def test_the_merged_log_is_in_true_order_after_clocks_were_set_back(n2_set_back_
         "n1": {"ok": True, "entries": STEPPED, "clock": START + 700 - HOURS_3, "at": 700.0},
         "n2": {"ok": True, "entries": of_n2, "clock": START + 700 - n2_set_back_s, "at": 700.0},
     }
-    assert [entry["at"] for entry in entries.merge_node_replies(answers, 9, 9)["entries"]] == [
+    assert [entry["at"] for entry in journal_entries.merge_node_replies(answers, 9, 9)["entries"]] == [
         100,
         150,
         200,
@@ -175,7 +179,7 @@ def test_a_long_file_is_read_in_constant_memory(tmp_path):
     (tmp_path / "long").write_text("".join(json.dumps(make_entry("n1", at, at)) + "\n" for at in range(1, 10_001)))
     tracemalloc.start()
     try:
-        found = EntryFilter().last_merged([entries.iter_journal_file(str(tmp_path / "long"))], 20)
+        found = EntryFilter().last_merged([journal_entries.iter_journal_file(str(tmp_path / "long"))], 20)
         peak = tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()

@@ -9,7 +9,7 @@ from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.history_store import HistoryStore
 from sundog.incident import queries
 from sundog.incident.cluster_clock import ClusterClock
-from sundog.incident.facts import check_result_fields
+from sundog.incident.entry_fields import check_result_fields
 from sundog.journal.writer import make_entry
 
 NAMES = ("n1", "n2", "n3")

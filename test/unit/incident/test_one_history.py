@@ -13,7 +13,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
 from sundog.daemon import history_store
-from sundog.incident import records
+from sundog.incident import history_merge
 from sundog.incident.outages import read_outages
 from unit.incident.nodes import NAMES, Cluster, Node
 
@@ -326,7 +326,7 @@ def test_a_timeline_has_nothing_from_before_its_group_was_created(cluster):
 
 
 def test_all_nodes_keep_the_same_newest_records(cluster, monkeypatch):
-    monkeypatch.setattr(records, "MAX_RECORDS", 20)
+    monkeypatch.setattr(history_merge, "MAX_RECORDS", 20)
     cluster.commit(members=cluster.without("n3"))
     for _ in range(20):
         cluster.move("db", "n2", HANGS)

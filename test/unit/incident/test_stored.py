@@ -16,7 +16,7 @@ from sundog.cli.main import run
 from sundog.daemon.history_store import HistoryStore
 from sundog.incident import queries
 from sundog.incident.outages import read_outages
-from sundog.incident.times import format_timestamp
+from sundog.incident.timestamps import format_timestamp
 from unit.incident.nodes import BEGAN, NAMES, fetch
 
 DATA = Path(__file__).parents[2] / "data/chronicles"

@@ -10,14 +10,14 @@ from sundog.daemon.config_changes import versions
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.incident.experience import GroupDurations
+from sundog.incident.durations import GroupDurations
 
 
 async def group_durations(daemon: Daemon, groups: Iterable[str]) -> dict[str, GroupDurations]:
     """Return how long each group took to stop and start, according to the cluster history."""
     try:
         durations = await daemon.child_runner.call(
-            "sundog.incident.experience:read_durations",
+            "sundog.incident.durations:read_durations",
             groups=list(groups),
             folder=os.path.dirname(daemon.journal.path),
         )

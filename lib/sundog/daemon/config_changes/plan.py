@@ -23,7 +23,7 @@ from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes import impact
 from sundog.daemon.config_changes.node_removal import check_fenced
 from sundog.errors import ConfigProblem, SundogError
-from sundog.incident.experience import GroupDurations
+from sundog.incident.durations import GroupDurations
 
 LinkStatesByNode = Mapping[str, Mapping[str, str]]
 

@@ -22,7 +22,7 @@ from sundog.daemon.event_loop import Daemon
 from sundog.daemon.groups.stop_checks import CHECK_TIMEOUT_S, StopChecker
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.incident.experience import GroupDurations
+from sundog.incident.durations import GroupDurations
 
 PreviewFields = dict[str, Any]
 #: Each search for blocking processes starts processes on the group's node.

@@ -37,7 +37,7 @@ from sundog.daemon.monitors.smf_restarts import SmfRestartLog, affected_checks
 from sundog.daemon.monitors.verified import VerifiedMonitors
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
-from sundog.incident.facts import check_result_fields
+from sundog.incident.entry_fields import check_result_fields
 from sundog.json_types import Plain
 from sundog.monitord.questions import monitor_key
 from sundog.peer_requests import PeerClient

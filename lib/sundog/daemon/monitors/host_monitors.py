@@ -26,7 +26,7 @@ from sundog.core.recovery.monitors import HOST, unchanged_monitors
 from sundog.daemon.groups import recovery_script
 from sundog.daemon.monitors import results
 from sundog.daemon.monitors.results import WAITING, status_row
-from sundog.incident.facts import check_result_fields
+from sundog.incident.entry_fields import check_result_fields
 from sundog.json_types import Plain
 
 

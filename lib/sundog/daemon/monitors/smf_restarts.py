@@ -4,7 +4,7 @@ from typing import Any, Callable
 
 from sundog.config.model import Group
 from sundog.daemon.groups.actions import with_dependents
-from sundog.incident.facts import check_result_fields
+from sundog.incident.entry_fields import check_result_fields
 
 LOG_INTERVAL_S = 600.0
 

@@ -10,8 +10,8 @@ from typing import Mapping
 from sundog.control.operations import BadRequest
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
-from sundog.incident import clocks, entries
-from sundog.incident.entries import MAX_LINES, EntryFilter
+from sundog.incident import journal_entries, journal_order
+from sundog.incident.journal_entries import MAX_LINES, EntryFilter
 from sundog.journal.writer import Entry
 
 #: The limit on the entries of all nodes that the coordinator merges for one reply.
@@ -44,24 +44,26 @@ async def read_journal(
     here: bool,
 ) -> Answer:
     _check_range("lines", lines, 0, MAX_LINES)
-    severity = "" if severity == entries.SEVERITIES[0] else severity
+    severity = "" if severity == journal_entries.SEVERITIES[0] else severity
     now = datetime.now().astimezone()
     choice = EntryFilter(
         (group,) if group else _split_names(groups),
         _split_names(nodes),
         _split_names(codes.upper()),
         severity,
-        since and entries.parse_time_argument(since, now),
-        until and entries.parse_time_argument(until, now),
+        since and journal_entries.parse_time_argument(since, now),
+        until and journal_entries.parse_time_argument(until, now),
         text[:200],
         _split_names(hosts),
     )
-    behind_s = min(clock - time.time(), clocks.LARGEST_STEP_S)
-    if choice.since and behind_s > entries.OTHER_CLOCK_S:
-        choice = replace(choice, since=clocks.format_entry_time(clocks.parse_entry_time(choice.since) - behind_s))
+    behind_s = min(clock - time.time(), journal_order.LARGEST_STEP_S)
+    if choice.since and behind_s > journal_entries.OTHER_CLOCK_S:
+        choice = replace(
+            choice, since=journal_order.format_entry_time(journal_order.parse_entry_time(choice.since) - behind_s)
+        )
     reply = await _gather_entries(call, lines, choice, after, here, cursors)
     if advice:
-        reply["entries"] = [entries.with_remedy(entry) for entry in reply["entries"]]
+        reply["entries"] = [journal_entries.with_remedy(entry) for entry in reply["entries"]]
     return reply
 
 
@@ -175,7 +177,7 @@ async def _gather_entries(
         peers.ask_all(request, up, _MEMBER_TIMEOUT_S),
         peers.ask_all(request, [node for node in others if node not in up], _NON_MEMBER_TIMEOUT_S),
     )
-    return local if here else entries.merge_node_replies({peers.name: local, **members, **absent}, lines, each)
+    return local if here else journal_entries.merge_node_replies({peers.name: local, **members, **absent}, lines, each)
 
 
 async def _read_local_entries(
@@ -187,20 +189,21 @@ async def _read_local_entries(
     """
     daemon = call.daemon
     journal = call.daemon.journal
-    recent = journal.last(entries.RECENT_ENTRIES)
+    recent = journal.last(journal_entries.RECENT_ENTRIES)
     final_lines = daemon.final_log.stored_entries()
     cursor = journal.cursor()
     is_following = bool(after or cursors)
     if daemon.name in cursors:
         last_seq = journal.seq_at(cursors[daemon.name])
         recent, final_lines = (
-            [entry for entry in selected if clocks.seq_of(entry) > last_seq] for selected in (recent, final_lines)
+            [entry for entry in selected if journal_order.seq_of(entry) > last_seq]
+            for selected in (recent, final_lines)
         )
         choice = replace(choice, since="")
     else:
         recent = [entry for entry in recent if entry["time"] >= after.get(daemon.name, "")]
         final_lines = [entry for entry in final_lines if entry["time"] >= after.get(entry["host"], "")]
-    selected: list[entries.Entry] = []
+    selected: list[journal_entries.Entry] = []
     if not choice.hosts or daemon.name in choice.hosts:
         local = replace(choice, hosts=())
         selected = local.last(recent, lines)
@@ -224,7 +227,7 @@ async def _read_local_entries(
     reply = {"ok": True, "entries": both, "clock": time.time(), "at": time.monotonic()}
     return {
         **reply,
-        "entries": entries.merge_node_replies({daemon.name: reply}, lines, lines)["entries"],
+        "entries": journal_entries.merge_node_replies({daemon.name: reply}, lines, lines)["entries"],
         "missing": {},
         "cursors": {daemon.name: cursor},
     }
@@ -232,9 +235,9 @@ async def _read_local_entries(
 
 def _begins_before(recent: list[Entry], since: str) -> bool:
     """Return whether these entries reach back beyond `since`. The clock may have been a day ahead before them."""
-    return bool(recent) and clocks.parse_entry_time(
+    return bool(recent) and journal_order.parse_entry_time(
         recent[0]["time"]
-    ) + clocks.LARGEST_STEP_S < clocks.parse_entry_time(since)
+    ) + journal_order.LARGEST_STEP_S < journal_order.parse_entry_time(since)
 
 
 def _split_names(text: str) -> list[str]:

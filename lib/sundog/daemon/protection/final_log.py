@@ -10,7 +10,7 @@ import os
 import zlib
 from typing import Any, Callable, Optional
 
-from sundog.incident.entries import LAST_WORDS, LONGEST_LAST_WORDS
+from sundog.incident.journal_entries import LAST_WORDS, LONGEST_LAST_WORDS
 from sundog.journal.audited import AuditedJournal
 from sundog.journal.writer import Entry, JournalWriter, make_entry
 from sundog.link.codec import MAX_PAYLOAD_BYTES

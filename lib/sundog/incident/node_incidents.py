@@ -7,10 +7,10 @@ cut off opens its incident alone, so the ID does not depend on anything that the
 from typing import Optional
 
 from sundog.core.cause import sentences
-from sundog.incident import facts
-from sundog.incident.facts import WARNING_SOURCES
+from sundog.incident import entry_fields
+from sundog.incident.entry_fields import WARNING_SOURCES
 from sundog.incident.model import Entry, Incident, NodeFinding
-from sundog.incident.times import format_timestamp, parse_timestamp
+from sundog.incident.timestamps import format_timestamp, parse_timestamp
 
 #: An end time may be this much earlier than expected before the clock counts as set back.
 _CLOCK_SLACK_S = 1.0
@@ -59,7 +59,7 @@ class NodeIncidents:
         code = str(entry["code"])
         node = str(entry["node"])
         time = str(entry["time"])
-        result = facts.entry_check_result(entry)
+        result = entry_fields.entry_check_result(entry)
         monitors = self._monitors.setdefault(node, {})
         monitor = result.monitor or result.resource
         if code == "HOST-MONITOR-GOOD":

@@ -2,8 +2,8 @@
 
 from typing import Iterable, NamedTuple, Optional, Sequence
 
-from sundog.incident import read
-from sundog.incident.moves import NOTICED, PASSED_ON, STARTED, STOPPED, Entry, find_moves
+from sundog.incident import history_files
+from sundog.incident.timeline import NOTICED, PASSED_ON, STARTED, STOPPED, Entry, find_moves
 
 #: The number of recent moves to use. Older ones say little about the group as it is now.
 RECENT_MOVES = 20
@@ -44,7 +44,7 @@ def median(values: Sequence[float]) -> Optional[float]:
 
 def read_durations(folder: str, groups: Iterable[str]) -> dict[str, GroupDurations]:
     """Measure the durations from the history in a directory. Raises ConfigProblem if there is no history."""
-    return measure_durations(read.read_history(folder), groups)
+    return measure_durations(history_files.read_history(folder), groups)
 
 
 def measure_durations(entries: Iterable[Entry], groups: Iterable[str]) -> dict[str, GroupDurations]:

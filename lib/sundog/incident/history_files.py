@@ -5,9 +5,9 @@ import stat
 from typing import Any, Iterator, Optional
 
 from sundog.errors import ConfigProblem
-from sundog.incident import cluster_clock, reader, records
-from sundog.incident.facts import WARNING_SOURCES as WARNING_SOURCES
-from sundog.incident.times import ClusterClockReading
+from sundog.incident import cluster_clock, entry_parser, history_merge
+from sundog.incident.entry_fields import WARNING_SOURCES as WARNING_SOURCES
+from sundog.incident.timestamps import ClusterClockReading
 
 #: The changes that this node saw itself. The file's modification time also changes when HISTORY gets a record from
 #: another node.
@@ -39,9 +39,9 @@ def read_history(folder: str = DIRECTORY) -> History:
     history.is_shared = os.path.lexists(shared)
     history.now = cluster_clock.read_cluster_clock(_CLOCK) if folder == DIRECTORY else None
     if history.is_shared:
-        history.earlier, own = records.split_at_current_ledger(history.local)
-        history += records.merge_records(
-            [*records.records_from_local_history(own), *read_history_file(shared, history.skipped)]
+        history.earlier, own = history_merge.split_at_current_ledger(history.local)
+        history += history_merge.merge_records(
+            [*history_merge.records_from_local_history(own), *read_history_file(shared, history.skipped)]
         )
     elif history.local or os.path.lexists(path):
         history += history.local
@@ -73,10 +73,10 @@ def read_history_file(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]
 
 def iter_valid_entries(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
     """Yield the valid entries of a file or pipe, and describe the rest in `skipped`. Raises OSError."""
-    damage = reader.SkippedData()
+    damage = entry_parser.SkippedData()
     invalid = 0
-    for entry in reader.stream_entries(path, damage):
-        if records.is_valid(entry):
+    for entry in entry_parser.stream_entries(path, damage):
+        if history_merge.is_valid(entry):
             yield entry
         else:
             invalid += 1

@@ -7,7 +7,7 @@ from sundog import fmris
 from sundog.codes import CODES
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.incident import facts
+from sundog.incident import entry_fields
 from sundog.incident.model import (
     BLOCKED,
     DOWN,
@@ -23,7 +23,7 @@ from sundog.incident.model import (
     Incident,
     LostNode,
 )
-from sundog.incident.times import parse_timestamp
+from sundog.incident.timestamps import parse_timestamp
 
 #: The kinds of message that an alert can select with `when`.
 MOVED, AWAY, WELL, HOST_LOST, NO_HOST, WARNING = KINDS = ("moved", "down", "well", "host-lost", "no-host", "warning")
@@ -142,10 +142,10 @@ def _first_failure(incident: Incident) -> list[str]:
 def _failure_of_entry(entry: Entry) -> Optional[Cause]:
     """Return the failure of a group that an entry reports, with the node where it happened."""
     if entry["code"] in ("RESOURCE-ILL", "RESTARTING"):
-        return facts.entry_check_result(entry).with_code(codes.UNHEALTHY, str(entry["node"]))
-    if not entry.get("group") or entry["code"] in facts.HEALTH_CHECK_CODES:
+        return entry_fields.entry_check_result(entry).with_code(codes.UNHEALTHY, str(entry["node"]))
+    if not entry.get("group") or entry["code"] in entry_fields.HEALTH_CHECK_CODES:
         return None
-    cause = facts.entry_cause(entry)
+    cause = entry_fields.entry_cause(entry)
     return cause if cause.code in (*_FAILURES, codes.UNHEALTHY) else None
 
 

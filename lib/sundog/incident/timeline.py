@@ -6,7 +6,7 @@ Every node's history has the leader's decisions. The owner's journal shows how t
 from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.core.cause import codes
-from sundog.incident import facts, times
+from sundog.incident import entry_fields, timestamps
 
 NOTICED = "noticed"
 STOPPED = "stopped"
@@ -186,7 +186,7 @@ def with_first_checks(group_moves: Sequence[GroupMove], entries: Iterable[Entry]
 def find_moves(entries: Iterable[Entry], group: str) -> list[GroupMove]:
     """Return the completed moves since the group was last created, oldest first."""
     reader = _MoveBuilder()
-    stopwatch = times.Stopwatch()
+    stopwatch = timestamps.Stopwatch()
     for entry in entries:
         at = stopwatch.read(entry)
         if entry.get("group") == group or entry.get("code") == "NODE-DOWN":
@@ -214,8 +214,8 @@ class _MoveBuilder:
         if handler is None:
             return
         self._to_wall_s = entry_seconds(entry) - at
-        if entry.get("group") and entry["code"] not in facts.HEALTH_CHECK_CODES:
-            self._follow_existence(facts.entry_cause(entry).code)
+        if entry.get("group") and entry["code"] not in entry_fields.HEALTH_CHECK_CODES:
+            self._follow_existence(entry_fields.entry_cause(entry).code)
         if not self._phases and entry.get("was"):
             self._owner = str(entry["was"])
         handler(self, at, str(entry.get("node") or ""), entry)
@@ -269,11 +269,11 @@ class _MoveBuilder:
 
     def on_node_down(self, at: float, node: str, entry: Entry) -> None:
         self._silent.pop(node, None)  # the latest comes last
-        self._silent[node] = at - facts.silent_s(entry), at
+        self._silent[node] = at - entry_fields.silent_s(entry), at
 
     def on_unhealthy(self, at: float, node: str, entry: Entry) -> None:
         if self._unhealthy_step is None:
-            self._failed_at = at - facts.silent_s(entry)
+            self._failed_at = at - entry_fields.silent_s(entry)
             self._unhealthy_step = TimelineStep(f"unhealthy on {node}", self._failed_at, at)
 
     def on_healthy(self, at: float, node: str, entry: Entry) -> None:
@@ -282,9 +282,9 @@ class _MoveBuilder:
     def on_stopping(self, at: float, node: str, entry: Entry) -> None:
         """Handle the leader's decision to stop the group, or the start of the stop on its owner."""
         if self._unhealthy_step is not None and not self._phases:
-            self._open(NOTICED, self._unhealthy_step.text, self._unhealthy_step.begin, facts.entry_reason(entry))
+            self._open(NOTICED, self._unhealthy_step.text, self._unhealthy_step.begin, entry_fields.entry_reason(entry))
         if not self._is_in_phase(STOPPED):
-            self._open(STOPPED, f"stops on {node}", at, facts.entry_reason(entry))
+            self._open(STOPPED, f"stops on {node}", at, entry_fields.entry_reason(entry))
         self._source = self._source or node
         if self._lost_at is None:
             self._lost_at = at if self._failed_at is None else self._failed_at
@@ -298,7 +298,7 @@ class _MoveBuilder:
         """Handle the leader's assignment of the group to a node."""
         if self._is_in_phase(STARTED) and self._starts_on == node:
             return  # several journals report the same start
-        if facts.entry_cause(entry).code == codes.FIRST_START and not self._phases:
+        if entry_fields.entry_cause(entry).code == codes.FIRST_START and not self._phases:
             self.moves = []
             self._lost_at = None
             self._owner = ""
@@ -308,7 +308,7 @@ class _MoveBuilder:
         if gone in self._silent and not self._phases and at - self._silent[gone][1] < _RECENT_S:
             heard_at, given_up_at = self._silent[gone]
             self._owner = gone
-            self._open(NOTICED, f"no heartbeat from {gone}", heard_at, facts.entry_reason(entry))
+            self._open(NOTICED, f"no heartbeat from {gone}", heard_at, entry_fields.entry_reason(entry))
             self._open(PASSED_ON, f"failover from {gone}", given_up_at)
             self._lost_at = heard_at if self._lost_at is None else self._lost_at
             self._lost_at = self._lost_at if self._failed_at is None else min(self._failed_at, self._lost_at)
@@ -319,7 +319,7 @@ class _MoveBuilder:
         if self._is_in_phase(STARTED) and self._starts_on == node:
             self._phases.pop()
         self._starts_on = node
-        self._open(STARTED, f"starts on {node}", at, facts.entry_reason(entry))
+        self._open(STARTED, f"starts on {node}", at, entry_fields.entry_reason(entry))
 
     def on_online(self, at: float, node: str, entry: Entry) -> None:
         self._close(at, entry)
@@ -363,7 +363,7 @@ _HANDLERS = {
 
 def entry_seconds(entry: Entry) -> float:
     """Return the entry's time in seconds since 1970."""
-    return times.parse_timestamp(str(entry["time"]))
+    return timestamps.parse_timestamp(str(entry["time"]))
 
 
 def parse_steps(at: float, entry: Optional[Entry]) -> tuple[TimelineStep, ...]:

@@ -9,10 +9,10 @@ from datetime import datetime, timedelta, timezone
 from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
 from sundog.config.fields import BadValue, Duration
-from sundog.incident import clocks
-from sundog.incident.copies import merge_audit_files
-from sundog.incident.reader import NoJournal as NoJournal
-from sundog.incident.reader import SkippedData, stream_entries
+from sundog.incident import journal_order
+from sundog.incident.audit_files import merge_audit_files
+from sundog.incident.entry_parser import NoJournal as NoJournal
+from sundog.incident.entry_parser import SkippedData, stream_entries
 from sundog.text import shorten_message
 
 #: The coordinator's journal. The previous file is journal.1.
@@ -70,11 +70,11 @@ class EntryFilter:
         `since` marks a position in the journal: every entry written after it matches, even if the clock was set back
         meanwhile.
         """
-        since_s = clocks.parse_entry_time(self.since) if self.since else float("-inf")
+        since_s = journal_order.parse_entry_time(self.since) if self.since else float("-inf")
         others = replace(self, since="")
         return (
             (peak_s, entry)
-            for peak_s, entry in clocks.with_peak_times(entries)
+            for peak_s, entry in journal_order.with_peak_times(entries)
             if peak_s >= since_s and others.fits(entry)
         )
 
@@ -210,7 +210,7 @@ def _with_common_times(node: str, answer: Mapping[str, Any], now_s: float) -> li
     entries = answer["entries"]
     own = [entry for entry in entries if entry.get("host") == node] if "clock" in answer else []
     timed = [
-        (clocks.parse_entry_time(entry["time"]), entry["time"], entry)
+        (journal_order.parse_entry_time(entry["time"]), entry["time"], entry)
         for entry in entries
         if not own or entry.get("host") != node
     ]
@@ -219,7 +219,7 @@ def _with_common_times(node: str, answer: Mapping[str, Any], now_s: float) -> li
         shift_s = behind_s if behind_s > OTHER_CLOCK_S else 0.0
         timed += [
             (time_s + shift_s, "", entry)
-            for time_s, entry in zip(clocks.adjust_to_current_clock(own, answer["clock"], answer["at"]), own)
+            for time_s, entry in zip(journal_order.adjust_to_current_clock(own, answer["clock"], answer["at"]), own)
         ]
     return sorted(timed, key=lambda one: one[:2])
 

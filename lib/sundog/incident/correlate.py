@@ -6,15 +6,16 @@ until the group is available again, or is offline on request. A new failure with
 incident. Planned work is tracked in the same way but separately, and becomes an incident only if it goes wrong.
 
 An incident's ID is the ledger version of its first entry, with the node's name if that entry is local to the node.
-Instants (`at`) are on the scale of `times.Stopwatch`.
+Instants (`at`) are on the scale of `timestamps.Stopwatch`.
 """
 
 from heapq import merge
 from typing import Iterable, Optional
 
 from sundog.core.cause import codes
-from sundog.incident import facts
-from sundog.incident.findings import NodeIncidents, end_time
+from sundog.incident import entry_fields
+from sundog.incident.history_files import History
+from sundog.incident.history_merge import CONSEQUENCES
 from sundog.incident.model import BLOCKED as BLOCKED
 from sundog.incident.model import DOWN as DOWN
 from sundog.incident.model import ILL as ILL
@@ -28,11 +29,10 @@ from sundog.incident.model import Entry, LostNode
 from sundog.incident.model import GroupOutcome as GroupOutcome
 from sundog.incident.model import Incident as Incident
 from sundog.incident.model import NodeFinding as NodeFinding
-from sundog.incident.read import History
-from sundog.incident.records import CONSEQUENCES
-from sundog.incident.times import Stopwatch
-from sundog.incident.times import format_timestamp as format_timestamp
-from sundog.incident.times import parse_timestamp as parse_timestamp
+from sundog.incident.node_incidents import NodeIncidents, end_time
+from sundog.incident.timestamps import Stopwatch
+from sundog.incident.timestamps import format_timestamp as format_timestamp
+from sundog.incident.timestamps import parse_timestamp as parse_timestamp
 
 CORRELATION_WINDOW_S = 60.0
 #: A node whose groups have left for its shutdown is expected to stop its heartbeats within this time.
@@ -249,7 +249,7 @@ class _Correlator:
     def _on_node_down(self, node: str, at: float, entry: Entry) -> None:
         if node in self._lost:
             return
-        planned = facts.entry_cause(entry).code in codes.PLANNED
+        planned = entry_fields.entry_cause(entry).code in codes.PLANNED
         cause = str(entry["text"])
         if at < self._expected_until.pop(node, _NEVER) and not planned:
             planned = True
@@ -259,7 +259,7 @@ class _Correlator:
             planned = False
             cause = f"{entry['text']}; its last log line: {final_line['text']}"
         incident = self._incident_for(node, at, entry, planned, cause)
-        silent_s = facts.silent_s(entry)
+        silent_s = entry_fields.silent_s(entry)
         incident.nodes[node] = LostNode(node, format_timestamp(parse_timestamp(str(entry["time"])) - silent_s), "")
         self._lost[node] = incident, at - silent_s
         self._add(incident, at, entry)
@@ -274,7 +274,7 @@ class _Correlator:
 
     def _on_quorum_lost(self, node: str, at: float, entry: Entry) -> None:
         if not entry.get("planned") and node not in self._lost:
-            self._no_quorum = self._no_quorum or (at - facts.silent_s(entry), at)
+            self._no_quorum = self._no_quorum or (at - entry_fields.silent_s(entry), at)
         if not entry.get("own"):
             self._leaderless = self._leaderless or self._incident_for(node, at, entry, False, str(entry["text"]))
             self._leaderless.leaderless = node
@@ -293,10 +293,12 @@ class _Correlator:
     # ---- groups
 
     def _on_group_entry(self, name: str, at: float, entry: Entry) -> None:
-        cause = facts.entry_cause(entry) if entry["code"] not in facts.HEALTH_CHECK_CODES else codes.NO_CAUSE
+        cause = (
+            entry_fields.entry_cause(entry) if entry["code"] not in entry_fields.HEALTH_CHECK_CODES else codes.NO_CAUSE
+        )
         state = _state(entry, cause.code)
         was = str(entry.get("was", ""))
-        reason = facts.entry_reason(entry)
+        reason = entry_fields.entry_reason(entry)
         if cause.code in codes.SHUTDOWNS and was:
             self._expected_until.setdefault(was, at + _SHUTDOWN_WINDOW_S)
         if name in self._shut_down:  # It was off, wherever the ledger had it.
@@ -307,7 +309,7 @@ class _Correlator:
         planned = self._is_planned(name, cause)
         incident = self._of_group.get(name)
         if incident is not None and name in incident.away:
-            if entry["code"] in facts.HEALTH_CHECK_CODES and incident.groups[name].state != ILL:
+            if entry["code"] in entry_fields.HEALTH_CHECK_CODES and incident.groups[name].state != ILL:
                 return  # the group is already moving, which supersedes a health check on its former owner
             if state not in (SERVES, OFF) and not planned:
                 self._mark_unplanned(incident, reason)
@@ -331,7 +333,7 @@ class _Correlator:
     def _change(self, incident: _IncidentTracker, name: str, state: str, at: float, entry: Entry, reason: str) -> None:
         group = incident.groups.setdefault(name, _GroupTracker(name, str(entry.get("was", ""))))
         gone_at = self._downtime_start(name, at, entry)
-        if not incident.entries and facts.silent_s(entry):
+        if not incident.entries and entry_fields.silent_s(entry):
             incident.began = format_timestamp(parse_timestamp(incident.began) - (at - gone_at))
             incident.began_at = gone_at
         group.change_state(state, at, gone_at, entry, reason)
@@ -343,7 +345,7 @@ class _Correlator:
         """Return when a group was last available: at its last good health check, or when its node or the leader was
         lost.
         """
-        times = [at - facts.silent_s(entry)]
+        times = [at - entry_fields.silent_s(entry)]
         if entry.get("was") in self._lost:
             times.append(self._lost[entry["was"]][1])
         if entry.get("was") and not entry.get("own") and at - self._last_quorum_gap[1] < CORRELATION_WINDOW_S:
@@ -357,7 +359,7 @@ class _Correlator:
         """
         for name, incident in list(self._of_group.items()):
             group = incident.groups[name]
-            if not group.is_settled and group.node == node and group.code in facts.HEALTH_CHECK_CODES:
+            if not group.is_settled and group.node == node and group.code in entry_fields.HEALTH_CHECK_CODES:
                 self._change(incident, name, SERVES, at, entry, "")
                 self._served_at[name] = at
 

@@ -9,8 +9,8 @@ import os
 from contextlib import suppress
 from typing import Any, Iterable, Iterator, Mapping, NamedTuple, Optional
 
-from sundog.incident.clocks import seq_of
-from sundog.incident.reader import stream_entries
+from sundog.incident.entry_parser import stream_entries
+from sundog.incident.journal_order import seq_of
 
 
 class AuditFile(NamedTuple):

@@ -25,8 +25,8 @@ Records are ordered by the ledger's version, never by a clock.
 from typing import Any, Iterable, Iterator, Mapping
 
 from sundog.core.cause import codes
-from sundog.incident import facts
-from sundog.incident.times import parse_timestamp
+from sundog.incident import entry_fields
+from sundog.incident.timestamps import parse_timestamp
 
 Entry = Mapping[str, Any]
 Order = tuple[Any, ...]
@@ -56,7 +56,7 @@ _LARGEST = 1e11
 
 
 def is_valid(entry: Entry) -> bool:
-    """Return whether the fields that incidents and timelines need are valid. reader.py has checked the
+    """Return whether the fields that incidents and timelines need are valid. entry_parser.py has checked the
     common fields.
     """
     clock = entry.get("clock", ["", 0])
@@ -121,7 +121,7 @@ def record_position(record: Entry) -> Order:
         return (*version(record), 3, record.get("order", 0), record.get("by", ""), repr(record_key(record)))
     if code in _NODE_CODES:
         return (*version(record), 0, _NODE_CODES.index(code), record["node"])
-    step = 2 if facts.entry_cause(record).code in CONSEQUENCES else 1
+    step = 2 if entry_fields.entry_cause(record).code in CONSEQUENCES else 1
     return (*version(record), step, record["group"], _GROUP_CODES.index(code), record["node"])
 
 
@@ -194,7 +194,7 @@ def _subject(record: Entry) -> tuple[str, str]:
 def _is_same_state(one: Entry, other: Entry) -> bool:
     def state(record: Entry) -> Order:
         code = _SAME_STATE.get(record["code"], record["code"])
-        return code, record["node"], facts.entry_cause(record).code if code == "OFFLINE" else ""
+        return code, record["node"], entry_fields.entry_cause(record).code if code == "OFFLINE" else ""
 
     epochs = {record["epoch"] for record in (one, other) if "epoch" in record}
     return state(one) == state(other) and len(epochs) < 2
