@@ -10,10 +10,10 @@ from sundog.config.fields import BadValue, Name, RawPartition
 from sundog.config.problems import RISK
 from sundog.control.client import START_COMMAND
 from sundog.errors import SundogError
-from sundog.joining import here
-from sundog.joining.beginning import init_cluster
-from sundog.joining.draft import InitialConfig
-from sundog.joining.places import NodePaths
+from sundog.joining import host_discovery
+from sundog.joining.init import init_cluster
+from sundog.joining.initial_config import InitialConfig
+from sundog.joining.node_paths import NodePaths
 from sundog.solaris.globalzone import require_global_zone
 from sundog.solaris.run import run
 
@@ -27,7 +27,7 @@ def is_terminal() -> bool:
 
 def start_command() -> str:
     """Return the command that starts Sundog on this host."""
-    return CLEAR_COMMAND if here.is_coordinator_in_maintenance(run) else START_COMMAND
+    return CLEAR_COMMAND if host_discovery.is_coordinator_in_maintenance(run) else START_COMMAND
 
 
 def parse_name_option(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[str]:
@@ -79,8 +79,8 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
     is_interactive = not session.json and is_terminal()
     if name is None and not is_interactive:
         raise click.UsageError("the cluster needs a name: --name NAME")
-    node = here.local_node_name()
-    available = here.find_primary_addresses(run)
+    node = host_discovery.local_node_name()
+    available = host_discovery.find_primary_addresses(run)
     if not available:
         raise SundogError(
             "this host has no address at which other nodes could reach it",
@@ -88,10 +88,10 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
         )
     cluster = name or click.prompt("Name of the cluster", value_proc=parse_cluster_name)
     selected = choose_networks(available, links, is_interactive)
-    controller = here.find_bmc_address(
+    controller = host_discovery.find_bmc_address(
         run
     )  # must run first: on illumos no command starts while a thread waits for a disk
-    candidates = here.find_quorum_disk_candidates()
+    candidates = host_discovery.find_quorum_disk_candidates()
     disk = (
         ask_for_disk(candidates)
         if vote_disk is None and is_interactive and candidates
@@ -127,8 +127,8 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
 
 
 def choose_networks(
-    available: Sequence[here.HostAddress], links: Sequence[str], is_interactive: bool
-) -> tuple[here.HostAddress, ...]:
+    available: Sequence[host_discovery.HostAddress], links: Sequence[str], is_interactive: bool
+) -> tuple[host_discovery.HostAddress, ...]:
     """Return the addresses whose networks will carry heartbeats."""
     unknown = [link for link in links if link not in [candidate.network for candidate in available]]
     if unknown:

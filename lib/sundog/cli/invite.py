@@ -8,13 +8,13 @@ from sundog.cli.local.config_file import new_warnings
 from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.joining import code, here
-from sundog.joining.door import InvitationListener, PortInUse
-from sundog.joining.guest import JoiningHost
-from sundog.joining.home import InvitingCluster
-from sundog.joining.line import PORT
-from sundog.joining.places import NodePaths
-from sundog.joining.reception import Inviter, load_key_text
+from sundog.joining import host_discovery, invitation_code
+from sundog.joining.admission import JoiningHost
+from sundog.joining.connection import PORT
+from sundog.joining.inviter import Inviter, load_key_text
+from sundog.joining.inviting_cluster import InvitingCluster
+from sundog.joining.listener import InvitationListener, PortInUse
+from sundog.joining.node_paths import NodePaths
 from sundog.link.tcp.certificate import create_certificate
 from sundog.solaris.host import Host
 from sundog.solaris.log import sanitize
@@ -83,7 +83,7 @@ def accept_joiners(
     """Show a join code, and return the hosts that joined with it. `retry_command` is the command that shows a
     new code.
     """
-    own_name = here.local_node_name()
+    own_name = host_discovery.local_node_name()
     if cluster.single:
         raise SundogError("this host is in single mode, so no other host can join", "see docs/single.md")
     if own_name not in cluster.nodes:
@@ -97,7 +97,7 @@ def accept_joiners(
         click.echo(sanitize(text), err=session.json)
 
     reception = Inviter(home, print_progress, hosts)
-    join_code = code.generate_code()
+    join_code = invitation_code.generate_code()
     listener = InvitationListener(join_code, create_certificate(), reception.handle_join, print_progress)
     try:
         listening = listener.open(cluster.nodes[own_name].addresses, port)

@@ -6,13 +6,13 @@ import click
 
 from sundog.cli.init import is_terminal, start_command
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
-from sundog.joining import here
-from sundog.joining.code import BadCode, parse_code
-from sundog.joining.entering import JoinOffer, join_cluster
-from sundog.joining.guest import JoiningHost
-from sundog.joining.knock import connect_to_inviter
-from sundog.joining.line import PORT
-from sundog.joining.places import NodePaths
+from sundog.joining import host_discovery
+from sundog.joining.admission import JoiningHost
+from sundog.joining.connect import connect_to_inviter
+from sundog.joining.connection import PORT
+from sundog.joining.invitation_code import BadCode, parse_code
+from sundog.joining.joiner import JoinOffer, join_cluster
+from sundog.joining.node_paths import NodePaths
 from sundog.solaris.globalzone import require_global_zone
 from sundog.solaris.host import Host
 from sundog.solaris.log import sanitize
@@ -57,7 +57,11 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
         raise click.UsageError("there is no terminal to prompt on; use --code-file FILE and --yes")
     PLACES.check_not_in_cluster(session.control)
     guest = JoiningHost(
-        here.local_node_name(), here.find_all_addresses(run), Host().hostid(), 0.0, here.find_bmc_address(run)
+        host_discovery.local_node_name(),
+        host_discovery.find_all_addresses(run),
+        Host().hostid(),
+        0.0,
+        host_discovery.find_bmc_address(run),
     )
     code = parse_code(code_file.read(4096)) if code_file is not None else prompt_for_code()
 

@@ -182,8 +182,8 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
 def invite_replacement(session: Session, name: str, port: Optional[int], revoke: Callable[[], int]) -> Optional[int]:
     """Wait until the host has joined. Return the configuration version of the replacement."""
     from sundog.cli import invite
-    from sundog.joining.line import PORT
-    from sundog.joining.replacing import ReplacingCluster
+    from sundog.joining.connection import PORT
+    from sundog.joining.node_replacement import ReplacingCluster
     from sundog.solaris.host import Host
 
     home = ReplacingCluster(session.control, invite.PLACES, Host(), name, revoke)

@@ -252,11 +252,11 @@ def test_fence_disk_may_have_a_different_path_on_each_node() -> None:
 def test_host_reports_that_its_controller_is_configured_for_another_node(monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = read(TEXT).cluster
     assert cluster is not None
-    monkeypatch.setattr("sundog.joining.here.find_bmc_address", lambda run: "10.9.0.2")
+    monkeypatch.setattr("sundog.joining.host_discovery.find_bmc_address", lambda run: "10.9.0.2")
     [said] = check_controller_address(cluster, "n1")
     assert said.startswith("fence device of n2: 10.9.0.2 is the controller of this host, n1, which would be")
     assert check_controller_address(cluster, "n2") == []
-    monkeypatch.setattr("sundog.joining.here.find_bmc_address", lambda run: "")
+    monkeypatch.setattr("sundog.joining.host_discovery.find_bmc_address", lambda run: "")
     assert check_controller_address(cluster, "n1") == []
 
 

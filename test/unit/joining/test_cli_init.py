@@ -12,10 +12,10 @@ from sundog.cli import init
 from sundog.cli.main import run, sundog
 from sundog.config.load import validate_file
 from sundog.control.client import START_COMMAND
-from sundog.joining import here
-from sundog.joining.draft import InitialConfig
-from sundog.joining.here import HostAddress
-from sundog.joining.places import NodePaths
+from sundog.joining import host_discovery
+from sundog.joining.host_discovery import HostAddress
+from sundog.joining.initial_config import InitialConfig
+from sundog.joining.node_paths import NodePaths
 from sundog.link.key import load_key
 from sundog.resource import parameters
 from unit.scripted import Script
@@ -30,10 +30,10 @@ SEATS = [
 def places(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> NodePaths:
     found = NodePaths(str(tmp_path / "etc"), str(tmp_path / "var"))
     monkeypatch.setattr(init, "PLACES", found)
-    monkeypatch.setattr(here, "local_node_name", lambda: "n1")
-    monkeypatch.setattr(here, "find_primary_addresses", lambda run: SEATS)
-    monkeypatch.setattr(here, "find_quorum_disk_candidates", lambda: [str(tmp_path / "disk")])
-    monkeypatch.setattr(here, "find_bmc_address", lambda run: "10.9.0.1")
+    monkeypatch.setattr(host_discovery, "local_node_name", lambda: "n1")
+    monkeypatch.setattr(host_discovery, "find_primary_addresses", lambda run: SEATS)
+    monkeypatch.setattr(host_discovery, "find_quorum_disk_candidates", lambda: [str(tmp_path / "disk")])
+    monkeypatch.setattr(host_discovery, "find_bmc_address", lambda run: "10.9.0.1")
     (tmp_path / "disk").write_bytes(bytes(1 << 20))
     return found
 
@@ -182,11 +182,11 @@ def fake_ipadm(table: str) -> Script:
 
 def test_one_address_per_interface_is_chosen(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
-    assert here.find_primary_addresses(fake_ipadm(ADDRESSES)) == [
+    assert host_discovery.find_primary_addresses(fake_ipadm(ADDRESSES)) == [
         *SEATS,
         HostAddress("net4", "fd00::1", "fd00::/64", True),
     ]
-    assert here.find_all_addresses(fake_ipadm(ADDRESSES)) == (
+    assert host_discovery.find_all_addresses(fake_ipadm(ADDRESSES)) == (
         "10.0.0.1",
         "192.168.7.1",
         "fd00::1",
@@ -198,12 +198,12 @@ def test_one_address_per_interface_is_chosen(monkeypatch: pytest.MonkeyPatch) ->
 def test_duplicate_address_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
     with pytest.raises(Exception, match="address 10.0.0.1 of net0 is taken"):
-        here.find_primary_addresses(fake_ipadm("net0/v4:static:duplicate:10.0.0.1/24\n"))
+        host_discovery.find_primary_addresses(fake_ipadm("net0/v4:static:duplicate:10.0.0.1/24\n"))
 
 
 def test_bmc_address_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
-    monkeypatch.setattr(here.watchdog, "find_ipmitool", lambda: "/usr/sbin/ipmitool")
+    monkeypatch.setattr(host_discovery.watchdog, "find_ipmitool", lambda: "/usr/sbin/ipmitool")
     told = (
         "Set in Progress         : Set Complete\nIP Address Source       : Static Address\n"
         "IP Address              : 10.9.0.1\nSubnet Mask             : 255.255.255.0\n"
@@ -211,9 +211,9 @@ def test_bmc_address_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     script = Script(
         {"ipmitool -I bmc lan print": (1, "", "Could not open device"), "ipmitool -I open lan print": (0, told, "")}
     )
-    assert here.find_bmc_address(script) == "10.9.0.1"
+    assert host_discovery.find_bmc_address(script) == "10.9.0.1"
     script.answers["ipmitool -I open lan print"] = (1, "", "Could not open device")
-    assert here.find_bmc_address(script) == ""
+    assert host_discovery.find_bmc_address(script) == ""
 
 
 def test_a_coordinator_that_was_enabled_too_early_is_cleared(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -242,5 +242,5 @@ def test_blank_partitions_of_disks_without_a_pool_are_quorum_disk_candidates(
     ]
     for name, text in sizes:
         (folder / name).write_bytes(text)
-    monkeypatch.setattr(here, "RAW_DISKS", str(folder))
-    assert here.find_quorum_disk_candidates() == [str(folder / "c0t1d0s0")]
+    monkeypatch.setattr(host_discovery, "RAW_DISKS", str(folder))
+    assert host_discovery.find_quorum_disk_candidates() == [str(folder / "c0t1d0s0")]

@@ -10,8 +10,8 @@ from click.testing import CliRunner
 
 from sundog.cli import invite, join
 from sundog.cli.main import run, sundog
-from sundog.joining import here, home, proof
-from sundog.joining.places import NodePaths
+from sundog.joining import authentication, host_discovery, inviting_cluster
+from sundog.joining.node_paths import NodePaths
 
 KEY = "c3Vu" * 10 + "c3U=\n"
 TEXT = """\
@@ -30,13 +30,15 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Nod
     Path(first.file).write_text(TEXT.format(key=first.key))
     Path(first.key).write_text(KEY)
     Path(first.key).chmod(0o600)
-    monkeypatch.setattr(proof, "ROUNDS", 1000)
+    monkeypatch.setattr(authentication, "ROUNDS", 1000)
     monkeypatch.setattr(invite, "PLACES", first)
     monkeypatch.setattr(join, "PLACES", second)
-    monkeypatch.setattr(home, "local_node_name", lambda: "n1")
-    monkeypatch.setattr(here, "local_node_name", lambda: "n2" if threading.current_thread().name == "n2" else "n1")
-    monkeypatch.setattr(here, "find_all_addresses", lambda run: ("127.0.0.2",))
-    monkeypatch.setattr(here, "find_bmc_address", lambda run: "")
+    monkeypatch.setattr(inviting_cluster, "local_node_name", lambda: "n1")
+    monkeypatch.setattr(
+        host_discovery, "local_node_name", lambda: "n2" if threading.current_thread().name == "n2" else "n1"
+    )
+    monkeypatch.setattr(host_discovery, "find_all_addresses", lambda run: ("127.0.0.2",))
+    monkeypatch.setattr(host_discovery, "find_bmc_address", lambda run: "")
     for module, hostid in ((invite, "00000001"), (join, "00000002")):
         monkeypatch.setattr(module, "Host", lambda hostid=hostid: Hostid(hostid))
     yield first, second
@@ -145,7 +147,7 @@ def test_invalid_code_is_reported_at_once_and_prompted_for_again(
         raise join.BadCode("far enough")
 
     monkeypatch.setattr(join, "connect_to_inviter", knock)
-    good = join.parse_code(" ".join(invite.code.generate_code().split()))
+    good = join.parse_code(" ".join(invite.invitation_code.generate_code().split()))
     done = CliRunner().invoke(
         sundog, ["--control", str(tmp_path / "control"), "join", "n1"], input=f"acorn acorn\n{good}\n"
     )

@@ -12,15 +12,15 @@ import pytest
 from sundog.config.load import validate_file
 from sundog.control.client import Control
 from sundog.errors import SundogError
-from sundog.joining import code, door, home, proof
-from sundog.joining.door import InvitationListener
-from sundog.joining.entering import JoinOffer, NotJoined, join_cluster
-from sundog.joining.guest import JoiningHost, NotAdmitted, parse_joining_host
-from sundog.joining.home import InvitingCluster
-from sundog.joining.knock import JoinHandshakeFailed, connect_to_inviter
-from sundog.joining.line import JoinConnectionLost
-from sundog.joining.places import NodePaths
-from sundog.joining.reception import Inviter
+from sundog.joining import authentication, invitation_code, inviting_cluster, listener
+from sundog.joining.admission import JoiningHost, NotAdmitted, parse_joining_host
+from sundog.joining.connect import JoinHandshakeFailed, connect_to_inviter
+from sundog.joining.connection import JoinConnectionLost
+from sundog.joining.inviter import Inviter
+from sundog.joining.inviting_cluster import InvitingCluster
+from sundog.joining.joiner import JoinOffer, NotJoined, join_cluster
+from sundog.joining.listener import InvitationListener
+from sundog.joining.node_paths import NodePaths
 from sundog.link.tcp.certificate import TemporaryCertificate, create_certificate
 from sundog.resource import parameters
 from unit.coordinator import Coordinator, status
@@ -74,9 +74,9 @@ class Site(NamedTuple):
 
 @pytest.fixture
 def site(tmp_path: Path, paper: TemporaryCertificate, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
-    monkeypatch.setattr(proof, "ROUNDS", 1000)
-    monkeypatch.setattr(door, "_FAILURE_DELAY_S", 0.0)
-    monkeypatch.setattr(home, "local_node_name", lambda: "n1")
+    monkeypatch.setattr(authentication, "ROUNDS", 1000)
+    monkeypatch.setattr(listener, "_FAILURE_DELAY_S", 0.0)
+    monkeypatch.setattr(inviting_cluster, "local_node_name", lambda: "n1")
     etc = tmp_path / "n1"
     other = tmp_path / "n2"
     etc.mkdir()
@@ -84,13 +84,13 @@ def site(tmp_path: Path, paper: TemporaryCertificate, monkeypatch: pytest.Monkey
     # The key has the same path on all hosts. Here that is n2's path, and n1 reads the same key from its own directory.
     (etc / "cluster.yaml").write_text(FIRST.format(key=other / "key"))
     (etc / "key").write_text(KEY)
-    monkeypatch.setattr("sundog.joining.reception.load_key_text", lambda path: (etc / "key").read_text())
+    monkeypatch.setattr("sundog.joining.inviter.load_key_text", lambda path: (etc / "key").read_text())
     told: list[str] = []
     reception = Inviter(
         InvitingCluster(Control(str(tmp_path / "control")), NodePaths(str(etc)), host(hostid=(0, "1\n", ""))[0]),
         told.append,
     )
-    words = code.generate_code()
+    words = invitation_code.generate_code()
     entrance = InvitationListener(words, paper, reception.handle_join, told.append)
     ((_, port),) = entrance.open(["127.0.0.1"], 0)
     yield Site(reception.home, etc, NodePaths(str(other)), reception, words, port, told)
@@ -173,7 +173,7 @@ def test_join_refused_by_the_cluster_leaves_nothing_on_the_host(
 def test_wrong_code_is_refused_and_the_right_one_stays_valid(site: Site) -> None:
     for _ in range(5):
         with pytest.raises(JoinHandshakeFailed, match="the code does not match the current invitation"):
-            site.join(typed=code.generate_code())
+            site.join(typed=invitation_code.generate_code())
     assert site.left == [] and site.told == ["127.0.0.1 has tried a wrong code"] * 5
     site.join()
 
@@ -181,9 +181,11 @@ def test_wrong_code_is_refused_and_the_right_one_stays_valid(site: Site) -> None
 def test_peer_without_the_code_neither_receives_nor_supplies_anything(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(door.proof, "is_valid_proof", lambda given, key, role, *seen: role == proof.JOINER_ROLE)
+    monkeypatch.setattr(
+        listener.authentication, "is_valid_proof", lambda given, key, role, *seen: role == authentication.JOINER_ROLE
+    )
     with pytest.raises(JoinHandshakeFailed, match="the connection is being intercepted"):
-        site.join(typed=code.generate_code())
+        site.join(typed=invitation_code.generate_code())
     assert site.left == []
 
 
@@ -214,7 +216,7 @@ def test_peer_without_the_code_neither_receives_nor_supplies_anything(
 def test_unsuitable_host_is_refused_with_the_reason_and_nothing_is_written(
     site: Site, change: Any, ahead_s: float, why: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("sundog.joining.entering.time", Clock(ahead_s))
+    monkeypatch.setattr("sundog.joining.joiner.time", Clock(ahead_s))
     before = (site.etc / "cluster.yaml").read_text()
     with pytest.raises(NotJoined, match=why):
         site.join(replace(N2, **change))
@@ -292,7 +294,7 @@ def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, 
 def test_host_that_disconnects_while_waiting_for_others_can_join_again(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("sundog.joining.meeting._POLL_INTERVAL_S", 0.01)
+    monkeypatch.setattr("sundog.joining.barrier._POLL_INTERVAL_S", 0.01)
     site.reception.__init__(site.home, site.told.append, 2)  # type: ignore[misc]
     line = connect_to_inviter("127.0.0.1", site.port, site.code)
     line.send(host=replace(N2, clock=time.time()).plain())

@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sundog.joining.code import BadCode, encode_code, generate_code, parse_code
-from sundog.joining.words import WORDS
+from sundog.joining.invitation_code import BadCode, encode_code, generate_code, parse_code
+from sundog.joining.wordlist import WORDS
 
 
 def test_first_letters_identify_each_word() -> None:

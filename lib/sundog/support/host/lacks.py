@@ -195,7 +195,7 @@ def check_controller_address(cluster: Cluster, name: str) -> list[str]:
     """
     from ipaddress import ip_address
 
-    from sundog.joining.here import find_bmc_address
+    from sundog.joining.host_discovery import find_bmc_address
     from sundog.solaris.run import run
 
     others = {

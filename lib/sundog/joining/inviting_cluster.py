@@ -11,10 +11,10 @@ from sundog.config.load import load, read_text_file, validate
 from sundog.config.model import Cluster
 from sundog.config.problems import ERROR
 from sundog.errors import SundogError
-from sundog.joining.draft import bmc_comment
-from sundog.joining.guest import JoiningHost, KnownNodes, NotAdmitted, choose_addresses
-from sundog.joining.here import local_node_name
-from sundog.joining.places import LocalCoordinator, NodePaths
+from sundog.joining.admission import JoiningHost, KnownNodes, NotAdmitted, choose_addresses
+from sundog.joining.host_discovery import local_node_name
+from sundog.joining.initial_config import bmc_comment
+from sundog.joining.node_paths import LocalCoordinator, NodePaths
 from sundog.resource import parameters
 from sundog.solaris.host import Host
 

@@ -7,11 +7,11 @@ from typing import Any, Callable
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.joining import extras
-from sundog.joining.guest import JoiningHost
-from sundog.joining.laying import StagedInstall
-from sundog.joining.line import JoinConnection, JoinConnectionLost, printable_field
-from sundog.joining.places import NodePaths
+from sundog.joining import initial_state
+from sundog.joining.admission import JoiningHost
+from sundog.joining.connection import JoinConnection, JoinConnectionLost, printable_field
+from sundog.joining.install import StagedInstall
+from sundog.joining.node_paths import NodePaths
 from sundog.resource import parameters
 
 _REPLY_TIMEOUT_S = 300.0  # the other host reads the configuration, which may be large
@@ -89,7 +89,7 @@ def join_cluster(
         staged.abort()
         raise
     staged.commit()
-    extras.store_state(payload, places)
+    initial_state.store_state(payload, places)
     return cluster
 
 

@@ -5,7 +5,7 @@ back.
 from typing import Any
 
 from sundog.errors import SundogError
-from sundog.joining.places import NodePaths
+from sundog.joining.node_paths import NodePaths
 from sundog.resource.parts import restored
 from sundog.secret.store import SecretStore, parse_updates
 

@@ -1,6 +1,6 @@
 """The connection between the inviting and the joining host: one JSON object per line, over TLS.
 
-The certificate is temporary, and proves nothing by itself: see joining/proof.py.
+The certificate is temporary, and proves nothing by itself: see joining/authentication.py.
 """
 
 import json

@@ -6,9 +6,9 @@ The joining host proves the code first, then verifies the inviter's proof.
 import socket
 
 from sundog.errors import SundogError
-from sundog.joining import proof
-from sundog.joining.door import VERSION, parse_hex
-from sundog.joining.line import MAX_SHORT_MESSAGE_BYTES, JoinConnection, printable_field
+from sundog.joining import authentication
+from sundog.joining.connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, printable_field
+from sundog.joining.listener import VERSION, parse_hex
 from sundog.link.tcp.certificate import unverified_client_context
 
 _CONNECT_TIMEOUT_S = 10.0
@@ -57,16 +57,18 @@ def _authenticate(connection: JoinConnection, host: str, code: str) -> None:
             "install the same version on both hosts",
         )
     salt = parse_hex(challenge.get("salt"))
-    nonce = proof.random_bytes()
-    key = proof.derive_key(code, salt)
+    nonce = authentication.random_bytes()
+    key = authentication.derive_key(code, salt)
     transcript = (certificate, salt, parse_hex(challenge.get("nonce")) + nonce)
-    connection.send(nonce=nonce.hex(), proof=proof.compute_proof(key, proof.JOINER_ROLE, *transcript).hex())
+    connection.send(
+        nonce=nonce.hex(), proof=authentication.compute_proof(key, authentication.JOINER_ROLE, *transcript).hex()
+    )
     reply = connection.receive(_REPLY_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES)
     if reply.get("ok") is not True:
         raise JoinHandshakeFailed(
             f"{host} refuses this host: {printable_field(reply, 'error')}", printable_field(reply, "remedy")
         )
-    if not proof.is_valid_proof(parse_hex(reply.get("proof")), key, proof.INVITER_ROLE, *transcript):
+    if not authentication.is_valid_proof(parse_hex(reply.get("proof")), key, authentication.INVITER_ROLE, *transcript):
         raise JoinHandshakeFailed(
             f"the peer at {host} does not have the code: it is another host, or the connection is being intercepted",
             "nothing was sent to it or written here; check the address and the route to it",

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Sequence
 
-from sundog.joining.here import HostAddress
+from sundog.joining.host_discovery import HostAddress
 
 KEY_FILE = "/etc/sundog/key"
 

@@ -6,9 +6,9 @@ import secrets
 from sundog.config.load import ValidationResult, validate
 from sundog.config.problems import ConfigError
 from sundog.errors import SundogError
-from sundog.joining.draft import InitialConfig
-from sundog.joining.laying import StagedInstall
-from sundog.joining.places import NodePaths
+from sundog.joining.initial_config import InitialConfig
+from sundog.joining.install import StagedInstall
+from sundog.joining.node_paths import NodePaths
 from sundog.link.key import KEY_BYTES, load_key
 from sundog.resource import parameters
 

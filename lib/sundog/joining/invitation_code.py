@@ -6,7 +6,7 @@ import secrets
 from typing import Optional
 
 from sundog.errors import ConfigProblem
-from sundog.joining.words import WORDS
+from sundog.joining.wordlist import WORDS
 
 WORD_COUNT = 6
 _WORD_BITS = 11

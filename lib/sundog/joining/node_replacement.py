@@ -4,9 +4,9 @@ from typing import Callable, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.joining.guest import JoiningHost, NotAdmitted, missing_addresses
-from sundog.joining.home import InvitingCluster
-from sundog.joining.places import LocalCoordinator, NodePaths
+from sundog.joining.admission import JoiningHost, NotAdmitted, missing_addresses
+from sundog.joining.inviting_cluster import InvitingCluster
+from sundog.joining.node_paths import LocalCoordinator, NodePaths
 from sundog.solaris.host import Host
 
 

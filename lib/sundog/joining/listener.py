@@ -11,8 +11,8 @@ from collections import Counter
 from typing import Any, Callable, Sequence, Union
 
 from sundog.errors import SundogError
-from sundog.joining import proof
-from sundog.joining.line import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
+from sundog.joining import authentication
+from sundog.joining.connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
 from sundog.link.tcp.certificate import TemporaryCertificate
 
 VERSION = 1
@@ -39,8 +39,8 @@ class InvitationListener:
         self.certificate = certificate
         self.handle_join = handle_join
         self.report = report
-        self.salt = proof.random_bytes()
-        self.key = proof.derive_key(code, self.salt)
+        self.salt = authentication.random_bytes()
+        self.key = authentication.derive_key(code, self.salt)
         self._listening: list[socket.socket] = []
         self._unauthenticated: "Counter[str]" = Counter()
         self._lock = threading.Lock()
@@ -120,14 +120,16 @@ class InvitationListener:
 
     def _authenticate(self, connection: JoinConnection, address: str) -> bool:
         """Return whether the peer proves that it has the code. If it does, send it this host's proof."""
-        nonce = proof.random_bytes()
+        nonce = authentication.random_bytes()
         connection.send(sundog=VERSION, salt=self.salt.hex(), nonce=nonce.hex())
         reply = connection.receive(_AUTHENTICATION_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES)
         peer_nonce = parse_hex(reply.get("nonce"))
         peer_proof = parse_hex(reply.get("proof"))
         transcript = (self.certificate.der, self.salt, nonce + peer_nonce)
-        if proof.is_valid_proof(peer_proof, self.key, proof.JOINER_ROLE, *transcript):
-            connection.send(ok=True, proof=proof.compute_proof(self.key, proof.INVITER_ROLE, *transcript).hex())
+        if authentication.is_valid_proof(peer_proof, self.key, authentication.JOINER_ROLE, *transcript):
+            connection.send(
+                ok=True, proof=authentication.compute_proof(self.key, authentication.INVITER_ROLE, *transcript).hex()
+            )
             return True
         time.sleep(_FAILURE_DELAY_S)
         self.report(f"{address} has tried a wrong code")
@@ -145,7 +147,7 @@ def parse_hex(text: Any) -> bytes:
         raw = bytes.fromhex(text)
     except (TypeError, ValueError):
         raw = b""
-    if len(raw) != proof.SIZE:
+    if len(raw) != authentication.SIZE:
         raise JoinConnectionLost("the other host does not follow Sundog's join protocol")
     return raw
 
