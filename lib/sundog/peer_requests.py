@@ -16,8 +16,8 @@ from sundog.config.sections import heartbeat_links
 from sundog.control.client import CLUSTER_FILE, Refused
 from sundog.errors import SundogError
 from sundog.json_types import Answer
-from sundog.link.key import load_key
-from sundog.link.tcp import sealed
+from sundog.net.key_files import load_key
+from sundog.net.tcp import node_tls
 
 #: Sent in place of a configuration's digest. An earlier version answers that it has no such configuration.
 REQUEST = hashlib.sha256(b"sundog: a control request follows").digest()
@@ -30,7 +30,7 @@ _NEXT_LINK_S = 0.25
 _CONNECT_TIMEOUT_S = 10.0
 
 T = TypeVar("T")
-Opened = tuple[sealed.TlsStream, asyncio.StreamWriter]
+Opened = tuple[node_tls.TlsStream, asyncio.StreamWriter]
 #: The errors of a connection that breaks or does not deliver a JSON object.
 CONNECTION_ERRORS = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, ValueError, RecursionError)
 
@@ -207,12 +207,12 @@ def _discard(task: "asyncio.Future[Opened]") -> None:
 async def _open(peer_name: str, address: str, port: int, key: bytes) -> Opened:
     reader, writer = await asyncio.open_connection(address, port)
     try:
-        challenge = await reader.readexactly(sealed.SIZE)
-        if not sealed.is_tls_offered(key, challenge):
+        challenge = await reader.readexactly(node_tls.SIZE)
+        if not node_tls.is_tls_offered(key, challenge):
             raise PeerTooOld(
                 f"{peer_name} offers no encrypted connection: it has an earlier version, another key, or no openssl"
             )
-        stream = await sealed.request_tls(reader, writer, key, challenge, REQUEST)
+        stream = await node_tls.request_tls(reader, writer, key, challenge, REQUEST)
         if stream is None:
             raise Unreachable(f"{peer_name} has another key")
         if not await read(stream):
@@ -226,7 +226,7 @@ async def _open(peer_name: str, address: str, port: int, key: bytes) -> Opened:
         raise
 
 
-async def write(stream: sealed.TlsStream, message: Mapping[str, Any]) -> None:
+async def write(stream: node_tls.TlsStream, message: Mapping[str, Any]) -> None:
     """Send one length-prefixed JSON message. Raises one of `CONNECTION_ERRORS`."""
     text = json.dumps(message, separators=(",", ":")).encode()
     if len(text) > MAX_BYTES:
@@ -234,7 +234,7 @@ async def write(stream: sealed.TlsStream, message: Mapping[str, Any]) -> None:
     await stream.write(len(text).to_bytes(4, "big") + text)
 
 
-async def read(stream: sealed.TlsStream, largest: int = MAX_BYTES) -> Answer:
+async def read(stream: node_tls.TlsStream, largest: int = MAX_BYTES) -> Answer:
     """Read one length-prefixed JSON message. Raises one of `CONNECTION_ERRORS`."""
     size = int.from_bytes(await stream.readexactly(4), "big")
     if size > largest:

@@ -28,7 +28,7 @@ from sundog.config.sections import heartbeat_links  # noqa: E402
 from sundog.core.messages.effects import Activate, Send, SendEmptyFrame, VoteState  # noqa: E402
 from sundog.core.messages.events import Activated, Adopted, Boot, Event, Tick  # noqa: E402
 from sundog.core.node import Node  # noqa: E402
-from sundog.link.lan import HeartbeatLinks  # noqa: E402
+from sundog.net.heartbeat_links import HeartbeatLinks  # noqa: E402
 
 _STEP_S = 0.01
 _KEY = bytes(32)

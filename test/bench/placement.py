@@ -39,7 +39,7 @@ from sundog.core.messages.events import FrameReceived  # noqa: E402
 from sundog.core.messages.frames import GroupReport, Heartbeat  # noqa: E402
 from sundog.core.placement.constraints import NodeConditions  # noqa: E402
 from sundog.daemon import main as daemon_main  # noqa: E402
-from sundog.link.codec import pack  # noqa: E402
+from sundog.net.codec import pack  # noqa: E402
 from sunlab.demo.shop import write_key  # noqa: E402
 from unit.core import large  # noqa: E402
 from unit.daemon.test_three import Machine  # noqa: E402

@@ -168,7 +168,7 @@ def _send_by_smtp(params: Params, message: Message, mail: bytes) -> None:
 
 
 def _password(params: Params) -> str:
-    from sundog.link.key import read_password
+    from sundog.net.key_files import read_password
 
     password = read_password(params.password_file) if params.user and params.password_file else ""
     if not f"{params.user}{password}".isascii():

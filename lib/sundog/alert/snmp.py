@@ -237,7 +237,7 @@ def _use_installed_aes() -> None:
 
 
 def _credentials(snmp: Any, params: Params) -> Any:
-    from sundog.link.key import read_password
+    from sundog.net.key_files import read_password
 
     if params.user is None:
         return snmp.CommunityData(

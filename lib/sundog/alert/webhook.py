@@ -130,7 +130,7 @@ def _alertmanager_bodies(params: Params, message: Message) -> list[Any]:
 
 
 def _token(params: Params) -> str:
-    from sundog.link.key import read_password
+    from sundog.net.key_files import read_password
 
     token = read_password(params.token_file) if params.token_file else ""
     if not token.isascii() or not token.isprintable():
@@ -143,7 +143,7 @@ def _token(params: Params) -> str:
 
 def _request(params: Params, method: str, url: str, body: bytes = b"") -> "Response":
     from sundog.alert.parts import http
-    from sundog.link.key import read_password
+    from sundog.net.key_files import read_password
 
     headers = {"Content-Type": "application/json"} if body else {}
     if params.token_file and params.format != "pagerduty":

@@ -14,7 +14,7 @@ from sundog.backup.contents import CONSOLE, CREDENTIAL, KEY, SCRIPT, BackupConte
 from sundog.config.install import DIRECTORY, sync_directory, write_failure_hint
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.link.key import load_key
+from sundog.net.key_files import load_key
 from sundog.resource.parts import poolkeys, restored, zoneneeds
 from sundog.secret.store import SecretStore
 from sundog.solaris.host import Host

@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from sundog.config.install import write_synced
 from sundog.errors import SundogError
-from sundog.link.tcp.certificate import find_openssl
+from sundog.net.tcp.certificate import find_openssl
 from sundog.solaris.run import CommandFailed, run
 
 MAGIC = b"SUNDOG-BACKUP\n"

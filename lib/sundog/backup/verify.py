@@ -13,7 +13,7 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.control.client import STOP_COMMAND
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.key import ClusterKey, accepted_keys, parse_key
+from sundog.net.key_files import ClusterKey, accepted_keys, parse_key
 from sundog.resource import parameters
 from sundog.secret.store import SecretStore
 from sundog.solaris import smf

@@ -21,11 +21,11 @@ from sundog.config.install import write_synced
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import SundogError
-from sundog.link.holder import QuorumDeviceFailed, QuorumDeviceRefused
-from sundog.link.partition import initdisk
-from sundog.link.partition.disk import DiskUnusable
-from sundog.link.witness import WitnessClient
-from sundog.link.zookeeper import PathGone, ZooKeeperClient
+from sundog.quorum.device import QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.quorum.disk import init_disk
+from sundog.quorum.disk.client import DiskUnusable
+from sundog.quorum.witness_client import WitnessClient
+from sundog.quorum.zookeeper import PathGone, ZooKeeperClient
 
 _TIMEOUT_S = 10.0
 
@@ -87,7 +87,7 @@ class QuorumDeviceSurvey:
         device = holder.on(self.node)
         name = self.cluster.name
         nodes = tuple(sorted(self.cluster.nodes))
-        found, blocks = initdisk.inspect(device, name, nodes, self.key)
+        found, blocks = init_disk.inspect(device, name, nodes, self.key)
         if found is None:
             return  # the first coordinator labels a blank partition
         ledger = newest_ledger(blocks or ())
@@ -99,10 +99,14 @@ class QuorumDeviceSurvey:
                 f"check that this is the right backup and disk; to overwrite the disk, use --force {found.kind}",
             )
         # The restore has already watched the disk for writes.
-        relabel = partial(initdisk.initialise, device, name, nodes, self.key, found.kind, idle_s=0.0)
+        relabel = partial(init_disk.initialise, device, name, nodes, self.key, found.kind, idle_s=0.0)
         self.stale.append(
             StaleQuorumDevice(
-                holder.name, f"relabel the quorum disk {device}", ledger, partial(initdisk.fingerprint, device), relabel
+                holder.name,
+                f"relabel the quorum disk {device}",
+                ledger,
+                partial(init_disk.fingerprint, device),
+                relabel,
             )
         )
 
@@ -193,8 +197,8 @@ def require_idle(holders: list[StaleQuorumDevice]) -> tuple[object, ...]:
     Raises SundogError.
     """
     before = snapshot(holders)
-    until = time.monotonic() + initdisk.IDLE_S
+    until = time.monotonic() + init_disk.IDLE_S
     while holders and time.monotonic() < until:
-        time.sleep(min(1.0, initdisk.IDLE_S))
+        time.sleep(min(1.0, init_disk.IDLE_S))
         require_unchanged(holders, before)
     return before

@@ -17,7 +17,7 @@ from sundog.config.model import Cluster
 from sundog.control.client import START_COMMAND, NoDaemon, Refused
 from sundog.errors import ConfigProblem
 from sundog.json_types import Plain
-from sundog.link.key import load_key
+from sundog.net.key_files import load_key
 from sundog.solaris.log import sanitize
 
 

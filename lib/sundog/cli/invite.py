@@ -15,7 +15,7 @@ from sundog.joining.inviter import Inviter, load_key_text
 from sundog.joining.inviting_cluster import InvitingCluster
 from sundog.joining.listener import InvitationListener, PortInUse
 from sundog.joining.node_paths import NodePaths
-from sundog.link.tcp.certificate import create_certificate
+from sundog.net.tcp.certificate import create_certificate
 from sundog.solaris.host import Host
 from sundog.solaris.log import sanitize
 

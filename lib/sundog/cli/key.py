@@ -16,8 +16,8 @@ from sundog.config.model import Cluster, DiskHolder, DiskLink, WitnessHolder
 from sundog.config.sections import heartbeat_links
 from sundog.control.client import NoDaemon
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.key import ClusterKey, accepted_keys, derive_witness_key, format_key_file, load_key
-from sundog.link.tcp import rekey
+from sundog.net.key_files import ClusterKey, accepted_keys, derive_witness_key, format_key_file, load_key
+from sundog.net.tcp import key_rotation
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 STEP_MESSAGES = {
@@ -87,7 +87,7 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
             "finish that change first, with its own file; or, if no other node has that key, abandon it: (umask 077; "
             f"head -1 {cluster.key_file} > {file}.before); sundog key change {file}.before",
         )
-    step = rekey.next_step(own, new)
+    step = key_rotation.next_step(own, new)
     if accepted_keys(step) != accepted_keys(own):
         blockers = find_blockers(cluster, here, own, new, away) if new in accepted_keys(own) else []
         if blockers:
@@ -112,19 +112,21 @@ def load_configuration() -> Cluster:
 
 def find_blockers(cluster: Cluster, here: str, own: ClusterKey, new: ClusterKey, away: tuple[str, ...]) -> list[str]:
     """Return a message, with its remedy, for each node or quorum device that this node's next step would cut off."""
-    wanted = (rekey.SPEAKS,) if own == new else (rekey.SPEAKS, rekey.ACCEPTS)
+    wanted = (key_rotation.SPEAKS,) if own == new else (key_rotation.SPEAKS, key_rotation.ACCEPTS)
     blockers = []
     for node in cluster.nodes:
         key_state = (
-            rekey.SPEAKS
+            key_rotation.SPEAKS
             if node in away
-            else asyncio.run(rekey.query_key_state(heartbeat_links.lan_endpoints(cluster, node).values(), own, new))
+            else asyncio.run(
+                key_rotation.query_key_state(heartbeat_links.lan_endpoints(cluster, node).values(), own, new)
+            )
         )
-        if key_state == rekey.SILENT:
+        if key_state == key_rotation.SILENT:
             blockers.append(
                 f"{node} does not answer: start its coordinator, or, if it is switched off, --without {node}"
             )
-        elif key_state == rekey.UNKNOWN:
+        elif key_state == key_rotation.UNKNOWN:
             blockers.append(f"{node} runs an earlier version of Sundog, or has no openssl: upgrade it first")
         elif key_state not in wanted:
             blockers.append(
@@ -136,8 +138,8 @@ def find_blockers(cluster: Cluster, here: str, own: ClusterKey, new: ClusterKey,
 
 def find_devices_with_old_key(cluster: Cluster, here: str, new: ClusterKey) -> list[str]:
     """Return a message for each quorum disk, heartbeat disk and witness that still uses the old key."""
-    from sundog.link.partition import initdisk
-    from sundog.link.witness import WitnessClient
+    from sundog.quorum.disk import init_disk
+    from sundog.quorum.witness_client import WitnessClient
 
     blockers = []
     disks = [
@@ -146,7 +148,7 @@ def find_devices_with_old_key(cluster: Cluster, here: str, new: ClusterKey) -> l
         if isinstance(disk, (DiskHolder, DiskLink))
     ]
     for device in dict.fromkeys(disk.devices.get(here, disk.device) for disk in disks):
-        if not initdisk.read_store_id(device, cluster.name, new):
+        if not init_disk.read_store_id(device, cluster.name, new):
             blockers.append(
                 f"{device} has the old key: sundog quorum init-disk {device} --force sundog, then wait until "
                 "'sundog quorum status' shows that it answers"
@@ -178,9 +180,13 @@ def restart_coordinator(
         raise
     smf.run_svcadm(run, "restart", [], [COORDINATOR])
     # Probe with a key to which the restarted coordinator responds differently than the old one.
-    shown, wanted = (new, rekey.ACCEPTS if key != new else rekey.SPEAKS) if key.also else (old.also[0], rekey.REFUSES)
+    shown, wanted = (
+        (new, key_rotation.ACCEPTS if key != new else key_rotation.SPEAKS)
+        if key.also
+        else (old.also[0], key_rotation.REFUSES)
+    )
     until = time.monotonic() + _RESTART_TIMEOUT_S
-    while asyncio.run(rekey.query_key_state(endpoints, key, shown)) != wanted or not has_lease(session):
+    while asyncio.run(key_rotation.query_key_state(endpoints, key, shown)) != wanted or not has_lease(session):
         if time.monotonic() > until:
             raise TimedOut(
                 "the coordinator on this node has restarted, but has no lease yet",

@@ -272,8 +272,8 @@ def init_disk(session: Session, device: str, force: str) -> None:
       sundog quorum init-disk /dev/rdsk/c0t5d0s6 --force sundog:shop
     """
     from sundog.cli.local.config_file import load_from_disk
-    from sundog.link.key import load_key
-    from sundog.link.partition.initdisk import initialise
+    from sundog.net.key_files import load_key
+    from sundog.quorum.disk.init_disk import initialise
 
     cluster = load_from_disk()
     nodes: list[str] = sorted(cluster.nodes)

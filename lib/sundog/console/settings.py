@@ -22,7 +22,7 @@ from sundog.console import certificate_dates, tls
 from sundog.console.endpoints import PORT, Endpoint, LocalEndpoint, RemoteEndpoint
 from sundog.control.client import CLUSTER_FILE, CONTROL
 from sundog.errors import ConfigProblem
-from sundog.link.key import read_password
+from sundog.net.key_files import read_password
 from sundog.solaris.rbac import is_user_name
 
 FILE = "/etc/sundog/console.yaml"

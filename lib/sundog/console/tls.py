@@ -12,8 +12,8 @@ from typing import Sequence
 
 from sundog.console.certificate_dates import read_validities
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.key import require_private_file
-from sundog.link.tcp.certificate import write_certificate
+from sundog.net.key_files import require_private_file
+from sundog.net.tcp.certificate import write_certificate
 from sundog.solaris.net import ipadm
 from sundog.solaris.run import Run, run
 

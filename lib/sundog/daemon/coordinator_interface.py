@@ -26,7 +26,7 @@ from sundog.daemon.timestamps.groups import GroupTimestamps
 from sundog.daemon.timestamps.nodes import NodeTimestamps
 from sundog.daemon.vote_store import VoteStore
 from sundog.errors import SundogError
-from sundog.link.lan import HeartbeatLinks
+from sundog.net.heartbeat_links import HeartbeatLinks
 
 
 class ControlSocket(Protocol):

@@ -8,7 +8,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.rpc.leader_requests import LeaderClient
 from sundog.errors import NotPermitted, SundogError
-from sundog.link.parts import FrameTooLarge
+from sundog.net.fragments import FrameTooLarge
 
 
 class SplitBrainLost(SundogError):

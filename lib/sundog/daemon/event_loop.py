@@ -74,7 +74,7 @@ from sundog.incident import cluster_clock
 from sundog.journal.audited import AuditedJournal
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
-from sundog.link.lan import HeartbeatLinks
+from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.peer_requests import PeerClient
 
 _FAILFAST_TIMEOUT_S = 1.0

@@ -75,9 +75,9 @@ from sundog.directories import PRIVATE, make_directory, make_files_private, make
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.host_reset import reset_host
 from sundog.journal.audited import AuditedJournal
-from sundog.link.lan import HeartbeatLinks
-from sundog.link.tcp.connections import is_accept_failure, raise_descriptor_limit
 from sundog.monitord import questions
+from sundog.net.heartbeat_links import HeartbeatLinks
+from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor_limit
 from sundog.peer_requests import PeerClient
 from sundog.resource.parts.layout import SmfSyncFailed
 from sundog.secret.store import SecretStore

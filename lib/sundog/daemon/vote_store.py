@@ -16,7 +16,7 @@ from sundog.config.install import sync_directory, write_failure_hint
 from sundog.core.messages.effects import VoteState
 from sundog.daemon.disk_reserve import DiskReserve
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.codec import FrameError, pack, unpack
+from sundog.net.codec import FrameError, pack, unpack
 from sundog.solaris.log import log
 
 SLOT_BYTES = 1 << 20

@@ -17,7 +17,7 @@ from urllib.parse import urljoin, urlsplit
 from sundog.config.fields import AbsPath, Address, Field
 from sundog.config.model import FenceLevel
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
-from sundog.link import pinned
+from sundog.net import pinned_tls
 from sundog.text import clean
 
 TITLE = "controller by Redfish"
@@ -299,7 +299,7 @@ class RedfishDevice(Device):
     def _tls_context(self) -> ssl.SSLContext:
         file = self.params.certificate
         try:
-            return pinned.create_client_context("" if file == "unchecked" else file)
+            return pinned_tls.create_client_context("" if file == "unchecked" else file)
         except (OSError, ssl.SSLError) as error:
             raise FenceFailed(f"certificate {file}: {error}", "write the BMC's certificate into it, as PEM") from None
 

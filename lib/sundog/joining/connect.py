@@ -9,7 +9,7 @@ from sundog.errors import SundogError
 from sundog.joining import authentication
 from sundog.joining.connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, printable_field
 from sundog.joining.listener import VERSION, parse_hex
-from sundog.link.tcp.certificate import unverified_client_context
+from sundog.net.tcp.certificate import unverified_client_context
 
 _CONNECT_TIMEOUT_S = 10.0
 _REPLY_TIMEOUT_S = 30.0

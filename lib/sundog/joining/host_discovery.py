@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from sundog.config.fields import BadValue, Name
 from sundog.errors import SundogError
-from sundog.link.partition import label
+from sundog.quorum.disk import signatures
 from sundog.solaris import smf, watchdog
 from sundog.solaris.net import ipadm
 from sundog.solaris.run import CommandNotRun, Run
@@ -121,7 +121,7 @@ def _blank_slices(slices: list[str]) -> list[str]:
     blank = []
     for path in slices:
         try:
-            content = label.detect_contents(path)
+            content = signatures.detect_contents(path)
         except OSError:
             continue  # there is no such slice
         if content is None and _has_room(path):

@@ -9,7 +9,7 @@ from sundog.errors import SundogError
 from sundog.joining.initial_config import InitialConfig
 from sundog.joining.install import StagedInstall
 from sundog.joining.node_paths import NodePaths
-from sundog.link.key import KEY_BYTES, load_key
+from sundog.net.key_files import KEY_BYTES, load_key
 from sundog.resource import parameters
 
 
@@ -24,7 +24,7 @@ def init_cluster(draft: InitialConfig, places: NodePaths) -> tuple[ValidationRes
         raise ConfigError(reading.problems)
     key, is_new_key = _load_or_create_key(draft)
     if draft.vote_disk:
-        from sundog.link.partition.initdisk import require_usable
+        from sundog.quorum.disk.init_disk import require_usable
 
         require_usable(draft.vote_disk, draft.cluster, (draft.node,), base64.b64decode(key.split()[0]))
     staged = StagedInstall(draft.key_file, key, text, {}, places.etc)

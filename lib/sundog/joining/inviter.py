@@ -13,7 +13,7 @@ from sundog.joining.admission import JoiningHost, check_clock, parse_joining_hos
 from sundog.joining.barrier import JoinBarrier
 from sundog.joining.connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
 from sundog.joining.inviting_cluster import InvitingCluster
-from sundog.link.key import load_key
+from sundog.net.key_files import load_key
 
 _HELLO_TIMEOUT_S = 60.0
 _STAGE_TIMEOUT_S = 300.0  # the joining host reads a configuration, which may be large

@@ -13,7 +13,7 @@ from typing import Any, Callable, Sequence, Union
 from sundog.errors import SundogError
 from sundog.joining import authentication
 from sundog.joining.connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
-from sundog.link.tcp.certificate import TemporaryCertificate
+from sundog.net.tcp.certificate import TemporaryCertificate
 
 VERSION = 1
 _AUTHENTICATION_TIMEOUT_S = 30.0  # the 600,000 PBKDF2 rounds take long on a slow processor

@@ -26,7 +26,6 @@ from typing import Any, Optional
 from sundog.config.model import Monitor
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition, State
-from sundog.link.key import read_password
 from sundog.monitor.parts.reserve import ConnectionPool
 from sundog.monitor.parts.talk import CheckContext
 from sundog.monitor.parts.verdicts import (
@@ -37,6 +36,7 @@ from sundog.monitor.parts.verdicts import (
     TargetMissing,
 )
 from sundog.monitor.parts.words import PasswordFile
+from sundog.net.key_files import read_password
 
 #: After three timeouts, one more check runs with the timeout multiplied by this factor. If that check also gets no
 #: answer, the result is bad.

@@ -3,11 +3,11 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.link.key import read_password
 from sundog.monitor.parts.lines import LineProtocol, is_last_coded_line, log_out, open_session, send_command, send_login
 from sundog.monitor.parts.talk import CheckContext
 from sundog.monitor.parts.verdicts import CheckInconclusive, TargetMissing, quote_output
 from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
+from sundog.net.key_files import read_password
 
 TITLE = "file server (FTP)"
 EXAMPLE = "{type: ftp, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/ftp-password}"

@@ -3,10 +3,10 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.link.key import read_password
 from sundog.monitor.parts.lines import LineProtocol, log_out, open_session, send_command, send_login
 from sundog.monitor.parts.talk import CheckContext
 from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
+from sundog.net.key_files import read_password
 
 TITLE = "mailbox server (IMAP)"
 EXAMPLE = "{type: imap, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"

@@ -3,7 +3,6 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.link.key import read_password
 from sundog.monitor.parts import ber
 from sundog.monitor.parts.talk import CheckContext, ServerConnection
 from sundog.monitor.parts.verdicts import (
@@ -14,6 +13,7 @@ from sundog.monitor.parts.verdicts import (
     wrong_protocol_error,
 )
 from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
+from sundog.net.key_files import read_password
 
 TITLE = "directory (LDAP)"
 EXAMPLE = "{type: ldap, host: 10.0.0.100, entry: 'dc=example,dc=com'}"

@@ -6,10 +6,10 @@ A login locks the mailbox, so the monitor needs a mailbox of its own.
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.link.key import read_password
 from sundog.monitor.parts.lines import LineProtocol, log_out, open_session, send_login
 from sundog.monitor.parts.talk import CheckContext
 from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
+from sundog.net.key_files import read_password
 
 TITLE = "mailbox server (POP3)"
 EXAMPLE = "{type: pop3, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"

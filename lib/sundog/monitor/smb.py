@@ -4,11 +4,11 @@ import os
 from typing import Annotated, Any, NamedTuple, Optional, Sequence
 
 from sundog.config.fields import Field
-from sundog.link.key import read_password
 from sundog.monitor.parts.smb_status import ClosedDuringLogin, LibraryError
 from sundog.monitor.parts.talk import CheckContext
 from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output, wrong_protocol_error
 from sundog.monitor.parts.words import FileLevel, PasswordFile, Port, ServerHost
+from sundog.net.key_files import read_password
 
 TITLE = "file server (SMB)"
 EXAMPLE = "{type: smb, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/smb-password, share: files}"

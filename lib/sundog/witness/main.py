@@ -16,8 +16,8 @@ from typing import Optional
 from sundog.config.problems import ERROR, ConfigError, Problem
 from sundog.config.witness import WitnessConfig, load
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.key import load_key, require_trusted_owner
-from sundog.link.tcp.connections import raise_descriptor_limit
+from sundog.net.key_files import load_key, require_trusted_owner
+from sundog.net.tcp.connection_limits import raise_descriptor_limit
 from sundog.solaris.log import log
 from sundog.solaris.output import run_with_output
 from sundog.witness.server import WitnessServer

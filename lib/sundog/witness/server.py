@@ -13,12 +13,12 @@ from typing import Callable, Optional
 
 from sundog.config.witness import WitnessConfig
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link import witness_messages
-from sundog.link.frame import cluster_id
-from sundog.link.key import load_key
-from sundog.link.tcp import proof
-from sundog.link.tcp.connections import HandshakeLimiter, peer_address
-from sundog.link.tcp.proof import LENGTH, AuthenticationFailed, MessageSigner
+from sundog.net.frame import cluster_id
+from sundog.net.key_files import load_key
+from sundog.net.tcp import witness_handshake
+from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
+from sundog.net.tcp.witness_handshake import LENGTH, AuthenticationFailed, MessageSigner
+from sundog.quorum import witness_messages
 from sundog.solaris.lock import SingleInstanceLock
 from sundog.witness.store import MAX_WRITERS, StoreFailed, WitnessStore
 
@@ -215,12 +215,12 @@ class WitnessConnection:
         self.writer.transport.abort()
 
     async def _authenticate(self) -> ServedCluster:
-        hello = await self.reader.readexactly(proof.HELLO.size)
-        version, cluster = proof.parse_hello(hello)
+        hello = await self.reader.readexactly(witness_handshake.HELLO.size)
+        version, cluster = witness_handshake.parse_hello(hello)
         served = self.server.clusters.get(cluster)
-        if version != proof.VERSION:
+        if version != witness_handshake.VERSION:
             await self._refuse(
-                f"this witness speaks version {proof.VERSION}, the node version {version}; "
+                f"this witness speaks version {witness_handshake.VERSION}, the node version {version}; "
                 "install the same version of Sundog on both"
             )
         if cluster in self.server.unusable:
@@ -231,26 +231,28 @@ class WitnessConnection:
                 "correct the quorum device's address"
             )
         assert served is not None
-        challenge = proof.build_challenge(served.key, hello)
-        self.writer.write(proof.prefix_length(challenge))
-        response = await self._read_message(proof.MAX_UNAUTHENTICATED_BYTES)
-        if response[:1] == proof.REFUSAL:
-            raise AuthenticationFailed(f"cluster {served.name}: the node reports: {proof.printable(response[1:])}")
+        challenge = witness_handshake.build_challenge(served.key, hello)
+        self.writer.write(witness_handshake.prefix_length(challenge))
+        response = await self._read_message(witness_handshake.MAX_UNAUTHENTICATED_BYTES)
+        if response[:1] == witness_handshake.REFUSAL:
+            raise AuthenticationFailed(
+                f"cluster {served.name}: the node reports: {witness_handshake.printable(response[1:])}"
+            )
         try:
-            self.name = proof.verify_response(served.key, hello, challenge, response)
+            self.name = witness_handshake.verify_response(served.key, hello, challenge, response)
         except AuthenticationFailed as error:
             await self._refuse(f"cluster {served.name}: {error}; put the same key file on every node and here")
         if self.name not in served.connections and len(served.connections) >= MAX_WRITERS:
             await self._refuse(f"cluster {served.name} has {MAX_WRITERS} connections here already")
-        self._receive_seal, self._send_seal = proof.create_signers(served.key, hello, challenge, self.name)
+        self._receive_seal, self._send_seal = witness_handshake.create_signers(served.key, hello, challenge, self.name)
         return served
 
     async def _refuse(self, reason: str) -> None:
-        self.writer.write(proof.build_refusal(reason))
+        self.writer.write(witness_handshake.build_refusal(reason))
         await self.writer.drain()
         # Read what the peer still sends. Unread data would cause a TCP reset, and the peer would lose the refusal.
         self.writer.write_eof()
-        await self.reader.read(proof.MAX_UNAUTHENTICATED_BYTES)
+        await self.reader.read(witness_handshake.MAX_UNAUTHENTICATED_BYTES)
         raise AuthenticationFailed(reason)
 
     async def _read_message(self, max_bytes: int) -> bytes:
@@ -261,8 +263,8 @@ class WitnessConnection:
 
     async def _handle_request(self, served: ServedCluster) -> None:
         message = await asyncio.wait_for(self._read_message(_MAX_REQUEST_BYTES), _IDLE_TIMEOUT_S)
-        if message[:1] == proof.REFUSAL:
-            raise AuthenticationFailed(f"node {self.name} reports: {proof.printable(message[1:])}")
+        if message[:1] == witness_handshake.REFUSAL:
+            raise AuthenticationFailed(f"node {self.name} reports: {witness_handshake.printable(message[1:])}")
         seen_number, block = witness_messages.decode_request(self._receive_seal.open(message))
         async with served.lock:
             if served.connections.get(self.name) is not self:
@@ -282,7 +284,9 @@ class WitnessConnection:
                 f"cluster {served.name}: node {self.name} has seen write {seen_number}, but the witness's files end at "
                 f"write {contents.number}: they were lost or restored from a backup",
             )
-        self.writer.write(proof.prefix_length(self._send_seal.seal(witness_messages.encode_reply(contents))))
+        self.writer.write(
+            witness_handshake.prefix_length(self._send_seal.seal(witness_messages.encode_reply(contents)))
+        )
         await self.writer.drain()
 
     def _clear(self, served: ServedCluster) -> None:

@@ -16,7 +16,7 @@ from typing import Optional
 from sundog.config.install import sync_directory, write_atomically, write_failure_hint
 from sundog.directories import make_directory
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.witness_messages import STORE_ID_LENGTH, WitnessState
+from sundog.quorum.witness_messages import STORE_ID_LENGTH, WitnessState
 
 SLOT_BYTES = 64 * 1024
 MAX_WRITERS = 256

@@ -79,7 +79,7 @@ class Machine(SimulatedHost):
         return not self._effects
 
     def is_compatible_with(self, other: "Machine") -> bool:
-        """Return whether the two hosts accept each other's frames, as link/cluster_ids.py decides."""
+        """Return whether the two hosts accept each other's frames, as net/cluster_ids.py decides."""
         return self.timing.timeout_s == other.timing.timeout_s or any(
             machine.node is not None and machine.node.ledger.timeouts is not None for machine in (self, other)
         )

@@ -13,7 +13,7 @@ import pytest
 from sundog import alert
 from sundog.alert import Refused, RetryLater
 from sundog.errors import SundogError
-from sundog.link.tcp.certificate import create_certificate
+from sundog.net.tcp.certificate import create_certificate
 from unit.alert.test_types import DOWN, Hook, secret, tell
 from unit.talkers import fake_server, http_response, sends_lines
 

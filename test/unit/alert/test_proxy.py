@@ -7,7 +7,7 @@ import time
 import pytest
 
 from sundog.errors import SundogError
-from sundog.link.tcp.certificate import create_certificate
+from sundog.net.tcp.certificate import create_certificate
 from unit.alert.test_types import Hook, secret, tell
 from unit.ports import free_port
 from unit.talkers import fake_server

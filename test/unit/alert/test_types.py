@@ -14,8 +14,8 @@ from sundog.alert import Message, Partly, Refused, send
 from sundog.alertd.testing import build_test_message
 from sundog.errors import SundogError
 from sundog.kinds import ALERTS
-from sundog.link.tcp.certificate import create_certificate
 from sundog.method_args import build_params
+from sundog.net.tcp.certificate import create_certificate
 from unit.alert.mailserver import MailServer
 from unit.ports import free_port
 from unit.talkers import fake_server, http_response, sends_lines

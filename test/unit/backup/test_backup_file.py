@@ -15,7 +15,7 @@ from sundog.backup.contents import HostFile, UserRights
 from sundog.backup.envelope import BadBackup, WrongPassphrase
 from sundog.config.load import parse
 from sundog.errors import SundogError
-from sundog.link.key import format_key_file
+from sundog.net.key_files import format_key_file
 from sundog.resource import parameters
 
 KEY = bytes(range(32))

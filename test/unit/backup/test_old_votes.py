@@ -9,8 +9,8 @@ from sundog.config.model import Cluster, DiskHolder, WitnessHolder
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
-from sundog.link.holder import QuorumDeviceRefused
-from sundog.link.partition.disk import DiskUnusable, QuorumDiskClient
+from sundog.quorum.device import QuorumDeviceRefused
+from sundog.quorum.disk.client import DiskUnusable, QuorumDiskClient
 from unit.witness.witness_site import KEY, Site
 
 NODES = ("n1", "n2")

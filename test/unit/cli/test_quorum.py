@@ -9,7 +9,7 @@ import pytest
 
 from sundog.cli.local import config_file
 from sundog.cli.main import run
-from sundog.link.partition.initdisk import initialise
+from sundog.quorum.disk.init_disk import initialise
 from unit.coordinator import Coordinator
 
 KEY = bytes(32)

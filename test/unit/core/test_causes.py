@@ -20,7 +20,7 @@ from sundog.core.messages.frames import GroupReport
 from sundog.core.messages.requests import BeginMaintenance
 from sundog.core.recovery import failures
 from sundog.kinds import MOVE
-from sundog.link.codec import pack, unpack
+from sundog.net.codec import pack, unpack
 from unit.core import test_upkeep
 from unit.core.core_cell import effects_of
 

@@ -8,7 +8,7 @@ import pytest
 from sundog.core.messages.check_result import BAD, GOOD, CheckResult, from_request, to_request
 from sundog.core.messages.frames import GroupReport
 from sundog.kinds import MOVE, RecoveryAction
-from sundog.link import codec
+from sundog.net import codec
 
 
 def test_good_result_has_only_the_keys_of_the_releases():

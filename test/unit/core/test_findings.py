@@ -10,7 +10,7 @@ from sundog.core.messages.findings import Findings
 from sundog.core.messages.frames import Told
 from sundog.core.messages.request_codec import parse_command
 from sundog.core.messages.requests import RequestEnvelope
-from sundog.link.codec import pack_body, unpack_body
+from sundog.net.codec import pack_body, unpack_body
 
 
 @pytest.mark.parametrize("version", [formats.FIRST, formats.SECOND])

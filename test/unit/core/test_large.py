@@ -11,9 +11,9 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block, LedgerIs, Write
 from sundog.core.placement import forecast
 from sundog.core.recovery import failures as recovery_failures
-from sundog.link import parts
-from sundog.link.codec import BodyPacker, pack_body, unpack_body
-from sundog.link.partition.disk import SLOT_BYTES, QuorumDiskClient
+from sundog.net import fragments
+from sundog.net.codec import BodyPacker, pack_body, unpack_body
+from sundog.quorum.disk.client import SLOT_BYTES, QuorumDiskClient
 from unit.core import large
 
 
@@ -74,8 +74,8 @@ def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(aft
         assert disk.exchange(block) == (block,)
     finally:
         disk.close()
-    received = parts.Reassembler()
-    whole = [received.join(seq, part) for seq, part in enumerate(parts.split_body(pack_body(Write(1, block))))][-1]
+    received = fragments.Reassembler()
+    whole = [received.join(seq, part) for seq, part in enumerate(fragments.split_body(pack_body(Write(1, block))))][-1]
     assert unpack_body(whole).block == block
 
 

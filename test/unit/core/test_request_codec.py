@@ -11,7 +11,7 @@ from sundog.core.messages import effects, request_codec, requests
 from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import Ask, Told
 from sundog.core.messages.requests import RequestEnvelope
-from sundog.link.codec import pack_body, unpack_body
+from sundog.net.codec import pack_body, unpack_body
 from unit.core.core_cell import CLUSTER, InstantCluster, effects_of
 
 RECORD = MaintenanceRecord("patch", "ann", 10, 70, True)

@@ -14,7 +14,7 @@ from sundog.core.member.membership import LastHeartbeat
 from sundog.core.messages.frames import GroupReport
 from sundog.core.messages.requests import AcceptDataLoss
 from sundog.core.placement.constraints import NodeConditions
-from sundog.link.codec import pack, unpack
+from sundog.net.codec import pack, unpack
 from unit.core import large
 
 A, B, C, D = (10**18 + number for number in (1, 2, 3, 4))

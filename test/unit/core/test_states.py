@@ -4,7 +4,7 @@ import pytest
 
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.core.messages.frames import GroupReport
-from sundog.link.codec import FrameError, pack, unpack
+from sundog.net.codec import FrameError, pack, unpack
 
 
 @pytest.mark.parametrize("value", [GroupEntry("standby", wanted="promoted"), GroupReport("web", 1, "standby")])

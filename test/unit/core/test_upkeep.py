@@ -15,7 +15,7 @@ from sundog.core.messages.request_codec import parse_command
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance, HandOverGroup, LeaderRequest, MoveGroup
 from sundog.core.placement.constraints import NodeConditions
 from sundog.kinds import MOVE, RESTART
-from sundog.link.codec import pack, unpack
+from sundog.net.codec import pack, unpack
 from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
 
 PATCHING = MaintenanceRecord("patching", "ann on n1", 1000, 2000)

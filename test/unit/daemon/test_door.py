@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from sundog.link.tcp.connections import (
+from sundog.net.tcp.connection_limits import (
     MAX_UNAUTHENTICATED,
     MAX_UNAUTHENTICATED_PER_ADDRESS,
     HandshakeLimiter,
@@ -19,7 +19,7 @@ from sundog.link.tcp.connections import (
 
 RAISED = """
 import resource, sys
-from sundog.link.tcp.connections import raise_descriptor_limit as raise_limit
+from sundog.net.tcp.connection_limits import raise_descriptor_limit as raise_limit
 resource.setrlimit(resource.RLIMIT_NOFILE, (64, int(sys.argv[1])))
 raise_limit()
 raise_limit()

@@ -9,7 +9,7 @@ import pytest
 
 from sundog.core.messages.frames import LedgerIs
 from sundog.daemon.handover import group_handover
-from sundog.link.lan import HeartbeatLinks
+from sundog.net.heartbeat_links import HeartbeatLinks
 from unit.daemon.test_leave import wait_until_online
 from unit.daemon.test_three import ThreeNodes, run_on_three_nodes
 

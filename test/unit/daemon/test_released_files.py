@@ -19,8 +19,8 @@ from sundog.daemon.config.bundle import BundleStore
 from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
 from sundog.daemon.vote_store import VoteStore
 from sundog.journal.writer import JournalWriter
-from sundog.link.key import load_key
-from sundog.link.partition.disk import QuorumDiskClient
+from sundog.net.key_files import load_key
+from sundog.quorum.disk.client import QuorumDiskClient
 from sundog.resource import parameters
 
 ARCHIVE = Path(__file__).parents[2] / "data/released/686187b.tar.gz"

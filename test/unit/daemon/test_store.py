@@ -15,7 +15,7 @@ from sundog.daemon.boot_identity import load_boot_id, load_stored_state, set_asi
 from sundog.daemon.vote_store import _HEADER, _MAGIC, SLOT_BYTES, StoreFailed, VoteStore, _digest
 from sundog.errors import ConfigProblem, SundogError
 from sundog.journal.writer import JournalWriter
-from sundog.link.codec import pack
+from sundog.net.codec import pack
 
 
 def test_write_failure_is_reported_with_a_remedy(tmp_path, monkeypatch):

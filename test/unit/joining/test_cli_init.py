@@ -16,7 +16,7 @@ from sundog.joining import host_discovery
 from sundog.joining.host_discovery import HostAddress
 from sundog.joining.initial_config import InitialConfig
 from sundog.joining.node_paths import NodePaths
-from sundog.link.key import load_key
+from sundog.net.key_files import load_key
 from sundog.resource import parameters
 from unit.scripted import Script
 

@@ -21,7 +21,7 @@ from sundog.joining.inviting_cluster import InvitingCluster
 from sundog.joining.joiner import JoinOffer, NotJoined, join_cluster
 from sundog.joining.listener import InvitationListener
 from sundog.joining.node_paths import NodePaths
-from sundog.link.tcp.certificate import TemporaryCertificate, create_certificate
+from sundog.net.tcp.certificate import TemporaryCertificate, create_certificate
 from sundog.resource import parameters
 from unit.coordinator import Coordinator, status
 from unit.scripted import host

@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.core.ledger.ledger import GroupEntry
-from sundog.link.codec import FrameError, pack, unpack
+from sundog.net.codec import FrameError, pack, unpack
 
 
 def test_cached_entry_is_not_returned_for_equal_values_of_other_types():

@@ -18,9 +18,9 @@ from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.messages.frames import Block
 from sundog.core.placement import group_placement
 from sundog.core.recovery import failures
-from sundog.link.frame import cluster_id
-from sundog.link.holder import QuorumDeviceRefused
-from sundog.link.partition.disk import _SLOT_HEAD, IO_UNIT_BYTES, SLOT_BYTES, DiskFailed, DiskUnusable, QuorumDiskClient
+from sundog.net.frame import cluster_id
+from sundog.quorum.device import QuorumDeviceRefused
+from sundog.quorum.disk.client import _SLOT_HEAD, IO_UNIT_BYTES, SLOT_BYTES, DiskFailed, DiskUnusable, QuorumDiskClient
 
 KEY = bytes(range(32))
 OTHER_KEY = bytes(32)

@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger, Member
 from sundog.core.messages import frames
-from sundog.link.codec import MAX_DECOMPRESSED_BYTES, FrameError, pack, pack_body, unpack, unpack_body
-from sundog.link.frame import NO_SESSION, Frame, cluster_id, decode_frame, encode_frame
+from sundog.net.codec import MAX_DECOMPRESSED_BYTES, FrameError, pack, pack_body, unpack, unpack_body
+from sundog.net.frame import NO_SESSION, Frame, cluster_id, decode_frame, encode_frame
 
 KEY = bytes(range(32))
 SHOP = cluster_id("shop")

@@ -2,9 +2,9 @@
 
 import pytest
 
-from sundog.link.codec import FrameError
-from sundog.link.frame import NO_SESSION, Frame
-from sundog.link.gate import DUPLICATE, FIRST, GREET, NEW, WINDOW, ReplayFilter
+from sundog.net.codec import FrameError
+from sundog.net.frame import NO_SESSION, Frame
+from sundog.net.replay_filter import DUPLICATE, FIRST, GREET, NEW, WINDOW, ReplayFilter
 
 OURS = b"ourselves"[:8]
 

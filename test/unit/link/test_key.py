@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from sundog.errors import ConfigProblem
-from sundog.link.key import load_key, read_password, require_trusted_owner
+from sundog.net.key_files import load_key, read_password, require_trusted_owner
 
 
 def write_secret(folder: Path, text: bytes, mode: int = 0o600) -> str:

@@ -6,9 +6,9 @@ import struct
 import pytest
 
 from sundog.core.messages.frames import Block
-from sundog.link.partition.disk import IO_UNIT_BYTES, SLOT_BYTES, DiskUnusable, QuorumDiskClient
-from sundog.link.partition.initdisk import identify_contents, initialise, require_usable
-from sundog.link.partition.label import detect_contents, find_whole_disk_pool
+from sundog.quorum.disk.client import IO_UNIT_BYTES, SLOT_BYTES, DiskUnusable, QuorumDiskClient
+from sundog.quorum.disk.init_disk import identify_contents, initialise, require_usable
+from sundog.quorum.disk.signatures import detect_contents, find_whole_disk_pool
 
 SIZE = 1 << 20
 KEY = bytes(32)

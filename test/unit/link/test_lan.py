@@ -17,9 +17,9 @@ import pytest
 from sundog.config.model import Cluster, LanLink, NodeSpec, Timing
 from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import Ask, Elected, Refused, Told
-from sundog.link.codec import pack_body
-from sundog.link.frame import NO_SESSION, Frame, cluster_id, decode_frame, encode_frame
-from sundog.link.lan import HeartbeatLinks
+from sundog.net.codec import pack_body
+from sundog.net.frame import NO_SESSION, Frame, cluster_id, decode_frame, encode_frame
+from sundog.net.heartbeat_links import HeartbeatLinks
 from unit.ports import free_port
 
 KEY = bytes(range(32))

@@ -1,6 +1,6 @@
 """When a node wakes for every datagram, and when it polls for batches."""
 
-from sundog.link.pace import ReceivePacer
+from sundog.net.receive_pacing import ReceivePacer
 
 BEAT_S = 0.2
 

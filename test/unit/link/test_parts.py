@@ -8,9 +8,9 @@ from hypothesis import strategies as st
 
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger, Member
 from sundog.core.messages import frames
-from sundog.link.codec import MAX_PAYLOAD_BYTES, FrameError, pack_body
-from sundog.link.frame import NO_SESSION, Frame, encode_frame
-from sundog.link.parts import FRAGMENT_MARK, MAX_BODY_BYTES, MAX_PENDING, FrameTooLarge, Reassembler, split_body
+from sundog.net.codec import MAX_PAYLOAD_BYTES, FrameError, pack_body
+from sundog.net.fragments import FRAGMENT_MARK, MAX_BODY_BYTES, MAX_PENDING, FrameTooLarge, Reassembler, split_body
+from sundog.net.frame import NO_SESSION, Frame, encode_frame
 
 larges = st.builds(
     lambda seed, size: random.Random(seed).randbytes(size), st.integers(0, 99), st.integers(MAX_PAYLOAD_BYTES + 1, 9000)

@@ -5,8 +5,8 @@ import os
 
 import pytest
 
-from sundog.link.partition.disk import DiskFailed, DiskUnusable
-from sundog.link.partition.initdisk import identify_contents, initialise
+from sundog.quorum.disk.client import DiskFailed, DiskUnusable
+from sundog.quorum.disk.init_disk import identify_contents, initialise
 from unit.link.test_disk import KEY, NODES, block, disk, partition
 
 __all__ = ["partition"]  # fixtures

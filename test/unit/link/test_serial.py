@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 
 from sundog.config.model import Cluster, LanLink, NodeSpec, SerialLink, Timing
 from sundog.core.messages.frames import Ask, Body, Told
-from sundog.link.lan import HeartbeatLinks
-from sundog.link.serial import (
+from sundog.net.heartbeat_links import HeartbeatLinks
+from sundog.net.serial_link import (
     MAX_MESSAGE_BYTES,
     PACKET_PAYLOAD_BYTES,
     SerialLine,

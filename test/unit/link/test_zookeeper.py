@@ -14,8 +14,8 @@ from sundog.backup import votes
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.messages.frames import Block
-from sundog.link.holder import QuorumDeviceFailed, QuorumDeviceRefused
-from sundog.link.zookeeper import ZooKeeperClient, drop_old_ledgers
+from sundog.quorum.device import QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.quorum.zookeeper import ZooKeeperClient, drop_old_ledgers
 from unit.link.zookeeper_servers import Relay, Servers, installed
 
 pytestmark = [
@@ -162,7 +162,7 @@ def test_a_login_that_was_refused_is_tried_again(nodes: Nodes, tmp_path: Path, m
     (tmp_path / "password").write_text("sesame\n")
     one = nodes.node(user="sundog", password_file=str(tmp_path / "password"))
     with monkeypatch.context() as patch:
-        patch.setattr("sundog.link.ensemble.SCHEME", "unheard-of")
+        patch.setattr("sundog.quorum.zookeeper_sessions.SCHEME", "unheard-of")
         with pytest.raises(QuorumDeviceFailed, match="user and password_file"):
             one.exchange(block("n1", 1))
     assert exchange_with_retries(one, block("n1", 2)) == (block("n1", 2),)

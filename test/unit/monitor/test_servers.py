@@ -13,7 +13,6 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.config.compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition
-from sundog.link.tcp.certificate import create_certificate
 from sundog.method_args import build_params
 from sundog.monitor import ask
 from sundog.monitor.odbc import Driver, OdbcSource
@@ -21,6 +20,7 @@ from sundog.monitor.parts.rpc import pack_words
 from sundog.monitor.parts.sql.levels import SqlErrorKind
 from sundog.monitor.parts.sql.words import TableName
 from sundog.monitor.parts.talk import CheckContext
+from sundog.net.tcp.certificate import create_certificate
 from sundog.resource import parameters
 from unit.ports import free_port
 from unit.talkers import closes_connection, fake_server, http_response, sends_forever, stays_silent

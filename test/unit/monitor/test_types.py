@@ -10,9 +10,9 @@ from unittest.mock import Mock
 import pytest
 
 from sundog.kinds import MONITORS, Condition, State
-from sundog.link.tcp.certificate import create_certificate
 from sundog.method_args import build_params
 from sundog.monitor import ask
+from sundog.net.tcp.certificate import create_certificate
 from unit.ports import free_port
 from unit.talkers import (
     Handler,

@@ -4,7 +4,6 @@ import socket
 
 import pytest
 
-from sundog.link.tcp.certificate import create_certificate
 from sundog.method_args import build_params
 from sundog.monitor import postgresql
 from sundog.monitor.parts.talk import CheckContext
@@ -13,6 +12,7 @@ from sundog.monitord.answers import CommandCache
 from sundog.monitord.judge import BAD, SECONDARY, UNKNOWN, ProbeResult
 from sundog.monitord.look import run_check
 from sundog.monitord.watch import CheckOrder, CheckSpec
+from sundog.net.tcp.certificate import create_certificate
 from unit.monitord.test_watch import WELL, World, resource
 from unit.talkers import fake_server, stays_silent
 

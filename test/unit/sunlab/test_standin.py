@@ -4,7 +4,7 @@ import ctypes
 
 from sundog.console.login import pam
 from sundog.failfast import host_reset, server
-from sundog.link import lan
+from sundog.net import heartbeat_links
 from sundog.solaris import login, unlocked
 from sundog.solaris.net.neighbours import Dlpi
 from sunlab.standin import abi
@@ -18,7 +18,7 @@ def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
         "AD_NOSYNC": host_reset.NOSYNC[1],
         "GLOBAL_ZONEID": host_reset.GLOBAL_ZONEID,
         "MCL_CURRENT | MCL_FUTURE": server.LOCK_ALL_MEMORY,
-        "SO_EXCLBIND": lan.SO_EXCLBIND,
+        "SO_EXCLBIND": heartbeat_links.SO_EXCLBIND,
         "POSIX_SPAWN_SETPGROUP": unlocked._SETPGROUP,
         "POSIX_SPAWN_SETSIGDEF": unlocked._SETSIGDEF,
         "POSIX_SPAWN_SETSCHEDULER": unlocked._SETSCHEDULER,

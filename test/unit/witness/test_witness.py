@@ -19,11 +19,11 @@ from sundog.config.witness import WitnessConfig
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link import witness_messages
-from sundog.link.codec import pack
-from sundog.link.holder import QuorumDeviceFailed, QuorumDeviceRefused
-from sundog.link.tcp import proof
-from sundog.link.witness import WitnessClient
+from sundog.net.codec import pack
+from sundog.net.tcp import witness_handshake
+from sundog.quorum import witness_messages
+from sundog.quorum.device import QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.quorum.witness_client import WitnessClient
 from sundog.witness.main import build_parser
 from sundog.witness.server import WitnessServer
 from unit.ports import free_port
@@ -159,17 +159,17 @@ def wait_for_log(site: Site, what: str) -> str:
 
 
 def test_node_without_the_key_is_refused_even_if_it_does_not_verify_the_witness(site: Site) -> None:
-    said = proof.build_hello("shop")
+    said = witness_handshake.build_hello("shop")
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(said)
-        assert receive(sock)[:1] == proof.PROOF
-        sock.sendall(proof.prefix_length(proof.PROOF + bytes(32) + b"n1"))
+        assert receive(sock)[:1] == witness_handshake.PROOF
+        sock.sendall(witness_handshake.prefix_length(witness_handshake.PROOF + bytes(32) + b"n1"))
         refused = receive(sock)
-    assert refused[:1] == proof.REFUSAL and b"same key file" in refused
+    assert refused[:1] == witness_handshake.REFUSAL and b"same key file" in refused
 
 
 def receive(sock: socket.socket) -> bytes:
-    size = proof.LENGTH.unpack(sock.recv(4, socket.MSG_WAITALL))[0]
+    size = witness_handshake.LENGTH.unpack(sock.recv(4, socket.MSG_WAITALL))[0]
     return sock.recv(size, socket.MSG_WAITALL)
 
 
@@ -196,7 +196,7 @@ def test_node_that_keeps_retrying_is_served_once_the_error_is_fixed(site: Site) 
 
 
 def test_newer_protocol_is_refused_with_a_remedy(site: Site) -> None:
-    newer = bytearray(proof.build_hello("shop"))
+    newer = bytearray(witness_handshake.build_hello("shop"))
     newer[7] = 2
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(newer)
@@ -204,22 +204,22 @@ def test_newer_protocol_is_refused_with_a_remedy(site: Site) -> None:
 
 
 def test_recorded_messages_cannot_be_replayed(site: Site) -> None:
-    said = proof.build_hello("shop")
+    said = witness_handshake.build_hello("shop")
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(said)
         challenged = receive(sock)
-        answered = proof.build_response(KEY, said, challenged, "n1")
-        to_witness, to_node = proof.create_signers(KEY, said, challenged, "n1")
+        answered = witness_handshake.build_response(KEY, said, challenged, "n1")
+        to_witness, to_node = witness_handshake.create_signers(KEY, said, challenged, "n1")
         request = to_witness.seal(witness_messages.encode_request(0, pack(block("n1", 9))))
-        sock.sendall(proof.prefix_length(answered) + proof.prefix_length(request))
+        sock.sendall(witness_handshake.prefix_length(answered) + witness_handshake.prefix_length(request))
         assert b"n1" in to_node.open(receive(sock))
-        sock.sendall(proof.prefix_length(request))  # replay the request
+        sock.sendall(witness_handshake.prefix_length(request))  # replay the request
         assert sock.recv(1) == b""
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(said)
         assert receive(sock) != challenged
-        sock.sendall(proof.prefix_length(answered) + proof.prefix_length(request))
-        assert receive(sock)[:1] == proof.REFUSAL
+        sock.sendall(witness_handshake.prefix_length(answered) + witness_handshake.prefix_length(request))
+        assert receive(sock)[:1] == witness_handshake.REFUSAL
 
 
 def test_newer_connection_of_a_node_closes_the_older(site: Site) -> None:
@@ -238,11 +238,13 @@ def test_newer_connection_of_a_node_closes_the_older(site: Site) -> None:
 def test_garbage_on_the_port_does_no_harm(site: Site, noise: bytes, head: bytes) -> None:
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         if head:
-            said = proof.build_hello("shop")
+            said = witness_handshake.build_hello("shop")
             sock.sendall(said)
             challenged = receive(sock)
             if head == b"proven":
-                sock.sendall(proof.prefix_length(proof.build_response(KEY, said, challenged, "n9")))
+                sock.sendall(
+                    witness_handshake.prefix_length(witness_handshake.build_response(KEY, said, challenged, "n9"))
+                )
         sock.sendall(noise)
     assert block("n1", 1) in site.node("n1").exchange(block("n1", 1))
     assert not any("Traceback" in line for line in site.said)
@@ -250,7 +252,7 @@ def test_garbage_on_the_port_does_no_harm(site: Site, noise: bytes, head: bytes)
 
 def test_a_message_that_claims_to_be_huge_is_not_waited_for(site: Site) -> None:
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
-        sock.sendall(proof.build_hello("shop"))
+        sock.sendall(witness_handshake.build_hello("shop"))
         receive(sock)
         sock.sendall(struct.pack(">I", 0x7FFFFFFF))
         assert sock.recv(1) == b""
@@ -260,7 +262,7 @@ def test_a_message_that_claims_to_be_huge_is_not_waited_for(site: Site) -> None:
 def test_incomplete_reply_is_refused(noise: bytes) -> None:
     try:
         witness_messages.decode_reply(noise)
-    except proof.AuthenticationFailed:
+    except witness_handshake.AuthenticationFailed:
         pass
 
 

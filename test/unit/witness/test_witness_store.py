@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.witness_messages import STORE_ID_LENGTH
+from sundog.quorum.witness_messages import STORE_ID_LENGTH
 from sundog.witness.store import SLOT_BYTES, StoreFailed, WitnessStore
 
 

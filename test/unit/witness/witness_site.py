@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Optional
 
 from sundog.config.witness import WitnessConfig
-from sundog.link.witness import WitnessClient
+from sundog.quorum.witness_client import WitnessClient
 from sundog.witness.server import WitnessServer
 from unit.ports import free_port
 

@@ -62,18 +62,18 @@ def require_usable_disk(cluster: Cluster, holder: PassiveHolder) -> None:
     if not isinstance(holder, DiskHolder) or not os.path.exists(holder.on(here)):
         return
     device = holder.on(here)
-    from sundog.link.key import load_key
-    from sundog.link.partition import initdisk
+    from sundog.net.key_files import load_key
+    from sundog.quorum.disk import init_disk
 
     key = load_key(cluster.key_file)
-    initdisk.require_usable(device, cluster.name, tuple(cluster.nodes), key)
-    store_id = initdisk.read_store_id(device, cluster.name, key)
+    init_disk.require_usable(device, cluster.name, tuple(cluster.nodes), key)
+    store_id = init_disk.read_store_id(device, cluster.name, key)
     for other in cluster.holders.values():
         if (
             store_id
             and other != holder
             and isinstance(other, DiskHolder)
-            and initdisk.read_store_id(other.on(here), cluster.name, key) == store_id
+            and init_disk.read_store_id(other.on(here), cluster.name, key) == store_id
         ):
             raise CannotEdit(
                 f"{device} is the same partition as {other.on(here)}, which votes as {other.name}",

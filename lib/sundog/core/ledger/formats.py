@@ -1,6 +1,6 @@
 """Format versions of the data that nodes store and exchange, which allow nodes to be upgraded one by one.
 
-A field that a later format adds comes last and has a default. The codec (link/codec.py) omits the field as long as it
+A field that a later format adds comes last and has a default. The codec (net/codec.py) omits the field as long as it
 and all later fields hold their defaults, so that nodes of every earlier version can read the value. Any other value is
 sent only when the ledger's `format` allows it.
 

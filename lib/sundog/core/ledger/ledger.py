@@ -169,7 +169,7 @@ class GroupEntry:
         return self if stored == self.causes else replace(self, stored_causes=stored).with_sentence()
 
     def without_sentence(self) -> "GroupEntry":
-        """Return the entry as it is stored and sent. Every reader renders the causes itself (link/codec.py)."""
+        """Return the entry as it is stored and sent. Every reader renders the causes itself (net/codec.py)."""
         return replace(self, reason="") if self.stored_causes else self
 
     def with_sentence(self) -> "GroupEntry":

@@ -2,8 +2,8 @@
 
 A bundle is the text of cluster.yaml and of the files that it names. A node stores a bundle under its digest, and
 installs it in /etc/sundog when the ledger names that digest. A node that lacks the bundle fetches it over TCP from
-another node. Both nodes prove that they have the cluster key, the transfer uses TLS (sealed.py), and the receiver
-checks the result against the digest.
+another node. Both nodes prove that they have the cluster key, the transfer uses TLS (net/tcp/node_tls.py), and the
+receiver checks the result against the digest.
 """
 
 import asyncio
@@ -21,9 +21,9 @@ from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.config.model import Cluster
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
-from sundog.link.tcp import sealed
-from sundog.link.tcp.certificate import TemporaryCertificate, create_certificate
-from sundog.link.tcp.connections import HandshakeLimiter, peer_address
+from sundog.net.tcp import node_tls
+from sundog.net.tcp.certificate import TemporaryCertificate, create_certificate
+from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
 from sundog.peer_requests import REQUEST
 
 _MAX_BUNDLE_BYTES = MAX_MESSAGE_BYTES
@@ -155,7 +155,9 @@ class BundleServer:
         self._addresses: list[tuple[str, int]] = []
         self._bind_retries = TaskSet(loop, "listening for configuration requests")
         self._limiter = HandshakeLimiter()
-        self.requests: Optional[Callable[[sealed.TlsStream], Awaitable[None]]] = None  # serves sundog/peer_requests.py
+        self.requests: Optional[Callable[[node_tls.TlsStream], Awaitable[None]]] = (
+            None  # serves sundog/peer_requests.py
+        )
 
     async def open(self, addresses: list[tuple[str, int]]) -> None:
         """Listen on exactly these addresses. An address that is not configured yet is retried every second."""
@@ -206,26 +208,26 @@ class BundleServer:
 
     async def _read_request(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
-    ) -> tuple[bytes, Optional[sealed.TlsStream]]:
+    ) -> tuple[bytes, Optional[node_tls.TlsStream]]:
         """Authenticate a client. Return the requested digest and the TLS stream, which is None without TLS.
 
         Raises FetchFailed.
         """
         certificate = await asyncio.shield(self._certificate_future())
-        challenge = os.urandom(sealed.SIZE) if certificate is None else sealed.build_challenge(self.key)
+        challenge = os.urandom(node_tls.SIZE) if certificate is None else node_tls.build_challenge(self.key)
         writer.write(challenge)
         digest = await self._read_signed_digest(reader, challenge)
-        if certificate is None or digest != sealed.TLS_REQUEST:
+        if certificate is None or digest != node_tls.TLS_REQUEST:
             return digest, None  # a node of an earlier version
-        stream = await sealed.accept_tls(reader, writer, certificate, self.key, challenge)
+        stream = await node_tls.accept_tls(reader, writer, certificate, self.key, challenge)
         return await self._read_signed_digest(stream, b"client", challenge, certificate.der), stream
 
     async def _read_signed_digest(
-        self, reader: Union[asyncio.StreamReader, sealed.TlsStream], *context: bytes
+        self, reader: Union[asyncio.StreamReader, node_tls.TlsStream], *context: bytes
     ) -> bytes:
-        digest = await reader.readexactly(sealed.SIZE)
-        proof = await reader.readexactly(sealed.SIZE)
-        if not sealed.is_valid_proof(proof, self.key, *context, digest):
+        digest = await reader.readexactly(node_tls.SIZE)
+        proof = await reader.readexactly(node_tls.SIZE)
+        if not node_tls.is_valid_proof(proof, self.key, *context, digest):
             raise FetchFailed("the client has a different cluster key")
         return digest
 
@@ -294,14 +296,14 @@ async def _fetch_from(address: str, port: int, key: bytes, digest: bytes) -> byt
 
 async def _request_bundle(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, digest: bytes
-) -> tuple[Union[asyncio.StreamReader, sealed.TlsStream], int]:
+) -> tuple[Union[asyncio.StreamReader, node_tls.TlsStream], int]:
     """Request a bundle. Return the stream to read it from, and its size in bytes."""
-    stream: Union[asyncio.StreamReader, sealed.TlsStream, None] = reader
-    challenge = await reader.readexactly(sealed.SIZE)
-    if sealed.is_tls_offered(key, challenge):
-        stream = await sealed.request_tls(reader, writer, key, challenge, digest)
+    stream: Union[asyncio.StreamReader, node_tls.TlsStream, None] = reader
+    challenge = await reader.readexactly(node_tls.SIZE)
+    if node_tls.is_tls_offered(key, challenge):
+        stream = await node_tls.request_tls(reader, writer, key, challenge, digest)
     else:  # a node of an earlier version
-        writer.write(digest + sealed.build_proof(key, challenge, digest))
+        writer.write(digest + node_tls.build_proof(key, challenge, digest))
     if stream is None:
         raise FetchFailed("the server has a different cluster key")
     size = int.from_bytes(await stream.readexactly(4), "big")

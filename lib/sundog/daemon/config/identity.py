@@ -12,7 +12,7 @@ from typing import Callable, Optional, TypeVar
 from sundog.config.install import write_atomically
 from sundog.config.model import Cluster
 from sundog.errors import ConfigProblem
-from sundog.link.key import ClusterKey, accepted_keys, format_key_file, load_key, require_trusted_owner
+from sundog.net.key_files import ClusterKey, accepted_keys, format_key_file, load_key, require_trusted_owner
 
 Value = TypeVar("Value")
 

@@ -229,7 +229,7 @@ def _coordinator_start_errors(old: Cluster, new: Cluster) -> list[str]:
     try:
         for name, device in new.holders.items():
             if isinstance(device, ZooKeeperHolder) and old.holders.get(name) != device:
-                from sundog.link.zookeeper import require_client
+                from sundog.quorum.zookeeper import require_client
 
                 require_client(device)
     except ConfigProblem as error:

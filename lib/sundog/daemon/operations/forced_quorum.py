@@ -19,7 +19,7 @@ from sundog.core.vote import voters
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import NotPermitted
-from sundog.link import codec
+from sundog.net import codec
 from sundog.text import clean
 
 _REPORT_REQUEST = {"op": "quorum-survivor"}

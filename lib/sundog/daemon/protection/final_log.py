@@ -13,8 +13,8 @@ from typing import Any, Callable, Optional
 from sundog.incident.journal_entries import LAST_WORDS, LONGEST_LAST_WORDS
 from sundog.journal.audited import AuditedJournal
 from sundog.journal.writer import Entry, JournalWriter, make_entry
-from sundog.link.codec import MAX_PAYLOAD_BYTES
-from sundog.link.lan import HeartbeatLinks
+from sundog.net.codec import MAX_PAYLOAD_BYTES
+from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.text import shorten_message
 
 LINES = 12

@@ -20,7 +20,7 @@ from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.errors import SundogError
-from sundog.link.holder import QuorumDeviceClient, QuorumDeviceRefused
+from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceRefused
 
 ResultCallback = Callable[[DiskReplied], None]
 LogFunction = Callable[[str, str, str], None]  # code, severity, text

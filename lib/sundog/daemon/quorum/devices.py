@@ -10,9 +10,9 @@ from sundog.core.messages.effects import WriteDisk
 from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
 from sundog.daemon.quorum.device_worker import LogFunction, QuorumDeviceWorker, ResultCallback
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
-from sundog.link.holder import QuorumDeviceClient
-from sundog.link.partition.disk import QuorumDiskClient
-from sundog.link.witness import WitnessClient
+from sundog.quorum.device import QuorumDeviceClient
+from sundog.quorum.disk.client import QuorumDiskClient
+from sundog.quorum.witness_client import WitnessClient
 
 WorkerFactory = Callable[[PassiveHolder], QuorumDeviceWorker]
 
@@ -32,7 +32,7 @@ def create_client(holder: PassiveHolder, cluster: Cluster, name: str, key: bytes
             holder.address, holder.port, cluster.name, name, key, network_timeout_s(cluster), holder.name
         )
     if isinstance(holder, ZooKeeperHolder):
-        from sundog.link.zookeeper import ZooKeeperClient
+        from sundog.quorum.zookeeper import ZooKeeperClient
 
         return ZooKeeperClient(holder, cluster.name, key, network_timeout_s(cluster), anew)
     return QuorumDiskClient(holder.on(name), cluster.name, tuple(sorted(cluster.nodes)), name, key)

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from typing import Iterator
 
 from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
-from sundog.link.holder import QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.quorum.device import QuorumDeviceFailed, QuorumDeviceRefused
 
 
 class DuplicateDeviceGuard:

@@ -7,8 +7,8 @@ from typing import Awaitable, Callable, Optional
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.remote_events import protocol
 from sundog.errors import SundogError
-from sundog.link.key import load_key
-from sundog.link.tcp.connections import HandshakeLimiter, peer_address
+from sundog.net.key_files import load_key
+from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
 
 BIND_RETRY_S = 2.0
 MAX_CONNECTIONS = 64

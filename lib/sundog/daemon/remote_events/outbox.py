@@ -15,7 +15,7 @@ from sundog.daemon.remote_events import protocol
 from sundog.daemon.remote_events.protocol import DONE, FAILED, WAITING, EventResult
 from sundog.daemon.remote_events.records import EventRecord, EventStore
 from sundog.errors import SundogError
-from sundog.link.key import load_key
+from sundog.net.key_files import load_key
 
 STANDBY_DELAY_S = 15.0
 GIVE_UP_AFTER_S = 86400.0

@@ -13,7 +13,7 @@ import re
 from typing import Any, Mapping, NamedTuple
 
 from sundog.errors import SundogError
-from sundog.link.key import accepted_keys
+from sundog.net.key_files import accepted_keys
 from sundog.text import clean
 
 #: The results of an event. After WAITING it is sent again.

@@ -8,7 +8,7 @@ from sundog import peer_requests
 from sundog.control.operations import METHOD, MONITOR, OPERATIONS
 from sundog.errors import SundogError
 from sundog.json_types import Answer
-from sundog.link.tcp.sealed import TlsStream
+from sundog.net.tcp.node_tls import TlsStream
 
 MAX_CONCURRENT = 32
 _TRANSFER_TIMEOUT_S = 30.0

@@ -6,7 +6,7 @@ from typing import Optional
 from sundog.config.model import FenceLevel
 from sundog.config.sections.fencing import level_label
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.key import read_password as password_of
+from sundog.net.key_files import read_password as password_of
 
 ON = "on"
 OFF = "off"

@@ -5,7 +5,6 @@ import re
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from sundog.link.key import read_password
 from sundog.monitor.parts.talk import MAX_REPLY_BYTES, CheckContext, ServerConnection
 from sundog.monitor.parts.verdicts import (
     CheckFailed,
@@ -14,6 +13,7 @@ from sundog.monitor.parts.verdicts import (
     quote_output,
     wrong_protocol_error,
 )
+from sundog.net.key_files import read_password
 from sundog.text import clean
 
 REFUSALS = (401, 403, 407, 429)

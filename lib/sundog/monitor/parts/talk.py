@@ -411,6 +411,8 @@ def _tls_context(checks: bool) -> Any:
         context = ssl.create_default_context()
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13's default refuses what other clients accept
         return context
-    from sundog.link import pinned
+    from sundog.net import pinned_tls
 
-    return pinned.create_client_context()  # any certificate, and every TLS version that this host's OpenSSL supports
+    return (
+        pinned_tls.create_client_context()
+    )  # any certificate, and every TLS version that this host's OpenSSL supports

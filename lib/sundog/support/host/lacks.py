@@ -13,7 +13,7 @@ SERIAL_PORT_REMEDY = "'ls -lL /dev/cua /dev/term' shows the ports and their owne
 def find_missing_prerequisites(cluster: Cluster) -> list[str]:
     """Return the prerequisites that this host is missing to be a node of `cluster`."""
     from sundog.errors import ConfigProblem
-    from sundog.link.key import load_key, require_trusted_owner
+    from sundog.net.key_files import load_key, require_trusted_owner
     from sundog.solaris.watchdog import missing_prerequisites
 
     problems = []
@@ -39,7 +39,7 @@ def check_alerts_and_remote_clusters(cluster: Cluster) -> list[str]:
     """Return the missing packages, passwords and keys that alerts and remote clusters need on every node."""
     from sundog import alert
     from sundog.errors import ConfigProblem
-    from sundog.link.key import load_key
+    from sundog.net.key_files import load_key
 
     problems = [
         f"alert {name}: {text}"
@@ -101,12 +101,12 @@ def check_partition(what: str, device: str) -> list[str]:
 
     An empty `device` means that this host is not a node, which is reported separately.
     """
-    from sundog.link.partition import disklabel, label
+    from sundog.quorum.disk import disk_label, signatures
 
     pool = (
         ""
-        if disklabel.parse_label(label.read_first_bytes(device, disklabel.SIZE))
-        else label.find_whole_disk_pool(device)
+        if disk_label.parse_label(signatures.read_first_bytes(device, disk_label.SIZE))
+        else signatures.find_whole_disk_pool(device)
     )
     if pool:
         return [
@@ -141,8 +141,8 @@ def check_quorum_device(holder: PassiveHolder, node: str = "") -> list[str]:
         return [describe_unreachable("witness " + holder.name, holder.address, holder.port)] * (
             not can_connect(holder.address, holder.port)
         )
-    from sundog.link.ensemble import load_auth_data, load_tls_context
-    from sundog.link.zookeeper import require_kazoo
+    from sundog.quorum.zookeeper import require_kazoo
+    from sundog.quorum.zookeeper_sessions import load_auth_data, load_tls_context
 
     problems = []
     try:

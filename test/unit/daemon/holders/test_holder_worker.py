@@ -13,8 +13,8 @@ from sundog.core.messages.frames import Block
 from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
 from sundog.daemon.quorum.device_worker import QuorumDeviceWorker
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
-from sundog.link.holder import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
-from sundog.link.partition.disk import QuorumDiskClient
+from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.quorum.disk.client import QuorumDiskClient
 
 KEY = bytes(32)
 BLANK = bytes(1 << 17)
@@ -170,7 +170,7 @@ from sundog.core.messages.effects import WriteDisk
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard as Aliases
 from sundog.daemon.quorum.device_worker import QuorumDeviceWorker as HolderWorker
 from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry as Racks
-from sundog.link.holder import QuorumDeviceClient as Passive
+from sundog.quorum.device import QuorumDeviceClient as Passive
 
 class Hangs(Passive):
     def exchange(self, block):

@@ -16,7 +16,7 @@ from sundog.core.messages.frames import Block
 from sundog.daemon.quorum.device_worker import QuorumDeviceWorker
 from sundog.daemon.quorum.devices import QuorumDevices
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
-from sundog.link.partition.disk import QuorumDiskClient
+from sundog.quorum.disk.client import QuorumDiskClient
 
 KEY = bytes(32)
 NODES = ("n1", "n2", "n3")

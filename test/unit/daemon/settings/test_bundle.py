@@ -15,9 +15,9 @@ from sundog.config.load import validate_file
 from sundog.config.model import Cluster
 from sundog.daemon.config.bundle import Bundle, BundleServer, BundleStore, FetchFailed, fetch_bundle, unpack_bundle
 from sundog.errors import ConfigProblem
-from sundog.link.tcp import sealed
-from sundog.link.tcp.certificate import create_certificate, unverified_client_context
-from sundog.link.tcp.connections import MAX_UNAUTHENTICATED_PER_ADDRESS
+from sundog.net.tcp import node_tls
+from sundog.net.tcp.certificate import create_certificate, unverified_client_context
+from sundog.net.tcp.connection_limits import MAX_UNAUTHENTICATED_PER_ADDRESS
 from sundog.resource import parameters
 
 KEY = bytes(range(32))
@@ -116,9 +116,9 @@ def test_man_in_the_middle_with_own_certificate_receives_no_request(tmp_path):
             there = await asyncio.open_connection(*seat)
             writer.write(await there[0].readexactly(32))
             there[1].write(await reader.readexactly(64))
-            line = sealed.TlsStream(*there, unverified_client_context(), server=False)
+            line = node_tls.TlsStream(*there, unverified_client_context(), server=False)
             await line.handshake()
-            mine = sealed.TlsStream(reader, writer, own.context, server=True)
+            mine = node_tls.TlsStream(reader, writer, own.context, server=True)
             await mine.handshake()
             await mine.write(await line.readexactly(32))
             try:
@@ -171,7 +171,7 @@ def test_first_release_nodes_can_serve_and_fetch(tmp_path):
 
 
 def test_node_without_openssl_warns_of_unencrypted_transfer(tmp_path, monkeypatch):
-    monkeypatch.setattr("sundog.link.tcp.certificate._OPENSSL", ("/nowhere/openssl",))
+    monkeypatch.setattr("sundog.net.tcp.certificate._OPENSSL", ("/nowhere/openssl",))
     LOGGED.clear()
     assert fetch_from_server(tmp_path, BUNDLE.digest) == BUNDLE
     assert LOGGED[0][0] == "CONFIG-IN-CLEAR" and "pkg install openssl" in LOGGED[0][2]

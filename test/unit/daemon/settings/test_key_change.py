@@ -15,13 +15,13 @@ from sundog.config.sections import heartbeat_links
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
 from sundog.errors import ConfigProblem
-from sundog.link.codec import FrameError
-from sundog.link.frame import Frame, cluster_id, decode_frame, encode_frame
-from sundog.link.holder import QuorumDeviceRefused
-from sundog.link.key import ClusterKey, accepted_keys, derive_witness_key, format_key_file, load_key
-from sundog.link.partition.disk import IO_UNIT_BYTES, SLOT_BYTES, DiskUnusable, QuorumDiskClient
-from sundog.link.partition.initdisk import initialise
-from sundog.link.tcp import rekey
+from sundog.net.codec import FrameError
+from sundog.net.frame import Frame, cluster_id, decode_frame, encode_frame
+from sundog.net.key_files import ClusterKey, accepted_keys, derive_witness_key, format_key_file, load_key
+from sundog.net.tcp import key_rotation
+from sundog.quorum.device import QuorumDeviceRefused
+from sundog.quorum.disk.client import IO_UNIT_BYTES, SLOT_BYTES, DiskUnusable, QuorumDiskClient
+from sundog.quorum.disk.init_disk import initialise
 from unit.daemon.test_three import ThreeNodes, run_on_three_nodes
 from unit.witness.witness_site import Site
 
@@ -34,9 +34,9 @@ nodes: {{n1: {{addresses: [127.0.5.1]}}, n2: {{addresses: [127.0.5.2]}}}}
 links: {{lan1: {{type: lan, network: 127.0.5.0/24}}}}
 groups: {{web: {{nodes: [n1, n2], resources: {{app: {{type: exec, start: /bin/true}}}}}}}}
 """
-FIRST = rekey.build_key(OLD, NEW)
-SECOND = rekey.build_key(NEW, OLD)
-THIRD = rekey.build_key(NEW)
+FIRST = key_rotation.build_key(OLD, NEW)
+SECOND = key_rotation.build_key(NEW, OLD)
+THIRD = key_rotation.build_key(NEW)
 
 
 def block(writer: str, counter: int = 1) -> Block:
@@ -44,9 +44,9 @@ def block(writer: str, counter: int = 1) -> Block:
 
 
 def test_key_change_has_three_steps_and_adjacent_steps_interoperate() -> None:
-    way = [rekey.build_key(OLD)]
-    while accepted_keys(rekey.next_step(way[-1], NEW)) != accepted_keys(way[-1]):
-        way.append(rekey.next_step(way[-1], NEW))
+    way = [key_rotation.build_key(OLD)]
+    while accepted_keys(key_rotation.next_step(way[-1], NEW)) != accepted_keys(way[-1]):
+        way.append(key_rotation.next_step(way[-1], NEW))
     assert list(map(accepted_keys, way)) == [(OLD,), (OLD, NEW), (NEW, OLD), (NEW,)]
     frame = Frame("n1", "boot", 1, bytes(8), bytes(8), 1)
     for one, other in zip(way, way[1:]):
@@ -96,7 +96,7 @@ def test_rolling_key_change_moves_no_group(tmp_path: Path) -> None:
                     ]
             assert (cluster.owner(), cluster.entry("n3").epoch) == ("n1", 1)
         seats = [list(heartbeat_links.lan_endpoints(config, one.name).values()) for one in cluster.machines]
-        assert [await rekey.query_key_state(one, THIRD, OLD) for one in seats] == [rekey.REFUSES] * 3
+        assert [await key_rotation.query_key_state(one, THIRD, OLD) for one in seats] == [key_rotation.REFUSES] * 3
 
     run_on_three_nodes(tmp_path, 190, scene)
 

@@ -9,9 +9,9 @@ from enum import Enum, auto
 from typing import Any, Iterator, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.link.key import read_password
 from sundog.monitor.parts.talk import CheckContext
 from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
+from sundog.net.key_files import read_password
 from sundog.text import clean
 
 Rows = Sequence[Sequence[Any]]

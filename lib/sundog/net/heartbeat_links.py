@@ -16,13 +16,13 @@ from sundog.config.model import Cluster, NodeSpec, SerialLink
 from sundog.config.sections import heartbeat_links
 from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import Body, Refused, Write
-from sundog.link.cluster_ids import ClusterIdSelector
-from sundog.link.codec import BodyPacker, FrameError
-from sundog.link.frame import NO_SESSION, Frame, claimed_cluster_id, decode_frame, encode_frame
-from sundog.link.gate import FIRST, GREET, NEW, PeerRun, ReplayFilter
-from sundog.link.pace import ReceivePacer
-from sundog.link.parts import split_body
-from sundog.link.serial import SerialLine
+from sundog.net.cluster_ids import ClusterIdSelector
+from sundog.net.codec import BodyPacker, FrameError
+from sundog.net.fragments import split_body
+from sundog.net.frame import NO_SESSION, Frame, claimed_cluster_id, decode_frame, encode_frame
+from sundog.net.receive_pacing import ReceivePacer
+from sundog.net.replay_filter import FIRST, GREET, NEW, PeerRun, ReplayFilter
+from sundog.net.serial_link import SerialLine
 
 _RETRY_BIND_S = 1.0
 _MAX_BATCH = 64

@@ -4,7 +4,7 @@ The header names the cluster, the sender and its boot ID, and two sessions. `ses
 random whenever its daemon starts. `echo` is the receiver's session, as far as the sender knows it.
 
 A frame whose echo is not the receiver's session may be a replay from an earlier run, so the receiver only replies to it
-(see link/gate.py). That reply is a hello: a frame without a body.
+(see net/replay_filter.py). That reply is a hello: a frame without a body.
 """
 
 import hashlib
@@ -14,8 +14,8 @@ from functools import lru_cache
 from typing import NamedTuple, Optional
 
 from sundog.core.messages.frames import Body
-from sundog.link.codec import FrameError, malformed_frame_error, unpack_body
-from sundog.link.key import accepted_keys
+from sundog.net.codec import FrameError, malformed_frame_error, unpack_body
+from sundog.net.key_files import accepted_keys
 
 MAGIC = b"SDOG"
 VERSION = 1
@@ -31,7 +31,7 @@ class Frame(NamedTuple):
     session: bytes  # 8 bytes
     echo: bytes  # 8 bytes, NO_SESSION when not known
     seq: int
-    packed: bytes = b""  # the output of `pack_body`, or a fragment of it (link/parts.py); empty in a hello
+    packed: bytes = b""  # the output of `pack_body`, or a fragment of it (net/fragments.py); empty in a hello
 
     @property
     def body(self) -> Optional[Body]:

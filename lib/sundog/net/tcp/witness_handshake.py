@@ -17,7 +17,7 @@ import os
 import struct
 
 from sundog.errors import SundogError
-from sundog.link.frame import cluster_id
+from sundog.net.frame import cluster_id
 from sundog.text import clean, shorten_message
 
 PORT = 3122

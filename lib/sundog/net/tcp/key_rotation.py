@@ -10,9 +10,9 @@ A quorum device has one key at a time: a quorum disk is relabelled, and a witnes
 import asyncio
 from typing import Iterable
 
-from sundog.link.key import ClusterKey, accepted_keys
-from sundog.link.tcp import sealed
-from sundog.link.tcp.certificate import unverified_client_context
+from sundog.net.key_files import ClusterKey, accepted_keys
+from sundog.net.tcp import node_tls
+from sundog.net.tcp.certificate import unverified_client_context
 
 #: How a coordinator treats a key. The answer is `UNKNOWN` for a coordinator of the first release or without openssl.
 SPEAKS = "speaks"
@@ -49,14 +49,14 @@ async def query_key_state(endpoints: Iterable[tuple[str, int]], key: bytes, new:
 async def _query_address(address: str, port: int, key: bytes, new: bytes) -> str:
     reader, writer = await asyncio.open_connection(address, port)
     try:
-        challenge = await reader.readexactly(sealed.SIZE)
-        if sealed.is_tls_offered(new, challenge):
+        challenge = await reader.readexactly(node_tls.SIZE)
+        if node_tls.is_tls_offered(new, challenge):
             return SPEAKS
-        if not sealed.is_tls_offered(key, challenge):
+        if not node_tls.is_tls_offered(key, challenge):
             return UNKNOWN
-        writer.write(sealed.TLS_REQUEST + sealed.build_proof(new, challenge, sealed.TLS_REQUEST))
+        writer.write(node_tls.TLS_REQUEST + node_tls.build_proof(new, challenge, node_tls.TLS_REQUEST))
         try:
-            await sealed.TlsStream(reader, writer, unverified_client_context(), server=False).handshake()
+            await node_tls.TlsStream(reader, writer, unverified_client_context(), server=False).handshake()
         except (OSError, asyncio.IncompleteReadError):
             return REFUSES  # the coordinator closed the connection after the proof
         return ACCEPTS

@@ -16,8 +16,8 @@ import os
 import ssl
 from typing import Any, Callable, Optional
 
-from sundog.link.key import accepted_keys
-from sundog.link.tcp.certificate import TemporaryCertificate, unverified_client_context
+from sundog.net.key_files import accepted_keys
+from sundog.net.tcp.certificate import TemporaryCertificate, unverified_client_context
 
 SIZE = 32  # bytes in a challenge, a digest or a proof
 TLS_REQUEST = hashlib.sha256(b"sundog: go on in TLS").digest()

@@ -20,10 +20,10 @@ from sundog.config.model import ZooKeeperHolder
 from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos
 from sundog.errors import ConfigProblem
-from sundog.link.codec import FrameError, pack, unpack
-from sundog.link.ensemble import Ensemble, load_auth_data, load_tls_context
-from sundog.link.holder import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
-from sundog.link.key import accepted_keys
+from sundog.net.codec import FrameError, pack, unpack
+from sundog.net.key_files import accepted_keys
+from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.quorum.zookeeper_sessions import Ensemble, load_auth_data, load_tls_context
 
 MAX_ZNODE_BYTES = 1000 * 1000  # ZooKeeper's jute.maxbuffer is 1 MiB
 FORMAT = 1

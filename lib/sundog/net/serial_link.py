@@ -6,8 +6,8 @@ count, the payload, and a CRC-32 of all these. The flag byte 0x7E precedes and f
 dropped, and the receiver resynchronises at the next flag. Datagrams are authenticated by the layer above.
 
 The line is slow, so only the newest waiting message of each kind is sent, and short messages overtake the remainder of
-a long one. A message comprises all datagrams of one body (link/parts.py), so a newer message never replaces only some
-of them.
+a long one. A message comprises all datagrams of one body (net/fragments.py), so a newer message never replaces only
+some of them.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import Callable, Optional
 
-from sundog.link import port
+from sundog.net import serial_port
 
 PACKET_PAYLOAD_BYTES = 400
 #: The size limit of a message, which takes several seconds to transmit.
@@ -205,7 +205,7 @@ class SerialLine:
         """Open the device. If it is missing or fails, retry every second."""
         self._retry = None
         try:
-            self._port = port.open_port(self.device, self.speed)
+            self._port = serial_port.open_port(self.device, self.speed)
         except (OSError, ValueError, ImportError, NotImplementedError, termios.error) as error:
             # termios.error is not an OSError; its arguments are a number and a text.
             self._handle_failure(str(error.args[-1] if error.args else error))
@@ -229,7 +229,7 @@ class SerialLine:
             return
         self.loop.remove_reader(fd)
         self.loop.remove_writer(fd)
-        port.close_port(fd)
+        serial_port.close_port(fd)
         self._outbox.clear()
         self._writing = b""
 

@@ -9,7 +9,7 @@ import struct
 from dataclasses import dataclass
 from typing import Mapping, Optional
 
-from sundog.link.tcp.proof import AuthenticationFailed
+from sundog.net.tcp.witness_handshake import AuthenticationFailed
 
 STORE_ID_LENGTH = 16  # characters
 #: A flag in the number of a request without a block: clear the store if it is at exactly that number. A witness of an

@@ -5,7 +5,7 @@ Once the ledger stores the timeouts, a node uses an ID that does not depend on i
 """
 
 from sundog.config.model import Cluster
-from sundog.link.frame import cluster_id
+from sundog.net.frame import cluster_id
 
 
 class ClusterIdSelector:

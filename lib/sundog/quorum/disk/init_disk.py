@@ -9,9 +9,9 @@ import time
 from typing import Optional
 
 from sundog.core.messages.frames import Block
-from sundog.link.frame import cluster_id
-from sundog.link.partition import disklabel
-from sundog.link.partition.disk import (
+from sundog.net.frame import cluster_id
+from sundog.quorum.disk import disk_label
+from sundog.quorum.disk.client import (
     IO_UNIT_BYTES,
     SLOT_BYTES,
     UNNAMED,
@@ -20,7 +20,7 @@ from sundog.link.partition.disk import (
     QuorumDiskClient,
     reject_pool_disk,
 )
-from sundog.link.partition.label import PartitionContents, detect_contents
+from sundog.quorum.disk.signatures import PartitionContents, detect_contents
 
 _MIN_CLEARED_BYTES = 320 * 1024  # covers every signature at the start of the partition
 _WATCHED_BYTES = IO_UNIT_BYTES + 128 * 2 * SLOT_BYTES  # the slots of the largest cluster
@@ -145,16 +145,16 @@ def _unreadable_error(device: str, error: OSError) -> DiskFailed:
     return DiskFailed(f"{device}: {error.strerror}", "check the device and its permissions: format(8)")
 
 
-def _is_own_label(label: disklabel.RawLabel, cluster: str, key: bytes) -> bool:
+def _is_own_label(label: disk_label.RawLabel, cluster: str, key: bytes) -> bool:
     return label.name == cluster and label.is_signed_with(key)
 
 
-def _read_label(device: str) -> Optional[disklabel.RawLabel]:
-    return disklabel.parse_label(_read(device, IO_UNIT_BYTES))
+def _read_label(device: str) -> Optional[disk_label.RawLabel]:
+    return disk_label.parse_label(_read(device, IO_UNIT_BYTES))
 
 
 def _describe_contents(
-    device: str, cluster: str, key: bytes, label: Optional[disklabel.RawLabel]
+    device: str, cluster: str, key: bytes, label: Optional[disk_label.RawLabel]
 ) -> Optional[PartitionContents]:
     if label is None:
         return detect_contents(device)

@@ -10,13 +10,13 @@ from typing import Optional
 
 from sundog.core.messages.frames import Block
 from sundog.errors import SundogError
-from sundog.link import witness_messages
-from sundog.link.codec import FrameError, pack, unpack
-from sundog.link.frame import mac
-from sundog.link.holder import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
-from sundog.link.key import accepted_keys, derive_witness_key
-from sundog.link.tcp import proof
-from sundog.link.tcp.proof import LENGTH, AuthenticationFailed, MessageSigner
+from sundog.net.codec import FrameError, pack, unpack
+from sundog.net.frame import mac
+from sundog.net.key_files import accepted_keys, derive_witness_key
+from sundog.net.tcp import witness_handshake
+from sundog.net.tcp.witness_handshake import LENGTH, AuthenticationFailed, MessageSigner
+from sundog.quorum import witness_messages
+from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
 
 _FIRST_PAUSE_S = 0.1
 _MAX_PAUSE_S = 2.0
@@ -81,10 +81,10 @@ class WitnessClient(QuorumDeviceClient):
                 self._connect(deadline)
             written = None if block is None else self._sign_block(pack(block))
             request = witness_messages.encode_request(self._highest_number | flag, written)
-            self._send(proof.prefix_length(self._out.seal(request)), deadline)
+            self._send(witness_handshake.prefix_length(self._out.seal(request)), deadline)
             raw = self._receive(deadline)
-            if raw[:1] == proof.REFUSAL:
-                raise QuorumDeviceRefused(f"{self.where} refuses: {proof.printable(raw[1:])}")
+            if raw[:1] == witness_handshake.REFUSAL:
+                raise QuorumDeviceRefused(f"{self.where} refuses: {witness_handshake.printable(raw[1:])}")
             return self._accept_reply(witness_messages.decode_reply(self._in.open(raw)))
         except OSError as error:
             failed = QuorumDeviceFailed(
@@ -144,29 +144,32 @@ class WitnessClient(QuorumDeviceClient):
             (self.address, self.port), timeout=max(0.001, deadline - time.monotonic())
         )
         self._sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        hello = proof.build_hello(self.cluster)
+        hello = witness_handshake.build_hello(self.cluster)
         self._send(hello, deadline)
         challenge = self._receive(deadline)
-        if challenge[:1] == proof.REFUSAL:
-            raise QuorumDeviceRefused(f"{self.where} refuses: {proof.printable(challenge[1:])}")
+        if challenge[:1] == witness_handshake.REFUSAL:
+            raise QuorumDeviceRefused(f"{self.where} refuses: {witness_handshake.printable(challenge[1:])}")
         key = self._select_key(hello, challenge)
         try:
-            self._send(proof.prefix_length(proof.build_response(key, hello, challenge, self.name)), deadline)
+            self._send(
+                witness_handshake.prefix_length(witness_handshake.build_response(key, hello, challenge, self.name)),
+                deadline,
+            )
         except AuthenticationFailed as error:
-            self._send(proof.build_refusal(f"node {self.name}: {error}"), deadline)
+            self._send(witness_handshake.build_refusal(f"node {self.name}: {error}"), deadline)
             raise QuorumDeviceRefused(
                 f"{self.where}: {error}",
                 f"put the same key file on every node, and put the file from 'sundog key witness {self.holder} FILE' "
                 f"on the witness, under clusters.{self.cluster}",
             ) from None
-        self._out, self._in = proof.create_signers(key, hello, challenge, self.name)
+        self._out, self._in = witness_handshake.create_signers(key, hello, challenge, self.name)
         self._pause_s = 0.0
 
     def _select_key(self, hello: bytes, challenge: bytes) -> bytes:
         """Return the key that the witness has proved to have, or the cluster key if none matches."""
         for candidate in accepted_keys(self.key):
             own = derive_witness_key(candidate, self.holder)
-            if proof.is_valid_challenge(own, hello, challenge):
+            if witness_handshake.is_valid_challenge(own, hello, challenge):
                 self._block_key = hmac.digest(candidate, b"block of a witness", "sha256")
                 return own
         self._block_key = b""
@@ -174,7 +177,7 @@ class WitnessClient(QuorumDeviceClient):
             (
                 candidate
                 for candidate in accepted_keys(self.key)
-                if proof.is_valid_challenge(candidate, hello, challenge)
+                if witness_handshake.is_valid_challenge(candidate, hello, challenge)
             ),
             self.key,
         )
@@ -186,7 +189,7 @@ class WitnessClient(QuorumDeviceClient):
 
     def _receive(self, deadline: float) -> bytes:
         size = LENGTH.unpack(self._receive_exactly(LENGTH.size, deadline))[0]
-        if not 0 < size <= proof.MAX_MESSAGE_BYTES:
+        if not 0 < size <= witness_handshake.MAX_MESSAGE_BYTES:
             raise AuthenticationFailed(
                 f"{self.where}: a message of {size} bytes", "check that a witness listens on that port"
             )

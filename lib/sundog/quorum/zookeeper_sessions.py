@@ -18,8 +18,8 @@ from typing import Any, Optional
 
 from sundog.config.model import ZooKeeperHolder
 from sundog.errors import ConfigProblem
-from sundog.link import pinned
-from sundog.link.key import read_password, require_private_file
+from sundog.net import pinned_tls
+from sundog.net.key_files import read_password, require_private_file
 
 SCHEME = "digest"
 #: The session timeout in seconds, and the longest wait for one server after all have been silent for a while.
@@ -39,7 +39,7 @@ def load_tls_context(holder: ZooKeeperHolder) -> Optional[ssl.SSLContext]:
         return None
     file = holder.certificate
     try:
-        context = pinned.create_client_context(file)
+        context = pinned_tls.create_client_context(file)
         if holder.client_certificate:
             file = holder.client_certificate
             require_private_file(file)

@@ -11,9 +11,9 @@ can refuse one of them.
 from dataclasses import dataclass, field
 from typing import Any, Optional
 
-from sundog.link.codec import FrameError
-from sundog.link.frame import Frame
-from sundog.link.parts import FRAGMENT_MARK, Reassembler
+from sundog.net.codec import FrameError
+from sundog.net.fragments import FRAGMENT_MARK, Reassembler
+from sundog.net.frame import Frame
 
 WINDOW = 4096
 _RUN_EXPIRY_S = 5.0

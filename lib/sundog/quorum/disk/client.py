@@ -1,6 +1,6 @@
 """Reads and writes a quorum disk, on which every node has two slots and always overwrites the older one.
 
-The layout is aligned to 4096 bytes. The label comes first and assigns the slots to nodes (link/partition/disklabel.py).
+The layout is aligned to 4096 bytes. The label comes first and assigns the slots to nodes (quorum/disk/disk_label.py).
 Each node then has a slot A and a slot B of 32 KiB.
 
 A slot holds a header, a block, and an HMAC-SHA256 over both. After a torn write the HMAC does not match, and the node's
@@ -24,15 +24,15 @@ from typing import Optional
 from sundog.core.messages.frames import Block
 from sundog.core.vote.paxos import merge_blocks
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.codec import FrameError, pack, unpack
-from sundog.link.frame import cluster_id, mac
-from sundog.link.holder import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
-from sundog.link.key import accepted_keys
-from sundog.link.partition import disklabel
-from sundog.link.partition.disklabel import QuorumDiskLabel
-from sundog.link.partition.label import detect_contents, find_whole_disk_pool
+from sundog.net.codec import FrameError, pack, unpack
+from sundog.net.frame import cluster_id, mac
+from sundog.net.key_files import accepted_keys
+from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
+from sundog.quorum.disk import disk_label
+from sundog.quorum.disk.disk_label import QuorumDiskLabel
+from sundog.quorum.disk.signatures import detect_contents, find_whole_disk_pool
 
-IO_UNIT_BYTES = disklabel.SIZE
+IO_UNIT_BYTES = disk_label.SIZE
 SLOT_BYTES = 32 * 1024
 _SLOT_MAGIC = b"SUNDOGS1"
 _MAGIC_PREFIX_BYTES = 7  # the part of the magic that all versions share
@@ -128,7 +128,7 @@ class QuorumDiskClient(QuorumDeviceClient):
     def _read_label(self) -> Optional[QuorumDiskLabel]:
         """Read the label. Return None if the partition is blank or the label is torn. Raises `DiskUnusable`."""
         self._label_raw = self._pread(IO_UNIT_BYTES, 0)
-        seen = disklabel.parse_label(self._label_raw)
+        seen = disk_label.parse_label(self._label_raw)
         if seen is None:
             self._require_blank()
             return None
@@ -183,7 +183,7 @@ class QuorumDiskClient(QuorumDeviceClient):
         return f"sundog quorum init-disk {self.device} --force {kind}"
 
     def _write_label(self, label: QuorumDiskLabel) -> None:
-        raw = disklabel.encode_label(label, self._label_key)
+        raw = disk_label.encode_label(label, self._label_key)
         if len(raw) > IO_UNIT_BYTES:
             raise DiskUnusable(
                 f"{self.device}: {len(label.slots)} nodes do not fit into its label", "use shorter node names"

@@ -8,7 +8,7 @@ import struct
 from typing import Sequence
 
 from sundog.errors import SundogError
-from sundog.link.codec import MAX_PAYLOAD_BYTES, malformed_frame_error
+from sundog.net.codec import MAX_PAYLOAD_BYTES, malformed_frame_error
 
 FRAGMENT_MARK = b"p"  # no encoded body begins with this byte
 #: The size limit of an encoded body.

@@ -13,8 +13,8 @@ import json
 import struct
 from typing import NamedTuple, Optional
 
-from sundog.link.frame import cluster_id, mac
-from sundog.link.key import accepted_keys
+from sundog.net.frame import cluster_id, mac
+from sundog.net.key_files import accepted_keys
 
 SIZE = 4096
 _MAGIC = b"SUNDOGL2"
