@@ -18,8 +18,8 @@ PACKAGES = ["mariadb-server", "postfix", "dovecot-imapd", "dovecot-pop3d", "bind
 subprocess.run([TOP / "lib/sunlab/packages", "test", *PACKAGES], check=True)
 
 from sundog.kinds import Condition  # noqa: E402
-from sundog.monitor.parts import inside  # noqa: E402
-from sundog.monitor.parts.reserve import ConnectionPool  # noqa: E402
+from sundog.monitor.parts import zone_shell  # noqa: E402
+from sundog.monitor.parts.connection_pool import ConnectionPool  # noqa: E402
 from unit.monitor.real_servers import SERVERS, private_network, running, zlogin  # noqa: E402
 
 WITHIN_S = 5.0
@@ -76,7 +76,7 @@ def states(server):
 
     yield from starting(server)
     reserve = ConnectionPool()
-    inside.ZLOGIN = zlogin(server.top)
+    zone_shell.ZLOGIN = zlogin(server.top)
     looks = [look(reserve=reserve) for _ in range(11)]
     yield "healthy", looks[-1][0], statistics.median(took_s for _, took_s in looks)
     yield "healthy, by zlogin", *look(zone="web1")

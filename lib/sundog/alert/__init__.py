@@ -155,7 +155,7 @@ def send(type_name: str, params: Any, message: Message) -> None:
 
 def lacks(type_name: str, params: Any) -> list[str]:
     """Return the prerequisites of the alert that this host is missing: packages and password files."""
-    from sundog.monitor.parts.words import PasswordFile
+    from sundog.config.monitor_fields import PasswordFile
     from sundog.net.key_files import read_password
 
     missing = [str(problem) for problem in ALERTS.lacking(type_name)]

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Annotated, Any, Mapping, NamedTuple, Optional
 from sundog.alert import Message, Partly, Refused
 from sundog.alert.parts.tls import Certificate, context, reason
 from sundog.config.fields import AbsPath, Field, Word, strangers
+from sundog.config.monitor_fields import PasswordFile, Port, ServerHost
 from sundog.errors import SundogError
-from sundog.monitor.parts.words import PasswordFile, Port, ServerHost
 
 if TYPE_CHECKING:
     from sundog.alert.parts.smtp import SmtpClient

@@ -4,8 +4,8 @@ from typing import Annotated, Any, NamedTuple, Optional
 
 from sundog.alert import ANSWER_S, Message
 from sundog.config.fields import Word
+from sundog.config.monitor_fields import Port, ServerHost
 from sundog.errors import SundogError
-from sundog.monitor.parts.words import Port, ServerHost
 
 TITLE = "warning light"
 EXAMPLE = "{type: patlite, server: 10.0.0.60}"

@@ -8,8 +8,8 @@ from typing import Annotated, Any, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.alert import Message
 from sundog.config.fields import Field, Word
+from sundog.config.monitor_fields import PasswordFile, Port, ServerHost
 from sundog.errors import ConfigProblem, SundogError
-from sundog.monitor.parts.words import PasswordFile, Port, ServerHost
 
 TITLE = "SNMP notification"
 EXAMPLE = "{type: snmp, server: 10.0.0.50, community_file: /etc/sundog/community}"

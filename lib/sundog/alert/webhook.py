@@ -9,8 +9,8 @@ from sundog.alert import Message, Refused, RetryLater
 from sundog.alert.parts.tls import Certificate
 from sundog.alert.parts.urls import ProxyUrl, SecretUrl
 from sundog.config.fields import Field, Word
+from sundog.config.monitor_fields import PasswordFile
 from sundog.errors import SundogError
-from sundog.monitor.parts.words import PasswordFile
 
 if TYPE_CHECKING:
     from sundog.alert.parts.http import Response

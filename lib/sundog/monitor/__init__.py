@@ -2,8 +2,8 @@
 
 Each file in this package is one type (sundog/kinds.py); parts/ holds shared code. A type defines `Params` and
 `ask(p, call) -> str`, which returns a short description of a good result. It does all I/O through `call`
-(monitor/parts/talk.py), which enforces the monitor's timeout. It reports any other result by raising one of these
-(monitor/parts/verdicts.py):
+(monitor/parts/connection.py), which enforces the monitor's timeout. It reports any other result by raising one of these
+(monitor/parts/check_errors.py):
 
 * `CheckFailed`: the server reports a failure, or nothing listens. The result is bad.
 * `CheckInconclusive`: there is no evidence either way, as after a timeout or a refused login. The result is unknown.
@@ -24,18 +24,18 @@ NEWER_KEYS lists the settings that a node of an earlier version would refuse, as
 from typing import Any, Optional
 
 from sundog.config.model import Monitor
+from sundog.config.monitor_fields import PasswordFile
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition, State
-from sundog.monitor.parts.reserve import ConnectionPool
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import (
+from sundog.monitor.parts.check_errors import (
     CertificateUntrusted,
     CheckFailed,
     CheckInconclusive,
     ResponseStalled,
     TargetMissing,
 )
-from sundog.monitor.parts.words import PasswordFile
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.connection_pool import ConnectionPool
 from sundog.net.key_files import read_password
 
 #: After three timeouts, one more check runs with the timeout multiplied by this factor. If that check also gets no

@@ -6,7 +6,7 @@ It runs no check of its own; see monitor/parts/combined.py.
 from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Name
-from sundog.monitor.parts.words import Count
+from sundog.config.monitor_fields import Count
 
 TITLE = "any of several monitors"
 EXAMPLE = "{type: any, of: [page, port]}"

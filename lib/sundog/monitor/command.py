@@ -6,9 +6,9 @@ Exit status 0 is good, 1 to 125 is bad, and anything else is unknown.
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Command
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, ResponseStalled, quote_output
-from sundog.monitor.parts.words import User
+from sundog.config.monitor_fields import User
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, ResponseStalled, quote_output
+from sundog.monitor.parts.connection import CheckContext
 
 TITLE = "custom command"
 EXAMPLE = "{type: command, run: /opt/app/bin/ask --deep, user: app}"

@@ -11,9 +11,9 @@ import time
 from typing import Annotated, Any, NamedTuple
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.inside import ZLOGIN, reap
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.zone_shell import ZLOGIN, reap
 from sundog.solaris.run import spawn
 
 TITLE = "login prompt of a zone"

@@ -6,10 +6,10 @@ The files are counted in /proc, because pfiles(1) and plimit(1) would stop the p
 import os
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.monitor.parts.host import ProgramName, apply_thresholds, list_pids
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckInconclusive
-from sundog.monitor.parts.words import Count
+from sundog.config.monitor_fields import Count
+from sundog.monitor.parts.check_errors import CheckInconclusive
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import ProgramName, apply_thresholds, list_pids
 
 TITLE = "open file descriptors"
 EXAMPLE = "{type: descriptors, name: java, warn: 50000, bad: 65000}"

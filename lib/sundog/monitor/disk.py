@@ -3,8 +3,8 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Duration, RawPartition
-from sundog.monitor.parts import diskio
-from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts import disk_io
+from sundog.monitor.parts.connection import CheckContext
 
 TITLE = "disk read and write"
 EXAMPLE = "{type: disk, read: /dev/rdsk/c0t1d0s0, write: /data, slow: 500ms}"
@@ -25,7 +25,7 @@ def is_per_host(params: Params) -> bool:
 def ask(p: Params, call: CheckContext) -> str:
     return "; ".join(
         probe(call, path, p.slow)
-        for probe, path in ((diskio.read, p.read), (diskio.write, p.write))
+        for probe, path in ((disk_io.read, p.read), (disk_io.write, p.write))
         if path is not None
     )
 

@@ -7,9 +7,9 @@ import struct
 from typing import Annotated, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Address
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
-from sundog.monitor.parts.words import Port, ServerHost
+from sundog.config.monitor_fields import Port, ServerHost
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
+from sundog.monitor.parts.connection import CheckContext
 
 TITLE = "name server (DNS)"
 EXAMPLE = "{type: dns, host: 10.0.0.100, name: www.example.com, expect: 10.0.0.80}"

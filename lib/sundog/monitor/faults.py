@@ -4,9 +4,9 @@ import re
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field, Word
-from sundog.monitor.parts.host import read_output, unparsable_output_error
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed
+from sundog.monitor.parts.check_errors import CheckFailed
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import read_output, unparsable_output_error
 
 TITLE = "faults that FMA has diagnosed"
 EXAMPLE = "{type: faults, bad: critical, ignore: [SENSOR]}"

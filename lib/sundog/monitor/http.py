@@ -4,10 +4,10 @@ from contextlib import suppress
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.pages import REFUSALS, HttpPage, get_page, refuses_logins_with_401
-from sundog.monitor.parts.talk import MAX_REPLY_BYTES, CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing, quote_output
-from sundog.monitor.parts.words import CertificatePolicy, HttpStatus, PasswordFile, ServerHost, TextPattern, Url
+from sundog.config.monitor_fields import CertificatePolicy, HttpStatus, PasswordFile, ServerHost, TextPattern, Url
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing, quote_output
+from sundog.monitor.parts.connection import MAX_REPLY_BYTES, CheckContext
+from sundog.monitor.parts.http_client import REFUSALS, HttpPage, get_page, refuses_logins_with_401
 
 TITLE = "web page"
 EXAMPLE = "{type: http, url: 'https://10.0.0.100/shop', name: shop.example.com, expect: Welcome}"

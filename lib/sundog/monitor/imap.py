@@ -3,9 +3,9 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.lines import LineProtocol, log_out, open_session, send_command, send_login
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
+from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.line_protocols import LineProtocol, log_out, open_session, send_command, send_login
 from sundog.net.key_files import read_password
 
 TITLE = "mailbox server (IMAP)"

@@ -3,9 +3,9 @@
 import re
 from typing import Annotated, NamedTuple
 
-from sundog.monitor.parts.host import SystemName, read_output
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, TargetMissing
+from sundog.monitor.parts.check_errors import CheckFailed, TargetMissing
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import SystemName, read_output
 
 TITLE = "IPMP group"
 EXAMPLE = "{type: ipmp, interface: ipmp0}"

@@ -3,16 +3,16 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
+from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
 from sundog.monitor.parts import ber
-from sundog.monitor.parts.talk import CheckContext, ServerConnection
-from sundog.monitor.parts.verdicts import (
+from sundog.monitor.parts.check_errors import (
     CheckFailed,
     CheckInconclusive,
     TargetMissing,
     quote_output,
     wrong_protocol_error,
 )
-from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Port, ServerHost, TlsMode
+from sundog.monitor.parts.connection import CheckContext, ServerConnection
 from sundog.net.key_files import read_password
 
 TITLE = "directory (LDAP)"

@@ -3,8 +3,8 @@
 import mmap
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.monitor.parts.host import Percent, apply_thresholds, percent, read_kstats
-from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import Percent, apply_thresholds, percent, read_kstats
 
 TITLE = "physical memory"
 EXAMPLE = "{type: memory, warn: 90%}"

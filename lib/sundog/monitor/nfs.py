@@ -8,11 +8,11 @@ from contextlib import suppress
 from typing import Annotated, Callable, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Field, Word
+from sundog.config.monitor_fields import FileLevel, Port, ServerHost
 from sundog.errors import SundogError
-from sundog.monitor.parts.rpc import XdrReader, call_procedure, opaque, pack_words
-from sundog.monitor.parts.talk import CheckContext, ServerConnection
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing, wrong_protocol_error
-from sundog.monitor.parts.words import FileLevel, Port, ServerHost
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing, wrong_protocol_error
+from sundog.monitor.parts.connection import CheckContext, ServerConnection
+from sundog.monitor.parts.onc_rpc import XdrReader, call_procedure, opaque, pack_words
 
 TITLE = "file server (NFS)"
 EXAMPLE = "{type: nfs, host: 10.0.0.100, share: /export/home}"

@@ -2,9 +2,9 @@
 
 from typing import Annotated, NamedTuple
 
-from sundog.monitor.parts.host import SystemName, read_output, require_stdout, run_command
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import SystemName, read_output, require_stdout, run_command
 
 TITLE = "network link"
 EXAMPLE = "{type: nic, link: net1}"

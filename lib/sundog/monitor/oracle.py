@@ -4,12 +4,19 @@ import re
 from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field, Word, quoted, strangers
+from sundog.config.monitor_fields import DatabaseLevel, PasswordFile, Port, ServerHost
+from sundog.monitor.parts.check_errors import CheckInconclusive, wrong_protocol_error
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.sql.config_keys import (
+    ConnectionKey,
+    ConnectionPolicy,
+    LagKey,
+    LevelKey,
+    ReplicasKey,
+    TableKey,
+)
+from sundog.monitor.parts.sql.database_check import Replica, Rows, SqlErrorKind, check_database
 from sundog.monitor.parts.sql.isolated import IsolatedDatabase
-from sundog.monitor.parts.sql.levels import Replica, Rows, SqlErrorKind, check_database
-from sundog.monitor.parts.sql.words import ConnectionKey, ConnectionPolicy, LagKey, LevelKey, ReplicasKey, TableKey
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckInconclusive, wrong_protocol_error
-from sundog.monitor.parts.words import DatabaseLevel, PasswordFile, Port, ServerHost
 
 TITLE = "database (Oracle)"
 EXAMPLE = "{type: oracle, service: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"

@@ -4,10 +4,10 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Address
-from sundog.monitor.parts.host import run_command
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
-from sundog.monitor.parts.words import Count
+from sundog.config.monitor_fields import Count
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import run_command
 from sundog.text import clean
 
 TITLE = "ping targets"

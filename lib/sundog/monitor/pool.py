@@ -5,8 +5,10 @@ import time
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Duration
-from sundog.monitor.parts import forecast
-from sundog.monitor.parts.host import (
+from sundog.monitor.parts import pool_forecast
+from sundog.monitor.parts.check_errors import CheckFailed
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import (
     ImportedPoolName,
     Percent,
     apply_thresholds,
@@ -15,8 +17,6 @@ from sundog.monitor.parts.host import (
     run_command,
     unparsable_output_error,
 )
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed
 
 TITLE = "health and usage of a pool"
 EXAMPLE = "{type: pool, pool: data, warn: 80%, forecast: 7d}"
@@ -47,10 +47,11 @@ def ask(p: Params, call: CheckContext) -> str:
         raise unparsable_output_error("zfs get", text) from None
     now = time.time()
     full = percent(used, used + available)
-    left_s = forecast.seconds_until_full(forecast.record_sample(p.pool, now, used), available)
+    left_s = pool_forecast.seconds_until_full(pool_forecast.record_sample(p.pool, now, used), available)
     if left_s is not None and left_s <= p.forecast.seconds:
         call.warn(
-            f"pool {p.pool} will be full {forecast.describe_day(now, now + left_s)} if it keeps growing at this rate"
+            f"pool {p.pool} will be full {pool_forecast.describe_day(now, now + left_s)} if it keeps growing at "
+            "this rate"
         )
     return f"{apply_thresholds(call, f'pool {p.pool} is {full} % full', full, p.warn, p.bad)}, {state}"
 

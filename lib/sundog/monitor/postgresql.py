@@ -4,17 +4,11 @@ import re
 from typing import Annotated, Any, Iterable, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field, quoted
+from sundog.config.monitor_fields import CertificatePolicy, DatabaseLevel, PasswordFile, Port, ServerHost
 from sundog.errors import SundogError
-from sundog.monitor.parts.sql.direct import InProcessDatabase
-from sundog.monitor.parts.sql.levels import (
-    DatabaseError,
-    Replica,
-    Rows,
-    SqlErrorKind,
-    check_database,
-    statement_timeout_s,
-)
-from sundog.monitor.parts.sql.words import (
+from sundog.monitor.parts.check_errors import CheckInconclusive
+from sundog.monitor.parts.connection import CheckContext, ServerConnection
+from sundog.monitor.parts.sql.config_keys import (
     ConnectionKey,
     ConnectionPolicy,
     LagKey,
@@ -24,9 +18,15 @@ from sundog.monitor.parts.sql.words import (
     TableKey,
     validate_socket,
 )
-from sundog.monitor.parts.talk import CheckContext, ServerConnection
-from sundog.monitor.parts.verdicts import CheckInconclusive
-from sundog.monitor.parts.words import CertificatePolicy, DatabaseLevel, PasswordFile, Port, ServerHost
+from sundog.monitor.parts.sql.database_check import (
+    DatabaseError,
+    Replica,
+    Rows,
+    SqlErrorKind,
+    check_database,
+    statement_timeout_s,
+)
+from sundog.monitor.parts.sql.in_process import InProcessDatabase
 
 TITLE = "database (PostgreSQL)"
 EXAMPLE = "{type: postgresql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"

@@ -2,10 +2,10 @@
 
 from typing import Annotated, NamedTuple
 
-from sundog.monitor.parts.host import ProgramName, list_pids
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed
-from sundog.monitor.parts.words import Count
+from sundog.config.monitor_fields import Count
+from sundog.monitor.parts.check_errors import CheckFailed
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import ProgramName, list_pids
 
 TITLE = "process count"
 EXAMPLE = "{type: process, name: httpd, least: 2, most: 500}"

@@ -2,8 +2,8 @@
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.monitor.parts.host import Percent, apply_thresholds, percent, read_kstats, tightest_limit
-from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import Percent, apply_thresholds, percent, read_kstats, tightest_limit
 
 TITLE = "process table"
 EXAMPLE = "{type: process-table, warn: 80%}"

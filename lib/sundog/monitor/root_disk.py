@@ -5,8 +5,10 @@ import re
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Duration
-from sundog.monitor.parts import diskio
-from sundog.monitor.parts.host import (
+from sundog.monitor.parts import disk_io
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import (
     ImportedPoolName,
     Percent,
     apply_thresholds,
@@ -15,8 +17,6 @@ from sundog.monitor.parts.host import (
     run_command,
     unparsable_output_error,
 )
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
 
 TITLE = "root disk"
 EXAMPLE = "{type: root-disk, slow: 2s}"
@@ -41,7 +41,7 @@ def ask(p: Params, call: CheckContext) -> str:
     full = _percent_full(call)
     summaries = [
         apply_thresholds(call, f"{TEST_DIRECTORY} is {full} % full", full, p.warn, None),
-        diskio.write(call, TEST_DIRECTORY, p.slow),
+        disk_io.write(call, TEST_DIRECTORY, p.slow),
     ]
     disks = [] if call.zone else _list_disks(p, call)
     failed = []
@@ -49,7 +49,7 @@ def ask(p: Params, call: CheckContext) -> str:
         # A hung half of a mirror must leave time for the other half.
         disk_call = CheckContext(call.within_s / (len(disks) + 1))
         try:
-            summaries.append(diskio.read(disk_call, disk, p.slow))
+            summaries.append(disk_io.read(disk_call, disk, p.slow))
         except (CheckFailed, CheckInconclusive) as error:
             failed.append(error)
             disk_call.warn(error.what)

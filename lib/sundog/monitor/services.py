@@ -7,8 +7,8 @@ import re
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
+from sundog.monitor.parts.connection import CheckContext
 
 TITLE = "SMF services"
 EXAMPLE = "{type: services, zone: web1}"

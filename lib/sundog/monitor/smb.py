@@ -4,10 +4,10 @@ import os
 from typing import Annotated, Any, NamedTuple, Optional, Sequence
 
 from sundog.config.fields import Field
+from sundog.config.monitor_fields import FileLevel, PasswordFile, Port, ServerHost
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output, wrong_protocol_error
+from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.smb_status import ClosedDuringLogin, LibraryError
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output, wrong_protocol_error
-from sundog.monitor.parts.words import FileLevel, PasswordFile, Port, ServerHost
 from sundog.net.key_files import read_password
 
 TITLE = "file server (SMB)"
@@ -107,7 +107,7 @@ def load_smb3_session() -> Any:
 
 def load_pysmb_session() -> Any:
     try:
-        from sundog.monitor.parts.smb_session import Smb2Session
+        from sundog.monitor.parts.smb2_session import Smb2Session
     except ImportError:
         raise CheckInconclusive(
             "a login needs the Python package smbprotocol or pysmb", "python3 -m pip install smbprotocol", tells=True

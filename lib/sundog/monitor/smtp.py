@@ -3,10 +3,10 @@
 from contextlib import suppress
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.monitor.parts.lines import LineProtocol, is_last_coded_line, log_out, open_session, send_command
-from sundog.monitor.parts.talk import CheckContext, ServerConnection
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output
-from sundog.monitor.parts.words import CertificatePolicy, Port, ServerHost, TlsMode
+from sundog.config.monitor_fields import CertificatePolicy, Port, ServerHost, TlsMode
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
+from sundog.monitor.parts.connection import CheckContext, ServerConnection
+from sundog.monitor.parts.line_protocols import LineProtocol, is_last_coded_line, log_out, open_session, send_command
 
 TITLE = "mail server (SMTP)"
 EXAMPLE = "{type: smtp, host: 10.0.0.100, tls: starttls}"

@@ -6,7 +6,8 @@ At 100 %, fork(2) and malloc(3C) fail regardless of free memory.
 import re
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.monitor.parts.host import (
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import (
     Percent,
     apply_thresholds,
     percent,
@@ -14,7 +15,6 @@ from sundog.monitor.parts.host import (
     tightest_limit,
     unparsable_output_error,
 )
-from sundog.monitor.parts.talk import CheckContext
 
 TITLE = "virtual swap"
 EXAMPLE = "{type: swap, warn: 80%, bad: 98%}"

@@ -6,9 +6,9 @@ Without `expect`, a hung server goes unnoticed, because the kernel accepts conne
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output
-from sundog.monitor.parts.words import CertificatePolicy, Port, ServerHost, TextPattern
+from sundog.config.monitor_fields import CertificatePolicy, Port, ServerHost, TextPattern
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
+from sundog.monitor.parts.connection import CheckContext
 
 TITLE = "any TCP server"
 EXAMPLE = "{type: tcp, port: 6379, say: PING, expect: PONG}"

@@ -3,10 +3,10 @@
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
-from sundog.monitor.parts.pages import get_status_page
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, TargetMissing, quote_output
-from sundog.monitor.parts.words import CertificatePolicy, PasswordFile, Url
+from sundog.config.monitor_fields import CertificatePolicy, PasswordFile, Url
+from sundog.monitor.parts.check_errors import CheckFailed, TargetMissing, quote_output
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.http_client import get_status_page
 
 TITLE = "application server (Tomcat)"
 EXAMPLE = "{type: tomcat, user: monitor, password_file: /etc/sundog/app-password, application: /shop}"

@@ -3,9 +3,9 @@
 from collections import Counter
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.monitor.parts.host import apply_thresholds, list_pids, read_output
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.words import Count
+from sundog.config.monitor_fields import Count
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.host_checks import apply_thresholds, list_pids, read_output
 
 TITLE = "zombie processes"
 EXAMPLE = "{type: zombies, warn: 100}"

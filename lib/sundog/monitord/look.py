@@ -13,7 +13,7 @@ from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
 from sundog.method_args import build_params, parse_args
 from sundog.monitor import ask
-from sundog.monitor.parts.reserve import ConnectionPool
+from sundog.monitor.parts.connection_pool import ConnectionPool
 from sundog.monitord.answers import CommandCache
 from sundog.monitord.judge import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
 from sundog.monitord.watch import CheckOrder

@@ -11,7 +11,7 @@ from typing import Any, Callable
 
 from sundog import version
 from sundog.control.client import CONTROL
-from sundog.monitor.parts.reserve import GroupConnectionPools
+from sundog.monitor.parts.connection_pool import GroupConnectionPools
 from sundog.monitord import addresses, coordinator, history
 from sundog.monitord.alerts import AlertdSupervisor
 from sundog.monitord.answers import CommandCache

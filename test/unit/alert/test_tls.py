@@ -5,11 +5,13 @@ import ssl
 import pytest
 
 from sundog.alert.parts import tls
-from sundog.monitor.parts import talk
+from sundog.monitor.parts import connection
 
 
 @pytest.mark.parametrize(
-    "make", [lambda: tls.context("trusted"), lambda: talk._tls_context.__wrapped__(True)], ids=["alert", "monitor"]
+    "make",
+    [lambda: tls.context("trusted"), lambda: connection._tls_context.__wrapped__(True)],
+    ids=["alert", "monitor"],
 )
 def test_the_strict_default_of_python_3_13_is_off_and_names_are_still_checked(make, monkeypatch):
     strict = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

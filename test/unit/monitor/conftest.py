@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from sundog.monitor.parts import inside
-from sundog.monitor.parts.reserve import ConnectionPool
-from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts import zone_shell
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.connection_pool import ConnectionPool
 from unit.monitor.real_servers import running, zlogin
 
 
@@ -30,7 +30,7 @@ def start():
 @pytest.fixture
 def entered_zone(tmp_path, monkeypatch):
     """Provide a zone name whose fake zlogin runs commands on this host."""
-    monkeypatch.setattr(inside, "ZLOGIN", zlogin(tmp_path))
+    monkeypatch.setattr(zone_shell, "ZLOGIN", zlogin(tmp_path))
     return "web1"
 
 

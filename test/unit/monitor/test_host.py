@@ -8,7 +8,7 @@ import time
 import pytest
 
 from sundog.monitor import ask, console, disk
-from sundog.monitor.parts import diskio, forecast, host
+from sundog.monitor.parts import disk_io, host_checks, pool_forecast
 from sundog.solaris.run import CommandResult
 from unit.monitor.test_system import BAD, GOOD, UNKNOWN, look
 
@@ -62,8 +62,8 @@ def prints(monkeypatch, tmp_path):
         text = next((text for part, text in outputs.items() if part in " ".join(argv)), None)
         return CommandResult(tuple(argv), int(text is None), text or "", "", False, 0.0)
 
-    monkeypatch.setattr(host, "run", run)
-    monkeypatch.setattr(forecast, "SAMPLES_DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(host_checks, "run", run)
+    monkeypatch.setattr(pool_forecast, "SAMPLES_DIRECTORY", str(tmp_path))
     return outputs
 
 
@@ -123,7 +123,7 @@ def test_growing_pool_warns_of_the_day_it_will_be_full(prints, monkeypatch):
 
 @pytest.mark.parametrize("used", [[10] * 3 + [60] * 3, [10] * 36 + [60] * 36, list(range(24)) * 3, range(9, 0, -1)])
 def test_one_large_copy_or_a_daily_cycle_is_no_trend(used):
-    assert forecast.seconds_until_full([(hour * 3600, size) for hour, size in enumerate(used)], 10) is None
+    assert pool_forecast.seconds_until_full([(hour * 3600, size) for hour, size in enumerate(used)], 10) is None
 
 
 def test_a_disk_is_really_written_and_read_and_a_wrong_path_is_no_failure(tmp_path):
@@ -139,7 +139,7 @@ def test_a_disk_is_really_written_and_read_and_a_wrong_path_is_no_failure(tmp_pa
 def test_root_disk_is_bad_only_when_all_mirror_halves_fail(prints, monkeypatch, failing, condition):
     prints.update(pool(), list="data/ROOT/be\n", df="data/ROOT/be/var  900 100 400 20% /var\n")
     monkeypatch.setattr(
-        diskio, "PROGRAM", f"import sys; sys.exit('I/O error' if '{failing}' in sys.argv[2] else print(0))"
+        disk_io, "PROGRAM", f"import sys; sys.exit('I/O error' if '{failing}' in sys.argv[2] else print(0))"
     )
     found = look("root-disk", within_s=90)
     assert found.condition is condition and "E3d0s0 failed: I/O error" in found.warning

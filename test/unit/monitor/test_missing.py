@@ -9,7 +9,7 @@ import pytest
 from sundog.kinds import MONITORS, Condition
 from sundog.method_args import build_params
 from sundog.monitor import ask
-from sundog.monitor.parts import host
+from sundog.monitor.parts import host_checks
 from sundog.solaris.run import CommandResult
 from unit.monitor.real_servers import SERVERS, SOURCE, private_network
 from unit.monitor.test_databases import mysql_error
@@ -149,6 +149,6 @@ def test_removed_datalink_ipmp_group_or_directory_counts_as_missing(tmp_path, mo
         error = "dladm: link net9 is not valid: object not found\n" if "show-link" in argv else ""
         return CommandResult(tuple(argv), int(bool(error)), "", error, False, 0.0)
 
-    monkeypatch.setattr(host, "run", run)
+    monkeypatch.setattr(host_checks, "run", run)
     assert_missing(lambda **more: run_check("nic", **more), "no link net9", link="net9")
     assert_missing(lambda **more: run_check("ipmp", **more), "no IPMP group ipmp9", interface="ipmp9")

@@ -5,7 +5,7 @@ import pytest
 from sundog.kinds import Condition, State
 from sundog.method_args import build_params
 from sundog.monitor import ask, http
-from sundog.monitor.parts.talk import MAX_REPLY_BYTES
+from sundog.monitor.parts.connection import MAX_REPLY_BYTES
 from unit.talkers import fake_server, http_response, sends_http_response
 
 GOOD = Condition.ONLINE

@@ -13,8 +13,8 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.kinds import Condition
-from sundog.monitor.parts.reserve import GroupConnectionPools
-from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.connection_pool import GroupConnectionPools
 from sundog.monitor.postgresql import PostgreSQL, count_synchronous_standbys
 from unit.monitor.real_servers import POSTGRES, SECRET, SERVERS, as_user, expired_certificate, running
 from unit.ports import free_port

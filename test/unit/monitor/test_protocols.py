@@ -12,7 +12,7 @@ import pytest
 from sundog.kinds import MONITORS, Condition, State
 from sundog.method_args import build_params
 from sundog.monitor import ask
-from sundog.monitor.parts.certificate import read_expiry
+from sundog.monitor.parts.certificate_expiry import read_expiry
 from sundog.net.tcp.certificate import create_certificate
 from unit.ports import free_port
 from unit.talkers import Handler, closes_connection, fake_server, sends_forever, sends_lines, stays_silent

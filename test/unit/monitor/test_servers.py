@@ -16,10 +16,10 @@ from sundog.kinds import MONITORS, Condition
 from sundog.method_args import build_params
 from sundog.monitor import ask
 from sundog.monitor.odbc import Driver, OdbcSource
-from sundog.monitor.parts.rpc import pack_words
-from sundog.monitor.parts.sql.levels import SqlErrorKind
-from sundog.monitor.parts.sql.words import TableName
-from sundog.monitor.parts.talk import CheckContext
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.onc_rpc import pack_words
+from sundog.monitor.parts.sql.config_keys import TableName
+from sundog.monitor.parts.sql.database_check import SqlErrorKind
 from sundog.net.tcp.certificate import create_certificate
 from sundog.resource import parameters
 from unit.ports import free_port

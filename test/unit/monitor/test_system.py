@@ -8,7 +8,7 @@ import pytest
 from sundog.kinds import MONITORS, Condition, State
 from sundog.method_args import build_params
 from sundog.monitor import ask
-from sundog.monitor.parts import inside, talk
+from sundog.monitor.parts import connection, zone_shell
 from sundog.solaris.run import CommandResult
 from unit.talkers import Handler, fake_server, sends_forever, sends_lines
 
@@ -118,8 +118,8 @@ class FakeCommands:
     def __init__(self, monkeypatch: pytest.MonkeyPatch, rc: int, out: str) -> None:
         self.asked: list[str] = []
         self.answer = rc, out
-        monkeypatch.setattr(talk, "run", self)
-        monkeypatch.setattr("sundog.monitor.parts.host.run", self)
+        monkeypatch.setattr(connection, "run", self)
+        monkeypatch.setattr("sundog.monitor.parts.host_checks.run", self)
         import sundog.solaris.user
 
         monkeypatch.setattr(sundog.solaris.user, "run_as", lambda user, argv, **more: self(argv, **more))
@@ -206,7 +206,7 @@ def test_command_runs_unaltered_as_its_user_in_the_zone(monkeypatch: pytest.Monk
 
 
 def test_command_killed_by_the_zones_timer_counts_as_timed_out() -> None:
-    assert inside.decode_result(CommandResult(("zlogin",), 0, "", "", False, 5.1), 5.0).timed_out
+    assert zone_shell.decode_result(CommandResult(("zlogin",), 0, "", "", False, 5.1), 5.0).timed_out
 
 
 @pytest.mark.parametrize("err", ["zlogin: login allowed only to running zones.\n", "su: Unknown id: app\n"])
@@ -214,6 +214,6 @@ def test_failed_zlogin_is_unknown(err: str, monkeypatch: pytest.MonkeyPatch) -> 
     def run(argv: Any, **_: Any) -> CommandResult:
         return CommandResult(tuple(argv), 1, "", err, False, 0.0)
 
-    monkeypatch.setattr(talk, "run", run)
+    monkeypatch.setattr(connection, "run", run)
     found = look("command", "web1", run="/opt/ask")
     assert found.condition is UNKNOWN and "zone web1 cannot be entered" in found.detail

@@ -144,6 +144,6 @@ def test_unresolvable_host_name_is_unknown() -> None:
 
 def test_unexpected_reply_on_an_open_connection_is_quoted(monkeypatch: pytest.MonkeyPatch) -> None:
     line = Mock(recv=Mock(side_effect=[b"-NOAUTH\r\n", socket.timeout()]))
-    monkeypatch.setattr("sundog.monitor.parts.talk.ServerConnection._connect", lambda *_: line)
+    monkeypatch.setattr("sundog.monitor.parts.connection.ServerConnection._connect", lambda *_: line)
     found = run_check("tcp", 6379, again=True, say="PING", expect="PONG")
     assert found.condition == UNKNOWN and "it sent '-NOAUTH', without 'PONG'" in found.detail

@@ -10,7 +10,7 @@ import pytest
 from sundog.kinds import MONITORS, Condition, State
 from sundog.method_args import build_params
 from sundog.monitor import ask
-from sundog.monitor.parts import inside
+from sundog.monitor.parts import zone_shell
 from unit.ports import free_port
 from unit.talkers import Handler, closes_connection, fake_server, http_response, sends_http_response, stays_silent
 
@@ -24,7 +24,7 @@ def zlogin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     file = tmp_path / "zlogin"
     file.write_text("#!/bin/sh\n[ $1 = web1 ] || { echo \"zlogin: zone '$1' unknown\" >&2; exit 1; }\nshift\n$*\n")
     file.chmod(0o755)
-    monkeypatch.setattr(inside, "ZLOGIN", str(file))
+    monkeypatch.setattr(zone_shell, "ZLOGIN", str(file))
     return file
 
 

@@ -12,7 +12,7 @@ import pytest
 from sundog.kinds import MONITORS, Condition, State
 from sundog.method_args import build_params
 from sundog.monitor import ask
-from sundog.monitor.parts import inside
+from sundog.monitor.parts import zone_shell
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
@@ -35,7 +35,7 @@ def until_empty(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Wai
     os.mkfifo(fifo)
     zlogin.write_text(ZLOGIN.format(python=sys.executable, fifo=fifo))
     zlogin.chmod(0o755)
-    monkeypatch.setattr(inside, "ZLOGIN", str(zlogin))
+    monkeypatch.setattr(zone_shell, "ZLOGIN", str(zlogin))
     end = os.open(fifo, os.O_RDONLY | os.O_NONBLOCK)
     os.set_blocking(end, True)
     yield lambda: os.read(end, 1)
@@ -46,7 +46,7 @@ def until_empty(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Wai
 def shell(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """The zone's /bin/sh."""
     path = shutil.which(request.param) or pytest.skip(f"needs {request.param}")
-    monkeypatch.setattr(inside, "PLAIN_SHELL", path)
+    monkeypatch.setattr(zone_shell, "PLAIN_SHELL", path)
 
 
 def run_check(type_name: str, within_s: float, **params: str) -> State:

@@ -6,8 +6,8 @@ import pytest
 
 from sundog.method_args import build_params
 from sundog.monitor import postgresql
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import ResponseStalled
+from sundog.monitor.parts.check_errors import ResponseStalled
+from sundog.monitor.parts.connection import CheckContext
 from sundog.monitord.answers import CommandCache
 from sundog.monitord.judge import BAD, SECONDARY, UNKNOWN, ProbeResult
 from sundog.monitord.look import run_check

@@ -3,7 +3,7 @@
 import re
 
 from sundog.config.fields import quoted
-from sundog.monitor.parts.words import Url
+from sundog.config.monitor_fields import Url
 
 
 class SecretUrl(Url):

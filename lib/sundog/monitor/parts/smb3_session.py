@@ -26,6 +26,8 @@ from spnego import NTLMHash
 from spnego._ntlm_raw.md4 import md4
 
 from sundog.errors import SundogError
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing, wrong_protocol_error
+from sundog.monitor.parts.connection import MAX_REPLY_BYTES, ServerConnection
 from sundog.monitor.parts.smb_status import (
     LOGIN_REFUSED,
     LOGIN_REMEDY,
@@ -36,8 +38,6 @@ from sundog.monitor.parts.smb_status import (
     describe_status,
     error_for_status,
 )
-from sundog.monitor.parts.talk import MAX_REPLY_BYTES, ServerConnection
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing, wrong_protocol_error
 
 _SHARED_WITH_ALL = ShareAccess.FILE_SHARE_READ | ShareAccess.FILE_SHARE_WRITE | ShareAccess.FILE_SHARE_DELETE
 

@@ -1,7 +1,7 @@
 """Maps the status of an SMB reply to a check result (NTSTATUS: MS-ERREF, 2.3.1)."""
 
 from sundog.errors import SundogError
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
 
 TEST_FILE = "sundog-monitor.tmp"
 FAILURES = {

@@ -7,8 +7,8 @@ from typing import Any, Iterator, Mapping
 from urllib.parse import urlsplit
 
 from sundog.config.fields import Address, Field, PoolName, Word, ZoneName
-from sundog.monitor.parts.host import ImportedPoolName
-from sundog.monitor.parts.words import ServerHost, Url
+from sundog.config.monitor_fields import ServerHost, Url
+from sundog.monitor.parts.host_checks import ImportedPoolName
 
 FoundNames = Iterator[tuple[str, str]]
 

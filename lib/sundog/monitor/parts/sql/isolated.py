@@ -11,11 +11,11 @@ from typing import Any, Optional
 
 from sundog import version
 from sundog.method_args import format_param
-from sundog.monitor.parts import inside
-from sundog.monitor.parts.files import MAX_TOTAL_BYTES
-from sundog.monitor.parts.sql.levels import Database, DatabaseError, Rows, SqlErrorKind, statement_timeout_s
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
+from sundog.monitor.parts import zone_shell
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
+from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.socket_files import MAX_TOTAL_BYTES
+from sundog.monitor.parts.sql.database_check import Database, DatabaseError, Rows, SqlErrorKind, statement_timeout_s
 from sundog.solaris.run import ENVIRONMENT, spawn
 
 LAUNCH = os.path.join(os.path.dirname(version.__file__), "launch.py")
@@ -47,7 +47,7 @@ class IsolatedDatabase(Database):
         if self._socket is not None:
             self._socket.close()
             self._socket = None
-            inside.reap(self._pid)
+            zone_shell.reap(self._pid)
 
     def _start(self, call: CheckContext) -> None:
         ours, theirs = socket.socketpair()
@@ -62,7 +62,7 @@ class IsolatedDatabase(Database):
         self._socket = ours
         params = {name: format_param(value) for name, value in self.params._asdict().items() if value is not None}
         self._request(
-            call, "the driver", {"type": self.TYPE, "params": params, "zone": call.zone, "zlogin": inside.ZLOGIN}
+            call, "the driver", {"type": self.TYPE, "params": params, "zone": call.zone, "zlogin": zone_shell.ZLOGIN}
         )
 
     def _request(self, call: CheckContext, subject: str, request: dict[str, Any], heard: bool = True) -> Any:

@@ -5,10 +5,10 @@ from typing import Any, Optional
 from pg8000.native import Connection
 from scramp import ScramException
 
-from sundog.monitor.parts.files import DriverFile
-from sundog.monitor.parts.sql.levels import DatabaseError, SqlErrorKind
-from sundog.monitor.parts.talk import ServerConnection
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, wrong_protocol_error
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, wrong_protocol_error
+from sundog.monitor.parts.connection import ServerConnection
+from sundog.monitor.parts.socket_files import DriverFile
+from sundog.monitor.parts.sql.database_check import DatabaseError, SqlErrorKind
 
 SSL_REQUEST = b"\0\0\0\x08\x04\xd2\x16\x2f"
 #: Authentication requests: clear text, MD5, SCRAM.

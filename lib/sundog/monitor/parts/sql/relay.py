@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 from typing import Callable, Iterator, Optional
 
 from sundog.errors import SundogError
-from sundog.monitor.parts.talk import CheckContext, ServerConnection
+from sundog.monitor.parts.connection import CheckContext, ServerConnection
 
 #: Raises SundogError if the first bytes belong to another protocol.
 Check = Optional[Callable[[bytes], None]]

@@ -18,10 +18,10 @@ from typing import Any, Optional
 
 from sundog.kinds import MONITORS
 from sundog.method_args import build_params
-from sundog.monitor.parts import inside
+from sundog.monitor.parts import zone_shell
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
+from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.sql.relay import relay
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
 from sundog.text import shorten
 
 LOGOUT_S = 0.3
@@ -65,7 +65,7 @@ class DriverWorker:
         kind = MONITORS.module(request["type"])
         self._params = build_params(kind.Params, request["params"])
         self._zone = request["zone"]
-        inside.ZLOGIN = request["zlogin"]
+        zone_shell.ZLOGIN = request["zlogin"]
         self._driver = kind.Driver(self._params)
         return None
 

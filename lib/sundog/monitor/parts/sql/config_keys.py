@@ -4,7 +4,7 @@ import re
 from typing import Annotated, Optional
 
 from sundog.config.fields import AbsPath, Duration, Field, Word
-from sundog.monitor.parts.words import Count, DatabaseLevel
+from sundog.config.monitor_fields import Count, DatabaseLevel
 
 
 class TableName(Field):

@@ -11,10 +11,8 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any, Callable, Optional, Sequence
 
-from sundog.monitor.parts import inside
-from sundog.monitor.parts.files import MAX_TOTAL_BYTES, DriverFile, RawReader
-from sundog.monitor.parts.reserve import ConnectionPool
-from sundog.monitor.parts.verdicts import (
+from sundog.monitor.parts import zone_shell
+from sundog.monitor.parts.check_errors import (
     CertificateUntrusted,
     CheckFailed,
     CheckInconclusive,
@@ -22,6 +20,8 @@ from sundog.monitor.parts.verdicts import (
     quote_output,
     wrong_protocol_error,
 )
+from sundog.monitor.parts.connection_pool import ConnectionPool
+from sundog.monitor.parts.socket_files import MAX_TOTAL_BYTES, DriverFile, RawReader
 from sundog.solaris.run import CommandResult, run
 
 MAX_LINE_BYTES = 8192
@@ -93,8 +93,10 @@ class CheckContext:
         """Run a command for at most the remaining time, inside the zone if there is one. Raises SundogError."""
         if self.zone:
             left_s = self.left_s(argv[0], True)
-            result = run(inside.build_command(self.zone, user, argv, left_s), timeout_s=left_s, most=MAX_TOTAL_BYTES)
-            return inside.decode_result(result, left_s)
+            result = run(
+                zone_shell.build_command(self.zone, user, argv, left_s), timeout_s=left_s, most=MAX_TOTAL_BYTES
+            )
+            return zone_shell.decode_result(result, left_s)
         from sundog.solaris.user import run_as
 
         return run_as(_find_account(user), argv, timeout_s=self.left_s(argv[0], True))
@@ -190,7 +192,7 @@ class ServerConnection:
     def close(self) -> None:
         self._line.close()
         if self._zlogin_pid:
-            inside.reap(self._zlogin_pid)
+            zone_shell.reap(self._zlogin_pid)
             self._zlogin_pid = 0
 
     @property
@@ -205,12 +207,12 @@ class ServerConnection:
 
     def _connect_in_zone(self, kind: str, host: str, port: int) -> None:
         try:
-            self._line, self._zlogin_pid = inside.connect(self.call.zone, kind, host, port)
+            self._line, self._zlogin_pid = zone_shell.connect(self.call.zone, kind, host, port)
         except OSError as error:
             raise CheckInconclusive(f"zone {self.call.zone} cannot be entered: {error.strerror}") from None
         shell_output = b""
         try:
-            while not shell_output.endswith(inside.CONNECTED_MARK + b"\n") and len(shell_output) < MAX_LINE_BYTES:
+            while not shell_output.endswith(zone_shell.CONNECTED_MARK + b"\n") and len(shell_output) < MAX_LINE_BYTES:
                 more = b""
                 for _ in range(2):  # if the shell left input unread, one reset precedes its output
                     with suppress(CheckFailed):
@@ -223,7 +225,7 @@ class ServerConnection:
             self.close()
             raise
         self.heard = False  # the server itself has sent nothing yet
-        if not shell_output.endswith(inside.CONNECTED_MARK + b"\n"):
+        if not shell_output.endswith(zone_shell.CONNECTED_MARK + b"\n"):
             self.close()
             if b"refused" in shell_output:
                 raise CheckFailed(f"nothing is listening at {self.where}")
@@ -392,7 +394,7 @@ class ServerConnection:
         self._line = sock
         self.heard = True
         self._buffer = b""
-        from sundog.monitor.parts.certificate import read_expiry
+        from sundog.monitor.parts.certificate_expiry import read_expiry
 
         expires_at = read_expiry(sock.getpeercert(True) or b"")
         if expires_at is not None and expires_at - time.time() < EXPIRY_WARNING_S:

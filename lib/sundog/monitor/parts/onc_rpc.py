@@ -3,8 +3,8 @@
 import os
 from typing import Optional
 
-from sundog.monitor.parts.talk import MAX_REPLY_BYTES, ServerConnection
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, wrong_protocol_error
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, wrong_protocol_error
+from sundog.monitor.parts.connection import MAX_REPLY_BYTES, ServerConnection
 
 _LAST_FRAGMENT = 0x80000000
 _AUTH_SYS = 1

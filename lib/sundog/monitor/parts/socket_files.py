@@ -4,7 +4,7 @@ import io
 from contextlib import suppress
 from typing import Any
 
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
 
 MAX_TOTAL_BYTES = 4 << 20
 

@@ -3,8 +3,8 @@
 from typing import Optional, Sequence
 
 from sundog.config.fields import DIGITS, Field, strangers
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
+from sundog.monitor.parts.connection import CheckContext
 from sundog.solaris.run import CommandResult, run
 from sundog.text import clean
 

@@ -7,8 +7,8 @@ from contextlib import contextmanager, suppress
 from typing import Any, Iterator
 
 from sundog.errors import SundogError
-from sundog.monitor.parts.sql.levels import Database, Rows
-from sundog.monitor.parts.talk import CheckContext, ServerConnection
+from sundog.monitor.parts.connection import CheckContext, ServerConnection
+from sundog.monitor.parts.sql.database_check import Database, Rows
 
 LOGOUT_S = 1.0
 

@@ -8,8 +8,8 @@ import os
 import sys
 
 from sundog.config.fields import Duration
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
+from sundog.monitor.parts.connection import CheckContext
 from sundog.text import clean
 
 DD = "/usr/bin/dd"

@@ -6,8 +6,8 @@ A small table, `LineProtocol`, describes each protocol.
 from typing import Any, Callable, NamedTuple
 
 from sundog.errors import SundogError
-from sundog.monitor.parts.talk import CheckContext, ServerConnection
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, quote_output, wrong_protocol_error
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output, wrong_protocol_error
+from sundog.monitor.parts.connection import CheckContext, ServerConnection
 
 Prefixes = tuple[bytes, ...]
 

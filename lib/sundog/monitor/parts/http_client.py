@@ -5,14 +5,14 @@ import re
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from sundog.monitor.parts.talk import MAX_REPLY_BYTES, CheckContext, ServerConnection
-from sundog.monitor.parts.verdicts import (
+from sundog.monitor.parts.check_errors import (
     CheckFailed,
     CheckInconclusive,
     TargetMissing,
     quote_output,
     wrong_protocol_error,
 )
+from sundog.monitor.parts.connection import MAX_REPLY_BYTES, CheckContext, ServerConnection
 from sundog.net.key_files import read_password
 from sundog.text import clean
 

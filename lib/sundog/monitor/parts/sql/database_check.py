@@ -9,8 +9,8 @@ from enum import Enum, auto
 from typing import Any, Iterator, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.monitor.parts.talk import CheckContext
-from sundog.monitor.parts.verdicts import CheckFailed, CheckInconclusive, TargetMissing
+from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, TargetMissing
+from sundog.monitor.parts.connection import CheckContext
 from sundog.net.key_files import read_password
 from sundog.text import clean
 

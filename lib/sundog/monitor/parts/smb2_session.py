@@ -10,9 +10,9 @@ from smb.smb_structs import OperationFailure, ProtocolError
 from smb.SMBConnection import SMBConnection
 
 from sundog.errors import SundogError
+from sundog.monitor.parts.check_errors import CheckInconclusive, wrong_protocol_error
+from sundog.monitor.parts.connection import ServerConnection
 from sundog.monitor.parts.smb_status import LOGIN_REFUSED, LOGIN_REMEDY, TEST_FILE, error_for_status
-from sundog.monitor.parts.talk import ServerConnection
-from sundog.monitor.parts.verdicts import CheckInconclusive, wrong_protocol_error
 
 
 class Smb2Session(SMBConnection):  # type: ignore[misc]
