@@ -33,7 +33,7 @@ _PROBING_MODULES = (
     "sundog.config.sections.monitors",
     "sundog.kinds",
     "sundog.method",
-    "sundog.monitord.look",
+    "sundog.monitord.probe",
 )
 
 

@@ -27,10 +27,10 @@ def main() -> None:
 
 def cost(count: int) -> None:
     """Measure this process. The web server is another process, so only the monitors are counted."""
-    from sundog.monitord import coordinator
-    from sundog.monitord.rounds import CheckLoop
+    from sundog.monitord import coordinator_client
+    from sundog.monitord.loop import CheckLoop
 
-    coordinator.GONE_S = float("inf")
+    coordinator_client.GONE_S = float("inf")
     with running(SERVERS["http"]) as server, tempfile.TemporaryDirectory() as nowhere:
         url = {"url": f"http://127.0.0.1:{server.port}/", **server.params(SERVERS["http"].params)}
         one = {

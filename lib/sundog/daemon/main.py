@@ -75,7 +75,7 @@ from sundog.directories import PRIVATE, make_directory, make_files_private, make
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.host_reset import reset_host
 from sundog.journal.audited import AuditedJournal
-from sundog.monitord import questions
+from sundog.monitord import monitor_keys
 from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor_limit
 from sundog.peer_requests import PeerClient
@@ -470,7 +470,7 @@ class DaemonRun:
         daemon.monitor_queries = MonitorQueries(
             loop, self.name, daemon.peers.ask_all, daemon.health_tracker.is_verified
         )
-        daemon.health_tracker.attach_verified(cluster, os.path.join(paths.var, questions.FILE), daemon.peers)
+        daemon.health_tracker.attach_verified(cluster, os.path.join(paths.var, monitor_keys.FILE), daemon.peers)
         daemon.health_tracker.attach(
             cluster, daemon.monitor_queries.test_on_nodes, deadline.condemn, self.journal.last(1000)
         )

@@ -103,7 +103,7 @@ def run_worker(keepalive_fd: int) -> None:
     """Run the worker process. Never returns."""
     status = FAILED
     try:
-        from sundog.monitord.rounds import CheckLoop
+        from sundog.monitord.loop import CheckLoop
 
         CheckLoop(keepalive_fd).run()
         status = OK

@@ -8,7 +8,7 @@ import time
 from typing import Any, Mapping
 
 from sundog.json_types import Plain
-from sundog.monitord import history, replay
+from sundog.monitord import replay, result_history
 
 #: A host reports only its latest failures.
 MAX_FAILURES = 1000
@@ -16,7 +16,7 @@ MAX_FAILURES = 1000
 
 def answers(folder: str, name: str, since_s: float, step_s: int) -> Plain:
     """Return a monitor's results of the last `since_s` seconds as points for a plot."""
-    return {"points": replay.plot_points(history.read(folder, name, time.time() - since_s), step_s)}
+    return {"points": replay.plot_points(result_history.read(folder, name, time.time() - since_s), step_s)}
 
 
 def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float, int]]) -> Plain:
@@ -25,7 +25,7 @@ def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float,
     count = 0
     first = None
     slowest_s = 0.0
-    for sample in history.read(folder, name, time.time() - since_s):
+    for sample in result_history.read(folder, name, time.time() - since_s):
         count = count + 1
         first = first or sample.at
         if sample.answer == "good":
@@ -44,7 +44,7 @@ def tried(spec: Mapping[str, Any], verified: bool = False) -> Plain:
     """Test a monitor once. `spec` is its definition as in the control operation `watched`."""
     from sundog.kinds import MONITORS
     from sundog.method_args import build_params, parse_args
-    from sundog.monitord.trial import check_once
+    from sundog.monitord.single_check import check_once
 
     params = build_params(
         MONITORS.module(spec["type"]).Params, parse_args([f"{key}={one}" for key, one in spec["params"].items()])

@@ -1,4 +1,4 @@
-"""Replays a monitor's stored results with other settings, using the live rules of monitord/judge.py. Pure.
+"""Replays a monitor's stored results with other settings, using the live rules of monitord/health_state.py. Pure.
 
 The history shows only what happened. If a real restart ended a series of bad results before the other settings would
 have acted, the outcome is UNDECIDED. A check slower than the other timeout counts as timed out.
@@ -11,9 +11,18 @@ from sundog.config.model import Monitor, Steps
 from sundog.core.recovery.budget import RestartBudget
 from sundog.kinds import MONITORS, MOVE, RESTART
 from sundog.monitor import PATIENT
-from sundog.monitord import history
-from sundog.monitord.history import Sample
-from sundog.monitord.judge import BAD, GOOD, PROBE, SECONDARY, UNKNOWN, HealthState, ProbeResult, next_health_state
+from sundog.monitord import result_history
+from sundog.monitord.health_state import (
+    BAD,
+    GOOD,
+    PROBE,
+    SECONDARY,
+    UNKNOWN,
+    HealthState,
+    ProbeResult,
+    next_health_state,
+)
+from sundog.monitord.result_history import Sample
 
 UNDECIDED = "undecided"
 _WORST_LAST = (GOOD, UNKNOWN, BAD)
@@ -42,12 +51,12 @@ class Replay:
 
     def add_sample(self, sample: Sample) -> None:
         """Replay the next result. Results must be added in order."""
-        if sample.flags & history.FIRST:
+        if sample.flags & result_history.FIRST:
             self._failures = self.failures
             self._open = None
             self._health = HealthState()
         before = self._health
-        hung = sample.answer == BAD and bool(sample.flags & history.PATIENT)
+        hung = sample.answer == BAD and bool(sample.flags & result_history.PATIENT)
         kind = SECONDARY if hung else before.next_check or PROBE
         if sample.answer == GOOD and sample.took_s <= self._within_s:
             kind = PROBE
@@ -61,23 +70,23 @@ class Replay:
             )
         if after.state == BAD or sample.answer == GOOD:
             self._open = None
-        elif sample.answer == BAD and not sample.flags & (history.EXCUSED | history.STARVED):
+        elif sample.answer == BAD and not sample.flags & (result_history.EXCUSED | result_history.STARVED):
             seen = f"{sample.took_s:.0f} s of silence" if hung else _describe_bad_results(max(after.bad_count, 1))
             self._open = ReplayedFailure(sample.at, f"the record ends after {seen}", False)
 
     def _to_result(self, sample: Sample, kind: str) -> ProbeResult:
         limit_s = self._within_s * (PATIENT if kind == SECONDARY else 1)
-        cut_off = bool(sample.flags & history.CUT_OFF)
+        cut_off = bool(sample.flags & result_history.CUT_OFF)
         state = UNKNOWN if cut_off else sample.answer
         text = ""
         # Durations are stored with three digits.
         if sample.took_s > limit_s * (0.99 if cut_off else 1):
-            only_slow = sample.answer == UNKNOWN and (sample.flags & history.PATIENT or not cut_off)
+            only_slow = sample.answer == UNKNOWN and (sample.flags & result_history.PATIENT or not cut_off)
             state = BAD if kind == SECONDARY and not only_slow else UNKNOWN
             text = f"no answer within {limit_s:g} s"
-        if state == BAD and sample.flags & history.EXCUSED:
+        if state == BAD and sample.flags & result_history.EXCUSED:
             state = UNKNOWN
-        return ProbeResult(state, text, starved=bool(sample.flags & history.STARVED))
+        return ProbeResult(state, text, starved=bool(sample.flags & result_history.STARVED))
 
 
 def _describe_bad_results(count: int) -> str:

@@ -12,7 +12,7 @@ import pytest
 
 from lab.manual import commands
 from lab.watching import ORDERS, ServingSite, groups, write_lab_files
-from sundog.monitord.judge import UNKNOWN_LIMIT
+from sundog.monitord.health_state import UNKNOWN_LIMIT
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("watching")]

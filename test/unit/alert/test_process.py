@@ -11,7 +11,7 @@ from sundog.alertd.main import ActiveConfigReader, run_alertd
 from sundog.alertd.status_report import FIRST_REPORT_S, SILENT_S, LatestReport
 from sundog.alertd.testing import with_senders
 from sundog.errors import ConfigProblem
-from sundog.monitord.alerts import FIRST_RESTART_DELAY, HANGS_AFTER, AlertdSupervisor
+from sundog.monitord.alertd_supervisor import FIRST_RESTART_DELAY, HANGS_AFTER, AlertdSupervisor
 from unit.alert.tellers import OPS
 from unit.two_nodes import TWO
 

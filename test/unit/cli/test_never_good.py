@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.core.ledger import maintenance
-from sundog.monitord.judge import BAD, ProbeResult, as_unverified
+from sundog.monitord.health_state import BAD, ProbeResult, as_unverified
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.coordinator import group, status
 

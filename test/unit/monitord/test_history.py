@@ -5,10 +5,10 @@ import random
 import pytest
 
 from sundog.config.model import Steps
-from sundog.monitord import history, replay
-from sundog.monitord.history import DAY_S, HistoryWriter, Sample
-from sundog.monitord.judge import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
-from sundog.monitord.watch import CheckScheduler
+from sundog.monitord import replay, result_history
+from sundog.monitord.health_state import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
+from sundog.monitord.result_history import DAY_S, HistoryWriter, Sample
+from sundog.monitord.scheduler import CheckScheduler
 
 NOW = 20000 * DAY_S
 WELL = (GOOD, 0.1)
@@ -26,7 +26,7 @@ def store(folder, *samples):
 
 
 def stored(folder, since=0):
-    return list(history.read(str(folder), "db.sql", since))
+    return list(result_history.read(str(folder), "db.sql", since))
 
 
 def test_results_are_read_back_across_midnight_and_past_a_torn_record(tmp_path):
@@ -41,9 +41,9 @@ def test_results_are_read_back_across_midnight_and_past_a_torn_record(tmp_path):
 
 def test_old_days_and_those_beyond_the_bound_are_removed(tmp_path):
     store(tmp_path, *(Sample(NOW - day * DAY_S, GOOD, 1) for day in range(40)))
-    history.prune(str(tmp_path), NOW)
+    result_history.prune(str(tmp_path), NOW)
     assert stored(tmp_path)[0].at == NOW - 28 * DAY_S
-    history.prune(str(tmp_path), NOW, most_bytes=12)
+    result_history.prune(str(tmp_path), NOW, most_bytes=12)
     assert [one.at for one in stored(tmp_path)] == [NOW - DAY_S, NOW]
 
 

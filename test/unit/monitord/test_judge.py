@@ -3,7 +3,8 @@
 from hypothesis import given, settings
 from hypothesis import strategies as some
 
-from sundog.monitord.judge import (
+from sundog.monitord.cpu_starvation import StarvationDetector
+from sundog.monitord.health_state import (
     BAD,
     CONFIRM,
     GOOD,
@@ -18,7 +19,6 @@ from sundog.monitord.judge import (
     slow_check_warning,
     update_slowest,
 )
-from sundog.monitord.lateness import StarvationDetector
 
 LOOKS = some.lists(
     some.builds(ProbeResult, some.sampled_from((GOOD, BAD, UNKNOWN)), starved=some.booleans()), max_size=20

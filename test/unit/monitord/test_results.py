@@ -1,8 +1,8 @@
 """The fields that monitord reports with a result: the monitor's key, whether it is unverified, and clean text."""
 
 from sundog.monitor import command
-from sundog.monitord.judge import BAD, LONGEST_TEXT, UNKNOWN, ProbeResult
-from sundog.monitord.trial import check_once
+from sundog.monitord.health_state import BAD, LONGEST_TEXT, UNKNOWN, ProbeResult
+from sundog.monitord.single_check import check_once
 from unit.monitord.test_watch import WELL, World, resource
 
 

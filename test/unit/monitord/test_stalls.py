@@ -8,10 +8,10 @@ from sundog.method_args import build_params
 from sundog.monitor import postgresql
 from sundog.monitor.parts.check_errors import ResponseStalled
 from sundog.monitor.parts.connection import CheckContext
-from sundog.monitord.answers import CommandCache
-from sundog.monitord.judge import BAD, SECONDARY, UNKNOWN, ProbeResult
-from sundog.monitord.look import run_check
-from sundog.monitord.watch import CheckOrder, CheckSpec
+from sundog.monitord.command_cache import CommandCache
+from sundog.monitord.health_state import BAD, SECONDARY, UNKNOWN, ProbeResult
+from sundog.monitord.probe import run_check
+from sundog.monitord.scheduler import CheckOrder, CheckSpec
 from sundog.net.tcp.certificate import create_certificate
 from unit.monitord.test_watch import WELL, World, resource
 from unit.talkers import fake_server, stays_silent

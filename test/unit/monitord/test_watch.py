@@ -4,8 +4,8 @@ from typing import Any, Callable, Optional
 
 import pytest
 
-from sundog.monitord.judge import BAD, GOOD, PROBE, SECONDARY, UNKNOWN, ProbeResult
-from sundog.monitord.watch import CheckOrder, CheckScheduler
+from sundog.monitord.health_state import BAD, GOOD, PROBE, SECONDARY, UNKNOWN, ProbeResult
+from sundog.monitord.scheduler import CheckOrder, CheckScheduler
 
 Answer = Callable[[CheckOrder], Optional[ProbeResult]]
 WELL = ProbeResult(GOOD, "fine")

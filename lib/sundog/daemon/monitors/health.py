@@ -39,7 +39,7 @@ from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.incident.entry_fields import check_result_fields
 from sundog.json_types import Plain
-from sundog.monitord.questions import monitor_key
+from sundog.monitord.monitor_keys import monitor_key
 from sundog.peer_requests import PeerClient
 from sundog.resource.parts.instances import instance_properties
 

@@ -23,7 +23,7 @@ from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.operations.suspension_wait import await_owners
 from sundog.daemon.rpc.monitor_queries import EXTRA_TIME_S
 from sundog.daemon.status.cluster_status import UnknownGroup
-from sundog.monitord import replay, trial
+from sundog.monitord import replay, single_check
 
 YEAR_S = 366 * 86400
 MAX_POINTS = 2000
@@ -259,7 +259,7 @@ async def run_monitor_test(call: ClientCall, group: str, monitor: str, node: str
     return {
         "ok": True,
         "node": node,
-        **trial.overall_result(configured, {member.name: result for member, result in zip(members, replies)}),
+        **single_check.overall_result(configured, {member.name: result for member, result in zip(members, replies)}),
     }
 
 

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from sundog.control.client import Control
-from sundog.monitord.history import HistoryWriter, Sample
+from sundog.monitord.result_history import HistoryWriter, Sample
 from unit.daemon import test_three
 
 pytestmark = pytest.mark.slow

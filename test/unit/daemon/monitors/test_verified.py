@@ -8,7 +8,7 @@ import time
 from sundog.config.load import validate
 from sundog.daemon.monitors.verified import VerifiedMonitors
 from sundog.daemon.tasks import TaskSet
-from sundog.monitord.questions import monitor_key, read_verified
+from sundog.monitord.monitor_keys import monitor_key, read_verified
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 

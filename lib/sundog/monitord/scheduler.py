@@ -15,8 +15,8 @@ from sundog import fmris
 from sundog.core.messages.check_result import CheckResult, to_request
 from sundog.kinds import RESTART
 from sundog.monitor import PATIENT
-from sundog.monitord import history
-from sundog.monitord.judge import (
+from sundog.monitord import result_history
+from sundog.monitord.health_state import (
     BAD,
     CONFIRM,
     GOOD,
@@ -74,7 +74,7 @@ class CheckSpec(NamedTuple):
     start_wait_s: Optional[float] = None
     zone: str = ""
     separator: str = fmris.COMMA  # in the name of the resource's instance
-    question: str = ""  # the monitor's key (monitord/questions.py); an earlier coordinator sends none
+    question: str = ""  # the monitor's key (monitord/monitor_keys.py); an earlier coordinator sends none
 
     @property
     def subject(self) -> tuple[str, Mapping[str, str], str]:
@@ -179,7 +179,7 @@ class CheckScheduler:
         self.verified: set[str] = set()  # keys of the monitors that have had a good result in the cluster
         self.orders: list[CheckOrder] = []
         self.reports: list[dict[str, Any]] = []
-        self.samples: list[tuple[str, history.Sample]] = []  # results of monitors, by GROUP.MONITOR
+        self.samples: list[tuple[str, result_history.Sample]] = []  # results of monitors, by GROUP.MONITOR
         self._running: dict[tuple[str, str, bool], tuple[ScheduledCheck, CheckOrder]] = {}
         self._late: set[tuple[str, str, bool]] = set()  # the running checks that have timed out
         self._timers: list[tuple[float, int, ScheduledCheck]] = []
@@ -390,19 +390,21 @@ class CheckScheduler:
             item.is_new_monitor or now < item.since + self._startup_time_s(item, probe_result)
         )
         flags = {
-            history.PATIENT: patient,
-            history.STARVED: probe_result.starved,
-            history.FIRST: item.took_s is None,
-            history.CUT_OFF: probe_result.state != GOOD and took_s >= limit_s,
-            history.EXCUSED: excused,
+            result_history.PATIENT: patient,
+            result_history.STARVED: probe_result.starved,
+            result_history.FIRST: item.took_s is None,
+            result_history.CUT_OFF: probe_result.state != GOOD and took_s >= limit_s,
+            result_history.EXCUSED: excused,
         }
         item.took_s = took_s
         if probe_result.state == GOOD or patient and not probe_result.starved:
-            item.timeouts = item.timeouts + 1 if flags[history.CUT_OFF] and not excused else 0
+            item.timeouts = item.timeouts + 1 if flags[result_history.CUT_OFF] and not excused else 0
         self.samples.append(
             (
                 f"{item.group}.{item.resource}",
-                history.Sample(now, probe_result.state, took_s, sum(flag for flag, holds in flags.items() if holds)),
+                result_history.Sample(
+                    now, probe_result.state, took_s, sum(flag for flag, holds in flags.items() if holds)
+                ),
             )
         )
 

@@ -8,7 +8,7 @@ from sundog.json_types import Plain
 from sundog.kinds import Condition
 from sundog.monitor import ask
 from sundog.monitor.parts.combined import combine_results
-from sundog.monitord.judge import clean_text
+from sundog.monitord.health_state import clean_text
 
 STATES = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}
 

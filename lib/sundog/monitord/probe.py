@@ -14,9 +14,9 @@ from sundog.kinds import MONITORS, Condition
 from sundog.method_args import build_params, parse_args
 from sundog.monitor import ask
 from sundog.monitor.parts.connection_pool import ConnectionPool
-from sundog.monitord.answers import CommandCache
-from sundog.monitord.judge import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
-from sundog.monitord.watch import CheckOrder
+from sundog.monitord.command_cache import CommandCache
+from sundog.monitord.health_state import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
+from sundog.monitord.scheduler import CheckOrder
 from sundog.resource import module
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandResult, Run, run

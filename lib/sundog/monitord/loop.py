@@ -12,13 +12,13 @@ from typing import Any, Callable
 from sundog import version
 from sundog.control.client import CONTROL
 from sundog.monitor.parts.connection_pool import GroupConnectionPools
-from sundog.monitord import addresses, coordinator, history
-from sundog.monitord.alerts import AlertdSupervisor
-from sundog.monitord.answers import CommandCache
-from sundog.monitord.judge import GOOD, UNKNOWN, ProbeResult
-from sundog.monitord.lateness import StarvationDetector
-from sundog.monitord.look import KeepRunner, ProbeOutcome, run_check
-from sundog.monitord.watch import CheckOrder, CheckScheduler
+from sundog.monitord import coordinator_client, result_history, route_events
+from sundog.monitord.alertd_supervisor import AlertdSupervisor
+from sundog.monitord.command_cache import CommandCache
+from sundog.monitord.cpu_starvation import StarvationDetector
+from sundog.monitord.health_state import GOOD, UNKNOWN, ProbeResult
+from sundog.monitord.probe import KeepRunner, ProbeOutcome, run_check
+from sundog.monitord.scheduler import CheckOrder, CheckScheduler
 from sundog.solaris import spawner
 from sundog.solaris.log import log
 
@@ -50,7 +50,11 @@ class CheckLoop:
     """The worker's main loop. It writes a keepalive to `keepalive_fd` every second."""
 
     def __init__(
-        self, keepalive_fd: int, control: str = CONTROL, route: str = addresses.ROUTE, folder: str = history.DIRECTORY
+        self,
+        keepalive_fd: int,
+        control: str = CONTROL,
+        route: str = route_events.ROUTE,
+        folder: str = result_history.DIRECTORY,
     ) -> None:
         spawner.enable()
         threading.stack_size(STACK_BYTES)
@@ -61,9 +65,9 @@ class CheckLoop:
         self._cache = CommandCache()
         self._scheduler = CheckScheduler()
         self._starvation = StarvationDetector()
-        self._sender = coordinator.ResultSender(control)
+        self._sender = coordinator_client.ResultSender(control)
         self._alertd = AlertdSupervisor()
-        self._history = history.HistoryWriter(log_line, folder)
+        self._history = result_history.HistoryWriter(log_line, folder)
         self._timings_at = 0.0
         self._alive_at = 0.0
         self._checked: set[str] = set()  # GROUP.NAME of the checks completed since then
@@ -78,8 +82,8 @@ class CheckLoop:
         """Run until a coordinator of another version starts. Raises BrokenPipeError if the supervisor has exited."""
         for work in (
             self._history.write_forever,
-            lambda: coordinator.listen(self._control, self._receive_checks, log_line),
-            lambda: addresses.listen(lambda: self._events.put(self._handle_route_change), self._route),
+            lambda: coordinator_client.listen(self._control, self._receive_checks, log_line),
+            lambda: route_events.listen(lambda: self._events.put(self._handle_route_change), self._route),
         ):
             threading.Thread(target=work, daemon=True).start()
         tick_at = time.monotonic()

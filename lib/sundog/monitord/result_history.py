@@ -13,7 +13,7 @@ import time
 from collections import deque
 from typing import Callable, Iterator, NamedTuple
 
-from sundog.monitord.judge import BAD, GOOD, UNKNOWN
+from sundog.monitord.health_state import BAD, GOOD, UNKNOWN
 
 DIRECTORY = "/var/sundog/answers"
 KEPT_DAYS = 28
