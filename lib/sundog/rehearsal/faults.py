@@ -5,7 +5,7 @@ from random import Random
 from typing import Iterator, NamedTuple, Sequence
 
 from sundog.config.model import Cluster, ZooKeeperHolder
-from sundog.rehearsal.site import ALL, BUILT_IN, POWER, frame_links_of, networks_of
+from sundog.rehearsal.environment import ALL, BUILT_IN, POWER, frame_links_of, networks_of
 
 HOST = "host"
 COORDINATOR = "coordinator"

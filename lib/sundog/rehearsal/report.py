@@ -8,9 +8,9 @@ from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.incident.durations import GroupDurations
 from sundog.json_types import Plain
+from sundog.rehearsal.environment import ASSUMED_S
 from sundog.rehearsal.faults import Fault, fault_schedule, single_faults
-from sundog.rehearsal.site import ASSUMED_S
-from sundog.rehearsal.trial import SimulationRun
+from sundog.rehearsal.simulation_run import SimulationRun
 from sundog.resource import parameters
 
 Texts = tuple[str, ...]

@@ -10,9 +10,9 @@ import pytest
 
 from simulation.world import World
 from sundog.incident.durations import GroupDurations
+from sundog.rehearsal.environment import ALL
 from sundog.rehearsal.faults import COORDINATOR, HOST, PART, Fault
-from sundog.rehearsal.site import ALL
-from sundog.rehearsal.trial import SimulationRun
+from sundog.rehearsal.simulation_run import SimulationRun
 
 TIMEOUT_S = 2.0
 #: Short, because a start in the simulator takes a random 0.5 to 1.5 times as long.

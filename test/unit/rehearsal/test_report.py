@@ -8,7 +8,7 @@ from sundog.config.load import parse
 from sundog.incident.durations import GroupDurations
 from sundog.rehearsal.faults import single_faults
 from sundog.rehearsal.report import rehearse
-from sundog.rehearsal.trial import SimulationRun
+from sundog.rehearsal.simulation_run import SimulationRun
 from sundog.resource import parameters
 from unit.two_nodes import TWO, WITNESS
 

@@ -9,9 +9,9 @@ from sundog.config.model import Cluster
 from sundog.core.messages.events import Requested
 from sundog.core.messages.requests import OnlineGroup
 from sundog.incident.durations import GroupDurations
+from sundog.rehearsal.environment import SimulatedEnvironment
 from sundog.rehearsal.faults import COORDINATOR, HOST, RESOURCE, Fault
-from sundog.rehearsal.host import RehearsalHost
-from sundog.rehearsal.site import SimulatedEnvironment
+from sundog.rehearsal.simulated_host import RehearsalHost
 
 #: Multiples of `timing.timeout`. After the first, every lease that a fault ends has expired. No decision takes as long
 #: as the second.

@@ -9,7 +9,7 @@ from sundog.core.messages.frames import Body
 from sundog.core.node import Node
 from sundog.core.vote import paxos
 from sundog.kinds import FENCES, MOVE
-from sundog.rehearsal.site import SimulatedEnvironment
+from sundog.rehearsal.environment import SimulatedEnvironment
 
 _NEVER = float("inf")
 _SHORTEST_TICK_S = 0.001
