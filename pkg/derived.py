@@ -19,7 +19,7 @@ from sundog.control.operations import OPERATIONS, REQUIRED, RequestField  # noqa
 from sundog.control.replies.table import REPLY_TYPES  # noqa: E402
 from sundog.kinds import ALERTS, FENCES, MONITORS, Family  # noqa: E402
 from sundog.resource import RESOURCES  # noqa: E402
-from sundog.resource.parts.instances import method_line  # noqa: E402
+from sundog.resource.parts.smf_instances import method_line  # noqa: E402
 
 #: Each reference page, and the plugin category whose table it has between `BEGIN` and `END`.
 PAGES = {

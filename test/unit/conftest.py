@@ -6,7 +6,7 @@ import pytest
 
 from sundog.daemon import main
 from sundog.resource import zone
-from sundog.resource.parts import smbserver
+from sundog.resource.parts import smb_server
 from sundog.solaris.net import neighbours
 from sundog.solaris.storage import pooldisks
 from unit.replies import checked_replies
@@ -18,7 +18,7 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     folder = tmp_path_factory.getbasetemp() / "notes"
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pooldisks, "CACHE_DIRECTORY", str(folder / "pools"))
-        patch.setattr(smbserver, "DIRECTORY", str(folder / "smb"))
+        patch.setattr(smb_server, "DIRECTORY", str(folder / "smb"))
         patch.setattr(neighbours, "CACHE_DIRECTORY", str(folder / "addresses"))
         patch.setattr(zone, "LOCK_DIR", str(folder.parent))
         patch.setattr(main, "reset_host", lambda how: None)

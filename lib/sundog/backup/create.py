@@ -15,7 +15,7 @@ from sundog.config.install import DIRECTORY, sync_directory, write_failure_hint
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.net.key_files import load_key
-from sundog.resource.parts import poolkeys, restored, zoneneeds
+from sundog.resource.parts import pool_keys, restored_pools, zone_requirements
 from sundog.secret.store import SecretStore
 from sundog.solaris.host import Host
 from sundog.version import VERSION
@@ -73,13 +73,13 @@ def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[H
     is_run = paths.command_paths(cluster)
     optional = {paths.CONSOLE_SETTINGS, *paths.CONSOLE_CERTIFICATE, os.path.normpath(cluster.key_file)}
     # Check this before opening any file, because a file on a suspended pool or a dead server would block forever.
-    local = set(zoneneeds.local_paths(host, list(named)))
+    local = set(zone_requirements.local_paths(host, list(named)))
     files = []
     for path, kind in named.items():
         # An argument of a command is included only if it turns out to be a script.
         is_argument = kind == SCRIPT and not is_run[path]
         try:
-            if path not in local or not zoneneeds.local_paths(host, [os.path.realpath(path)]):
+            if path not in local or not zone_requirements.local_paths(host, [os.path.realpath(path)]):
                 raise Omitted("it is not on this host's root pool")
             if path in optional and not os.path.lexists(path):
                 continue
@@ -139,14 +139,14 @@ def _pools(cluster: Cluster, omitted: dict[str, str]) -> dict[str, str]:
         ledger = state.stored_ledger()
         for entry in ledger.groups.values() if ledger is not None else ():
             known.update(entry.identities)
-    pending = restored.pending_pools()
+    pending = restored_pools.pending_pools()
     pools = {}
     for group in cluster.groups.values():
         for pool in group.pools:
             pools[pool] = known.get(f"pool {pool}") or pending.get(pool, "")
             if not pools[pool]:
                 omitted[f"the GUID of pool {pool}"] = "this host has not seen its group online yet"
-            for path in known.get(poolkeys.identity_key(pool), "").split():
+            for path in known.get(pool_keys.identity_key(pool), "").split():
                 omitted[path] = f"it is an encryption key of pool {pool}; keep a copy elsewhere"
     return pools
 

@@ -17,7 +17,7 @@ from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.peer_requests import PeerClient
 from sundog.resource import parameters
-from sundog.resource.parts import restored
+from sundog.resource.parts import restored_pools
 from sundog.secret.store import SecretStore
 from sundog.solaris.run import Run
 
@@ -200,8 +200,8 @@ def execute_plan(plan: RestorePlan, run: Run, record_change: Callable[[bool], No
             holder.clear()
             record_change(True)
         try:
-            record_change(restored.pending_pools() != dict(contents.pools))
-            restored.mark_pending(contents.pools)
+            record_change(restored_pools.pending_pools() != dict(contents.pools))
+            restored_pools.mark_pending(contents.pools)
             if plan.votes == RESET:
                 record_change(state.move_votes_aside())
         except OSError as error:

@@ -33,7 +33,7 @@ from sundog.daemon.rate_limits import RateLimited, RateLimiter
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import SundogError
 from sundog.journal.writer import JournalWriter
-from sundog.resource.parts.instances import group_zones
+from sundog.resource.parts.smf_instances import group_zones
 from sundog.solaris.rbac import peer_uid
 
 MAX_LINE_BYTES = MAX_MESSAGE_BYTES

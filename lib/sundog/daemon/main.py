@@ -79,7 +79,7 @@ from sundog.monitord import monitor_keys
 from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor_limit
 from sundog.peer_requests import PeerClient
-from sundog.resource.parts.layout import SmfSyncFailed
+from sundog.resource.parts.smf_sync import SmfSyncFailed
 from sundog.secret.store import SecretStore
 from sundog.solaris import spawner
 from sundog.solaris.globalzone import require_global_zone

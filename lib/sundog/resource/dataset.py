@@ -10,8 +10,8 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import Field, Size, strangers
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
-from sundog.resource.parts import mounting, mounts
-from sundog.resource.parts.mounting import Mountpoint
+from sundog.resource.parts import mount_operations, pool_mounting
+from sundog.resource.parts.mount_operations import Mountpoint
 from sundog.solaris.host import Host
 from sundog.solaris.log import log
 from sundog.solaris.run import CommandFailed
@@ -82,8 +82,8 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         for file_system in reversed(file_systems[1:]):
             if file_system.mounted:
                 zfs.unmount(host.run, file_system.name)
-        mounts.refuse_occupied(host.run, params.dataset.pool, file_systems[0].mountpoint)
-        mounts.clear_mountpoint(file_systems[0].mountpoint)
+        pool_mounting.refuse_occupied(host.run, params.dataset.pool, file_systems[0].mountpoint)
+        pool_mounting.clear_mountpoint(file_systems[0].mountpoint)
         zfs.mount(host.run, params.dataset)
         file_systems = zfs.list_file_systems(host.run, params.dataset)
     for file_system in zfs.find_mountable(host.run, file_systems):
@@ -138,7 +138,7 @@ def stop(host: Host, params: Params) -> None:
     Raises FileSystemBusy, which names the blocking processes, or CommandFailed.
     """
     for mount in reversed(list_mounts(host, params)):
-        for pause_s in (*mounting.BUSY_RETRY_DELAYS_S, None):
+        for pause_s in (*mount_operations.BUSY_RETRY_DELAYS_S, None):
             try:
                 zfs.unmount(host.run, mount.source)
                 break
@@ -146,7 +146,7 @@ def stop(host: Host, params: Params) -> None:
                 if "busy" not in failed.done.said.lower():
                     raise
                 if pause_s is None:
-                    raise mounting.busy_error(host, mount.source, mount.place, params.dataset.pool) from None
+                    raise mount_operations.busy_error(host, mount.source, mount.place, params.dataset.pool) from None
             time.sleep(pause_s)
 
 
@@ -165,7 +165,7 @@ def probe(host: Host, params: Params) -> State:
         return State(Condition.OFFLINE, f"{params.dataset} is not mounted")
     if params.mountpoint is not None and mount.place != params.mountpoint:
         return State(Condition.FAILED, f"{params.dataset} is mounted on {mount.place}, not {params.mountpoint}")
-    return mounting.check_mount(host, mount.source, mount.place)
+    return mount_operations.check_mount(host, mount.source, mount.place)
 
 
 def holders(host: Host, params: Params) -> list[str]:
@@ -173,7 +173,7 @@ def holders(host: Host, params: Params) -> list[str]:
         text
         for mount in list_mounts(host, params)
         if mount.source == params.dataset
-        for text in mounting.list_blockers(host, mount.place, params.dataset.pool)
+        for text in mount_operations.list_blockers(host, mount.place, params.dataset.pool)
     ]
 
 
@@ -200,7 +200,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check only that the mount point is free. Everything else is in the pool, which is imported elsewhere."""
-    mount = mounting.find_mount(host, params.mountpoint) if params.mountpoint is not None else None
+    mount = mount_operations.find_mount(host, params.mountpoint) if params.mountpoint is not None else None
     if mount is None:
         return []
     return [

@@ -10,8 +10,8 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.errors import SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
-from sundog.resource.parts import mounting
-from sundog.resource.parts.mounting import FileSystemBusy, MountOptions, Mountpoint
+from sundog.resource.parts import mount_operations
+from sundog.resource.parts.mount_operations import FileSystemBusy, MountOptions, Mountpoint
 from sundog.solaris.host import Host
 from sundog.solaris.log import log
 from sundog.solaris.run import CommandFailed, CommandResult
@@ -95,10 +95,10 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
     Raises PlaceTaken, NotRepaired, CommandFailed.
     """
-    if mounting.is_mounted(host, params.device, params.mountpoint):
+    if mount_operations.is_mounted(host, params.device, params.mountpoint):
         return
     run_fsck(host, params)
-    result = mounting.mount(
+    result = mount_operations.mount(
         host, params.fstype or "ufs", params.device, params.mountpoint, params.options or "", MOUNT_TIMEOUT_S
     )
     if not result.ok:
@@ -129,7 +129,7 @@ def stop(host: Host, params: Params) -> None:
     Raises FileSystemBusy, which names the blocking processes, or CommandFailed.
     """
     for mount in list_mounts(host, params):
-        mounting.unmount(host, mount.source, mount.place)
+        mount_operations.unmount(host, mount.source, mount.place)
     remaining = list_mountpoints(host, params)
     if remaining:  # the next host would write to it as well
         raise FileSystemBusy(
@@ -166,7 +166,7 @@ def probe(host: Host, params: Params) -> State:
 
     UFS serves requests from memory long after the disk is gone.
     """
-    state = mounting.check_mount(host, params.device, params.mountpoint)
+    state = mount_operations.check_mount(host, params.device, params.mountpoint)
     if state.condition is not Condition.ONLINE:
         return state
     result = read_first_block(host, params)
@@ -180,7 +180,7 @@ def second_look(host: Host, params: Params) -> State:
 
     A busy disk or a path change only delays the read; a silent disk has failed.
     """
-    result = read_first_block(host, params, mounting.FALLBACK_CHECK_TIMEOUT_S)
+    result = read_first_block(host, params, mount_operations.FALLBACK_CHECK_TIMEOUT_S)
     return State(Condition.UNKNOWN, f"{params.device} can be read") if result.ok else unreadable_state(params)
 
 
@@ -193,7 +193,7 @@ def unreadable_state(params: Params) -> State:
 
 
 def holders(host: Host, params: Params) -> list[str]:
-    return mounting.list_blockers(host, params.mountpoint)
+    return mount_operations.list_blockers(host, params.mountpoint)
 
 
 def came_up(host: Host, params: Params) -> bool:
@@ -216,7 +216,7 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that this host sees the disk and its file system, and does not mount it at boot."""
-    problems = mounting.mountpoint_problems(host, params.device, params.mountpoint)
+    problems = mount_operations.mountpoint_problems(host, params.device, params.mountpoint)
     problems += [
         Problem(
             f"{params.device} is mounted on {mountpoint} here although its group does not run here",

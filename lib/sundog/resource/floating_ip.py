@@ -91,10 +91,10 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     Raises AddressInUse, AddressNotReady, ZoneNotUp, ConfigProblem.
     """
     if params.zone is not None:
-        from sundog.resource.parts import zoneaddress  # imported late: most addresses are in the global zone
+        from sundog.resource.parts import zone_address  # imported late: most addresses are in the global zone
 
-        if zoneaddress.is_exclusive_ip(host, params.zone, start=True):
-            zoneaddress.wait_for_address(host, params.zone, params.address.address)
+        if zone_address.is_exclusive_ip(host, params.zone, start=True):
+            zone_address.wait_for_address(host, params.zone, params.address.address)
             return
     run_group_query = host.ahead(ipadm.IPMP_GROUPS_COMMAND, timeout_s=ipadm.COMMAND_TIMEOUT_S)
     addresses = ipadm.list_addresses(host.run)
@@ -229,9 +229,9 @@ def probe(host: Host, params: Params) -> State:
     """Check the address's state, and whether another machine uses it. One ipadm command serves all addresses."""
     existing = find_address_object(params, ipadm.list_addresses(host.run))
     if existing is None and params.zone is not None:
-        from sundog.resource.parts import zoneaddress
+        from sundog.resource.parts import zone_address
 
-        return zoneaddress.check_address(host, params.zone, params.address.address)
+        return zone_address.check_address(host, params.zone, params.address.address)
     if existing is None:
         return State(Condition.OFFLINE, f"address {params.address} is not on this host")
     if params.zone is not None and ipadm.address_zones(host.run).get(existing.name) != params.zone:
@@ -302,12 +302,12 @@ def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: M
 
 def link_problems(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
     """Check that the interface exists, or that the start can create it on a datalink or on a VNIC of the group."""
-    from sundog.resource.parts import zoneneeds
+    from sundog.resource.parts import zone_requirements
     from sundog.solaris.net import dladm
 
     if (
         params.interface is None
-        or zoneneeds.link_key(params.interface) in known
+        or zone_requirements.link_key(params.interface) in known
         or params.interface in ipadm.list_interfaces(host.run)
         or params.interface in dladm.list_datalinks(host.run)
     ):
@@ -352,9 +352,9 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that a working interface exists for the address, and that the host will not remove the address."""
-    from sundog.resource.parts import netprofile
+    from sundog.resource.parts import network_profile_check
 
-    problems = netprofile.profile_problems(host)
+    problems = network_profile_check.profile_problems(host)
     addresses = ipadm.list_addresses(host.run)
     existing = next((entry for entry in addresses if is_same_address(entry.address, params.address.address)), None)
     if existing is not None:
@@ -366,9 +366,9 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
             ),
         ]
     if params.zone is not None:
-        from sundog.resource.parts import zoneaddress
+        from sundog.resource.parts import zone_address
 
-        if zoneaddress.will_be_exclusive_ip(host, params.zone, known):
+        if zone_address.will_be_exclusive_ip(host, params.zone, known):
             return problems
     try:
         name, _ = choose_interface(params, addresses, host.run)

@@ -10,8 +10,8 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.kinds import MOVE, Condition, Permit, Problem, State
-from sundog.resource.parts import mounting
-from sundog.resource.parts.mounting import MountOptions, Mountpoint
+from sundog.resource.parts import mount_operations
+from sundog.resource.parts.mount_operations import MountOptions, Mountpoint
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed
 
@@ -61,20 +61,22 @@ class Params(NamedTuple):
 
 def start(host: Host, params: Params, permit: Permit) -> None:
     """Mount the export. Raises PlaceTaken, CommandFailed."""
-    if mounting.is_mounted(host, params.source, params.mountpoint):
+    if mount_operations.is_mounted(host, params.source, params.mountpoint):
         return
-    result = mounting.mount(host, "nfs", params.source, params.mountpoint, params.options or "", MOUNT_TIMEOUT_S)
+    result = mount_operations.mount(
+        host, "nfs", params.source, params.mountpoint, params.options or "", MOUNT_TIMEOUT_S
+    )
     if not result.ok:
         raise CommandFailed(result, f"ping {params.source.server}; showmount -e {params.source.server}")
 
 
 def stop(host: Host, params: Params) -> None:
     """Unmount the export, by force if the server does not respond. Raises FileSystemBusy, CommandFailed."""
-    mounting.unmount(host, params.source, params.mountpoint, UNMOUNT_TIMEOUT_S, deaf=True)
+    mount_operations.unmount(host, params.source, params.mountpoint, UNMOUNT_TIMEOUT_S, deaf=True)
 
 
 def probe(host: Host, params: Params) -> State:
-    return mounting.check_mount(host, params.source, params.mountpoint)
+    return mount_operations.check_mount(host, params.source, params.mountpoint)
 
 
 def second_look(host: Host, params: Params) -> State:
@@ -83,7 +85,9 @@ def second_look(host: Host, params: Params) -> State:
     The attempts continue for the whole timeout of the health check, because a server that is failing over to its second
     controller is unreachable from all hosts alike.
     """
-    if can_reach_server(host, params, mounting.FALLBACK_CHECK_TIMEOUT_S, tries=int(mounting.FALLBACK_CHECK_TIMEOUT_S)):
+    if can_reach_server(
+        host, params, mount_operations.FALLBACK_CHECK_TIMEOUT_S, tries=int(mount_operations.FALLBACK_CHECK_TIMEOUT_S)
+    ):
         return State(
             Condition.UNKNOWN, f"{params.source.server} accepts connections, but {params.mountpoint} does not respond"
         )
@@ -103,12 +107,14 @@ def server_port(params: Params) -> str:
 
 
 def holders(host: Host, params: Params) -> list[str]:
-    return mounting.list_blockers(host, params.mountpoint)
+    return mount_operations.list_blockers(host, params.mountpoint)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the mount point is free and that this host can reach the server."""
-    return mounting.mountpoint_problems(host, params.source, params.mountpoint) + prerequisites(host, params, known, {})
+    return mount_operations.mountpoint_problems(host, params.source, params.mountpoint) + prerequisites(
+        host, params, known, {}
+    )
 
 
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:

@@ -13,8 +13,8 @@ from sundog.config.fields import AbsPath, Fmri
 from sundog.errors import SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.resource import service
-from sundog.resource.parts import sharing, smbserver
-from sundog.resource.parts.sharing import SharedDirectory, ShareOptions
+from sundog.resource.parts import share_operations, smb_server
+from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
 from sundog.solaris import lock, smf
 from sundog.solaris.host import Host
 from sundog.solaris.log import log
@@ -85,15 +85,15 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         # publishes it.
         if restore_clients(host, params):
             restart_server(host)
-        existing = sharing.find_share("nfs", params.path)
+        existing = share_operations.find_share("nfs", params.path)
         if existing is None or params.options and has_different_options(existing.options, params.options):
             share_directory(host, params.path, params.options or "")
-        sharing.start_server(host, SERVER)
+        share_operations.start_server(host, SERVER)
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check that the directory exists. Raises ConfigProblem."""
-    sharing.check_directory(params.path)
+    share_operations.check_directory(params.path)
 
 
 def share_directory(host: Host, path: str, options: str) -> None:
@@ -105,7 +105,7 @@ def share_directory(host: Host, path: str, options: str) -> None:
         shares.share(host.run, "nfs", path, options=options)
         return
     except shares.NestedShare:
-        nested = smbserver.nested_shares(host.run, path)
+        nested = smb_server.nested_shares(host.run, path)
         if not nested:
             raise
     with contextlib.ExitStack() as afterwards:
@@ -158,7 +158,7 @@ def restart_server(host: Host) -> None:
     service.stop(host, server)
     # A server that runs without a share would tell its clients that their files are gone.
     restore_shares(host, [entry for entry in previous if entry.path in cluster_paths])
-    sharing.start_server(host, SERVER)
+    share_operations.start_server(host, SERVER)
     # The host's own shares come last: the server restores the persistent ones, and share(8) would overwrite them.
     restore_shares(host, previous)
 
@@ -166,7 +166,7 @@ def restart_server(host: Host) -> None:
 def restore_shares(host: Host, previous: list[shares.Share]) -> None:
     """Recreate the shares that are missing. A failure is logged, and blocks neither other shares nor the server."""
     for entry in previous:
-        if sharing.find_share("nfs", entry.path) is None:
+        if share_operations.find_share("nfs", entry.path) is None:
             try:
                 share_directory(host, entry.path, entry.options)
             except SundogError as error:
@@ -176,7 +176,7 @@ def restore_shares(host: Host, previous: list[shares.Share]) -> None:
 def stop(host: Host, params: Params) -> None:
     """Save the client records and unshare the directory. Raises CommandFailed."""
     with share_lock():
-        if sharing.find_share("nfs", params.path) is None:
+        if share_operations.find_share("nfs", params.path) is None:
             return
         error = keep(host, params)
         if error:
@@ -197,17 +197,17 @@ def keep(host: Host, params: Params) -> str:
 
 
 def probe(host: Host, params: Params) -> State:
-    state = sharing.check_share(host, "nfs", SERVER, params.path)
+    state = share_operations.check_share(host, "nfs", SERVER, params.path)
     if state.condition is not Condition.ONLINE and is_share_changing():
         return State(Condition.UNKNOWN, f"{state.detail} while another share starts or stops")
     return state
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    if sharing.find_share("nfs", params.path) is None:
+    if share_operations.find_share("nfs", params.path) is None:
         return None
     return Activity(f"{params.path} is shared by NFS", f"unshare -F nfs {params.path}", adoptable=True)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    return sharing.server_problems(host, SERVER, "service/file-system/nfs")
+    return share_operations.server_problems(host, SERVER, "service/file-system/nfs")

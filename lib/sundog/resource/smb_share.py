@@ -10,8 +10,8 @@ from sundog.config.fields import Field, Fmri
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.resource import nfs_share, service
-from sundog.resource.parts import sharing, smbserver
-from sundog.resource.parts.sharing import SharedDirectory, ShareOptions
+from sundog.resource.parts import share_operations, smb_server
+from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
 from sundog.solaris.host import Host
 from sundog.solaris.storage import shares
 
@@ -20,7 +20,7 @@ EXAMPLE = "{type: smb-share, path: /shop/files, name: files}"
 STARTING = "is being shared"
 STOPPING = "is being unshared"
 
-SERVER = smbserver.SERVER
+SERVER = smb_server.SERVER
 
 
 class ShareName(Field):
@@ -41,7 +41,7 @@ class ShareName(Field):
 
     @property
     def refusal(self) -> str:
-        return "the SMB server has a built-in share of that name" if self.lower() in smbserver.BUILT_IN else ""
+        return "the SMB server has a built-in share of that name" if self.lower() in smb_server.BUILT_IN else ""
 
     @property
     def identity(self) -> str:
@@ -64,19 +64,19 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     """Start the server and share the directory. Raises ConfigProblem, ShareUnchanged, CommandFailed, ServiceFailed."""
     check_start(host, params, {})
     # The server comes first: without it share(8) does nothing, with status 0 (libshare_smb.c, smb_enable_resource).
-    sharing.start_server(host, SERVER)
+    share_operations.start_server(host, SERVER)
     with nfs_share.share_lock():
-        listed = sharing.find_share("smb", params.path, params.name)
+        listed = share_operations.find_share("smb", params.path, params.name)
         if listed is None or not listed.name:
-            server_started_at = smbserver.server_start_time(host.run)
+            server_started_at = smb_server.server_start_time(host.run)
             shares.share(host.run, "smb", params.path, params.name, params.options or "")
             if is_transient(params):
-                smbserver.save_start_time(params.name, server_started_at)
+                smb_server.save_start_time(params.name, server_started_at)
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check the directory and the share name. Raises ConfigProblem."""
-    sharing.check_directory(params.path)
+    share_operations.check_directory(params.path)
     refusal = ShareName(params.name).refusal
     if refusal:
         raise ConfigProblem(f"the share cannot be called {params.name}: {refusal}", "give it another name")
@@ -84,24 +84,24 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
 
 def is_transient(params: Params) -> bool:
     """Return whether the share is listed without a name, as illumos lists one that is only in the server's memory."""
-    listed = sharing.find_share("smb", params.path, params.name)
+    listed = share_operations.find_share("smb", params.path, params.name)
     return listed is not None and not listed.name
 
 
 def stop(host: Host, params: Params) -> None:
     """Remove the share from the share table and from the server. Raises ShareUnchanged, CommandFailed."""
     with nfs_share.share_lock():
-        in_server = is_transient(params) or bool(smbserver.load_start_time(params.name))
-        if sharing.find_share("smb", params.path, params.name) is not None:
+        in_server = is_transient(params) or bool(smb_server.load_start_time(params.name))
+        if share_operations.find_share("smb", params.path, params.name) is not None:
             shares.unshare(host.run, "smb", params.path)
         if in_server and service.read_state(host, service.Params(Fmri(SERVER))).state in service.RUNNING_STATES:
-            smbserver.remove_from_server(host.run, params.path, params.name)
-        smbserver.delete_start_time(params.name)
+            smb_server.remove_from_server(host.run, params.path, params.name)
+        smb_server.delete_start_time(params.name)
 
 
 def probe(host: Host, params: Params) -> State:
-    state = sharing.check_share(host, "smb", SERVER, params.path, params.name)
-    if state.condition is Condition.ONLINE and smbserver.has_lost_share(host.run, params.name):
+    state = share_operations.check_share(host, "smb", SERVER, params.path, params.name)
+    if state.condition is Condition.ONLINE and smb_server.has_lost_share(host.run, params.name):
         return State(Condition.OFFLINE, f"the SMB server has restarted, and no longer has the share {params.name}")
     if state.condition is not Condition.ONLINE and nfs_share.is_share_changing():
         return State(Condition.UNKNOWN, f"{state.detail} while another share starts or stops")
@@ -110,15 +110,15 @@ def probe(host: Host, params: Params) -> State:
 
 def keep(host: Host, params: Params) -> None:
     """Record the server's start time for a share that an earlier version created."""
-    if is_transient(params) and not smbserver.load_start_time(params.name):
-        smbserver.save_start_time(params.name, smbserver.server_start_time(host.run))
+    if is_transient(params) and not smb_server.load_start_time(params.name):
+        smb_server.save_start_time(params.name, smb_server.server_start_time(host.run))
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    if sharing.find_share("smb", params.path, params.name) is None:
+    if share_operations.find_share("smb", params.path, params.name) is None:
         return None
     return Activity(f"{params.path} is shared by SMB", f"unshare -F smb {params.path}", adoptable=True)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    return sharing.server_problems(host, SERVER, "service/file-system/smb")
+    return share_operations.server_problems(host, SERVER, "service/file-system/smb")

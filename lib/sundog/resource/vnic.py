@@ -191,9 +191,9 @@ def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
 
 def brings(host: Host, params: Params) -> dict[str, str]:
     """Return the datalink that the start creates, which a zone of the group may use."""
-    from sundog.resource.parts import zoneneeds
+    from sundog.resource.parts import zone_requirements
 
-    return {zoneneeds.link_key(params.vnic): params.over}
+    return {zone_requirements.link_key(params.vnic): params.over}
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:

@@ -10,8 +10,8 @@ from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CARRIED, Activity, Condition, Permit, Problem, State
-from sundog.resource.parts import zoneedits, zonefile, zonevnics
-from sundog.resource.parts.zoneattach import (
+from sundog.resource.parts import zone_edits, zone_file, zone_vnics
+from sundog.resource.parts.zone_attach import (
     ATTACH_TIMEOUT_S,
     MARK_TIMEOUT_S,
     attach_zone,
@@ -19,7 +19,7 @@ from sundog.resource.parts.zoneattach import (
     not_installed_error,
     release_zone,
 )
-from sundog.resource.parts.zonefile import ZoneFile
+from sundog.resource.parts.zone_file import ZoneFile
 from sundog.solaris import lock, smf
 from sundog.solaris.host import Host
 from sundog.solaris.release import is_solaris
@@ -97,7 +97,7 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
         configure_zone(host, params, existing)
     if state not in (*INACTIVE_STATES, "ready"):
         raise ZoneFailed(f"zone {params.zone} is {state}", state_remedy(params.zone, state))
-    with zoneedits.accept_brand_changes(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone)):
+    with zone_edits.accept_brand_changes(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone)):
         if state in ("configured", "unavailable"):
             attach_zone(host, params.zone, permit)
         zones.run_zoneadm(host.run, params.zone, "boot", timeout_s=BOOT_TIMEOUT_S)
@@ -135,14 +135,16 @@ def config_path(params: Params) -> str:
 
 def read_config(params: Params) -> Optional[str]:
     """Return the text of the zone's file, normalised for zonecfg, or None if the file is not on this host."""
-    text = zonefile.read_text(config_path(params))
-    return None if text is None else zonefile.normalize(text)
+    text = zone_file.read_text(config_path(params))
+    return None if text is None else zone_file.normalize(text)
 
 
 def config_versions(params: Params) -> list[str]:
     """Return the text of the zone's file, and the text from which this host's zone was configured."""
     return [
-        text for text in (read_config(params), zonefile.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))) if text
+        text
+        for text in (read_config(params), zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)))
+        if text
     ]
 
 
@@ -152,15 +154,15 @@ def mismatch_problem(params: Params, existing: Optional[zones.Zone]) -> Optional
     if (
         existing is None
         or text is None
-        or zonefile.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)) not in (None, text)
+        or zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)) not in (None, text)
     ):
         return None
-    return zonefile.mismatch_problem(params.zone, text, existing)
+    return zone_file.mismatch_problem(params.zone, text, existing)
 
 
 def has_config_changed(params: Params) -> bool:
     """Return whether the zone's file differs from the one from which this host's zone was configured."""
-    previous = zonefile.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))
+    previous = zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))
     return previous is not None and previous != read_config(params)
 
 
@@ -169,19 +171,19 @@ def configure_zone(host: Host, params: Params, existing: Optional[zones.Zone]) -
     path = config_path(params)
     copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
     text = read_config(params)
-    previous = zonefile.read_text(copy)
+    previous = zone_file.read_text(copy)
     if text is None:
         raise ConfigProblem(f"zone {params.zone}: {path} does not exist", "run 'sundog apply' again")
     by_hand = existing is not None and previous is None
-    if zonefile.sets_autoboot(text) or by_hand and zones.has_autoboot(host.run, params.zone):
+    if zone_file.sets_autoboot(text) or by_hand and zones.has_autoboot(host.run, params.zone):
         raise autoboot_error(params.zone)
     if existing is not None and previous in (None, text):
         return
-    for what, remedy in zonefile.find_errors(text):
+    for what, remedy in zone_file.find_errors(text):
         raise ConfigProblem(f"zone {params.zone}: {what}", remedy)
-    zoneedits.delete_baseline(copy)
+    zone_edits.delete_baseline(copy)
     if existing is not None:
-        zonevnics.delete_vnics(
+        zone_vnics.delete_vnics(
             host, params.zone, config_versions(params)
         )  # the brand would reuse a VNIC of the old configuration unchanged
         zones.delete_config(host.run, params.zone)
@@ -222,7 +224,7 @@ def stop(host: Host, params: Params) -> None:
     existing = zones.list_zones(host.run).get(params.zone)
     if existing is not None and existing.state not in ("configured", "unavailable", "incomplete"):
         take_down(host, params, existing)
-    zonevnics.delete_vnics(host, params.zone, config_versions(params))
+    zone_vnics.delete_vnics(host, params.zone, config_versions(params))
 
 
 def take_down(host: Host, params: Params, existing: zones.Zone) -> None:
@@ -296,9 +298,11 @@ def retry_while_busy(host: Host, params: Params, path: str, command: str, timeou
             return
         except ZoneFailed as failed:
             if pause_s is None:
-                from sundog.resource.parts import holding
+                from sundog.resource.parts import stop_blockers
 
-                failed.what += holding.format_blocking_processes(host, holding.zfs_mountpoints_below(host, path))
+                failed.what += stop_blockers.format_blocking_processes(
+                    host, stop_blockers.zfs_mountpoints_below(host, path)
+                )
             if pause_s is None or not failed.is_busy:
                 raise
         time.sleep(pause_s)
@@ -316,7 +320,7 @@ def came_up(host: Host, params: Params) -> bool:
     """
     existing = zones.list_zones(host.run).get(params.zone)
     if is_inactive(params.zone, existing):
-        zonevnics.delete_vnics(host, params.zone, config_versions(params))
+        zone_vnics.delete_vnics(host, params.zone, config_versions(params))
     if (
         existing is not None
         and existing.state == "installed"
@@ -333,16 +337,16 @@ def tidy(host: Host, params: Params) -> None:
     zonecfg(8) stores their authorisations on the host.
     """
     text = read_config(params)
-    previous = zonefile.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))
-    new_admins = text is not None and previous is not None and zonefile.admins(text) != zonefile.admins(previous)
-    if not new_admins and not zonevnics.find_vnics(host, params.zone, config_versions(params)):
+    previous = zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))
+    new_admins = text is not None and previous is not None and zone_file.admins(text) != zone_file.admins(previous)
+    if not new_admins and not zone_vnics.find_vnics(host, params.zone, config_versions(params)):
         return
     with zone_lock(params.zone, wait=False) as has_lock:
         if not has_lock:
             return
         existing = zones.list_zones(host.run).get(params.zone)
         if is_inactive(params.zone, existing):
-            zonevnics.delete_vnics(host, params.zone, config_versions(params))
+            zone_vnics.delete_vnics(host, params.zone, config_versions(params))
         if new_admins and existing is not None and existing.state == "configured":
             configure_zone(host, params, existing)
 
@@ -366,12 +370,12 @@ def probe(host: Host, params: Params) -> State:
 def manual_edit_warning(host: Host, params: Params) -> str:
     """Return a warning if the zone was changed by hand with zonecfg, or else ""."""
     copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
-    if not zoneedits.is_edited(host, params.zone, copy):
+    if not zone_edits.is_edited(host, params.zone, copy):
         return ""
     return (
         f"zone {params.zone} was changed with zonecfg on this host, and would move without the change: add it to "
         f"{params.config} and run 'sundog apply', or undo it; 'zonecfg -z {params.zone} export | diff "
-        f"{copy}{zoneedits.EXPORT_SUFFIX} -' shows it"
+        f"{copy}{zone_edits.EXPORT_SUFFIX} -' shows it"
     )
 
 
@@ -390,8 +394,8 @@ def is_below_multi_user(host: Host, zone: str) -> bool:
 
 def second_look(host: Host, params: Params) -> State:
     """Query the zone's own SMF, for the case that zoneadm gave no result."""
-    text = zonefile.read_text(config_path(params)) or ""
-    if not get_brand(zonefile.global_properties(text).get("brand", "")).smf:
+    text = zone_file.read_text(config_path(params)) or ""
+    if not get_brand(zone_file.global_properties(text).get("brand", "")).smf:
         return State(Condition.UNKNOWN, "a zone of this brand has no SMF to query")
     responding = services.is_responding(host.run, params.zone)
     if responding is None:
@@ -403,44 +407,46 @@ def second_look(host: Host, params: Params) -> State:
 
 def holders(host: Host, params: Params) -> list[str]:
     """Describe the processes of the global zone that use the zone's files."""
-    from sundog.resource.parts import holding
+    from sundog.resource.parts import stop_blockers
 
     existing = zones.list_zones(host.run).get(params.zone)
     return (
-        [] if existing is None else holding.blocking_processes(host, holding.zfs_mountpoints_below(host, existing.path))
+        []
+        if existing is None
+        else stop_blockers.blocking_processes(host, stop_blockers.zfs_mountpoints_below(host, existing.path))
     )
 
 
 def known(host: Host, params: Params) -> dict[str, str]:
     """Return the zone's requirements of a host, if the zone runs here."""
-    from sundog.resource.parts import zoneneeds
+    from sundog.resource.parts import zone_requirements
 
     existing = zones.list_zones(host.run).get(params.zone)
     if existing is None or existing.state != "running":
         return {}
     return {
-        zoneneeds.identity_key(params.zone): zoneneeds.describe_requirements(
-            host, existing, zonefile.read_text(config_path(params)) or ""
+        zone_requirements.identity_key(params.zone): zone_requirements.describe_requirements(
+            host, existing, zone_file.read_text(config_path(params)) or ""
         )
     }
 
 
 def brings(host: Host, params: Params) -> dict[str, str]:
     """Return the ip-type that the zone would have here, which decides what its address needs of the host."""
-    from sundog.resource.parts import zoneaddress
+    from sundog.resource.parts import zone_address
 
     existing = zones.list_zones(host.run).get(params.zone)
     text = read_config(params) or ""
-    ip_type = existing.ip if existing is not None and not has_config_changed(params) else zonefile.ip_type(text)
-    ip_type = ip_type or zones.template_ip_type(zonefile.template(text))
-    return {zoneaddress.ip_type_key(params.zone): ip_type or ("exclusive" if is_solaris(host.run) else "shared")}
+    ip_type = existing.ip if existing is not None and not has_config_changed(params) else zone_file.ip_type(text)
+    ip_type = ip_type or zones.template_ip_type(zone_file.template(text))
+    return {zone_address.ip_type_key(params.zone): ip_type or ("exclusive" if is_solaris(host.run) else "shared")}
 
 
 def links_down(host: Host, params: Params) -> list[str]:
     """Return the datalinks of this host that the zone uses and that are down. Raises CommandFailed."""
     from sundog.resource import vnic
 
-    wanted = zonefile.links(zonefile.read_text(config_path(params)) or "")
+    wanted = zone_file.links(zone_file.read_text(config_path(params)) or "")
     present = vnic.list_links(host) if wanted else {}
     return [name for name in wanted if name in present and present[name].state == "down"]
 
@@ -452,34 +458,34 @@ def lacks(params: Params, files: Mapping[str, str]) -> list[Problem]:
 
 def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     """Check the zone's new file, the datalinks that it names, and any manually created zone of the same name."""
-    from sundog.resource.parts import zoneneeds
+    from sundog.resource.parts import zone_requirements
 
-    text = zonefile.normalize(files[params.config])
+    text = zone_file.normalize(files[params.config])
     existing = zones.list_zones(host.run).get(params.zone)
-    links = [link for link in zonefile.links(text) if zoneneeds.link_key(link) not in known]
-    problems = [Problem(f"zone {params.zone}: {what}", remedy) for what, remedy in zonefile.find_errors(text)]
-    problems += zoneneeds.missing_link_problems(host, params.zone, links)
-    if existing is not None and zonefile.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)) is None:
-        problems += filter(None, [zonefile.mismatch_problem(params.zone, text, existing)])
+    links = [link for link in zone_file.links(text) if zone_requirements.link_key(link) not in known]
+    problems = [Problem(f"zone {params.zone}: {what}", remedy) for what, remedy in zone_file.find_errors(text)]
+    problems += zone_requirements.missing_link_problems(host, params.zone, links)
+    if existing is not None and zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone)) is None:
+        problems += filter(None, [zone_file.mismatch_problem(params.zone, text, existing)])
     if (
-        not zonefile.zonepath(params.zone, text)
-        and zonefile.template(text).startswith("SUNW")
+        not zone_file.zonepath(params.zone, text)
+        and zone_file.template(text).startswith("SUNW")
         and not is_solaris(host.run)
     ):
         problems.append(
-            Problem(f"zone {params.zone}: its file sets no zonepath, which illumos requires", zonefile.EXPORT_REMEDY)
+            Problem(f"zone {params.zone}: its file sets no zonepath, which illumos requires", zone_file.EXPORT_REMEDY)
         )
     return problems
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check that the zone has been installed at the zonepath in its file. Raises ZoneNotInstalled."""
-    text = zonefile.normalize(files[params.config])
-    path = zonefile.zonepath(params.zone, text)
+    text = zone_file.normalize(files[params.config])
+    path = zone_file.zonepath(params.zone, text)
     if (
         path.startswith("/")
         and "%" not in path
-        and get_brand(zonefile.global_properties(text).get("brand", "")).files
+        and get_brand(zone_file.global_properties(text).get("brand", "")).files
         and not has_files(path)
     ):
         raise not_installed_error(params.zone, path, None)
@@ -487,7 +493,7 @@ def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
 
 def brand_problem(zone: str, text: str) -> Optional[Problem]:
     """Return a problem if the brand in the zone's file is not installed. A plain `create` uses the host's default."""
-    name = zonefile.global_properties(text).get("brand", "")
+    name = zone_file.global_properties(text).get("brand", "")
     if not name or not os.path.isdir(BRANDS_DIR) or os.path.isdir(os.path.join(BRANDS_DIR, name)):
         return None
     return Problem(
@@ -514,14 +520,14 @@ def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[A
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the zone could be configured and attached here, and that the host will not boot it by itself."""
-    from sundog.resource.parts import zoneneeds
+    from sundog.resource.parts import zone_requirements
 
-    text = zonefile.read_text(config_path(params))
+    text = zone_file.read_text(config_path(params))
     if text is None:
         return [Problem(f"zone {params.zone}: {config_path(params)} does not exist", "run 'sundog apply' again")]
     problems = []
     existing = zones.list_zones(host.run).get(params.zone)
-    if zonefile.sets_autoboot(text) or existing is not None and zones.has_autoboot(host.run, params.zone):
+    if zone_file.sets_autoboot(text) or existing is not None and zones.has_autoboot(host.run, params.zone):
         refused = autoboot_error(params.zone)
         problems.append(Problem(refused.what, refused.remedy))
     problems += [
@@ -530,11 +536,11 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         if problem is not None
     ]
     if not problems:  # it can be configured here, so the attach comes next
-        parent = zoneneeds.parent_problem(host, params.zone, known, text)
+        parent = zone_requirements.parent_problem(host, params.zone, known, text)
         problems += [parent] if parent is not None else []
-    problems += zoneneeds.requirement_problems(host, params.zone, known, text)
+    problems += zone_requirements.requirement_problems(host, params.zone, known, text)
     if is_inactive(params.zone, existing):
-        problems += zonevnics.leftover_problems(host, params.zone, config_versions(params))
+        problems += zone_vnics.leftover_problems(host, params.zone, config_versions(params))
     if existing is not None and existing.state not in INACTIVE_STATES:
         problems.append(
             Problem(

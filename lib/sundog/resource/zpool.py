@@ -2,7 +2,7 @@
 
 The pool is imported only with a permit, and by force only if the permit allows that. From its first successful import
 on, it is identified by its GUID (`Permit.known`), so another pool of the same name is never mistaken for it. A mirrored
-pool is not imported from stale devices alone (resource/parts/poolcheck.py).
+pool is not imported from stale devices alone (resource/parts/pool_stale_check.py).
 """
 
 import contextlib
@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Annotated, Mapping, NamedTuple, Optional, Sequ
 from sundog.config.fields import PoolName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, accept
-from sundog.resource.parts import mounts, poolmounts, restored
+from sundog.resource.parts import pool_mount_check, pool_mounting, restored_pools
 from sundog.solaris.host import Host
 from sundog.solaris.log import log
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import pooldisks, zfs, zpool
 
 if TYPE_CHECKING:
-    from sundog.resource.parts.poolcheck import StaleDeviceCheck
+    from sundog.resource.parts.pool_stale_check import StaleDeviceCheck
 
 TITLE = "ZFS pool"
 EXAMPLE = "{type: zpool, pool: shopweb}"
@@ -58,7 +58,7 @@ def make_device_check(host: Host, params: Params, known: Mapping[str, str]) -> O
     if f"current {identity_key(params)}" not in known:
         return None
     # imported late, so that a pool without redundancy starts sooner
-    from sundog.resource.parts.poolcheck import StaleDeviceCheck
+    from sundog.resource.parts.pool_stale_check import StaleDeviceCheck
 
     return StaleDeviceCheck(host.run, params.pool, known)
 
@@ -68,7 +68,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
     Raises PoolInUse, PoolNotFound, PoolForeign, PoolSuspended, PoolStale, PoolDiverged, PlaceTaken, CommandFailed.
     """
-    permit = restored.checked_permit(host, params.pool, permit)
+    permit = restored_pools.checked_permit(host, params.pool, permit)
     guid = permit.known.get(identity_key(params), "")
     imported = zpool.list_imported(host.run).get(params.pool)
     if imported is None:
@@ -92,18 +92,18 @@ def load_encryption_keys(host: Host, params: Params) -> bool:
     """Load the pool's encryption keys. Return True if this makes more datasets mountable."""
     if not zpool.has_encryption(host.run, params.pool):
         return False
-    from sundog.resource.parts import poolkeys  # imported late: most pools are not encrypted
+    from sundog.resource.parts import pool_keys  # imported late: most pools are not encrypted
 
-    return poolkeys.load_keys(host, params.pool)
+    return pool_keys.load_keys(host, params.pool)
 
 
 def mount_all(host: Host, params: Params) -> None:
     """Mount and share the pool's file systems. A failed share is only logged, because the data is still available."""
-    poolmounts.delete_expected(params.pool)
-    mounted = mounts.mount_missing(host.run, params.pool)
+    pool_mount_check.delete_expected(params.pool)
+    mounted = pool_mounting.mount_missing(host.run, params.pool)
     try:
         wanted = zfs.list_configured_shares(host.run, params.pool)
-        poolmounts.save_expected(params.pool, poolmounts.ExpectedMounts(mounted, wanted))
+        pool_mount_check.save_expected(params.pool, pool_mount_check.ExpectedMounts(mounted, wanted))
         errors = zfs.share_missing(host.run, wanted)
     except SundogError as error:
         errors = [str(error)]
@@ -225,7 +225,7 @@ def probe(host: Host, params: Params) -> State:
     if health not in WORKING:
         # Even an export cannot succeed then: it waits for a write that never completes.
         return State(Condition.FAILED, f"pool {params.pool} is {health} on this host", RESET)
-    mount_health = poolmounts.check_mounts(host.run, params.pool)
+    mount_health = pool_mount_check.check_mounts(host.run, params.pool)
     if mount_health.failure:
         return State(Condition.FAILED, mount_health.failure)
     warnings = (mount_health.warning, health_warning(host, params, health, bool(trouble.suspended)))
@@ -281,7 +281,7 @@ def second_look(host: Host, params: Params) -> State:
 
 def known(host: Host, params: Params) -> dict[str, str]:
     """Return the pool's GUID if it is imported here, and record its disks and mount points for later starts."""
-    from sundog.resource.parts import poolkeys
+    from sundog.resource.parts import pool_keys
 
     imported = zpool.list_imported(host.run).get(params.pool)
     if imported is None or not imported.guid or imported.health not in WORKING:
@@ -296,7 +296,7 @@ def known(host: Host, params: Params) -> dict[str, str]:
                 if file_system.wanted
             ],
         )
-    return {identity_key(params): imported.guid, **poolkeys.key_file_identities(host, params.pool)}
+    return {identity_key(params): imported.guid, **pool_keys.key_file_identities(host, params.pool)}
 
 
 def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:
@@ -307,13 +307,13 @@ def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:
 
 def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
     """Describe the processes, mounts and logical units that block an export; with `everybody`, the cluster's too."""
-    from sundog.resource.parts import holding
+    from sundog.resource.parts import stop_blockers
 
-    mountpoints = holding.pool_mountpoints(host, params.pool)
+    mountpoints = stop_blockers.pool_mountpoints(host, params.pool)
     return [
-        *holding.blocking_processes(host, mountpoints, everybody),
-        *holding.blocking_mounts(host, mountpoints, params.pool, everybody),
-        *holding.blocking_volumes(host, params.pool, everybody),
+        *stop_blockers.blocking_processes(host, mountpoints, everybody),
+        *stop_blockers.blocking_mounts(host, mountpoints, params.pool, everybody),
+        *stop_blockers.blocking_volumes(host, params.pool, everybody),
     ]
 
 
@@ -347,9 +347,9 @@ def adoption_blockers(host: Host, params: Params, name: str, health: str, known:
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that this host sees the group's pool and has a hostid."""
-    from sundog.resource.parts import poolkeys
+    from sundog.resource.parts import pool_keys
 
-    problems = [*poolkeys.key_file_problems(params.pool, known)]
+    problems = [*pool_keys.key_file_problems(params.pool, known)]
     if int(host.hostid(), 16) == 0:
         problems.append(
             Problem(
@@ -380,7 +380,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         if failed.done.timed_out:
             return problems
         raise
-    problems += restored.import_problems(params.pool, listed, known)
+    problems += restored_pools.import_problems(params.pool, listed, known)
     return [
         *problems,
         *listing_problems(params, listed, known.get(identity_key(params), "")),
@@ -443,7 +443,7 @@ def mountpoint_problems(host: Host, params: Params, guid: str) -> list[Problem]:
     problems = []
     for mountpoint in pooldisks.recorded_mounts(guid):
         try:
-            mounts.refuse_occupied(host.run, params.pool, mountpoint)
-        except mounts.MountpointNotEmpty as error:
+            pool_mounting.refuse_occupied(host.run, params.pool, mountpoint)
+        except pool_mounting.MountpointNotEmpty as error:
             problems.append(Problem(error.what, error.remedy))
     return problems

@@ -16,7 +16,7 @@ from typing import Any, Callable, Optional
 from sundog.config.install import DIRECTORY, FILE, FILES_SUBDIR, PREVIOUS_SUBDIR
 from sundog.directories import RUN
 from sundog.errors import SundogError
-from sundog.resource.parts import instances
+from sundog.resource.parts import smf_instances
 from sundog.solaris import smf
 from sundog.solaris.run import CommandFailed, Run
 from sundog.trial.made import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
@@ -33,10 +33,10 @@ UMBRELLA = "svc:/system/sundog:default"
 SERVICES = (
     UMBRELLA,
     "svc:/system/sundog/monitor:default",
-    instances.COORDINATOR,
+    smf_instances.COORDINATOR,
     "svc:/system/sundog/failfast:default",
 )
-INSTANCES = (f"{instances.GROUP_PREFIX}{NAME}", f"svc:/system/sundog/resource/*:{NAME}*")
+INSTANCES = (f"{smf_instances.GROUP_PREFIX}{NAME}", f"svc:/system/sundog/resource/*:{NAME}*")
 #: The application appends its process ID at each start.
 STARTS = f"{MOUNT_POINT}/starts"
 HEADER = "# Written by 'sundog trial'. To remove it, run 'sundog trial --clean'.\n"
@@ -137,7 +137,7 @@ class TrialCoordinator:
         """Restart the coordinator, as an upgrade does. The application must keep running."""
         starts = self._starts()
         before = self._incarnation()
-        self._command(smf.SVCADM, "restart", instances.COORDINATOR)
+        self._command(smf.SVCADM, "restart", smf_instances.COORDINATOR)
         self._wait("the coordinator has not restarted", lambda: self._incarnation() != before, SERVICE_TIMEOUT_S)
         self._wait_for_group("online")
         if self._starts() != starts:
@@ -154,7 +154,7 @@ class TrialCoordinator:
         self._wait_for_group("offline")
 
     def start_group_by_svcadm(self) -> None:
-        self._command(smf.SVCADM, "enable", "-rt", f"{instances.GROUP_PREFIX}{NAME}")
+        self._command(smf.SVCADM, "enable", "-rt", f"{smf_instances.GROUP_PREFIX}{NAME}")
         self._wait_for_group("online")
 
     def stop(self) -> None:
@@ -194,7 +194,7 @@ class TrialCoordinator:
         if found:
             smf.disable(self.run, found)
             self._wait("the group is not disabled", lambda: self._are_all("disabled", *INSTANCES), GROUP_TIMEOUT_S)
-            smf.run_svccfg(self.run, instances.deletion_batch(set(found)))
+            smf.run_svccfg(self.run, smf_instances.deletion_batch(set(found)))
 
     def _remove_files(self) -> None:
         existed = json.loads(self.made.things["coordinator"])

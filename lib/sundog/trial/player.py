@@ -7,7 +7,7 @@ from typing import Any, Optional, Union
 
 from sundog.errors import SundogError
 from sundog.resource.floating_ip import AddressInUse
-from sundog.resource.parts.instances import running_groups
+from sundog.resource.parts.smf_instances import running_groups
 from sundog.solaris import release
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool

@@ -12,7 +12,7 @@ from typing import Any, Iterator, Optional
 from sundog.config.fields import PoolName
 from sundog.kinds import Permit
 from sundog.resource import zpool as resource
-from sundog.resource.parts import mounts
+from sundog.resource.parts import pool_mounting
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import pooldisks, zpool
@@ -174,7 +174,7 @@ class TrialPool:
             if os.path.lexists(path):
                 os.unlink(path)
         if os.path.isdir(MOUNT_POINT):
-            mounts.clear_mountpoint(MOUNT_POINT)  # left behind if the host was reset and booted without the pool
+            pool_mounting.clear_mountpoint(MOUNT_POINT)  # left behind if the host was reset and booted without the pool
             os.rmdir(MOUNT_POINT)
         self.made.forget("pool")
 

@@ -9,7 +9,7 @@ import pytest
 
 from lab.client import start_polling, stop_polling
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
-from sundog.resource.parts.instances import method_line
+from sundog.resource.parts.smf_instances import method_line
 from sundog.solaris.smf import unquote_value
 from sunlab import image
 from sunlab.lab import Lab

@@ -59,7 +59,7 @@ def gathered(tmp_path, monkeypatch):
         (tmp_path / name).touch(0o600)
         (tmp_path / name).write_bytes(data)
     monkeypatch.setattr(
-        create.zoneneeds, "local_paths", lambda _, places: [one for one in places if one[:6] != "/tank/"]
+        create.zone_requirements, "local_paths", lambda _, places: [one for one in places if one[:6] != "/tank/"]
     )
     monkeypatch.setattr(create.rights, "read_rights", tuple)
     return create.gather_contents(

@@ -8,7 +8,7 @@ from sundog.config.load import parse, validate
 from sundog.config.problems import ERROR, WARNING
 from sundog.errors import SundogError
 from sundog.resource import names, parameters
-from sundog.resource.parts.instances import cluster_batch, service_batch
+from sundog.resource.parts.smf_instances import cluster_batch, service_batch
 from sundog.solaris.run import CommandResult
 from sundog.solaris.svccfg import run_batch
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from sundog.core.ledger import formats
-from sundog.resource.parts import instances
+from sundog.resource.parts import smf_instances
 from unit.daemon.test_leave import wait_until_online
 from unit.daemon.test_three import Task, run_on_three_nodes
 
@@ -42,7 +42,7 @@ def within_s(machine):
 
 
 def test_timeout_multiplier_of_a_group_applies_to_checks_and_methods_and_expires(tmp_path, monkeypatch):
-    monkeypatch.setattr(instances, "param_names", lambda kind: Task._fields)
+    monkeypatch.setattr(smf_instances, "param_names", lambda kind: Task._fields)
 
     async def scene(cluster):
         one = await wait_until_ready(cluster)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from sundog import resource
-from sundog.resource.parts.instances import METHOD, method_line, param_names, service_batch
+from sundog.resource.parts.smf_instances import METHOD, method_line, param_names, service_batch
 
 TOP = Path(__file__).parents[3]
 MANIFESTS = sorted((TOP / "manifests").glob("*.xml"))

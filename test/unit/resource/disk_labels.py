@@ -2,7 +2,7 @@
 
 import struct
 
-from sundog.resource.parts import poollabels
+from sundog.resource.parts import pool_labels
 from sundog.solaris.host import Host
 from sundog.solaris.run import run
 from sundog.solaris.storage import label_reader
@@ -67,6 +67,6 @@ def host(**answers):
     script = Script({name.replace("_", " "): answer for name, answer in answers.items()})
 
     def dispatch(argv, **options):
-        return (run if tuple(argv[: len(poollabels.READER)]) == poollabels.READER else script)(argv, **options)
+        return (run if tuple(argv[: len(pool_labels.READER)]) == pool_labels.READER else script)(argv, **options)
 
     return Host(dispatch), script

@@ -5,7 +5,7 @@ import pytest
 from sundog import resource
 from sundog.config.model import Resource
 from sundog.method_args import build_params
-from sundog.resource.parts.activity import check_resources, probe_command
+from sundog.resource.parts.activity_checks import check_resources, probe_command
 from sundog.solaris.storage import shares
 from unit.scripted import host
 

@@ -12,7 +12,7 @@ from sundog.config.fields import Cidr
 from sundog.kinds import MOVE, Condition, Permit
 from sundog.resource import floating_ip
 from sundog.resource.floating_ip import TargetZoneName
-from sundog.resource.parts import netprofile, zoneaddress
+from sundog.resource.parts import network_profile_check, zone_address
 from sundog.solaris.net import neighbours
 from unit.scripted import Script, host
 
@@ -66,9 +66,9 @@ def test_address_is_deleted_if_it_cannot_be_assigned_to_its_zone() -> None:
 
 @pytest.mark.parametrize("state", ["installed", "configured"])
 def test_start_fails_if_the_zone_is_not_running(state: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zoneaddress, "REBOOT_TIMEOUT_S", 0.0)
+    monkeypatch.setattr(zone_address, "REBOOT_TIMEOUT_S", 0.0)
     here, script = host(zoneadm_list=zone_listing(state))
-    with pytest.raises(zoneaddress.ZoneNotUp, match=f"zone web1 is {state}"):
+    with pytest.raises(zone_address.ZoneNotUp, match=f"zone web1 is {state}"):
         floating_ip.start(here, INSIDE, PERMIT)
     assert script.asked == ["zoneadm list -cp"]
 
@@ -76,15 +76,15 @@ def test_start_fails_if_the_zone_is_not_running(state: str, monkeypatch: pytest.
 @pytest.mark.timeout(20)
 @pytest.mark.parametrize("before", [[], [zone_listing(ip="excl")]])
 def test_start_does_not_wait_for_a_dead_zone(before: list, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zoneaddress, "HALTED_S", 0.0)
+    monkeypatch.setattr(zone_address, "HALTED_S", 0.0)
     here, script = host()
     script.answers = {"zoneadm list": [*before, zone_listing("installed")], "zlogin web1": (1, "", "zlogin: no\n")}
-    with pytest.raises(zoneaddress.ZoneNotUp, match="zone web1 is installed"):
+    with pytest.raises(zone_address.ZoneNotUp, match="zone web1 is installed"):
         floating_ip.start(here, INSIDE, PERMIT)
 
 
 def test_rebooting_zone_gets_its_address_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zoneaddress, "POLL_INTERVAL_S", 0.0)
+    monkeypatch.setattr(zone_address, "POLL_INTERVAL_S", 0.0)
     here, script = host()
     script.answers = {"zoneadm list": zone_listing("down"), "ipadm": NOTHING, "ipadm show-addr": (0, OWN, "")}
     assert floating_ip.probe(here, INSIDE).condition is Condition.UNKNOWN
@@ -116,7 +116,7 @@ def test_address_outside_its_zone_is_unhealthy_and_is_recreated() -> None:
 
 
 def test_address_of_exclusive_ip_zone_is_only_checked(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(zoneaddress, "POLL_INTERVAL_S", 0.0)
+    monkeypatch.setattr(zone_address, "POLL_INTERVAL_S", 0.0)
     here, script = host()
     script.answers = {
         "zoneadm list": zone_listing(ip="excl"),
@@ -133,8 +133,8 @@ def test_address_of_exclusive_ip_zone_is_only_checked(monkeypatch: pytest.Monkey
     assert not [line for line in script.asked if line.startswith("ipadm") and "show-addr" not in line]
     script.answers["zlogin web1"] = (0, address_row("inaccessible", name="v4"), "")
     assert floating_ip.probe(here, INSIDE).cure == MOVE
-    monkeypatch.setattr(zoneaddress, "BOOT_TIMEOUT_S", 0.0)
-    with pytest.raises(zoneaddress.ZoneNotUp, match="exclusive-IP zone"):
+    monkeypatch.setattr(zone_address, "BOOT_TIMEOUT_S", 0.0)
+    with pytest.raises(zone_address.ZoneNotUp, match="exclusive-IP zone"):
         floating_ip.start(here, INSIDE, PERMIT)
 
 
@@ -205,7 +205,7 @@ def test_host_with_reactive_network_profile_is_not_ready(monkeypatch: pytest.Mon
     }
     monkeypatch.setattr(neighbours, "probe_with_cache", lambda *_: "")
     assert ["svcadm disable" in one.remedy for one in floating_ip.preflight(here, IP)] == [True]
-    monkeypatch.setattr(netprofile, "NETADM", "/bin/sh")
+    monkeypatch.setattr(network_profile_check, "NETADM", "/bin/sh")
     for active, said in (("DefaultFixed", []), ("Automatic", ["network profile Automatic is reactive"])):
         rows = [f"ncp  {name}  {'online' if name == active else 'disabled'}" for name in ("Automatic", "DefaultFixed")]
         script.answers["sh list -p ncp"] = (0, "\n".join(["TYPE PROFILE STATE", *rows]), "")

@@ -20,7 +20,7 @@ from sundog.errors import ConfigProblem
 from sundog.kinds import Condition
 from sundog.resource import exec as exec_
 from sundog.resource import parameters
-from sundog.resource.parts import instances, pidfile
+from sundog.resource.parts import pidfile, smf_instances
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandResult
 from unit.resource.test_types import PERMIT
@@ -192,7 +192,7 @@ def examine_config(keys: str, more: str = "") -> Any:
 
 @pytest.mark.parametrize(("word", "duration"), [("true", "transient"), ("Yes", "transient"), ("off", "contract")])
 def test_a_one_shot_is_a_transient_instance(word: str, duration: str) -> None:
-    lines = instances.instance_definitions(examine_config(f"oneshot: {word}").cluster.groups["web"])[APP].lines
+    lines = smf_instances.instance_definitions(examine_config(f"oneshot: {word}").cluster.groups["web"])[APP].lines
     assert f"setprop startd/duration = astring: {duration}" in lines
 
 
@@ -212,9 +212,9 @@ def test_bad_keys_are_refused_with_the_reason(keys: str, said: str) -> None:
 
 def test_long_timeouts_extend_all_dependent_timeouts() -> None:
     cluster = examine_config("stop: /opt/halt, timeout: 1h, stop_timeout: 2h").cluster
-    lines = instances.instance_definitions(cluster.groups["web"])[APP].lines
+    lines = smf_instances.instance_definitions(cluster.groups["web"])[APP].lines
     assert {"setprop start/timeout_seconds = count: 3660", "setprop stop/timeout_seconds = count: 7210"} <= set(lines)
-    assert "setprop start/timeout_seconds = count: 7320\n" in instances.timeouts_batch(cluster, {"web": 2})
+    assert "setprop start/timeout_seconds = count: 7320\n" in smf_instances.timeouts_batch(cluster, {"web": 2})
     assert time_limits.ordered_restart_s(cluster, ["web"]) == 3 * 3600 + 2 * 120
     assert time_limits.shutdown_s(cluster) == 300 + 7200 + 120
     assert time_limits.shutdown_s(examine_config("timeout: 1h", "protection: {shutdown: 2m}\n").cluster) == 120

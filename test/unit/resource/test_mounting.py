@@ -12,8 +12,8 @@ from sundog.config.fields import BadValue, Size
 from sundog.errors import ConfigProblem
 from sundog.kinds import MOVE, Condition, Permit
 from sundog.resource import dataset, filesystem, nas
-from sundog.resource.parts import mounting
-from sundog.resource.parts.mounting import FileSystemBusy, Mountpoint, MountpointInUse
+from sundog.resource.parts import mount_operations
+from sundog.resource.parts.mount_operations import FileSystemBusy, Mountpoint, MountpointInUse
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed, CommandResult
 from unit.scripted import Script, host
@@ -33,7 +33,7 @@ def mount_table(*rows: str) -> Any:
 
 @pytest.fixture(autouse=True)
 def no_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(mounting, "BUSY_RETRY_DELAYS_S", (0.0, 0.0))
+    monkeypatch.setattr(mount_operations, "BUSY_RETRY_DELAYS_S", (0.0, 0.0))
 
 
 @pytest.fixture
@@ -47,7 +47,7 @@ def ufs(place: str, **more: Any) -> filesystem.Params:
 
 def test_file_system_is_mounted_once_and_its_directory_is_created(place: Mountpoint) -> None:
     here, script = host(mount=NOTHING, fsck=NOTHING)
-    filesystem.start(here, ufs(place, options=mounting.MountOptions("noatime")), PERMIT)
+    filesystem.start(here, ufs(place, options=mount_operations.MountOptions("noatime")), PERMIT)
     assert script.asked[-2:] == ["fsck -F ufs -m /dev/rdsk/c0t1d0s0", f"mount -F ufs -o noatime {DISK} {place}"]
     assert os.path.isdir(place)
     here, script = host(mount=mount_table(f"{DISK} {place} ufs"))
@@ -89,7 +89,7 @@ def test_symlink_mountpoint_is_refused_and_the_remedy_names_its_target(tmp_path:
 def test_preflight_reports_a_symlink_that_the_start_would_refuse(place: Mountpoint) -> None:
     os.symlink(f"{place}-real", place)
     here, _ = host(mount=mount_table())
-    (problem,) = mounting.mountpoint_problems(here, DISK, f"{place}/shop")
+    (problem,) = mount_operations.mountpoint_problems(here, DISK, f"{place}/shop")
     assert "contains a symbolic link" in problem.what and problem.remedy == f"write {place}-real/shop"
 
 
@@ -257,7 +257,7 @@ def test_busy_mount_is_forced_only_if_it_does_not_respond() -> None:
 
 def test_background_mount_option_is_refused() -> None:
     with pytest.raises(BadValue, match="empty directory"):
-        mounting.MountOptions.parse("rw,bg,hard")
+        mount_operations.MountOptions.parse("rw,bg,hard")
 
 
 def test_server_is_checked_on_the_port_of_the_mount() -> None:
@@ -266,7 +266,7 @@ def test_server_is_checked_on_the_port_of_the_mount() -> None:
         p = nas.Params(
             nas.NfsExport("127.0.0.1:/x"),
             Mountpoint("/far"),
-            mounting.MountOptions(f"hard,port={server.getsockname()[1]}"),
+            mount_operations.MountOptions(f"hard,port={server.getsockname()[1]}"),
         )
         assert not nas.can_reach_server(Host(), p, 60)
         server.listen()
@@ -407,5 +407,5 @@ def test_dataset_is_online_only_on_its_configured_mountpoint() -> None:
 def test_mount_that_the_table_would_not_list_is_refused(place: Mountpoint) -> None:
     here, script = host()
     with pytest.raises(ConfigProblem, match="a stop would leave it mounted"):
-        mounting.mount(here, "ufs", "/dev/dsk/c0t1d0s0", place, "logging,m", 1.0)
+        mount_operations.mount(here, "ufs", "/dev/dsk/c0t1d0s0", place, "logging,m", 1.0)
     assert script.asked == []

@@ -10,7 +10,7 @@ from sundog.config.load import validate
 from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.resource import exec as exec_
 from sundog.resource import parameters, zone, zpool
-from sundog.resource.parts import zoneneeds
+from sundog.resource.parts import zone_requirements
 from sundog.resource.parts.preflight import run_preflight
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import units
@@ -42,15 +42,17 @@ def test_path_that_a_resource_mounts_is_not_local(root: str, kind: str) -> None:
     here = host_with_mounts(
         root, kind, (0, f"{OURS}filesystem:web,disk/:properties/sundog/mountpoint astring /shop%7E1\n", "")
     )
-    assert zoneneeds.local_paths(here, ["/shop~1/www", "/local/www", "/opt/www"]) == ["/local/www", "/opt/www"]
+    assert zone_requirements.local_paths(here, ["/shop~1/www", "/local/www", "/opt/www"]) == ["/local/www", "/opt/www"]
     shop = exec_.Params(Command("/shop~1/start"))
     assert exec_.preflight(here, shop, exec_.known(here, shop)) == []
 
 
 def test_local_paths_fail_if_smf_does_not_respond() -> None:
-    assert zoneneeds.local_paths(host_with_mounts("zfs", "ufs", NO_PROPERTY), ["/shop~1/www"]) == ["/shop~1/www"]
+    assert zone_requirements.local_paths(host_with_mounts("zfs", "ufs", NO_PROPERTY), ["/shop~1/www"]) == [
+        "/shop~1/www"
+    ]
     with pytest.raises(CommandFailed):
-        zoneneeds.local_paths(host_with_mounts("zfs", "ufs", (-9, "", "")), ["/shop~1/www"])
+        zone_requirements.local_paths(host_with_mounts("zfs", "ufs", (-9, "", "")), ["/shop~1/www"])
 
 
 def test_volume_of_the_groups_own_target_does_not_block_a_switchover(monkeypatch: pytest.MonkeyPatch) -> None:

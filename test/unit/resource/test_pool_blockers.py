@@ -6,7 +6,7 @@ import pytest
 
 from sundog.config.fields import PoolName
 from sundog.resource import zpool
-from sundog.resource.parts import holding
+from sundog.resource.parts import stop_blockers
 from sundog.solaris.storage import units
 from sundog.solaris.storage.zpool import PoolBusy, parse_pools
 from unit.scripted import host
@@ -63,7 +63,7 @@ def test_served_volume_is_listed_with_the_command_that_releases_it(monkeypatch: 
     )
     here, script = host()
     script.answers = {"sh list-lu -v": (0, said, "")}
-    assert holding.blocking_volumes(here, "tank", everybody=True) == [
+    assert stop_blockers.blocking_volumes(here, "tank", everybody=True) == [
         "tank/a is served as logical unit 600144F00 (to release it: stmfadm delete-lu -k 600144F00)"
     ]
 

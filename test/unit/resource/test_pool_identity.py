@@ -10,7 +10,7 @@ import pytest
 from sundog.config.fields import PoolName
 from sundog.kinds import Permit
 from sundog.resource import zpool
-from sundog.resource.parts import mounts
+from sundog.resource.parts import pool_mounting
 from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage import pooldisks
 from sundog.solaris.storage import shares as sharetab
@@ -199,7 +199,7 @@ def test_omnios_zone_boot_log_does_not_block_the_mount(tmp_path: Path) -> None:
         zfs_unmount=NOTHING,
         mount=NOTHING,
     )
-    mounts.refuse_occupied(here.run, "tank", str(place))
+    pool_mounting.refuse_occupied(here.run, "tank", str(place))
     zpool.start(here, POOL, PERMIT)
     assert list(place.iterdir()) == []
 
@@ -212,7 +212,7 @@ def test_files_in_the_mountpoint_are_reported_and_left_alone(tmp_path: Path) -> 
         zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_list=file_system_listing(place, "no"), mount=NOTHING
     )
     with pytest.raises(
-        mounts.MountpointNotEmpty, match=f"{place}, .* is not empty on this host: it contains old/notes.txt"
+        pool_mounting.MountpointNotEmpty, match=f"{place}, .* is not empty on this host: it contains old/notes.txt"
     ):
         zpool.start(here, POOL, PERMIT)
     assert (place / "old/notes.txt").exists() and not any("unmount" in line for line in script.asked)
@@ -241,7 +241,7 @@ def test_nested_pool_that_started_first_is_remounted_below_its_parent(tmp_path: 
         "zfs mount other",
     ]
     script.answers.update({"zpool list": [AWAY, HERE], "svcprop": NOTHING})
-    with pytest.raises(mounts.MountpointNotEmpty, match="contains the mount .*/tank/b of pool other"):
+    with pytest.raises(pool_mounting.MountpointNotEmpty, match="contains the mount .*/tank/b of pool other"):
         zpool.start(here, POOL, PERMIT)
 
 

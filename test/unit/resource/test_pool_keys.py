@@ -8,7 +8,7 @@ import pytest
 from sundog.config.fields import PoolName
 from sundog.kinds import Permit
 from sundog.resource import zpool
-from sundog.resource.parts import mounts, poolkeys
+from sundog.resource.parts import pool_keys, pool_mounting
 from sundog.solaris.run import CommandFailed
 from unit.scripted import host
 
@@ -65,7 +65,7 @@ def test_partly_received_dataset_does_not_fail_the_start() -> None:
             '-s", which can be resumed with "zfs send -t"\n',
         ),
     )
-    mounts.mount_missing(here.run, "tank")
+    pool_mounting.mount_missing(here.run, "tank")
 
 
 def test_preflight_reports_a_missing_key_file(tmp_path: Path) -> None:
@@ -76,10 +76,10 @@ def test_preflight_reports_a_missing_key_file(tmp_path: Path) -> None:
             "mount": (0, "rpool/ROOT/be - / zfs - no rw\n", ""),
         }
     )
-    known = poolkeys.key_file_identities(here, "tank")
-    assert [one.what for one in poolkeys.key_file_problems("tank", known)] == [
+    known = pool_keys.key_file_identities(here, "tank")
+    assert [one.what for one in pool_keys.key_file_problems("tank", known)] == [
         f"this host has no {key}, an encryption key of pool tank"
     ]
     key.touch()
-    assert not list(poolkeys.key_file_problems("tank", known))
-    assert poolkeys.key_file_identities(host()[0], "tank") == {}
+    assert not list(pool_keys.key_file_problems("tank", known))
+    assert pool_keys.key_file_identities(host()[0], "tank") == {}

@@ -10,7 +10,7 @@ from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.errors import SundogError
 from sundog.kinds import Permit
 from sundog.resource import zpool
-from sundog.resource.parts import poolcheck, poolsurvey
+from sundog.resource.parts import pool_device_survey, pool_stale_check
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import label_reader, pooldisks, poolstatus
 from sundog.solaris.storage import zpool as command
@@ -84,12 +84,12 @@ def test_status_lists_data_and_log_devices_but_no_cache_or_idle_spare():
 def test_mirror_half_is_stale_at_once_and_current_only_after_a_clean_resilver(disks):
     now = [0.0]
     here, script = host(zpool_status=BOTH)
-    surveyors = {"tank": poolsurvey.PoolSurveyor(here.run, (), lambda: now[0])}
+    surveyors = {"tank": pool_device_survey.PoolSurveyor(here.run, (), lambda: now[0])}
 
     def after(seconds, answer):
         now[0] += seconds
         script.answers["zpool status"] = answer
-        poolsurvey.survey_pools(here.run, surveyors)
+        pool_device_survey.survey_pools(here.run, surveyors)
         return surveyors["tank"].current
 
     def both(scan):
@@ -103,26 +103,28 @@ def test_mirror_half_is_stale_at_once_and_current_only_after_a_clean_resilver(di
     for scan in ("resilver in progress since Sat", "resilvered 1G in 0h1m with 2 errors on Sat"):
         assert after(1, both(scan)) == after(60, both(scan)) == tags(A)
     assert after(1, both("resilvered 1G in 0h1m with 0 errors on Sat")) == tags(A)
-    assert after(poolsurvey.SETTLE_S, both("resilvered 1G in 0h1m with 0 errors on Sat")) == tags(A, B)
+    assert after(pool_device_survey.SETTLE_S, both("resilvered 1G in 0h1m with 0 errors on Sat")) == tags(A, B)
     write_label(disks / "c0t2d0s0", C, (A, C))
-    assert after(poolsurvey.HEALTHY_INTERVAL_S, both("resilvered 1G in 0h1m with 0 errors on Sun")) == tags(A, C)
+    assert after(pool_device_survey.HEALTHY_INTERVAL_S, both("resilvered 1G in 0h1m with 0 errors on Sun")) == tags(
+        A, C
+    )
 
 
 def test_hanging_status_does_not_prevent_recording_the_disk_failure(disks):
     here, script = host(zpool_status=NOTHING, zpool_status_tank=(-9, "", ""))
-    surveyors = {"tank": poolsurvey.PoolSurveyor(here.run, tags(A, B))}
+    surveyors = {"tank": pool_device_survey.PoolSurveyor(here.run, tags(A, B))}
     with pytest.raises(CommandFailed):
-        poolsurvey.survey_pools(here.run, surveyors)
-    assert poolsurvey.survey_pools(here.run, surveyors) == {}
+        pool_device_survey.survey_pools(here.run, surveyors)
+    assert pool_device_survey.survey_pools(here.run, surveyors) == {}
     script.answers["zpool status"] = ONLY_B
-    assert poolsurvey.survey_pools(here.run, surveyors)["tank"].current == tags(B)
+    assert pool_device_survey.survey_pools(here.run, surveyors)["tank"].current == tags(B)
 
 
 def test_start_refuses_the_stale_half_even_if_that_disk_is_known(disks):
     (disks / "c0t1d0s0").unlink()
     pooldisks.write_links(str(POOL_GUID), ["c0t1d0s0", "c0t2d0s0"])
     here, script = host(zpool_list=AWAY, hostid=(0, "0abc\n", ""))
-    with pytest.raises(poolcheck.PoolStale, match="1970-01-01 00:00:10 UTC; stale: c0t2d0s0, [0-9]+ d old"):
+    with pytest.raises(pool_stale_check.PoolStale, match="1970-01-01 00:00:10 UTC; stale: c0t2d0s0, [0-9]+ d old"):
         zpool.start(here, POOL, permit([A]))
     (problem,) = zpool.preflight(here, POOL, permit([A]).known)
     assert "--accept-loss" in problem.remedy and not changes(script)
@@ -134,7 +136,7 @@ def test_pool_imported_by_hand_from_the_stale_half_is_neither_adopted_nor_starte
     )
     assert zpool.activity(here, POOL, permit([B]).known).adoptable
     assert not zpool.activity(here, POOL, permit([A]).known).adoptable
-    with pytest.raises(poolcheck.PoolStale):
+    with pytest.raises(pool_stale_check.PoolStale):
         zpool.start(here, POOL, permit([A]))
 
 
@@ -148,7 +150,7 @@ def test_accepted_half_starts_and_the_missing_half_is_removed(disks):
         zpool_detach=(1, "", "only applicable to mirror"),
         zpool_offline=NOTHING,
     )
-    with pytest.raises(poolcheck.PoolStale):
+    with pytest.raises(pool_stale_check.PoolStale):
         zpool.start(here, POOL, permit([A], accepted=[C]))
     zpool.start(here, POOL, permit([A], accepted=[B]))
     assert changes(script) == [
@@ -166,7 +168,7 @@ def test_accepted_loss_is_not_used_if_the_current_half_is_back(disks):
 
 def test_abandoned_newer_half_is_refused_as_a_member_and_excluded_once_detached(disks):
     here, script = host(zpool_list=AWAY, zpool_import=NOTHING, zpool_status=ONLY_B, zfs_list=NOTHING)
-    with pytest.raises(poolcheck.PoolDiverged, match="c0t1d0s0"):
+    with pytest.raises(pool_stale_check.PoolDiverged, match="c0t1d0s0"):
         zpool.start(here, POOL, permit([B]))
     write_label(disks / "c0t2d0s0", B, (B, C))
     zpool.start(here, POOL, permit([B]))

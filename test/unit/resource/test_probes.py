@@ -12,7 +12,7 @@ from sundog.config.fields import Cidr, Command, FileName, Fmri, PoolName, ZoneNa
 from sundog.kinds import MOVE, RESET, RESTART, Condition, Permit
 from sundog.resource import exec as exec_
 from sundog.resource import floating_ip, service, zone, zpool
-from sundog.resource.parts import poolmounts
+from sundog.resource.parts import pool_mount_check
 from sundog.solaris.net import neighbours
 from sundog.solaris.storage import pooldisks
 from unit.scripted import contract, host
@@ -46,7 +46,7 @@ def test_pool_state_follows_zfs(row: str, status: str, condition: Condition, cur
     here, script = host(
         zpool_list=(0, f"other\tONLINE\t2\ntank\t{row}\t1\n", ""), zpool_status=(0, status, ""), zfs_get=NOTHING
     )
-    poolmounts.save_expected("tank", poolmounts.ExpectedMounts([], []))
+    pool_mount_check.save_expected("tank", pool_mount_check.ExpectedMounts([], []))
     state = zpool.probe(here, POOL)
     assert (state.condition, state.cure) == (condition, cure)
     assert state.warning.startswith(warning) and bool(state.warning) is bool(warning)
@@ -59,7 +59,7 @@ def test_pool_state_follows_zfs(row: str, status: str, condition: Condition, cur
     [(89, 11, ""), (900, 100, "is more than 90 % full"), (97, 3, "is more than 95 % full"), (62445568, 0, "is full")],
 )
 def test_pool_warns_before_it_is_full(used: int, available: int, said: str) -> None:
-    poolmounts.save_expected("tank", poolmounts.ExpectedMounts([], []))
+    pool_mount_check.save_expected("tank", pool_mount_check.ExpectedMounts([], []))
     here, _ = host(
         zpool_list=(0, "tank\tONLINE\t1\n", ""),
         zpool_status=NOTHING,

@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.method_args import encode_value, parse_args
-from sundog.resource.parts.sharing import ShareOptions
+from sundog.resource.parts.share_operations import ShareOptions
 
 
 @pytest.mark.parametrize("text", ["rw=@[2001:db8::]/64:@10.0.0.0/24", "uidmap=100:joe:@10.0.0.1~*:-1:@10.0.0.2"])

@@ -8,8 +8,8 @@ from sundog.config.fields import Cidr, FileName, Fmri, PoolName, ZoneName
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import floating_ip, service, zone, zpool
-from sundog.resource.parts import zonefile
-from sundog.resource.parts.zoneattach import ZoneNotInstalled
+from sundog.resource.parts import zone_file
+from sundog.resource.parts.zone_attach import ZoneNotInstalled
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage.zpool import PoolBusy, PoolInUse, PoolSuspended
 from unit.scripted import Script, host
@@ -314,7 +314,7 @@ def test_zone_with_autoboot_is_refused(carried: Path, text: str) -> None:
 
 
 def test_a_comment_in_a_zones_file_sets_nothing() -> None:
-    assert zonefile.global_properties("# once: set brand=lx; set autoboot=true\nset brand=sparse\n") == {
+    assert zone_file.global_properties("# once: set brand=lx; set autoboot=true\nset brand=sparse\n") == {
         "brand": "sparse"
     }
 

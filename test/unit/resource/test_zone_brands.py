@@ -11,8 +11,8 @@ from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.kinds import Permit
 from sundog.resource import exec as exec_
 from sundog.resource import zone
-from sundog.resource.parts import zoneattach, zoneneeds
-from sundog.resource.parts.zonefile import ZoneFile, host_paths
+from sundog.resource.parts import zone_attach, zone_requirements
+from sundog.resource.parts.zone_file import ZoneFile, host_paths
 from sundog.solaris.release import is_later
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.zones import ZoneFailed
@@ -326,7 +326,7 @@ def test_program_path_that_the_shell_expands_is_not_reported_missing(command: st
 
 def test_path_on_the_groups_pool_is_not_local(path: Path) -> None:
     here, _ = host(mount=(0, f"rpool/ROOT/be - / zfs - no rw\ntank/x - {path} zfs - no rw\n", ""))
-    assert zoneneeds.local_paths(here, [str(path / "root"), str(path.parent)]) == [str(path.parent)]
+    assert zone_requirements.local_paths(here, [str(path / "root"), str(path.parent)]) == [str(path.parent)]
     assert host_paths("add fs; set type=zfs; set special=/x; end; add device; set match=/dev/null; end") == [
         "/dev/null"
     ]
@@ -351,7 +351,7 @@ def test_check_warns_of_the_limits_of_a_brand(text: str, said: str) -> None:
 
 
 def test_all_attach_variants_fit_in_the_start_method_timeout() -> None:
-    assert zoneattach.ATTACH_DEADLINE_S + zoneattach.ATTACH_TIMEOUT_S + zone.BOOT_TIMEOUT_S <= 2400
+    assert zone_attach.ATTACH_DEADLINE_S + zone_attach.ATTACH_TIMEOUT_S + zone.BOOT_TIMEOUT_S <= 2400
 
 
 def test_starting_coordinator_releases_zones_whose_pool_is_gone(path: Path) -> None:

@@ -9,7 +9,7 @@ import pytest
 from sundog.config.fields import ZoneName
 from sundog.kinds import Condition, Permit
 from sundog.resource import zone
-from sundog.resource.parts.zonefile import ZoneFile
+from sundog.resource.parts.zone_file import ZoneFile
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandResult
 from sundog.solaris.zone import zones

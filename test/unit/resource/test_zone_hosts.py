@@ -11,9 +11,9 @@ from sundog.config.problems import ERROR, RISK, WARNING
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import parameters, vnic, zone
-from sundog.resource.parts import zoneaddress, zonefile
-from sundog.resource.parts.zoneattach import SHORT_PKG_TIMEOUTS
-from sundog.resource.parts.zonefile import ZoneFile
+from sundog.resource.parts import zone_address, zone_file
+from sundog.resource.parts.zone_attach import SHORT_PKG_TIMEOUTS
+from sundog.resource.parts.zone_file import ZoneFile
 from sundog.solaris.zone import zones
 from unit.scripted import host
 from unit.two_nodes import TWO
@@ -96,8 +96,8 @@ def test_zone_configured_without_its_last_line_is_reconfigured(file: Path) -> No
 
 def test_an_invisible_character_is_named_unless_it_is_quoted_or_in_a_comment() -> None:
     text = '# a\u00a0b\u2028set autoboot=true\nset bootargs="a\u00a0b"\nset\u00a0hostid=1\r\n'
-    assert list(zonefile.invisible_characters(text)) == [(3, "\u00a0")]
-    assert not zonefile.sets_autoboot(text)
+    assert list(zone_file.invisible_characters(text)) == [(3, "\u00a0")]
+    assert not zone_file.sets_autoboot(text)
     assert severities("type: zone, zone: web1, config: web1.cfg", text) == [WARNING, ERROR]
 
 
@@ -139,7 +139,7 @@ def test_a_standby_takes_the_ip_type_from_the_template(file: Path, text: str, ki
     for name in ("site", "SUNWdefault"):
         (file.parent / f"{name}.xml").write_text('<zone name="default" brand="ipkg"\n    ip-type="exclusive">\n</zone>')
     file.write_text(f"{text}\n")
-    assert zone.brings(host_with_zone("", "")[0], ZONE) == {zoneaddress.ip_type_key("web1"): kind}
+    assert zone.brings(host_with_zone("", "")[0], ZONE) == {zone_address.ip_type_key("web1"): kind}
 
 
 # ---- attach

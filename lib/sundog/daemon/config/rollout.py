@@ -47,7 +47,7 @@ from sundog.daemon.groups.pausing import ResourcePauser
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.json_types import Answer
-from sundog.resource.parts.layout import SmfSyncFailed
+from sundog.resource.parts.smf_sync import SmfSyncFailed
 from sundog.text import shorten_message
 
 _RETRY_S = 1.0

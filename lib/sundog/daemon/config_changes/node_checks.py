@@ -22,7 +22,7 @@ from sundog.daemon.groups.actions import with_dependents
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.resource import RESOURCES
-from sundog.resource.parts.precheck import PlannedResource, PrecheckProblem
+from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem
 
 #: Listing the pools reads every disk of a host.
 CHECK_TIMEOUT_S = 60.0

@@ -41,7 +41,7 @@ from sundog.daemon.groups.stop_checks import StopChecker, StopObstacles, StopQue
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.kinds import CommandAbsent, CommandRefused
-from sundog.resource.parts import precheck as prechecks
+from sundog.resource.parts import config_change_checks
 from sundog.solaris.contract import ProcessStuck
 from sundog.solaris.run import CommandMissing, CommandNotRun
 from sundog.solaris.smf import RestarterProperties
@@ -97,8 +97,8 @@ class ServiceManager(StopQueries):
         return {}
 
     def precheck(
-        self, plans: Sequence[prechecks.PlannedResource], files: Mapping[str, str]
-    ) -> list[prechecks.PrecheckProblem]:
+        self, plans: Sequence[config_change_checks.PlannedResource], files: Mapping[str, str]
+    ) -> list[config_change_checks.PrecheckProblem]:
         """Return the problems, beyond those of `dry_start`, that would fail the starts of these resources.
 
         Changes nothing.

@@ -19,8 +19,8 @@ from sundog.daemon.groups.actions import InstanceStatus
 from sundog.daemon.groups.execution import ServiceManager
 from sundog.errors import SundogError
 from sundog.kinds import Activity, defect
-from sundog.resource.parts import activity, layout
-from sundog.resource.parts.precheck import PlannedResource, PrecheckProblem, check_planned_resources
+from sundog.resource.parts import activity_checks, smf_sync
+from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem, check_planned_resources
 from sundog.resource.parts.preflight import cache_commands, run_preflight, tidy_standby
 from sundog.solaris.contract import continue_stopped, kill_all
 from sundog.solaris.host import Host
@@ -92,7 +92,7 @@ class HostOperations(ServiceManager):
         """
         return set()
 
-    def check_activity(self, questions: Sequence[activity.ActivityQuery]) -> dict[int, Optional[Activity]]:
+    def check_activity(self, questions: Sequence[activity_checks.ActivityQuery]) -> dict[int, Optional[Activity]]:
         """Return the activity of these resources on this host, by position. A check that fails has no entry."""
         return dict.fromkeys(range(len(questions)))
 
@@ -117,7 +117,7 @@ class LocalHostOperations(HostOperations):
         self.host, self._check_host = Host(), Host(self._run_cancellable)
         self._check_lock = threading.Lock()
         self._cancelled = threading.Event()
-        self._layout = layout.SmfSync()
+        self._layout = smf_sync.SmfSync()
         self._explain_lock = threading.Lock()
         self._being_killed: set[str] = set()  # instances that SMF was told to kill, and has not started since
         self._shared = self.host
@@ -139,7 +139,7 @@ class LocalHostOperations(HostOperations):
         # svc.startd has not loaded an unfinished instance, so none of its processes run.
         return {
             fmri: InstanceStatus(smf.DISABLED if seen.state in smf.UNFINISHED else seen.state, seen.moving)
-            for fmri, seen in smf.read_states(self.host.run, *layout.INSTANCE_PATTERNS).items()
+            for fmri, seen in smf.read_states(self.host.run, *smf_sync.INSTANCE_PATTERNS).items()
         }
 
     def explanation(self, fmris: list[str]) -> str:
@@ -185,7 +185,7 @@ class LocalHostOperations(HostOperations):
         self._layout.apply(self.host.run, cluster)
 
     def layout_fingerprint(self, cluster: Cluster) -> str:
-        return layout.fingerprint(cluster)
+        return smf_sync.fingerprint(cluster)
 
     def is_coordinator_disabled(self) -> bool:
         return not smf.is_enabled(self.host.run, COORDINATOR) or smf.current_milestone(self.host.run) != "all"
@@ -294,11 +294,13 @@ class LocalHostOperations(HostOperations):
                 or blockers.has_link_down(host, resources)
             }
 
-    def check_activity(self, questions: Sequence[activity.ActivityQuery]) -> dict[int, Optional[Activity]]:
-        return activity.check_resources(Host(cache_commands(self._check_host.run, self._cancelled.is_set)), questions)
+    def check_activity(self, questions: Sequence[activity_checks.ActivityQuery]) -> dict[int, Optional[Activity]]:
+        return activity_checks.check_resources(
+            Host(cache_commands(self._check_host.run, self._cancelled.is_set)), questions
+        )
 
     def run_probe(self, one: Resource) -> Optional[bool]:
-        return activity.run_probe(self._check_host.run, one)
+        return activity_checks.run_probe(self._check_host.run, one)
 
     def enable_monitor(self) -> None:
         smf.enable_once(self.host.run, MONITOR)

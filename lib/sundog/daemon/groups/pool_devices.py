@@ -17,7 +17,7 @@ from sundog.daemon.groups.actions import ONLINE
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.resource.parts.poolsurvey import DeviceSurvey, PoolSurveyor, survey_pools
+from sundog.resource.parts.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
 from sundog.solaris.run import Run
 
 CHECK_INTERVAL_S = 1.0

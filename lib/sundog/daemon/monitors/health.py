@@ -41,7 +41,7 @@ from sundog.incident.entry_fields import check_result_fields
 from sundog.json_types import Plain
 from sundog.monitord.monitor_keys import monitor_key
 from sundog.peer_requests import PeerClient
-from sundog.resource.parts.instances import instance_properties
+from sundog.resource.parts.smf_instances import instance_properties
 
 MONITORD_MISSING = "health checks are not running on this node; run 'svcadm enable system/sundog/monitor'"
 #: Delay before a missing monitord is logged. One that was killed, or is not enabled yet, connects sooner.

@@ -13,7 +13,7 @@ from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.status.cluster_status import UnknownGroup, format_utc
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.resource.parts import poolcheck, poollabels
+from sundog.resource.parts import pool_labels, pool_stale_check
 from sundog.resource.parts.preflight import cache_commands
 from sundog.solaris.run import Run
 
@@ -38,7 +38,7 @@ def _survey_pools(run: Run, entry: GroupEntry) -> Answer:
     `usable` says whether this host sees devices of every recorded pool, stale or not.
     """
     verdicts = {
-        identity_key: poolcheck.StaleDeviceCheck(
+        identity_key: pool_stale_check.StaleDeviceCheck(
             run, identity_key.removeprefix("pool "), device_records.identities_with_devices(entry)
         ).assess_all_devices()
         for identity_key in entry.devices
@@ -46,8 +46,8 @@ def _survey_pools(run: Run, entry: GroupEntry) -> Answer:
     stale = [
         {
             "pool": identity_key.removeprefix("pool "),
-            "devices": poolcheck.disk_names(verdict.stale),
-            "last_written": format_utc(poolcheck.written_at(verdict.stale)),
+            "devices": pool_stale_check.disk_names(verdict.stale),
+            "last_written": format_utc(pool_stale_check.written_at(verdict.stale)),
             "tags": stale_devices.tags_after_accepting(entry.devices[identity_key].current, verdict),
         }
         for identity_key, verdict in verdicts.items()
@@ -98,7 +98,7 @@ async def _ask_nodes(call: ClientCall, group: str, nodes: tuple[str, ...]) -> di
     replies = await daemon.peers.ask_all(
         {"op": "stale-devices", "group": group},
         [node for node in daemon.peers.up() if node in nodes],
-        poollabels.ALL_DISKS_TIMEOUT_S + _SETTLE_TIMEOUT_S,
+        pool_labels.ALL_DISKS_TIMEOUT_S + _SETTLE_TIMEOUT_S,
     )
     if daemon.name in nodes:
         replies[daemon.name] = await find_stale_devices(call, group)

@@ -17,7 +17,7 @@ from sundog.daemon.strays.trust import LOCAL, ProbeTrust, is_file_test_probe, me
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.peer_requests import PeerClient
-from sundog.resource.parts.activity import probe_command
+from sundog.resource.parts.activity_checks import probe_command
 
 _MAX_PARALLEL = 8
 _EXCHANGE_INTERVAL_S = 60.0

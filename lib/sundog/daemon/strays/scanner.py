@@ -26,7 +26,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.resource import trait
-from sundog.resource.parts.activity import has_activity_check, probe_command
+from sundog.resource.parts.activity_checks import has_activity_check, probe_command
 
 TICK_S = 1.0
 # Intervals, in ticks.

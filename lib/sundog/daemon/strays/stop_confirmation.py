@@ -16,7 +16,7 @@ from sundog.daemon.strays.scanner import StrayScanner
 from sundog.daemon.strays.trust import probe_key
 from sundog.errors import NotPermitted
 from sundog.resource import trait
-from sundog.resource.parts.activity import probe_command
+from sundog.resource.parts.activity_checks import probe_command
 
 #: A server may still respond for a moment after its stop command has returned.
 GRACE_S = 3.0

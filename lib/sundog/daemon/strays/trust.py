@@ -28,7 +28,7 @@ from typing import Iterable
 from sundog.config.fields import Cidr
 from sundog.config.install import write_atomically
 from sundog.config.model import Cluster, Resource
-from sundog.resource.parts.activity import probe_command
+from sundog.resource.parts.activity_checks import probe_command
 
 FIRST_NO = "first-no"
 LOCAL = "local"

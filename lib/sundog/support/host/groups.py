@@ -14,8 +14,8 @@ from sundog.solaris.host import Host
 
 def find_unstartable_groups(cluster: Cluster, name: str, host: Host) -> list[str]:
     """Return a message, with reasons, for each group that this host, `name`, could not run. Raises CommandFailed."""
-    from sundog.resource.parts.instances import running_groups
     from sundog.resource.parts.preflight import cache_commands, run_preflight
+    from sundog.resource.parts.smf_instances import running_groups
 
     local_groups = running_groups(host.run)
     cached_host = Host(cache_commands(host.run))

@@ -10,8 +10,8 @@ import time
 from typing import Mapping
 
 from sundog.resource import zpool
-from sundog.resource.parts import holding, instances, netprofile
-from sundog.resource.parts.zoneattach import has_files
+from sundog.resource.parts import network_profile_check, smf_instances, stop_blockers
+from sundog.resource.parts.zone_attach import has_files
 from sundog.resource.zone import DEFAULT_ZONES_STOP_TIMEOUT_S, ZONES_SERVICE, zones_stop_timeout_s
 from sundog.solaris import release, smf
 from sundog.solaris.host import Host
@@ -46,7 +46,7 @@ SUNDOG_SERVICES = (
 )
 UPGRADE_SERVICE = "svc:/system/sundog/upgrade:default"
 #: Commands that Sundog runs only on occasion, so that no other check would miss them.
-OTHER_COMMANDS = (smf.SVCADM, smf.SVCCFG, instances.METHOD, ipadm.ARP, zpool.DD, "/usr/sbin/route", "/usr/bin/env")
+OTHER_COMMANDS = (smf.SVCADM, smf.SVCCFG, smf_instances.METHOD, ipadm.ARP, zpool.DD, "/usr/sbin/route", "/usr/bin/env")
 #: The libc functions, besides uadmin, that keep the self-fencing processes responsive on an overloaded host.
 LIBC_CALLS = ("mlockall", "posix_spawnattr_setschedpolicy")
 MAX_CLOCK_RESOLUTION_S = 0.001
@@ -177,12 +177,12 @@ def check_shared_spares(host: Host) -> str:
 
 def check_exported_volumes(host: Host) -> str:
     """Check that no volume in a group's pool is exported other than by a resource."""
-    ours = smf.read_property_of_instances(host.run, "sundog/pool", holding.POOL_INSTANCES).values()
+    ours = smf.read_property_of_instances(host.run, "sundog/pool", stop_blockers.POOL_INSTANCES).values()
     return "; ".join(
         problem
         for pool in zpools.list_imported(host.run)
         if pool in ours
-        for problem in holding.blocking_volumes(host, pool)
+        for problem in stop_blockers.blocking_volumes(host, pool)
     )
 
 
@@ -248,7 +248,7 @@ def check_rights_profile(host: Host) -> str:
 
 
 def check_network_profile(host: Host) -> str:
-    return "; ".join(problem.what for problem in netprofile.profile_problems(host))
+    return "; ".join(problem.what for problem in network_profile_check.profile_problems(host))
 
 
 def check_votes_location(host: Host) -> str:

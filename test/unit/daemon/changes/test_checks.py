@@ -13,7 +13,7 @@ from sundog.config.model import ZooKeeperHolder
 from sundog.daemon.config_changes import node_checks
 from sundog.kinds import Activity
 from sundog.resource import zpool
-from sundog.resource.parts import precheck
+from sundog.resource.parts import config_change_checks
 from unit.daemon.changes.test_foresight import mock_daemon_on_n2
 from unit.daemon.changes.test_impact import OLD, cluster
 from unit.scripted import host
@@ -31,7 +31,7 @@ def check_results(
         daemon.rollout.save_to_history = AsyncMock()
         daemon.execution.active.return_value = tuple(running)
         daemon.execution.smf.dry_start.return_value = preflight
-        daemon.execution.smf.precheck = partial(precheck.check_planned_resources, host(zfs=NO_DATASET)[0])
+        daemon.execution.smf.precheck = partial(config_change_checks.check_planned_resources, host(zfs=NO_DATASET)[0])
         daemon.execution.states = running.__getitem__
         daemon.peers.up.return_value = ["n1"]
         daemon.peers.ask_all = AsyncMock(

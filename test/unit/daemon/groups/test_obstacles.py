@@ -11,7 +11,7 @@ from sundog.errors import SundogError
 from sundog.kinds import Condition, State
 from sundog.resource import exec as exec_type
 from sundog.resource import zpool
-from sundog.resource.parts import holding
+from sundog.resource.parts import stop_blockers
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed, CommandNotRun, CommandResult
 from sundog.solaris.storage import users
@@ -60,7 +60,7 @@ def test_zone_mounts_of_a_pool_do_not_block_the_stop() -> None:
         "/tank/www - /export/www lofs - no rw,devices\n"
     )
     host, _ = scripted.host(mount=(0, mounts, ""), svcprop=(0, "", ""))
-    assert holding.blocking_mounts(host, ["/tank"], "tank") == ["/tank/www is mounted on /export/www (lofs)"]
+    assert stop_blockers.blocking_mounts(host, ["/tank"], "tank") == ["/tank/www is mounted on /export/www (lofs)"]
 
 
 def test_type_without_the_hook_has_no_blocking_processes(monkeypatch: pytest.MonkeyPatch) -> None:

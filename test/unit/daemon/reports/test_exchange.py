@@ -11,7 +11,7 @@ from sundog.daemon.health_reports import aggregator, disk_space, exchange, local
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.monitors import liveness
 from sundog.health import assessment, core_evidence
-from sundog.resource.parts import instances
+from sundog.resource.parts import smf_instances
 from sundog.terminal.overview import render_overview
 from sundog.terminal.show import TerminalSize
 from unit.daemon.test_three import Task, run_on_three_nodes
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def roomy_hosts(monkeypatch):
     """The disk of the machine that runs the tests may be nearly full."""
-    monkeypatch.setattr(instances, "param_names", lambda kind: Task._fields)
+    monkeypatch.setattr(smf_instances, "param_names", lambda kind: Task._fields)
     monkeypatch.setattr(disk_space, "_LOW_BYTES", 0)
 
 

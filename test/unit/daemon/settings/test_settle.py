@@ -18,7 +18,7 @@ from sundog.daemon.config.bundle import Bundle, BundleStore
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes.plan import make_plan, submit
 from sundog.errors import ConfigProblem, SundogError
-from sundog.resource.parts.layout import SmfSyncFailed
+from sundog.resource.parts.smf_sync import SmfSyncFailed
 
 OLD = """
 cluster: shop

@@ -5,7 +5,7 @@ import os
 from typing import AbstractSet, Sequence
 
 from sundog.errors import ConfigProblem
-from sundog.resource.parts.holding import POOL_INSTANCES
+from sundog.resource.parts.stop_blockers import POOL_INSTANCES
 from sundog.solaris import smf
 from sundog.solaris.log import log
 from sundog.solaris.run import Run

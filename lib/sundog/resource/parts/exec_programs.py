@@ -10,7 +10,7 @@ from typing import Iterable, Mapping, Optional
 
 from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
-from sundog.resource.parts import zoneneeds
+from sundog.resource.parts import zone_requirements
 from sundog.solaris.host import Host
 
 SYSTEM_DIRECTORIES = ("/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/")
@@ -49,7 +49,7 @@ def program_locations(host: Host, commands: Iterable[Optional[str]]) -> dict[str
     Raises CommandFailed.
     """
     programs = [program for program in find_programs(commands) if not program.startswith(SYSTEM_DIRECTORIES)]
-    local = zoneneeds.local_paths(host, [os.path.realpath(program) for program in programs])
+    local = zone_requirements.local_paths(host, [os.path.realpath(program) for program in programs])
     return {
         identity_key(program): ON_HOST if os.path.realpath(program) in local else ON_SHARED_STORAGE
         for program in programs

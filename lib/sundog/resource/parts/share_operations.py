@@ -8,7 +8,7 @@ from sundog.config.fields import Field, Fmri, TablePath, strangers
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit, Problem, State
 from sundog.resource import service
-from sundog.resource.parts.mounting import refuse_symlink
+from sundog.resource.parts.mount_operations import refuse_symlink
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed

@@ -2,7 +2,7 @@
 
 Every parameter of a type is written on each instance, empty if it is absent, and all dependencies of an instance form
 one property group. A change therefore needs only setprop, and needs no knowledge of the previous state except the names
-of the instance and its property groups. resource/parts/layout.py runs the batches.
+of the instance and its property groups. resource/parts/smf_sync.py runs the batches.
 """
 
 from typing import AbstractSet, Mapping, NamedTuple, Optional, Sequence

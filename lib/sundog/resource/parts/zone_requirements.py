@@ -4,8 +4,8 @@ import os
 from typing import Iterator, Mapping, Optional, Sequence
 
 from sundog.kinds import Problem, accept
-from sundog.resource.parts import holding, zonefile, zoneparent
-from sundog.resource.parts.zoneattach import has_files
+from sundog.resource.parts import stop_blockers, zone_file, zonepath_parent
+from sundog.resource.parts.zone_attach import has_files
 from sundog.solaris import release
 from sundog.solaris.host import Host
 from sundog.solaris.net import dladm, ipadm
@@ -24,10 +24,10 @@ def describe_requirements(host: Host, zone: Zone, text: str) -> str:
     rules = get_brand(zone.brand)
     version = release.read_release(host.run) if rules.packaged else ANY_RELEASE
     # The zonepath itself is local only by mistake, or if each host has its own copy.
-    paths = [*([zone.path] if rules.files else []), *zonefile.host_paths(text)]
-    has_own_parent = zoneparent.is_checked_by(zone.brand) and zoneparent.is_parent_local(host, zone.path)
-    parent = [zoneparent.parent_directory(zone.path)] if has_own_parent else []
-    needs = dict.fromkeys([*parent, *local_paths(host, paths), *local_datasets(host, zonefile.datasets(text))])
+    paths = [*([zone.path] if rules.files else []), *zone_file.host_paths(text)]
+    has_own_parent = zonepath_parent.is_checked_by(zone.brand) and zonepath_parent.is_parent_local(host, zone.path)
+    parent = [zonepath_parent.parent_directory(zone.path)] if has_own_parent else []
+    needs = dict.fromkeys([*parent, *local_paths(host, paths), *local_datasets(host, zone_file.datasets(text))])
     return " ".join([version, *list(needs)[:MAX_PATHS]])
 
 
@@ -53,7 +53,9 @@ def local_paths(host: Host, paths: Sequence[str]) -> list[str]:
         if containing_mount(path)[1:] == containing_mount("/")[1:] or containing_mount(path)[1] in LOCAL_FSTYPES
     ]
     moving = (
-        holding.configured_values(host, "mountpoint") if any(containing_mount(path)[0] != "/" for path in local) else ()
+        stop_blockers.configured_values(host, "mountpoint")
+        if any(containing_mount(path)[0] != "/" for path in local)
+        else ()
     )
     return [path for path in local if containing_mount(path)[0] not in moving]
 
@@ -81,9 +83,9 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
                 f"zone {name} has the packages of {wanted}, and this host is older: {local_release}",
                 f"update this host, because a zone cannot be downgraded; to try anyway: {accept()}",
             )
-    paths = zonefile.host_paths(text)
-    datasets = zonefile.datasets(text)
-    zonepath = zonefile.zonepath(name, text)
+    paths = zone_file.host_paths(text)
+    datasets = zone_file.datasets(text)
+    zonepath = zone_file.zonepath(name, text)
     for path in rest.split():
         if path == zonepath and not has_files(path):
             yield Problem(
@@ -96,10 +98,10 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
                 "create it here as well, or keep it on the group's pool",
             )
     yield from missing_link_problems(
-        host, name, [link_name for link_name in zonefile.links(text) if link_key(link_name) not in known]
+        host, name, [link_name for link_name in zone_file.links(text) if link_key(link_name) not in known]
     )
     yield from used_link_problems(
-        host, name, [link_name for link_name in zonefile.exclusive_links(text) if link_key(link_name) not in known]
+        host, name, [link_name for link_name in zone_file.exclusive_links(text) if link_key(link_name) not in known]
     )
 
 
@@ -109,17 +111,19 @@ def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -
     A standby cannot see what the pool will mount. The parent is therefore checked only if the owner has reported it as
     local, if the pool is imported here, or if it is the root directory.
     """
-    zonepath = zonefile.zonepath(name, text)
+    zonepath = zone_file.zonepath(name, text)
     if not zonepath.startswith("/"):
         return None
-    parent = zoneparent.parent_directory(zonepath)
+    parent = zonepath_parent.parent_directory(zonepath)
     if parent != "/" and parent not in known.get(identity_key(name), "").split() and not has_files(zonepath):
         return None
     # A file that names no brand gets the host's default.
-    brand_name = zonefile.global_properties(text).get("brand") or (
+    brand_name = zone_file.global_properties(text).get("brand") or (
         "solaris" if release.is_solaris(host.run) else "ipkg"
     )
-    return zoneparent.check_local_parent(host, name, zonepath) if zoneparent.is_checked_by(brand_name) else None
+    return (
+        zonepath_parent.check_local_parent(host, name, zonepath) if zonepath_parent.is_checked_by(brand_name) else None
+    )
 
 
 def missing_link_problems(host: Host, name: str, wanted: Sequence[str]) -> Iterator[Problem]:

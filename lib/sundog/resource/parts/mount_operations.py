@@ -13,7 +13,7 @@ from typing import Optional
 from sundog.config.fields import Field, TablePath, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Problem, State
-from sundog.resource.parts import holding
+from sundog.resource.parts import stop_blockers
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage import mnttab
@@ -154,8 +154,8 @@ def list_blockers(host: Host, mountpoint: str, pool: str = "", everybody: bool =
     if find_mount(host, mountpoint) is None:
         return []
     return [
-        *holding.blocking_processes(host, [mountpoint], everybody),
-        *holding.blocking_mounts(host, [mountpoint], pool, everybody),
+        *stop_blockers.blocking_processes(host, [mountpoint], everybody),
+        *stop_blockers.blocking_mounts(host, [mountpoint], pool, everybody),
     ]
 
 

@@ -6,7 +6,7 @@ from sundog import resource
 from sundog.config.model import Group, Resource
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import defect
-from sundog.resource.parts import activity
+from sundog.resource.parts import activity_checks
 from sundog.resource.parts.preflight import provided_by_group
 from sundog.solaris.host import Host
 
@@ -43,7 +43,11 @@ def check_planned_resources(
 def _check_resource(host: Host, plan: PlannedResource, files: Mapping[str, str]) -> Iterator[PrecheckProblem]:
     config = plan.resource
     if plan.has_preflight:
-        active = activity.check_resources(host, [(config, {})]).get(0) if activity.has_activity_check(config) else None
+        active = (
+            activity_checks.check_resources(host, [(config, {})]).get(0)
+            if activity_checks.has_activity_check(config)
+            else None
+        )
         if active is not None and active.adoptable:
             yield PrecheckProblem(
                 plan.group.name, f"{config.name}: {active.what} outside the cluster", False, is_adoptable=True

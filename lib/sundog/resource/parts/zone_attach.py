@@ -7,7 +7,7 @@ from typing import Optional
 
 from sundog.errors import SundogError
 from sundog.kinds import Permit
-from sundog.resource.parts import zoneparent
+from sundog.resource.parts import zonepath_parent
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zoneroot, zones
 from sundog.solaris.zone.brands import Brand, get_brand
@@ -56,7 +56,7 @@ def attach_zone(host: Host, name: str, permit: Permit) -> None:
             if rules.files and not has_files(zone.path):
                 raise not_installed_error(name, zone.path, failed.said) from None
             if failed.needs_dataset:
-                problem = zoneparent.parent_problem(name, zone.path)
+                problem = zonepath_parent.parent_problem(name, zone.path)
                 raise ZoneFailed(problem.what, problem.remedy, failed.said) from None
             first_error = first_error or failed
             if options == variants[-1] or time.monotonic() > deadline:
@@ -95,7 +95,7 @@ def remove_in_zone_root(zonepath: str, relative_path: str) -> None:
 
 def has_files(path: str) -> bool:
     """Return whether the zonepath contains more than the log that a boot without the pool writes
-    (`mounts.ZONE_BOOT_LOG`).
+    (`pool_mounting.ZONE_BOOT_LOG`).
     """
     return os.path.isdir(path) and bool(set(os.listdir(path)) - {"log"})
 

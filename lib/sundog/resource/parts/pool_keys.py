@@ -7,7 +7,7 @@ import os
 from typing import Iterator, Mapping
 
 from sundog.kinds import Problem
-from sundog.resource.parts import programs, zoneneeds
+from sundog.resource.parts import exec_programs, zone_requirements
 from sundog.solaris.host import Host
 from sundog.solaris.log import log
 from sundog.solaris.storage import zfs, zpool
@@ -17,7 +17,7 @@ FILE_SCHEME = "file://"
 
 def identity_key(pool: str) -> str:
     """Return the key under which the ledger records the key files. Like programs, they must exist on every host."""
-    return programs.identity_key(f"keys of pool {pool}")
+    return exec_programs.identity_key(f"keys of pool {pool}")
 
 
 def load_keys(host: Host, pool: str) -> bool:
@@ -43,7 +43,7 @@ def key_file_identities(host: Host, pool: str) -> dict[str, str]:
     paths = [
         key.place[len(FILE_SCHEME) :] for key in zfs.list_keys(host.run, pool) if key.place.startswith(FILE_SCHEME)
     ]
-    local = zoneneeds.local_paths(host, list(dict.fromkeys(paths)))
+    local = zone_requirements.local_paths(host, list(dict.fromkeys(paths)))
     return {identity_key(pool): " ".join(path for path in local if " " not in path)}
 
 

@@ -9,7 +9,7 @@ import os
 from typing import Iterator
 
 from sundog.errors import SundogError
-from sundog.resource.parts.zonefile import read_text
+from sundog.resource.parts.zone_file import read_text
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zones
 

@@ -13,11 +13,11 @@ from sundog import fmris
 from sundog.config.model import Cluster, Group
 from sundog.errors import SundogError
 from sundog.kinds import defect
-from sundog.resource.parts import instances
+from sundog.resource.parts import smf_instances
 from sundog.solaris import smf, svccfg
 from sundog.solaris.run import CommandFailed, Run
 
-INSTANCE_PATTERNS = (f"{fmris.RESOURCE_PREFIX}*", f"{instances.GROUP_PREFIX}*")
+INSTANCE_PATTERNS = (f"{fmris.RESOURCE_PREFIX}*", f"{smf_instances.GROUP_PREFIX}*")
 
 
 class SmfSyncFailed(SundogError):
@@ -67,9 +67,9 @@ class SmfSync:
         present = {
             name: group
             for name, group in cluster.groups.items()
-            if all(fmri in states for fmri in instances.group_fmris(group))
+            if all(fmri in states for fmri in smf_instances.group_fmris(group))
         }
-        smf.run_svccfg(run, instances.timeouts_batch(replace(cluster, groups=present), factors))
+        smf.run_svccfg(run, smf_instances.timeouts_batch(replace(cluster, groups=present), factors))
 
     def _write_all(self, run: Run, cluster: Cluster, groups: Sequence[Group]) -> dict[str, str]:
         """Write the groups, and return the reason for each one that failed.
@@ -101,18 +101,21 @@ class SmfSync:
         previous = {
             group.name: self._written_groups.pop(group.name) for group in groups if group.name in self._written_groups
         }
-        known = {fmri for group in previous.values() for fmri in instances.group_fmris(group) if fmri in states}
-        others = [fmri for group in groups for fmri in instances.group_fmris(group) if fmri not in known]
-        types = {type_name for group in groups for type_name in instances.group_types(group)} - self._written_services
+        known = {fmri for group in previous.values() for fmri in smf_instances.group_fmris(group) if fmri in states}
+        others = [fmri for group in groups for fmri in smf_instances.group_fmris(group) if fmri not in known]
+        types = {
+            type_name for group in groups for type_name in smf_instances.group_types(group)
+        } - self._written_services
         svccfg.run_batch(run, "".join(_service_batch(type_name) for type_name in sorted(types)))
         self._written_services |= types
         # Solaris may create `general` with the instance, and an interrupted batch can leave an instance incomplete.
         property_groups = svccfg.add_instances(run, others, existing=states.keys())
         unfinished = {fmri for fmri in others if fmri not in states or states[fmri].state in smf.UNFINISHED}
-        present = instances.RepositoryState(known | set(others), property_groups, unfinished)
+        present = smf_instances.RepositoryState(known | set(others), property_groups, unfinished)
         svccfg.run_batch(
             run,
-            "".join(_group_batch(group, present, previous) for group in groups) + instances.deletion_batch(obsolete),
+            "".join(_group_batch(group, present, previous) for group in groups)
+            + smf_instances.deletion_batch(obsolete),
         )
         self._written_groups.update({group.name: group for group in groups})
 
@@ -122,21 +125,21 @@ def fingerprint(cluster: Cluster) -> str:
     digest = hashlib.sha256()
     for group in cluster.groups.values():
         with contextlib.suppress(SundogError):  # `apply` reports it
-            digest.update(_group_batch(group, instances.RepositoryState(), {}).encode())
+            digest.update(_group_batch(group, smf_instances.RepositoryState(), {}).encode())
     for type_name in sorted(
-        {type_name for group in cluster.groups.values() for type_name in instances.group_types(group)}
+        {type_name for group in cluster.groups.values() for type_name in smf_instances.group_types(group)}
     ):
         digest.update(_service_batch(type_name).encode())
     return digest.hexdigest()
 
 
 def _service_batch(type_name: str) -> str:
-    return instances.service_batch(type_name) + instances.NO_THROTTLE
+    return smf_instances.service_batch(type_name) + smf_instances.NO_THROTTLE
 
 
-def _group_batch(group: Group, present: instances.RepositoryState, previous: Mapping[str, Group]) -> str:
+def _group_batch(group: Group, present: smf_instances.RepositoryState, previous: Mapping[str, Group]) -> str:
     try:
-        return instances.group_batch(group, present, previous.get(group.name))
+        return smf_instances.group_batch(group, present, previous.get(group.name))
     except SundogError:
         raise
     except Exception as error:
@@ -145,7 +148,7 @@ def _group_batch(group: Group, present: instances.RepositoryState, previous: Map
 
 def _obsolete_instances(cluster: Cluster, existing: Iterable[str]) -> dict[str, set[str]]:
     """Return the instances that are no longer in the configuration, by the group that they belonged to."""
-    wanted = {fmri for group in cluster.groups.values() for fmri in instances.group_fmris(group)}
+    wanted = {fmri for group in cluster.groups.values() for fmri in smf_instances.group_fmris(group)}
     by_group: dict[str, set[str]] = {}
     for fmri in set(existing) - wanted:
         by_group.setdefault(fmris.split_fmri(fmri)[1] or fmri.rpartition(":")[2], set()).add(fmri)

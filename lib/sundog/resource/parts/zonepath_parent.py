@@ -40,7 +40,7 @@ def dataset_at(mounts: Sequence[mnttab.Mount], path: str) -> str:
 
 def is_parent_local(host: Host, zonepath: str) -> bool:
     """On the owner, return whether the parent stays on this host when the zone's pool moves. Raises CommandFailed."""
-    from sundog.resource.parts.holding import POOL_INSTANCES
+    from sundog.resource.parts.stop_blockers import POOL_INSTANCES
 
     mounts = mnttab.list_mounts(host.run)
     zone_pool, parent_pool, root_pool = (

@@ -8,7 +8,7 @@ from typing import Iterator, Optional, Sequence
 
 from sundog.config.zone_description import ZoneDescription
 from sundog.kinds import Problem
-from sundog.resource.parts import zoneparent
+from sundog.resource.parts import zonepath_parent
 from sundog.solaris.zone.brands import BRANDS, get_brand
 from sundog.solaris.zone.zones import Zone
 from sundog.text import shorten
@@ -75,7 +75,7 @@ class ZoneFile(ZoneDescription):
         if name and name not in BRANDS:
             warnings.append((f"brand {name} is unknown to Sundog", "test a switchover before you rely on it"))
         if not name and is_in_root_directory(text):
-            warnings.append((f"on illumos {ROOT_PARENT_PROBLEM}", zoneparent.REMEDY))
+            warnings.append((f"on illumos {ROOT_PARENT_PROBLEM}", zonepath_parent.REMEDY))
         for number, character in invisible_characters(text):
             warnings.append(
                 (
@@ -89,8 +89,8 @@ class ZoneFile(ZoneDescription):
     @classmethod
     def refusals(cls, text: str) -> Sequence[tuple[str, str]]:
         errors = find_errors(text)
-        if zoneparent.is_checked_by(global_properties(text).get("brand", "")) and is_in_root_directory(text):
-            errors.append((ROOT_PARENT_PROBLEM, zoneparent.REMEDY))
+        if zonepath_parent.is_checked_by(global_properties(text).get("brand", "")) and is_in_root_directory(text):
+            errors.append((ROOT_PARENT_PROBLEM, zonepath_parent.REMEDY))
         return errors
 
     @classmethod
@@ -227,7 +227,7 @@ def zonepath(zone: str, text: str) -> str:
 
 
 def is_in_root_directory(text: str) -> bool:
-    return zoneparent.parent_directory(global_properties(text).get("zonepath", "")) == "/"
+    return zonepath_parent.parent_directory(global_properties(text).get("zonepath", "")) == "/"
 
 
 def zone_resources(text: str) -> Iterator[tuple[str, dict[str, str]]]:

@@ -12,7 +12,7 @@ from sundog.core.group.stale_devices import DeviceLabel, DeviceState
 from sundog.core.ledger import pool_devices
 from sundog.core.ledger.pool_devices import Tags
 from sundog.errors import SundogError
-from sundog.resource.parts import poollabels
+from sundog.resource.parts import pool_labels
 from sundog.solaris.run import Run
 from sundog.solaris.storage import poolstatus, zpool
 from sundog.solaris.storage.poolstatus import DeviceRow, PoolStatus
@@ -84,7 +84,7 @@ class PoolSurveyor:
             self._layout = layout
         self._labels = {row.name: self._labels[row.name] for row in working if row.name in self._labels}
         unread = [row.name for row in working if row.name not in self._labels and not self._is_failing(row)]
-        self._labels.update(poollabels.read_labels(self._run, unread))
+        self._labels.update(pool_labels.read_labels(self._run, unread))
 
     def _is_failing(self, row: DeviceRow) -> bool:
         return row.write_errors not in ("0", self._write_errors.get(row.name, row.write_errors))

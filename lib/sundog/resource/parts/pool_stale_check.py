@@ -12,7 +12,7 @@ from sundog.core.group.stale_devices import DeviceLabel, ImportVerdict
 from sundog.core.ledger import pool_devices
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import own_group
-from sundog.resource.parts import poollabels
+from sundog.resource.parts import pool_labels
 from sundog.solaris.log import log
 from sundog.solaris.run import Run
 from sundog.solaris.storage import pooldisks, poolstatus, zpool
@@ -56,7 +56,7 @@ class StaleDeviceCheck:
     def is_complete_in(self, directory: str) -> bool:
         """Return whether the links in a directory lead to all devices of the pool, and all of them are current."""
         labels = self._filter_own_labels(
-            list(poollabels.read_labels(self._run, pooldisks.linked_devices(directory)).values())
+            list(pool_labels.read_labels(self._run, pooldisks.linked_devices(directory)).values())
         )
         current = self._record.current
         visible = {(label.vdev, pool_devices.device_tag(label.guid)) for label in labels}
@@ -74,7 +74,7 @@ class StaleDeviceCheck:
     def assess_all_devices(self) -> ImportVerdict:
         """Compare all devices of this host with the record, ignoring any accepted loss. Raises CommandFailed."""
         return stale_devices.judge_import(
-            self._record.current, self._filter_own_labels(poollabels.read_all_labels(self._run))
+            self._record.current, self._filter_own_labels(pool_labels.read_all_labels(self._run))
         )
 
     def select_devices(self, with_age: bool = False) -> DeviceSelection:
@@ -82,7 +82,7 @@ class StaleDeviceCheck:
 
         Raises PoolStale, PoolDiverged, CommandFailed.
         """
-        labels = self._filter_own_labels(poollabels.read_all_labels(self._run))
+        labels = self._filter_own_labels(pool_labels.read_all_labels(self._run))
         assessment = stale_devices.judge_import(self._record.current, labels)
         if assessment.stale and not self._is_accepted(labels):
             raise self._stale_error(assessment, with_age)
@@ -141,7 +141,7 @@ class StaleDeviceCheck:
     def _labels_in_use(self) -> list[DeviceLabel]:
         status = poolstatus.read_pools(self._run, [self._pool], zpool.QUERY_TIMEOUT_S).get(self._pool)
         working = [row.name for row in status.devices if row.state in zpool.WORKING_STATES] if status else []
-        by_name = poollabels.read_labels(self._run, working)
+        by_name = pool_labels.read_labels(self._run, working)
         labels = self._filter_own_labels(list(by_name.values()))
         unread = [name for name in working if name not in by_name]
         if unread and not stale_devices.is_covered(self._record.current, labels):

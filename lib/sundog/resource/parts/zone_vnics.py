@@ -9,7 +9,7 @@ from typing import Iterator, Sequence
 
 from sundog.errors import SundogError
 from sundog.kinds import Problem
-from sundog.resource.parts import zonefile
+from sundog.resource.parts import zone_file
 from sundog.solaris.host import Host
 from sundog.solaris.log import log
 from sundog.solaris.net import dladm
@@ -20,7 +20,7 @@ def find_vnics(host: Host, zone: str, texts: Sequence[str]) -> list[str]:
     """Return the existing VNICs that the zone files or the host's own zone configuration name. Raises CommandFailed."""
     if "global-nic" in zones.read_config_xml(zone):
         texts = [*texts, zones.export_config(host.run, zone)]
-    names = {name for text in texts for name in zonefile.on_demand_vnics(text)}
+    names = {name for text in texts for name in zone_file.on_demand_vnics(text)}
     return sorted(names & dladm.list_vnics(host.run)) if names else []
 
 
