@@ -11,7 +11,7 @@ from sundog.config.fields import Command
 from sundog.config.install import DIRECTORY
 from sundog.config.model import Cluster
 from sundog.resource.parts import exec_programs
-from sundog.secret.named import credential_files, walk_settings
+from sundog.secret.credential_files import credential_files, walk_settings
 
 CONSOLE_SETTINGS = f"{DIRECTORY}/console.yaml"
 #: The console's self-signed certificate and its key, which are valid for only one host name.

@@ -9,7 +9,7 @@ from sundog.cli.parts.password_prompt import read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.control.user_label import current_user_label
-from sundog.secret.values import parse_name
+from sundog.secret.validation import parse_name
 from sundog.terminal import show
 
 _TIMEOUT_S = 180.0
@@ -108,7 +108,7 @@ def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool)
     """Change the secret while no coordinator runs. The coordinator distributes it when it starts."""
     from sundog.backup.audit import record
     from sundog.cli.local import config_file
-    from sundog.secret.named import check_against
+    from sundog.secret.credential_files import check_against
     from sundog.secret.store import SecretStore
 
     cluster = config_file.load_from_disk() if os.path.exists(config_file.path()) else None

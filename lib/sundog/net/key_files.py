@@ -8,7 +8,7 @@ import os
 import stat
 
 from sundog.errors import ConfigProblem
-from sundog.secret.values import name_of_path
+from sundog.secret.validation import name_of_path
 
 KEY_BYTES = 32
 _MAX_FILE_BYTES = 4096

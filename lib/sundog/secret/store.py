@@ -24,7 +24,7 @@ from sundog.config.install import (
 )
 from sundog.directories import make_directory
 from sundog.errors import ConfigProblem, SundogError
-from sundog.secret.values import MAX_BYTES, is_name
+from sundog.secret.validation import MAX_BYTES, is_name
 
 VAR = "/var/sundog"
 MAX_SECRETS = 200

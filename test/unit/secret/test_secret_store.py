@@ -6,7 +6,7 @@ import pytest
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.secret.store import MISSING, MODIFIED, OK, SecretStore, SecretVersion, parse_updates
-from sundog.secret.values import normalise, parse_name
+from sundog.secret.validation import normalise, parse_name
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ from typing import Optional
 import click
 
 from sundog.errors import ConfigProblem
-from sundog.secret.values import MAX_BYTES, normalise
+from sundog.secret.validation import MAX_BYTES, normalise
 
 
 def is_interactive() -> bool:

@@ -6,7 +6,7 @@ from typing import Any, Optional
 
 from sundog.control.operations import BadRequest
 from sundog.daemon.operations import Answer, ClientCall, one_line
-from sundog.secret import named, values
+from sundog.secret import credential_files, validation
 from sundog.secret.store import MISSING, REMOVED, SecretVersion, parse_updates, parse_versions
 
 #: The state of a secret on a node that has an older version of it, and on a node that does not respond.
@@ -17,7 +17,7 @@ States = dict[str, tuple[SecretVersion, str]]
 
 
 async def set_secret(call: ClientCall, name: str, value: str, dry_run: bool, by: str) -> Answer:
-    text = values.normalise(value.encode(errors="surrogatepass"), "the value")
+    text = validation.normalise(value.encode(errors="surrogatepass"), "the value")
     return await _change_secret(call, name, text, False, dry_run, by)
 
 
@@ -30,8 +30,8 @@ async def _change_secret(
 ) -> Answer:
     daemon = call.daemon
     secrets = call.daemon.secrets
-    name = values.parse_name(name)
-    named.check_against(daemon.rollout.cluster, name, value is None, force)
+    name = validation.parse_name(name)
+    credential_files.check_against(daemon.rollout.cluster, name, value is None, force)
     await secrets.call(secrets.store.check_change, name, value)
     states, unreached = await _gather_states(call)
     errors = {node: unreached.get(node, "") for node in daemon.peers.others()}
@@ -71,7 +71,7 @@ async def list_secrets(call: ClientCall) -> Answer:
     states, unreached = await _gather_states(call)
     cluster = call.daemon.rollout.cluster
     store = call.daemon.secrets.store
-    in_use = named.credential_files(cluster)
+    in_use = credential_files.credential_files(cluster)
     rows = []
     for name in sorted({name for node_states in states.values() for name in node_states}):
         newest = max(node_states[name][0] for node_states in states.values() if name in node_states)
