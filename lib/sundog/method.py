@@ -22,7 +22,7 @@ import time
 from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connection
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.method_args import build_params, parse_args
-from sundog.solaris.log import log, sanitize
+from sundog.system.log import log, sanitize
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -157,7 +157,7 @@ class MethodCall:
             resource_type.stop(self.make_host(), params)
 
     def is_suspended(self) -> bool:
-        from sundog.solaris.holds import HoldFiles
+        from sundog.solaris.hold_files import HoldFiles
 
         return bool(self.request_fields["fmri"]) and HoldFiles(os.path.dirname(self.coordinator.path)).has(
             self.request_fields["fmri"]

@@ -7,8 +7,8 @@ import pytest
 from sundog.daemon import main
 from sundog.resource import zone
 from sundog.resource.parts import smb_server
-from sundog.solaris.net import neighbours
-from sundog.solaris.storage import pooldisks
+from sundog.solaris.net import address_conflicts
+from sundog.solaris.storage import pool_disk_cache
 from unit.replies import checked_replies
 
 
@@ -17,9 +17,9 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Redirect state files and disable the reset. The test's own monkeypatch is not used: it would be undone last."""
     folder = tmp_path_factory.getbasetemp() / "notes"
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(pooldisks, "CACHE_DIRECTORY", str(folder / "pools"))
+        patch.setattr(pool_disk_cache, "CACHE_DIRECTORY", str(folder / "pools"))
         patch.setattr(smb_server, "DIRECTORY", str(folder / "smb"))
-        patch.setattr(neighbours, "CACHE_DIRECTORY", str(folder / "addresses"))
+        patch.setattr(address_conflicts, "CACHE_DIRECTORY", str(folder / "addresses"))
         patch.setattr(zone, "LOCK_DIR", str(folder.parent))
         patch.setattr(main, "reset_host", lambda how: None)
         yield

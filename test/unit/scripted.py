@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any, Optional, Sequence, Union
 
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 
 #: (exit status, stdout, stderr); status -9 means a timeout. A list gives one result for each call, and its last result
 #: is repeated.

@@ -1,6 +1,6 @@
 """No daemon with threads forks: on illumos that stops it for as long as one of its threads waits for a disk.
 
-New code starts processes with sundog.solaris.run or sundog.solaris.process, which use the daemon's spawner.
+New code starts processes with sundog.system.run or sundog.system.process, which use the daemon's spawner.
 """
 
 import ast
@@ -19,10 +19,10 @@ FORKS = re.compile(
 )
 #: The files that may start processes, each with the reason why that is safe.
 MAY_FORK = {
-    "solaris/process.py": "only in a process without a spawner",
-    "solaris/unlocked.py": "for process.py and spawner.py",
-    "solaris/spawner.py": "starts the spawner",
-    "solaris/spawner_main.py": "has no threads",
+    "system/process.py": "only in a process without a spawner",
+    "system/spawn.py": "for process.py and spawner.py",
+    "system/spawner.py": "starts the spawner",
+    "system/spawner_main.py": "has no threads",
     "monitord/main.py": "the supervising process has no threads",
     "console/main.py": "before the first thread",
     "console/login/password_checker.py": "before the first thread, then in a process that has none",
@@ -54,7 +54,7 @@ def forking_names(text: str) -> set[str]:
         "pexpect.spawn(a)",
         "asyncio.create_subprocess_exec(a)",
         "from ctypes.util import find_library",
-        "from sundog.solaris import unlocked",
+        "from sundog.system import spawn as unlocked",
         "from concurrent.futures import ProcessPoolExecutor",
     ],
 )

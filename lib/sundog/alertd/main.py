@@ -15,8 +15,8 @@ from sundog.alertd.sender_thread import log_line as log_line
 from sundog.config.model import Cluster
 from sundog.control.client import CONTROL, Control
 from sundog.errors import ConfigProblem
-from sundog.solaris import spawner
-from sundog.solaris.lock import SingleInstanceLock
+from sundog.system import spawner
+from sundog.system.lock import SingleInstanceLock
 
 #: The time between two passes while a message waits, and otherwise.
 BUSY_S = 1.0

@@ -8,7 +8,7 @@ from sundog import alert
 from sundog.alert import Message
 from sundog.config.model import Alert
 from sundog.errors import NoThread
-from sundog.solaris.log import log
+from sundog.system.log import log
 from sundog.text import clean
 
 #: The retry delays after consecutive failures. The last one repeats.

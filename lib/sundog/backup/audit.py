@@ -6,7 +6,7 @@ import syslog
 from sundog.directories import make_directory
 from sundog.journal.audited import AuditedJournal
 from sundog.secret.store import VAR
-from sundog.solaris.log import log, sanitize
+from sundog.system.log import log, sanitize
 
 
 def record(code: str, text: str, var: str = VAR) -> None:

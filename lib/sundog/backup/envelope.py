@@ -20,7 +20,7 @@ from typing import NamedTuple
 from sundog.config.install import write_synced
 from sundog.errors import SundogError
 from sundog.net.tcp.certificate import find_openssl
-from sundog.solaris.run import CommandFailed, run
+from sundog.system.run import CommandFailed, run
 
 MAGIC = b"SUNDOG-BACKUP\n"
 FORMAT = 1

@@ -19,7 +19,7 @@ from sundog.peer_requests import PeerClient
 from sundog.resource import parameters
 from sundog.resource.parts import restored_pools
 from sundog.secret.store import SecretStore
-from sundog.solaris.run import Run
+from sundog.system.run import Run
 
 #: The ways in which a restore handles the votes. REJOIN keeps them, because another node still has the ledger.
 RESET = "reset"

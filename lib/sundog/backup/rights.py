@@ -6,7 +6,7 @@ import re
 from sundog.backup.contents import UserRights
 from sundog.errors import SundogError
 from sundog.solaris import rbac
-from sundog.solaris.run import Run
+from sundog.system.run import Run
 
 PROFILES = ("Sundog Observation", "Sundog Operation", "Sundog Configuration")
 _AUTHORISATION = re.compile(r"solaris\.(?:sundog\.[a-z*]+|smf\.manage\.sundog(?:/[\w*-]+)?)")

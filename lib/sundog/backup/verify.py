@@ -17,7 +17,7 @@ from sundog.net.key_files import ClusterKey, accepted_keys, parse_key
 from sundog.resource import parameters
 from sundog.secret.store import SecretStore
 from sundog.solaris import smf
-from sundog.solaris.run import Run
+from sundog.system.run import Run
 from sundog.text import shorten
 
 #: The value of --force that allows a host which has none of its node's addresses.

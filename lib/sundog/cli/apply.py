@@ -18,7 +18,7 @@ from sundog.control.client import START_COMMAND, NoDaemon, Refused
 from sundog.errors import ConfigProblem
 from sundog.json_types import Plain
 from sundog.net.key_files import load_key
-from sundog.solaris.log import sanitize
+from sundog.system.log import sanitize
 
 
 @click.command(epilog=EXITS)

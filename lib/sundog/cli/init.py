@@ -14,8 +14,8 @@ from sundog.joining import host_discovery
 from sundog.joining.init import init_cluster
 from sundog.joining.initial_config import InitialConfig
 from sundog.joining.node_paths import NodePaths
-from sundog.solaris.globalzone import require_global_zone
-from sundog.solaris.run import run
+from sundog.solaris.global_zone import require_global_zone
+from sundog.system.run import run
 
 PLACES = NodePaths()
 CLEAR_COMMAND = "svcadm clear sundog/coordinator"

@@ -17,7 +17,7 @@ from sundog.joining.listener import InvitationListener, PortInUse
 from sundog.joining.node_paths import NodePaths
 from sundog.net.tcp.certificate import create_certificate
 from sundog.solaris.host import Host
-from sundog.solaris.log import sanitize
+from sundog.system.log import sanitize
 
 PLACES = NodePaths()
 CODE_LIFETIME_S = 600.0

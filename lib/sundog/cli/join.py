@@ -13,10 +13,10 @@ from sundog.joining.connection import PORT
 from sundog.joining.invitation_code import BadCode, parse_code
 from sundog.joining.joiner import JoinOffer, join_cluster
 from sundog.joining.node_paths import NodePaths
-from sundog.solaris.globalzone import require_global_zone
+from sundog.solaris.global_zone import require_global_zone
 from sundog.solaris.host import Host
-from sundog.solaris.log import sanitize
-from sundog.solaris.run import run
+from sundog.system.log import sanitize
+from sundog.system.run import run
 
 PLACES = NodePaths()
 

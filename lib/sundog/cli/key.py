@@ -170,7 +170,7 @@ def restart_coordinator(
 ) -> None:
     """Restart this node's coordinator, if it runs, so that it reads the key file. Wait until it has a lease again."""
     from sundog.solaris import smf
-    from sundog.solaris.run import run
+    from sundog.system.run import run
 
     try:
         session.control.status()

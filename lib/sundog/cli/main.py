@@ -21,8 +21,8 @@ from sundog.cli.parts.session import BAD, EXITS, FAILED, NO_DAEMON, Failed, Sess
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.errors import ConfigProblem, SundogError
 from sundog.language import localise
-from sundog.solaris.log import sanitize
-from sundog.solaris.output import run_with_output
+from sundog.system.log import sanitize
+from sundog.system.output import run_with_output
 
 #: Every other module in this directory is a subcommand, and defines `command`.
 SUBCOMMANDS: Mapping[str, str] = {

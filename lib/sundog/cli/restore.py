@@ -9,7 +9,7 @@ from sundog.cli.parts.backup_common import describe_backup, passphrase_option, r
 from sundog.cli.parts.password_prompt import is_interactive, read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.user_label import current_user_label
-from sundog.solaris.log import sanitize
+from sundog.system.log import sanitize
 
 if TYPE_CHECKING:
     from sundog.backup.restore import RestorePlan
@@ -63,8 +63,8 @@ def command(
       sundog restore /root/shop.backup --passphrase-file /root/passphrase --dry-run --json
     """
     from sundog.backup import audit, envelope, restore, verify
-    from sundog.solaris.globalzone import require_global_zone
-    from sundog.solaris.run import run
+    from sundog.solaris.global_zone import require_global_zone
+    from sundog.system.run import run
 
     if keep_votes and reset_votes:
         raise click.UsageError("--keep-votes and --reset-votes exclude each other")

@@ -10,8 +10,8 @@ from sundog.cli.parts.group_patterns import match_groups
 from sundog.cli.parts.session import EXITS, NO_DAEMON, Failed, Session, json_option, pass_session, until_interrupted
 from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
-from sundog.solaris.log import sanitize
 from sundog.support import elsewhere
+from sundog.system.log import sanitize
 from sundog.terminal import show
 from sundog.terminal.overview import render_overview
 

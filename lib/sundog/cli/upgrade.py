@@ -15,7 +15,7 @@ from sundog.cli.parts.request_outcome import is_online
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.control.client import NoDaemon, Refused
-from sundog.solaris.log import sanitize
+from sundog.system.log import sanitize
 
 Status = Mapping[str, Any]
 

@@ -24,8 +24,8 @@ from sundog.directories import make_directory, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.journal.audited import AuditedJournal
 from sundog.net.tcp.connection_limits import raise_descriptor_limit
-from sundog.solaris.log import log
-from sundog.solaris.output import run_with_output
+from sundog.system.log import log
+from sundog.system.output import run_with_output
 from sundog.version import VERSION
 
 OK = 0

@@ -15,7 +15,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.net.key_files import require_private_file
 from sundog.net.tcp.certificate import write_certificate
 from sundog.solaris.net import ipadm
-from sundog.solaris.run import Run, run
+from sundog.system.run import Run, run
 
 DIRECTORY = "/etc/sundog/console"
 CERTIFICATE = "certificate.pem"

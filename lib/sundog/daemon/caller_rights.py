@@ -13,7 +13,7 @@ from sundog.control.rights import ALL_RIGHTS, CONSOLE_USER, Denied, Rights, deri
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.solaris import rbac
-from sundog.solaris.run import run
+from sundog.system.run import run
 from sundog.text import clean
 
 CACHE_TTL_S = 5.0

@@ -81,12 +81,12 @@ from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor
 from sundog.peer_requests import PeerClient
 from sundog.resource.parts.smf_sync import SmfSyncFailed
 from sundog.secret.store import SecretStore
-from sundog.solaris import spawner
-from sundog.solaris.globalzone import require_global_zone
-from sundog.solaris.lock import SingleInstanceLock
-from sundog.solaris.log import log
+from sundog.solaris.global_zone import require_global_zone
 from sundog.solaris.smf import UNFINISHED
-from sundog.solaris.urgency import enter_realtime_class
+from sundog.system import spawner
+from sundog.system.lock import SingleInstanceLock
+from sundog.system.log import log
+from sundog.system.realtime import enter_realtime_class
 
 OK = 0
 RETRY = 1

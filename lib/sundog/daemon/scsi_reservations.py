@@ -13,7 +13,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import NoThread, NotPermitted
 from sundog.fence.parts.device import FenceFailed, NoAnswer
 from sundog.fence.parts.scsi_registration import BARRED, HELD, OPEN, DiskRegistration, Registrant, register_on_disks
-from sundog.solaris.run import Run, run
+from sundog.system.run import Run, run
 
 CHECK_INTERVAL_S = 10.0
 #: A disk that waits for the key of another node is checked sooner.

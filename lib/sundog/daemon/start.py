@@ -5,7 +5,7 @@ import os
 import sys
 from typing import Optional
 
-from sundog.solaris.urgency import enter_realtime_class
+from sundog.system.realtime import enter_realtime_class
 
 OK = 0
 STARTED_BEFORE = "/var/run/sundog/incarnation"

@@ -17,7 +17,7 @@ from sundog.core.messages.effects import VoteState
 from sundog.daemon.disk_reserve import DiskReserve
 from sundog.errors import ConfigProblem, SundogError
 from sundog.net.codec import FrameError, pack, unpack
-from sundog.solaris.log import log
+from sundog.system.log import log
 
 SLOT_BYTES = 1 << 20
 _MAGIC = b"SUNDOGV1"

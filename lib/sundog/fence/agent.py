@@ -17,7 +17,7 @@ from sundog.config.sections.fence_agents import (
 )
 from sundog.config.shape import ParsedSection
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer, find_executable, read_password
-from sundog.solaris.run import CommandResult, Run, run
+from sundog.system.run import CommandResult, Run, run
 
 TITLE = "ClusterLabs fence agent"
 EXAMPLE = "{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1}, password_file: /etc/sundog/bmc}"

@@ -10,8 +10,8 @@ from sundog.config.fields import AbsPath, Address, quoted
 from sundog.config.model import FenceLevel
 from sundog.config.shape import ParsedSection, ProblemCollector
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
-from sundog.solaris.run import CommandResult, Run, run
-from sundog.solaris.watchdog import find_ipmitool, password_file_problem
+from sundog.solaris.ipmitool import find_ipmitool, password_file_problem
+from sundog.system.run import CommandResult, Run, run
 
 TITLE = "controller by IPMI"
 EXAMPLE = "{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc}"

@@ -11,8 +11,8 @@ from sundog.config.model import FenceLevel
 from sundog.config.sections import scsi
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed
 from sundog.fence.parts.scsi_disks import call_on_all_disks, check_no_foreign_keys, seconds_until, with_fence_errors
-from sundog.solaris.run import Run, run
-from sundog.solaris.sgpersist import ScsiDisk, find_sg_persist
+from sundog.solaris.sg_persist import ScsiDisk, find_sg_persist
+from sundog.system.run import Run, run
 
 TITLE = "SCSI-3 persistent reservations"
 EXAMPLE = "{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}"

@@ -10,9 +10,9 @@ from typing import NamedTuple
 from sundog.config.fields import BadValue, Name
 from sundog.errors import SundogError
 from sundog.quorum.disk import signatures
-from sundog.solaris import smf, watchdog
+from sundog.solaris import ipmitool, smf
 from sundog.solaris.net import ipadm
-from sundog.solaris.run import CommandNotRun, Run
+from sundog.system.run import CommandNotRun, Run
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 RAW_DISKS = "/dev/rdsk"
@@ -154,7 +154,7 @@ def is_coordinator_in_maintenance(run: Run) -> bool:
 
 def find_bmc_address(run: Run) -> str:
     """Return the address of this host's BMC, read through the local driver, or "" if it is unknown."""
-    tool = watchdog.find_ipmitool()
+    tool = ipmitool.find_ipmitool()
     for interface in ("bmc", "open") if tool else ():
         try:
             result = run([tool, "-I", interface, "lan", "print"], timeout_s=_BMC_TIMEOUT_S)

@@ -14,7 +14,7 @@ from sundog.config.fields import Field
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.zone_shell import ZLOGIN, reap
-from sundog.solaris.run import spawn
+from sundog.system.run import spawn
 
 TITLE = "login prompt of a zone"
 EXAMPLE = "{type: console, zone: web1}"

@@ -7,9 +7,9 @@ import sys
 from typing import Callable, Optional, Sequence
 
 from sundog import version
-from sundog.solaris import process
-from sundog.solaris.log import log
-from sundog.solaris.run import spawn
+from sundog.system import process
+from sundog.system.log import log
+from sundog.system.run import spawn
 
 #: Times are counted in ticks, one a second. The delay before alertd is restarted doubles from the first value up to the
 #: second, until alertd has run for a while.

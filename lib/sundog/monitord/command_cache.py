@@ -9,7 +9,7 @@ import time
 from typing import Callable, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandResult, Run, describe_command, run
+from sundog.system.run import CommandResult, Run, describe_command, run
 
 _RETENTION_S = 120.0
 _PRUNE_ABOVE = 64
@@ -28,7 +28,7 @@ class CachedCommand:
 
 
 class CommandCache:
-    """`run` is the `run` of solaris/run.py, or a test's replacement."""
+    """`run` is the `run` of system/run.py, or a test's replacement."""
 
     def __init__(self, run: Run = run, clock: Callable[[], float] = time.monotonic) -> None:
         self._run = run

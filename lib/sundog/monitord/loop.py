@@ -19,8 +19,8 @@ from sundog.monitord.cpu_starvation import StarvationDetector
 from sundog.monitord.health_state import GOOD, UNKNOWN, ProbeResult
 from sundog.monitord.probe import KeepRunner, ProbeOutcome, run_check
 from sundog.monitord.scheduler import CheckOrder, CheckScheduler
-from sundog.solaris import spawner
-from sundog.solaris.log import log
+from sundog.system import spawner
+from sundog.system.log import log
 
 TICK_S = 1.0
 TIMINGS_INTERVAL_S = 5.0

@@ -13,7 +13,7 @@ import sys
 import time
 from typing import Optional
 
-from sundog.solaris.log import log
+from sundog.system.log import log
 
 OK = 0
 FAILED = 1

@@ -19,7 +19,7 @@ from sundog.monitord.health_state import BAD, GOOD, SECONDARY, UNKNOWN, ProbeRes
 from sundog.monitord.scheduler import CheckOrder
 from sundog.resource import module
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandResult, Run, run
+from sundog.system.run import CommandResult, Run, run
 
 STATE_BY_CONDITION = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNKNOWN}
 

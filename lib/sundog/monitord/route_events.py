@@ -9,8 +9,8 @@ import time
 from typing import Callable
 
 from sundog.errors import SundogError
-from sundog.solaris import process
-from sundog.solaris.run import spawn
+from sundog.system import process
+from sundog.system.run import spawn
 
 ROUTE = "/usr/sbin/route"
 CHANGES = ("RTM_DELADDR:", "RTM_CHGADDR:", "RTM_FREEADDR:", "RTM_IFINFO:")

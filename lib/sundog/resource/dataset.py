@@ -13,9 +13,9 @@ from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.resource.parts import mount_operations, pool_mounting
 from sundog.resource.parts.mount_operations import Mountpoint
 from sundog.solaris.host import Host
-from sundog.solaris.log import log
-from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import mnttab, zfs, zpool
+from sundog.system.log import log
+from sundog.system.run import CommandFailed
 
 TITLE = "ZFS dataset"
 EXAMPLE = "{type: dataset, dataset: shopweb/orders, quota: 200G}"

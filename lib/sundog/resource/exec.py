@@ -17,8 +17,8 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import AbsPath, Boolean, Command, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus, Condition, Permit, Problem, State
-from sundog.solaris import process
-from sundog.solaris.contract import (
+from sundog.solaris.host import Host
+from sundog.solaris.process_contracts import (
     describe_stopped,
     kill_all,
     list_members,
@@ -27,11 +27,11 @@ from sundog.solaris.contract import (
     terminate,
     wait_for_exit,
 )
-from sundog.solaris.host import Host
-from sundog.solaris.log import log
-from sundog.solaris.process import wait as wait
-from sundog.solaris.run import CommandFailed
-from sundog.solaris.user import start_as
+from sundog.system import process
+from sundog.system.log import log
+from sundog.system.process import wait as wait
+from sundog.system.run import CommandFailed
+from sundog.system.run_as_user import start_as
 from sundog.text import clean
 
 TITLE = "command"

@@ -13,9 +13,9 @@ from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.resource.parts import mount_operations
 from sundog.resource.parts.mount_operations import FileSystemBusy, MountOptions, Mountpoint
 from sundog.solaris.host import Host
-from sundog.solaris.log import log
-from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage import mnttab
+from sundog.system.log import log
+from sundog.system.run import CommandFailed, CommandResult
 
 TITLE = "file system on a shared disk"
 EXAMPLE = "{type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /shop}"

@@ -15,7 +15,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address, to_number
 from sundog.solaris.net.ipadm import AddressObject
-from sundog.solaris.run import Run
+from sundog.system.run import Run
 
 TITLE = "floating IP address"
 EXAMPLE = "{type: floating-ip, address: 10.0.0.100/24}"
@@ -255,12 +255,12 @@ def probe(host: Host, params: Params) -> State:
 
 def duplicate_warning(host: Host, existing: AddressObject, params: Params) -> str:
     """Return a warning if another machine also responds for an address that works here, or else ""."""
-    from sundog.solaris.net import neighbours
+    from sundog.solaris.net import address_conflicts
 
     def first_responder(interface: str, address: str) -> str:
-        return "".join(neighbours.probe_interface(host.run, interface, address, most=1))
+        return "".join(address_conflicts.probe_interface(host.run, interface, address, most=1))
 
-    mac = neighbours.probe_with_cache(existing.interface, params.address.address, first_responder)
+    mac = address_conflicts.probe_with_cache(existing.interface, params.address.address, first_responder)
     return f"duplicate address: another machine, {mac}, also uses {params.address.address}" if mac else ""
 
 
@@ -269,7 +269,7 @@ def conflicts(host: Host, params: Params) -> list[Problem]:
 
     Raises ConfigProblem.
     """
-    from sundog.solaris.net import neighbours
+    from sundog.solaris.net import address_conflicts
 
     addresses = ipadm.list_addresses(host.run)
     refuse_unmanaged_address(params, addresses)
@@ -277,7 +277,7 @@ def conflicts(host: Host, params: Params) -> list[Problem]:
         interface = choose_interface(params._replace(interface=None), addresses, host.run)[0]
         source = local_address(interface, params, addresses)
         macs = (
-            neighbours.probe_interface(host.run, interface, params.address.address, most=1, source=source)
+            address_conflicts.probe_interface(host.run, interface, params.address.address, most=1, source=source)
             if source
             else []
         )
@@ -406,18 +406,18 @@ def local_address(interface: str, params: Params, addresses: list[AddressObject]
 
 def duplicate_problems(host: Host, interface: str, params: Params, addresses: list[AddressObject]) -> list[Problem]:
     """Check that no machine other than the group's owner responds for the address."""
-    from sundog.solaris.net import neighbours
+    from sundog.solaris.net import address_conflicts
 
     source = local_address(interface, params, addresses)
     if not source:
         return []
 
     def list_responders(interface: str, address: str) -> str:
-        macs = neighbours.probe_interface(host.run, interface, address, source=source)
+        macs = address_conflicts.probe_interface(host.run, interface, address, source=source)
         return " and ".join(macs) if len(macs) > 1 else ""
 
-    responders = neighbours.probe_with_cache(
-        interface, params.address.address, list_responders, neighbours.CONFLICT_PROBE_INTERVAL_S, "both."
+    responders = address_conflicts.probe_with_cache(
+        interface, params.address.address, list_responders, address_conflicts.CONFLICT_PROBE_INTERVAL_S, "both."
     )
     return (
         [

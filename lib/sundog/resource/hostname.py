@@ -13,7 +13,7 @@ from sundog.config.fields import AbsPath, Address, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Permit, Problem, State
 from sundog.solaris.host import Host
-from sundog.solaris.log import log
+from sundog.system.log import log
 
 TITLE = "DNS name"
 EXAMPLE = "{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file: /etc/sundog/dns.key}"

@@ -15,9 +15,9 @@ from sundog.kinds import Activity, Condition, Permit, Problem, State, accept
 from sundog.resource import service
 from sundog.solaris import smf
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, CommandResult
-from sundog.solaris.storage import units, zfs
-from sundog.solaris.storage.units import ITADM, STMFADM, run_change
+from sundog.solaris.storage import comstar, zfs
+from sundog.solaris.storage.comstar import ITADM, STMFADM, run_change
+from sundog.system.run import CommandFailed, CommandResult
 
 TITLE = "iSCSI target"
 EXAMPLE = "{type: iscsi-target, target: 'iqn.2026-01.com.example:shop', volumes: [shopweb/disk1]}"
@@ -78,7 +78,7 @@ class VolumeName(Field):
 
     @property
     def file(self) -> str:
-        return units.VOLUME_DIRECTORIES[0] + self
+        return comstar.VOLUME_DIRECTORIES[0] + self
 
     @property
     def beneath(self) -> tuple[tuple[str, str], ...]:
@@ -123,7 +123,7 @@ def with_retries(host: Host) -> Host:
     def run(argv: Sequence[str], *, timeout_s: float) -> CommandResult:
         for pause_s in RETRY_DELAYS_S:
             result = host.run(argv, timeout_s=timeout_s)
-            if not any(message in result.err for message in units.TRANSIENT_ERRORS):
+            if not any(message in result.err for message in comstar.TRANSIENT_ERRORS):
                 return result
             time.sleep(pause_s)
         return host.run(argv, timeout_s=timeout_s)
@@ -144,9 +144,9 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     problems = group_membership_problems(host, params)
     if problems:
         raise ConfigProblem(problems[0].what, problems[0].remedy)
-    for volume in set(params.volumes) - set(units.list_logical_units(host.run)):
+    for volume in set(params.volumes) - set(comstar.list_logical_units(host.run)):
         import_logical_unit(host, volume)
-    served = units.list_logical_units(host.run)
+    served = comstar.list_logical_units(host.run)
     for volume in params.volumes:
         wanted = permit.known.get(identity_key(volume), "")
         if wanted and served.get(volume) != wanted:
@@ -163,7 +163,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         return
     run_change(host.run, ITADM, "create-target", "-n", params.target, fine=ALREADY_CONFIGURED)
     # A target can join a target group only while offline. Without a group, it would serve other targets' units.
-    if units.list_targets(host.run).get(params.target) != "Offline":
+    if comstar.list_targets(host.run).get(params.target) != "Offline":
         run_change(host.run, STMFADM, "offline-target", params.target)
     run_change(host.run, STMFADM, "create-tg", params.target, fine=ALREADY_EXISTS)
     run_change(host.run, STMFADM, "add-tg-member", "-g", params.target, params.target, fine=ALREADY_EXISTS)
@@ -188,7 +188,7 @@ def group_membership_problems(host: Host, params: Params) -> list[Problem]:
         )
         for kind, names in (("tg", (params.target,)), ("hg", params.initiators))
         if names
-        for name, group in units.list_group_members(host.run, kind).items()
+        for name, group in comstar.list_group_members(host.run, kind).items()
         if name in names and group != name
     ]
 
@@ -219,7 +219,7 @@ def set_sync(host: Host, params: Params) -> None:
 
 def list_views(host: Host, unit: str) -> dict[str, ViewEntry]:
     """Return the unit's views by entry number. For a unit without views the command fails, and the result is empty."""
-    output = host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.QUERY_TIMEOUT_S).out
+    output = host.run([STMFADM, "list-view", "-l", unit], timeout_s=comstar.QUERY_TIMEOUT_S).out
     entries = re.findall(r"View Entry: *(\d+)\s+Host group *: (.*)\s+Target group *: (.*)\s+LUN *: (.*)", output, re.I)
     return {entry: ViewEntry(*view) for entry, *view in entries}
 
@@ -241,7 +241,7 @@ def remove_stale_views(host: Host, params: Params, own_units: Sequence[str]) -> 
 
 def create_views(host: Host, params: Params, unit: str, number: int) -> None:
     """Replace the unit's views with those of the configured initiators. Views that a crash left may be outdated."""
-    if host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.QUERY_TIMEOUT_S).ok:
+    if host.run([STMFADM, "list-view", "-l", unit], timeout_s=comstar.QUERY_TIMEOUT_S).ok:
         run_change(host.run, STMFADM, "remove-view", "-l", unit, "-a")
     for initiator in ("",) if params.initiators is None else params.initiators:
         run_change(
@@ -263,10 +263,10 @@ def stop(host: Host, params: Params) -> None:
     if SERVICES[0] not in smf.read_states(host.run, SERVICES[0]):
         return
     host = with_retries(host)
-    if params.target in units.list_targets(host.run):
+    if params.target in comstar.list_targets(host.run):
         run_change(host.run, STMFADM, "offline-target", params.target, fine=NOT_FOUND)
         run_change(host.run, ITADM, "delete-target", "-f", params.target, fine=NOT_FOUND)
-    served = units.list_logical_units(host.run)
+    served = comstar.list_logical_units(host.run)
     for volume in params.volumes:
         if volume in served:
             run_change(host.run, STMFADM, "delete-lu", served[volume], fine=NOT_FOUND)
@@ -280,10 +280,10 @@ def is_comstar_running(host: Host) -> bool:
 
 def probe(host: Host, params: Params) -> State:
     """Check the target and its units in COMSTAR. Two commands serve all targets of the host."""
-    state = units.list_targets(host.run).get(params.target, "")
+    state = comstar.list_targets(host.run).get(params.target, "")
     if not state:
         return State(Condition.OFFLINE, f"there is no target {params.target} on this host")
-    served = units.list_logical_units(host.run, online=True)
+    served = comstar.list_logical_units(host.run, online=True)
     missing = [volume for volume in params.volumes if volume not in served]
     if state != "Online" or missing:
         return State(
@@ -294,20 +294,20 @@ def probe(host: Host, params: Params) -> State:
 
 def known(host: Host, params: Params) -> dict[str, str]:
     """Return the GUIDs by which initiators identify the volumes."""
-    served = units.list_logical_units(host.run)
+    served = comstar.list_logical_units(host.run)
     return {identity_key(volume): served[volume] for volume in params.volumes if volume in served}
 
 
 def came_up(host: Host, params: Params) -> bool:
     """Delete a target that a crash left in the host's configuration. It would accept logins but have no volumes."""
-    if is_comstar_running(host) and params.target in units.list_targets(host.run):
+    if is_comstar_running(host) and params.target in comstar.list_targets(host.run):
         run_change(host.run, ITADM, "delete-target", "-f", params.target, fine=NOT_FOUND)
     return False
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Detect whether one of the volumes is served here. A target without volumes is only left over from a crash."""
-    served = units.list_logical_units(host.run) if is_comstar_running(host) else {}
+    served = comstar.list_logical_units(host.run) if is_comstar_running(host) else {}
     volume = next((name for name in params.volumes if name in served), None)
     if volume is None:
         return None

@@ -13,7 +13,7 @@ from sundog.kinds import MOVE, Condition, Permit, Problem, State
 from sundog.resource.parts import mount_operations
 from sundog.resource.parts.mount_operations import MountOptions, Mountpoint
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed
+from sundog.system.run import CommandFailed
 
 TITLE = "NFS mount"
 EXAMPLE = "{type: nas, source: 'filer:/export/shop', mountpoint: /shop}"

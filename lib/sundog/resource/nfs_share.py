@@ -15,10 +15,11 @@ from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.resource import service
 from sundog.resource.parts import share_operations, smb_server
 from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
-from sundog.solaris import lock, smf
+from sundog.solaris import smf
 from sundog.solaris.host import Host
-from sundog.solaris.log import log
 from sundog.solaris.storage import shares
+from sundog.system import lock
+from sundog.system.log import log
 
 TITLE = "NFS share"
 EXAMPLE = "{type: nfs-share, path: /shop/files, options: 'rw=@10.0.0.0/24'}"

@@ -7,10 +7,10 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import Fmri
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
-from sundog.solaris import contract, holds, smf
+from sundog.solaris import hold_files, process_contracts, smf
 from sundog.solaris.host import Host
-from sundog.solaris.log import log
-from sundog.solaris.run import CommandFailed
+from sundog.system.log import log
+from sundog.system.run import CommandFailed
 
 TITLE = "SMF service"
 EXAMPLE = "{type: service, fmri: 'svc:/network/http:apache24'}"
@@ -66,10 +66,10 @@ def before_start(host: Host, params: Params) -> None:
 
     It is added only while the service is disabled, because a refresh would disturb a running service.
     """
-    holds.HoldFiles().remove(params.fmri)
+    hold_files.HoldFiles().remove(params.fmri)
     try:
-        if not holds.has_dependency(host.run, params.fmri) and is_settled(read_state(host, params), smf.DISABLED):
-            holds.add_dependency(host.run, params.fmri)
+        if not hold_files.has_dependency(host.run, params.fmri) and is_settled(read_state(host, params), smf.DISABLED):
+            hold_files.add_dependency(host.run, params.fmri)
     except CommandFailed as error:
         log(f"sundog: SMF may restart {params.fmri} for a moment while it is suspended: {error}")
 
@@ -86,7 +86,7 @@ def stop(host: Host, params: Params) -> None:
     instance = smf.read_states(host.run, params.fmri).get(params.fmri)
     if instance is not None and not is_settled(instance, smf.DISABLED):
         with contextlib.suppress(SundogError):  # a stopped process cannot handle SIGTERM
-            contract.continue_stopped(host.run, [params.fmri])
+            process_contracts.continue_stopped(host.run, [params.fmri])
         smf.disable(host.run, [params.fmri])
         wait_for_state(host, params, smf.DISABLED)
 
@@ -129,9 +129,9 @@ def probe(host: Host, params: Params) -> State:
     if instance.state not in RUNNING_STATES:
         conditions = {smf.DISABLED: Condition.OFFLINE, smf.MAINTENANCE: Condition.FAILED}
         return State(conditions.get(instance.state, Condition.UNKNOWN), f"{params.fmri} is {instance.state}")
-    pids = contract.stopped_pids(host.run, params.fmri)
+    pids = process_contracts.stopped_pids(host.run, params.fmri)
     if pids:
-        return State(Condition.UNKNOWN, contract.describe_stopped(pids))
+        return State(Condition.UNKNOWN, process_contracts.describe_stopped(pids))
     degraded = f"{params.fmri} is degraded: svcs -x {params.fmri}" if instance.state == smf.DEGRADED else ""
     return State(Condition.ONLINE, instance.state, warning=degraded)
 
@@ -143,8 +143,12 @@ def second_look(host: Host, params: Params) -> State:
         return State(Condition.UNKNOWN, f"{params.fmri} is {instance.state}, in transition to {instance.next_state}")
     if instance.state not in RUNNING_STATES:
         return State(Condition.FAILED, f"{params.fmri} is {instance.state}: svcs -x {params.fmri}")
-    pids = contract.stopped_pids(host.run, params.fmri)
-    return State(Condition.FAILED, contract.describe_stopped(pids)) if pids else State(Condition.ONLINE, instance.state)
+    pids = process_contracts.stopped_pids(host.run, params.fmri)
+    return (
+        State(Condition.FAILED, process_contracts.describe_stopped(pids))
+        if pids
+        else State(Condition.ONLINE, instance.state)
+    )
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:

@@ -10,11 +10,11 @@ from sundog.config.fields import Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.resource.floating_ip import InterfaceName, address_label
-from sundog.solaris.columns import split_fields
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.dladm import DLADM
-from sundog.solaris.run import CommandFailed, CommandResult
+from sundog.solaris.parsable_output import split_fields
+from sundog.system.run import CommandFailed, CommandResult
 
 TITLE = "virtual network interface"
 EXAMPLE = "{type: vnic, vnic: shop0, over: net0, mac: '2:8:20:1:2:3'}"

@@ -20,13 +20,14 @@ from sundog.resource.parts.zone_attach import (
     release_zone,
 )
 from sundog.resource.parts.zone_file import ZoneFile
-from sundog.solaris import lock, smf
+from sundog.solaris import smf
 from sundog.solaris.host import Host
-from sundog.solaris.release import is_solaris
-from sundog.solaris.run import CommandFailed
-from sundog.solaris.zone import services, zoneroot, zones
+from sundog.solaris.os_release import is_solaris
+from sundog.solaris.zone import root_datasets, services, zones
 from sundog.solaris.zone.brands import Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
+from sundog.system import lock
+from sundog.system.run import CommandFailed
 
 TITLE = "zone"
 EXAMPLE = "{type: zone, zone: web1, config: zones/web1.cfg}"
@@ -124,7 +125,7 @@ def needs_reattach(host: Host, existing: zones.Zone) -> bool:
     return (
         rules.mark_args == get_brand("solaris").mark_args
         or rules.has_root_datasets
-        and bool(zoneroot.list_roots(host.run, existing.path))
+        and bool(root_datasets.list_roots(host.run, existing.path))
     )
 
 

@@ -14,9 +14,9 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, accept
 from sundog.resource.parts import pool_mount_check, pool_mounting, restored_pools
 from sundog.solaris.host import Host
-from sundog.solaris.log import log
-from sundog.solaris.run import CommandFailed
-from sundog.solaris.storage import pooldisks, zfs, zpool
+from sundog.solaris.storage import pool_disk_cache, zfs, zpool
+from sundog.system.log import log
+from sundog.system.run import CommandFailed
 
 if TYPE_CHECKING:
     from sundog.resource.parts.pool_stale_check import StaleDeviceCheck
@@ -113,15 +113,15 @@ def mount_all(host: Host, params: Params) -> None:
 
 def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: str) -> None:
     """Import the pool from the disks on which this host last saw it, or else search all disks."""
-    known_disks = pooldisks.link_directory(guid)
+    known_disks = pool_disk_cache.link_directory(guid)
     check = make_device_check(host, params, permit.known)
-    pooldisks.forget_raw_devices(params.pool)
+    pool_disk_cache.forget_raw_devices(params.pool)
     if known_disks and (check is None or check.is_complete_in(known_disks)):
         try:
             zpool.import_pool(
                 host.run, params.pool, force=permit.force, timeout_s=IMPORT_TIMEOUT_S, guid=guid, folder=known_disks
             )
-            pooldisks.mark_imported(guid)
+            pool_disk_cache.mark_imported(guid)
             return
         except zpool.PoolNotFound:
             pass
@@ -264,7 +264,7 @@ def lost(host: Host, params: Params) -> str:
 
 def second_look(host: Host, params: Params) -> State:
     """Read the pool's disks directly. ZFS does not respond while any pool of the host hangs in an export."""
-    disks: Sequence[str] = pooldisks.last_raw_devices(params.pool)
+    disks: Sequence[str] = pool_disk_cache.last_raw_devices(params.pool)
     step = max(1, len(disks) // MAX_DISKS_READ)
     sample = disks[::step][:MAX_DISKS_READ]
     if not sample:
@@ -286,9 +286,9 @@ def known(host: Host, params: Params) -> dict[str, str]:
     imported = zpool.list_imported(host.run).get(params.pool)
     if imported is None or not imported.guid or imported.health not in WORKING:
         return {}
-    pooldisks.record_imported_disks(host.run, params.pool, imported.guid)
-    if pooldisks.is_mount_record_stale(imported.guid):
-        pooldisks.record_mounts(
+    pool_disk_cache.record_imported_disks(host.run, params.pool, imported.guid)
+    if pool_disk_cache.is_mount_record_stale(imported.guid):
+        pool_disk_cache.record_mounts(
             imported.guid,
             [
                 file_system.mountpoint
@@ -410,7 +410,7 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
                 "rename the others: zpool import ID NEWNAME && zpool export NEWNAME",
             )
         ]
-    pooldisks.record_disks(matches[0])
+    pool_disk_cache.record_disks(matches[0])
     for entry in listed:
         spare = next((disk for disk in matches[0].spares if disk in entry.spares and entry is not matches[0]), None)
         if spare is not None:
@@ -441,7 +441,7 @@ def listing_problems(params: Params, listed: Sequence[zpool.ImportablePool], gui
 def mountpoint_problems(host: Host, params: Params, guid: str) -> list[Problem]:
     """Check that the mount points that the pool last had on this host are free."""
     problems = []
-    for mountpoint in pooldisks.recorded_mounts(guid):
+    for mountpoint in pool_disk_cache.recorded_mounts(guid):
         try:
             pool_mounting.refuse_occupied(host.run, params.pool, mountpoint)
         except pool_mounting.MountpointNotEmpty as error:

@@ -5,14 +5,14 @@ A `Host` has no mutable state, so SMF methods and the daemon's threads can share
 
 from typing import Any, Sequence
 
-from sundog.solaris.run import CommandFailed, CommandResult, Run, run, start_command
+from sundog.system.run import CommandFailed, CommandResult, Run, run, start_command
 
 HOSTID = "/usr/bin/hostid"
 COMMAND_TIMEOUT_S = 20.0
 
 
 class Host:
-    """The host object that is passed to a resource type. `run` is the function of solaris/run.py, or a test's fake.
+    """The host object that is passed to a resource type. `run` is the function of system/run.py, or a test's fake.
 
     `fmri` is the SMF instance of the resource in question, if the caller has set it. `stretch` is the timeout
     multiplier, which `run` applies by itself.
@@ -38,8 +38,8 @@ class Host:
         return lambda *_, **__: wait()
 
     def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
-        """Run an operator's command as `user`; see solaris/user.py."""
-        from sundog.solaris.user import run_as
+        """Run an operator's command as `user`; see system/run_as_user.py."""
+        from sundog.system.run_as_user import run_as
 
         return run_as(user, argv, timeout_s=timeout_s)
 

@@ -8,7 +8,7 @@ import sys
 from typing import Any, Mapping, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandFailed, Run
+from sundog.system.run import CommandFailed, Run
 
 AUTHS = "/usr/bin/auths"
 USERMOD = "/usr/sbin/usermod"

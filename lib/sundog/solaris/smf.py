@@ -4,7 +4,7 @@ import os
 from functools import lru_cache
 from typing import NamedTuple, Sequence
 
-from sundog.solaris.run import CommandFailed, Run
+from sundog.system.run import CommandFailed, Run
 
 SVCS = "/usr/bin/svcs"
 SVCADM = "/usr/sbin/svcadm"

@@ -5,7 +5,7 @@ from typing import AbstractSet, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris import smf
-from sundog.solaris.run import CommandFailed, Run
+from sundog.system.run import CommandFailed, Run
 
 MAX_TOKEN_BYTES = 1024
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|[^\s"=()>]+')

@@ -14,9 +14,9 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Any, Callable, Mapping
 
 from sundog.errors import SundogError
-from sundog.solaris.run import run as run_command
 from sundog.support import hidden
 from sundog.support.client import DiagnosticClient, SilentClient
+from sundog.system.run import run as run_command
 from sundog.terminal import show
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.language import localise
-from sundog.solaris.log import sanitize
+from sundog.system.log import sanitize
 from sundog.terminal.colour import coloured
 from sundog.text import printable as printable
 from sundog.text import shorten

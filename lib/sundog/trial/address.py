@@ -14,9 +14,9 @@ from sundog.kinds import Permit
 from sundog.resource import floating_ip as resource
 from sundog.resource.floating_ip import TargetZoneName
 from sundog.solaris.host import Host
-from sundog.solaris.net import ipadm, neighbours
+from sundog.solaris.net import address_conflicts, ipadm
 from sundog.solaris.net.addresses import is_same_address, to_number
-from sundog.solaris.run import CommandFailed
+from sundog.system.run import CommandFailed
 from sundog.trial.made import NAME, CreatedObjects, TrialFailed
 
 DLADM = "/usr/sbin/dladm"
@@ -113,7 +113,7 @@ class TrialAddress:
 
     def ask(self, interface: str, address: str, source: str) -> list[str]:
         try:
-            return neighbours.probe_interface(self.host.run, interface, address, source=source)
+            return address_conflicts.probe_interface(self.host.run, interface, address, source=source)
         except OSError as error:
             raise TrialFailed(
                 f"cannot probe for {address} on {interface}: {error}", "the host needs libdlpi.so.1"
@@ -151,8 +151,8 @@ class TrialAddress:
             self.stop()
             name = self.cidr.address.replace(":", ".")
             for path in (
-                *glob.glob(f"{neighbours.CACHE_DIRECTORY}/{name}"),
-                *glob.glob(f"{neighbours.CACHE_DIRECTORY}/*.{name}"),
+                *glob.glob(f"{address_conflicts.CACHE_DIRECTORY}/{name}"),
+                *glob.glob(f"{address_conflicts.CACHE_DIRECTORY}/*.{name}"),
             ):
                 os.unlink(path)
             self.made.forget("address")

@@ -18,7 +18,7 @@ from sundog.directories import RUN
 from sundog.errors import SundogError
 from sundog.resource.parts import smf_instances
 from sundog.solaris import smf
-from sundog.solaris.run import CommandFailed, Run
+from sundog.system.run import CommandFailed, Run
 from sundog.trial.made import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
 from sundog.trial.pool import MOUNT_POINT
 from sundog.trial.record import CommandRecorder

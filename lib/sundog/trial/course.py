@@ -4,7 +4,7 @@ import time
 from typing import Any, Callable, NamedTuple, Protocol, Sequence
 
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 from sundog.trial.record import TrialInterrupted
 
 PASSED = "passed"

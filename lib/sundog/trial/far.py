@@ -15,7 +15,7 @@ import threading
 from typing import Any, Callable, Optional
 
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 from sundog.trial.course import Log
 from sundog.trial.made import TrialFailed
 from sundog.trial.player import CLEAN_COMMAND, TrialActions

@@ -8,7 +8,7 @@ from typing import Any, Optional, Union
 from sundog.errors import SundogError
 from sundog.resource.floating_ip import AddressInUse
 from sundog.resource.parts.smf_instances import running_groups
-from sundog.solaris import release
+from sundog.solaris import os_release
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
 from sundog.solaris.zone import zones
@@ -69,7 +69,7 @@ class TrialActions:
         """Return a description of this host."""
         return {
             "name": os.uname().nodename,
-            "release": release.read_release(self.run),
+            "release": os_release.read_release(self.run),
             "machine": platform.machine(),
             "brands": zone.brands(),
             "python": platform.python_version(),

@@ -14,8 +14,8 @@ from sundog.kinds import Permit
 from sundog.resource import zpool as resource
 from sundog.resource.parts import pool_mounting
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed
-from sundog.solaris.storage import pooldisks, zpool
+from sundog.solaris.storage import pool_disk_cache, zpool
+from sundog.system.run import CommandFailed
 from sundog.trial.made import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
 
 DISK = f"{TRIAL_DIRECTORY}/disk"
@@ -24,7 +24,7 @@ CRASHED = f"{TRIAL_DIRECTORY}/crashed"
 MOUNT_POINT = f"/{NAME}"
 #: A coordinator finds a pool by searching these directories, which may contain links to files (zutil_import.c).
 DEVICE = "sdtrial0s0"
-DEVICE_LINKS = (f"{pooldisks.BLOCK_DEVICES}/{DEVICE}", f"{pooldisks.RAW_DEVICES}/{DEVICE}")
+DEVICE_LINKS = (f"{pool_disk_cache.BLOCK_DEVICES}/{DEVICE}", f"{pool_disk_cache.RAW_DEVICES}/{DEVICE}")
 PARAMS = resource.Params(PoolName(NAME))
 COMMAND_TIMEOUT_S = 120.0
 #: cat exits when its input closes, so it ends with the self-test even if that is killed.
@@ -56,7 +56,7 @@ class TrialPool:
 
     def start(self, force: bool = False) -> None:
         """Import the pool through the host's directory of links to its disks, because no other search finds a file."""
-        directory = f"{pooldisks.CACHE_DIRECTORY}/{self.guid}"
+        directory = f"{pool_disk_cache.CACHE_DIRECTORY}/{self.guid}"
         os.makedirs(directory, 0o700, exist_ok=True)
         if not os.path.lexists(f"{directory}/disk"):
             os.symlink(DISK, f"{directory}/disk")
@@ -153,7 +153,7 @@ class TrialPool:
         imported = zpool.list_imported(self.host.run).get(NAME)
         if imported is not None:
             result = self.host.run([zpool.ZPOOL, "status", NAME], timeout_s=COMMAND_TIMEOUT_S)
-            if not any(name in result.out for name in (TRIAL_DIRECTORY, pooldisks.CACHE_DIRECTORY, DEVICE)):
+            if not any(name in result.out for name in (TRIAL_DIRECTORY, pool_disk_cache.CACHE_DIRECTORY, DEVICE)):
                 raise TrialFailed(f"pool {NAME} is on other disks than the trial's", f"zpool status {NAME}")
             if NAME in zpool.list_suspended(self.host.run):  # the file system was full, and has space again
                 self.host.run([zpool.ZPOOL, "clear", NAME], timeout_s=COMMAND_TIMEOUT_S)
@@ -168,8 +168,10 @@ class TrialPool:
                 raise CommandFailed(result)
         guid = self.guid or (imported.guid if imported else "")
         if guid:
-            shutil.rmtree(f"{pooldisks.CACHE_DIRECTORY}/{guid}", ignore_errors=True)
-        notes = [path for name in (NAME, guid) if name for path in glob.glob(f"{pooldisks.CACHE_DIRECTORY}/{name}.*")]
+            shutil.rmtree(f"{pool_disk_cache.CACHE_DIRECTORY}/{guid}", ignore_errors=True)
+        notes = [
+            path for name in (NAME, guid) if name for path in glob.glob(f"{pool_disk_cache.CACHE_DIRECTORY}/{name}.*")
+        ]
         for path in (DISK, CRASHED, *DEVICE_LINKS, *filter(os.path.isfile, notes)):
             if os.path.lexists(path):
                 os.unlink(path)

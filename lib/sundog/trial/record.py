@@ -6,8 +6,8 @@ Ctrl-C kills the running command.
 from functools import partial
 from typing import Any, Callable, Optional, Sequence
 
-from sundog.solaris.run import CommandNotRun, CommandResult, Run, never_cancelled
-from sundog.solaris.run import run as run_command
+from sundog.system.run import CommandNotRun, CommandResult, Run, never_cancelled
+from sundog.system.run import run as run_command
 
 NOT_RUN = 127
 

@@ -7,8 +7,8 @@ import re
 import shlex
 from typing import Any, Mapping, Sequence
 
-from sundog.solaris.columns import split_fields
-from sundog.solaris.run import CommandResult
+from sundog.solaris.parsable_output import split_fields
+from sundog.system.run import CommandResult
 from sundog.text import shorten
 from sundog.trial.course import FAILED, PASSED, SKIPPED, StepOutcome
 from sundog.trial.made import NAME

@@ -18,8 +18,8 @@ from sundog.config.witness import WitnessConfig, load
 from sundog.errors import ConfigProblem, SundogError
 from sundog.net.key_files import load_key, require_trusted_owner
 from sundog.net.tcp.connection_limits import raise_descriptor_limit
-from sundog.solaris.log import log
-from sundog.solaris.output import run_with_output
+from sundog.system.log import log
+from sundog.system.output import run_with_output
 from sundog.witness.server import WitnessServer
 
 OK = 0

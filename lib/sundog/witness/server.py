@@ -19,7 +19,7 @@ from sundog.net.tcp import witness_handshake
 from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
 from sundog.net.tcp.witness_handshake import LENGTH, AuthenticationFailed, MessageSigner
 from sundog.quorum import witness_messages
-from sundog.solaris.lock import SingleInstanceLock
+from sundog.system.lock import SingleInstanceLock
 from sundog.witness.store import MAX_WRITERS, StoreFailed, WitnessStore
 
 _IDLE_TIMEOUT_S = 300.0

@@ -4,8 +4,8 @@ from pathlib import Path
 from typing import Callable, Optional, Sequence
 
 from lab.two_hosts import until
-from sundog.solaris.run import CommandResult
 from sundog.solaris.smf import SVCCFG
+from sundog.system.run import CommandResult
 from sunlab.lab import Lab
 
 METHOD = "/lib/svc/method/sundog-resource"
@@ -32,7 +32,7 @@ class Site:
     def run_on(
         self, node: str, argv: Sequence[str], *, timeout_s: float = 60, input: Optional[str] = None
     ) -> CommandResult:
-        """Run a command on the node, like `run` in solaris/run.py. An input file of svccfg is copied to the node."""
+        """Run a command on the node, like `run` in system/run.py. An input file of svccfg is copied to the node."""
         if argv[0] == SVCCFG:
             text = input if argv[2] == "-" else Path(argv[2]).read_text()
             argv = ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"]

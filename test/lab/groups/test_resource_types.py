@@ -15,8 +15,8 @@ from sundog.config.load import parse
 from sundog.resource import parameters
 from sundog.resource.parts.smf_instances import cluster_batch, deletion_batch, group_fmris, method_line
 from sundog.resource.parts.smf_sync import INSTANCE_PATTERNS, SmfSync
-from sundog.solaris.run import CommandResult
 from sundog.solaris.smf import SVCCFG, read_states, run_svccfg
+from sundog.system.run import CommandResult
 from sunlab.lab import Lab
 from sunlab.smf.configd import complete
 

@@ -10,11 +10,11 @@ from sundog.config.fields import FileName
 from sundog.config.model import Cluster, Group, Resource
 from sundog.resource import zone
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandMissing, CommandResult
 from sundog.solaris.smf import RESTARTER
 from sundog.support.host import system, table
 from sundog.support.host.groups import find_unstartable_groups
 from sundog.support.host.lacks import check_resources_and_monitors
+from sundog.system.run import CommandMissing, CommandResult
 from unit.scripted import Script, contract
 
 SOLARIS = {

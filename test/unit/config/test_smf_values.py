@@ -9,8 +9,8 @@ from sundog.config.problems import ERROR, WARNING
 from sundog.errors import SundogError
 from sundog.resource import names, parameters
 from sundog.resource.parts.smf_instances import cluster_batch, service_batch
-from sundog.solaris.run import CommandResult
 from sundog.solaris.svccfg import run_batch
+from sundog.system.run import CommandResult
 
 TEXT = """
 cluster: shop

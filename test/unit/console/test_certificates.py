@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from sundog.console import main, settings, tls
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 
 TLS = "tls: {certificate_file: FOLDER/certificate.pem, key_file: FOLDER/key.pem}\n"
 

@@ -16,7 +16,7 @@ from sundog.control.operations import COMMAND, MANAGE, OPERATIONS, READ, ROOT, T
 from sundog.control.rights import Denied, Rights, check_permission, derive_rights
 from sundog.daemon import control_server
 from sundog.solaris import rbac
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 from unit.control.desk import UIDS, coordinator, install_users
 
 ZONES = {"web": ["web1"], "web2": [], "pair": ["a", "b"]}

@@ -5,7 +5,7 @@ It follows SPC-4, 5.13, with one path for each host. `test/data/sg_persist` has 
 
 from typing import Any, Optional, Sequence
 
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 
 TYPES = {"1": "Write Exclusive", "5": "Write Exclusive, registrants only", "7": "Write Exclusive, all registrants"}
 CONFLICT = 24

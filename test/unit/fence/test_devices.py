@@ -26,7 +26,7 @@ from sundog.fence.parts.device import (
 from sundog.fence.parts.power_control import create_device, read_power_state, switch_off
 from sundog.fence.redfish import Params as Redfish
 from sundog.fence.redfish import RedfishDevice
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 
 
 class FakeTool:
@@ -54,7 +54,7 @@ def password(tmp_path: Path) -> str:
 
 @pytest.fixture
 def ipmi(password: str, monkeypatch: pytest.MonkeyPatch) -> Callable[[FakeTool], IpmiDevice]:
-    monkeypatch.setattr("sundog.solaris.watchdog._IPMITOOL_PATHS", ("/bin/sh",))
+    monkeypatch.setattr("sundog.solaris.ipmitool._IPMITOOL_PATHS", ("/bin/sh",))
     return lambda tool: IpmiDevice(FenceLevel("ipmi", Ipmi("10.9.0.1", "sundog", password, 3)), "n1", tool)
 
 

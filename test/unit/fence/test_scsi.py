@@ -25,9 +25,10 @@ from sundog.fence.parts.scsi_registration import (
     register_on_disks,
 )
 from sundog.fence.scsi import ScsiDevice
-from sundog.solaris import sgpersist, unended
-from sundog.solaris.run import CommandNotRun, CommandResult
-from sundog.solaris.sgpersist import Reservation, ReservationsNotSupported, ScsiDisk
+from sundog.solaris import sg_persist
+from sundog.solaris.sg_persist import Reservation, ReservationsNotSupported, ScsiDisk
+from sundog.system import stuck_processes
+from sundog.system.run import CommandNotRun, CommandResult
 from unit.fence.array import FakeDiskArray
 
 A = "/dev/rdsk/c0t3d0s2"
@@ -37,7 +38,7 @@ CAPTURES = Path(__file__).parents[2] / "data/sg_persist"
 
 @pytest.fixture(autouse=True)
 def tool(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sgpersist, "PATHS", ("/bin/sh",))
+    monkeypatch.setattr(sg_persist, "PATHS", ("/bin/sh",))
 
 
 @pytest.fixture
@@ -110,7 +111,7 @@ def test_output_of_a_real_disk_is_parsed() -> None:
     }
     assert ScsiDisk(A, replay_capture("no-reservation")).read_reservation(5) is None
     assert ScsiDisk(A, replay_capture("reservation")).read_reservation(5) == Reservation(
-        reservation_key("shop", "n1"), sgpersist.REGISTRANTS_ONLY
+        reservation_key("shop", "n1"), sg_persist.REGISTRANTS_ONLY
     )
     held = ScsiDisk(A, replay_capture("other-reservation")).read_reservation(5)
     assert held == Reservation(reservation_key("shop", "n1"), "Write Exclusive")
@@ -121,9 +122,9 @@ def test_output_of_a_real_disk_is_parsed() -> None:
 @pytest.mark.parametrize(
     ("name", "rc", "kind", "word"),
     [
-        ("conflict", 24, sgpersist.ReservationConflict, "reservation conflict"),
+        ("conflict", 24, sg_persist.ReservationConflict, "reservation conflict"),
         ("unsupported", 5, ReservationsNotSupported, "does not support"),
-        ("no-device", 52, sgpersist.DiskNotResponding, "cannot be opened"),
+        ("no-device", 52, sg_persist.DiskNotResponding, "cannot be opened"),
     ],
 )
 def test_refusal_of_a_real_disk_becomes_an_error_with_a_remedy(name: str, rc: int, kind: type, word: str) -> None:
@@ -136,10 +137,10 @@ def test_refusal_of_a_real_disk_becomes_an_error_with_a_remedy(name: str, rc: in
 def test_reservation_conflict_is_recognised_on_illumos() -> None:
     """The driver returns EACCES, and sg_persist adds 50. A disk that may not be opened gives the same status."""
     text = "Persistent reservation out: pass-through os error: Permission denied\nPR out (Reserve): Permission denied\n"
-    with pytest.raises(sgpersist.ReservationConflict):
+    with pytest.raises(sg_persist.ReservationConflict):
         ScsiDisk(A, lambda argv, timeout_s: CommandResult(tuple(argv), 63, "", text, False, 0.1)).reserve(1, 5)
     refused = f"sg_persist: error opening file {A} (rw): Permission denied\n"
-    with pytest.raises(sgpersist.DiskNotResponding, match="cannot be opened"):
+    with pytest.raises(sg_persist.DiskNotResponding, match="cannot be opened"):
         ScsiDisk(A, lambda argv, timeout_s: CommandResult(tuple(argv), 63, "", refused, False, 0.1)).reserve(1, 5)
 
 
@@ -159,7 +160,7 @@ def test_unparsable_output_is_an_error() -> None:
 
 
 def test_missing_sg_persist_error_names_the_package(array: FakeDiskArray, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sgpersist, "PATHS", ())
+    monkeypatch.setattr(sg_persist, "PATHS", ())
     with pytest.raises(FenceFailed, match="no sg_persist; pkg install sg3_utils"):
         device(array).ready()
     with pytest.raises(FenceFailed, match="no sg_persist"):
@@ -341,7 +342,7 @@ def test_tool_that_cannot_start_is_not_reported_as_a_disk_timeout(
 def wait_until_it_hangs(disk: str, begun: Path, count: int) -> None:
     """On a loaded machine the command may start, and be killed, after the registration has timed out."""
     end = time.monotonic() + 60
-    while not (unended.pids_using_path(disk) and len(begun.read_text().split()) >= count):
+    while not (stuck_processes.pids_using_path(disk) and len(begun.read_text().split()) >= count):
         assert time.monotonic() < end
         time.sleep(0.01)
 
@@ -350,7 +351,7 @@ def kill_stuck_commands(disk: str, pid: str) -> None:
     """Leave no process blocked on the disk for the next test."""
     os.kill(int(pid), signal.SIGKILL)
     end = time.monotonic() + 10
-    while unended.pids_using_path(disk):
+    while stuck_processes.pids_using_path(disk):
         assert time.monotonic() < end
 
 
@@ -361,7 +362,7 @@ def test_hung_disk_gets_no_further_command(tmp_path: Path, monkeypatch: pytest.M
     tool = tmp_path / "sg_persist"
     tool.write_text(f"#!/bin/sh\necho $$ >> {begun}\nexec sleep 77\n")
     tool.chmod(0o755)
-    monkeypatch.setattr(sgpersist, "PATHS", (str(tool),))
+    monkeypatch.setattr(sg_persist, "PATHS", (str(tool),))
     monkeypatch.setattr(os, "killpg", lambda pid, number: None)
     by = Registrant("shop", reservation_key("shop", "n1"), {"n1": reservation_key("shop", "n1")}, lambda: True)
     first = register_on_disks((A,), by, 0.3)[A]

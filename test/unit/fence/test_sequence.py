@@ -17,7 +17,7 @@ from sundog.fence.parts.device import (
     NoAnswer,
 )
 from sundog.fence.parts.power_control import switch_off, switch_on
-from sundog.solaris.run import CommandNotRun, CommandResult
+from sundog.system.run import CommandNotRun, CommandResult
 from unit.fence.test_devices import FakeTool, agent_with
 
 

@@ -203,7 +203,7 @@ def test_duplicate_address_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_bmc_address_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
-    monkeypatch.setattr(host_discovery.watchdog, "find_ipmitool", lambda: "/usr/sbin/ipmitool")
+    monkeypatch.setattr(host_discovery.ipmitool, "find_ipmitool", lambda: "/usr/sbin/ipmitool")
     told = (
         "Set in Progress         : Set Complete\nIP Address Source       : Static Address\n"
         "IP Address              : 10.9.0.1\nSubnet Mask             : 255.255.255.0\n"

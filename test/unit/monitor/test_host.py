@@ -9,7 +9,7 @@ import pytest
 
 from sundog.monitor import ask, console, disk
 from sundog.monitor.parts import disk_io, host_checks, pool_forecast
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 from unit.monitor.test_system import BAD, GOOD, UNKNOWN, look
 
 GIB = 1 << 30

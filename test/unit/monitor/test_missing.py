@@ -10,7 +10,7 @@ from sundog.kinds import MONITORS, Condition
 from sundog.method_args import build_params
 from sundog.monitor import ask
 from sundog.monitor.parts import host_checks
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 from unit.monitor.real_servers import SERVERS, SOURCE, private_network
 from unit.monitor.test_databases import mysql_error
 from unit.monitor.test_servers import LISTED, pages

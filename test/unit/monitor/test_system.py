@@ -9,7 +9,7 @@ from sundog.kinds import MONITORS, Condition, State
 from sundog.method_args import build_params
 from sundog.monitor import ask
 from sundog.monitor.parts import connection, zone_shell
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 from unit.talkers import Handler, fake_server, sends_forever, sends_lines
 
 GOOD = Condition.ONLINE
@@ -120,9 +120,9 @@ class FakeCommands:
         self.answer = rc, out
         monkeypatch.setattr(connection, "run", self)
         monkeypatch.setattr("sundog.monitor.parts.host_checks.run", self)
-        import sundog.solaris.user
+        import sundog.system.run_as_user
 
-        monkeypatch.setattr(sundog.solaris.user, "run_as", lambda user, argv, **more: self(argv, **more))
+        monkeypatch.setattr(sundog.system.run_as_user, "run_as", lambda user, argv, **more: self(argv, **more))
 
     def __call__(self, argv: Any, **_: Any) -> CommandResult:
         self.asked.append(" ".join(argv))

@@ -15,8 +15,8 @@ from sundog.monitord.probe import KeepRunner, run_check
 from sundog.monitord.scheduler import CheckOrder, CheckSpec
 from sundog.resource import exec as exec_
 from sundog.resource import nfs_share, zpool
-from sundog.solaris.run import CommandResult
-from sundog.solaris.storage import pooldisks
+from sundog.solaris.storage import pool_disk_cache
+from sundog.system.run import CommandResult
 
 
 class Commands:
@@ -171,7 +171,7 @@ def test_type_without_a_secondary_check_gives_an_unknown_result(monkeypatch: pyt
 
 
 def test_a_pool_that_has_another_guid_is_identified_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(pooldisks, "CACHE_DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(pool_disk_cache, "CACHE_DIRECTORY", str(tmp_path))
     commands = Commands("tank\tONLINE\t22\n")
     for known, found in (("22", None), ("11", {"pool tank": "22"})):
         again = order(pool="tank")._replace(identify=False, identity={"pool tank": known})

@@ -4,8 +4,8 @@ import struct
 
 from sundog.resource.parts import pool_labels
 from sundog.solaris.host import Host
-from sundog.solaris.run import run
 from sundog.solaris.storage import label_reader
+from sundog.system.run import run
 from unit.scripted import Script
 
 POOL_GUID = 7696109849094162648

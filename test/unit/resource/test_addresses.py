@@ -13,7 +13,7 @@ from sundog.kinds import MOVE, Condition, Permit
 from sundog.resource import floating_ip
 from sundog.resource.floating_ip import TargetZoneName
 from sundog.resource.parts import network_profile_check, zone_address
-from sundog.solaris.net import neighbours
+from sundog.solaris.net import address_conflicts
 from unit.scripted import Script, host
 
 PERMIT = Permit(4, False, "first start")
@@ -203,7 +203,7 @@ def test_host_with_reactive_network_profile_is_not_ready(monkeypatch: pytest.Mon
         "ipadm show-if": (0, "net0:ok\n", ""),
         "svcs": (0, "online - svc:/network/physical:nwam\n", ""),
     }
-    monkeypatch.setattr(neighbours, "probe_with_cache", lambda *_: "")
+    monkeypatch.setattr(address_conflicts, "probe_with_cache", lambda *_: "")
     assert ["svcadm disable" in one.remedy for one in floating_ip.preflight(here, IP)] == [True]
     monkeypatch.setattr(network_profile_check, "NETADM", "/bin/sh")
     for active, said in (("DefaultFixed", []), ("Automatic", ["network profile Automatic is reactive"])):
@@ -224,8 +224,10 @@ def test_standby_detects_duplicate_address(
         sources.append(source)
         return answers.pop(0)
 
-    monkeypatch.setattr(neighbours, "probe_datalink", rivals)
-    monkeypatch.setattr(neighbours, "probe_with_cache", lambda interface, address, ask, *_: ask(interface, address))
+    monkeypatch.setattr(address_conflicts, "probe_datalink", rivals)
+    monkeypatch.setattr(
+        address_conflicts, "probe_with_cache", lambda interface, address, ask, *_: ask(interface, address)
+    )
     assert floating_ip.preflight(here, IP) == []
     assert "two machines use 10.0.0.100, 2:8:20:a:b:c and 0:1:2:3:4:5" in str(floating_ip.preflight(here, IP)[0])
     assert all(sources)  # without a source address, a host that is just starting the address would give it up
@@ -233,7 +235,7 @@ def test_standby_detects_duplicate_address(
 
 def test_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytest.MonkeyPatch) -> None:
     here, script = host()
-    monkeypatch.setattr(neighbours, "probe_with_cache", lambda *_: "")
+    monkeypatch.setattr(address_conflicts, "probe_with_cache", lambda *_: "")
     script.answers = {
         "zoneadm list": zone_listing("configured"),
         "ipadm show-addr": (0, OWN, ""),
@@ -269,10 +271,10 @@ def test_duplicate_check_on_ipmp_uses_an_active_member_and_ignores_the_other_mem
         def close(self) -> None:
             pass
 
-    monkeypatch.setattr(neighbours, "open_datalink", Member)
-    monkeypatch.setattr(neighbours, "CACHE_DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(address_conflicts, "open_datalink", Member)
+    monkeypatch.setattr(address_conflicts, "CACHE_DIRECTORY", str(tmp_path))
     clock = iter(range(1000))
-    monkeypatch.setattr(neighbours, "time", SimpleNamespace(time=time.time, monotonic=lambda: next(clock) / 100))
+    monkeypatch.setattr(address_conflicts, "time", SimpleNamespace(time=time.time, monotonic=lambda: next(clock) / 100))
     here, script = host(ipmpstat=(0, "ipmp0:net1 net2 (net0) [net3]\nipmp1:net5\n", ""))
     own = "ipmp0/v4:static:ok:10.0.0.1/24\n"
     script.answers.update({"ipadm show-addr": (0, own + address_row(interface="ipmp0"), ""), "ipadm show-if": NOTHING})

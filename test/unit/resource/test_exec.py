@@ -14,7 +14,7 @@ from sundog.config.fields import Command
 from sundog.kinds import Condition
 from sundog.resource import exec as exec_
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, CommandResult
+from sundog.system.run import CommandFailed, CommandResult
 from unit.resource.test_types import PERMIT
 from unit.scripted import alive, contract, host
 

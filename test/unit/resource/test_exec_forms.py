@@ -22,7 +22,7 @@ from sundog.resource import exec as exec_
 from sundog.resource import parameters
 from sundog.resource.parts import pidfile, smf_instances
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 from unit.resource.test_types import PERMIT
 from unit.scripted import alive, contract
 from unit.two_nodes import TWO

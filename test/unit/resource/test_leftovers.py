@@ -14,8 +14,8 @@ from sundog.kinds import Permit
 from sundog.resource import exec as exec_type
 from sundog.resource import floating_ip, zpool
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage.zpool import PoolSuspended
+from sundog.system.run import CommandFailed, CommandResult
 from unit import scripted
 
 PERMIT = Permit(4, False, "first start")

@@ -15,7 +15,7 @@ from sundog.resource import dataset, filesystem, nas
 from sundog.resource.parts import mount_operations
 from sundog.resource.parts.mount_operations import FileSystemBusy, Mountpoint, MountpointInUse
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, CommandResult
+from sundog.system.run import CommandFailed, CommandResult
 from unit.scripted import Script, host
 
 PERMIT = Permit(4, False, "first start")

@@ -12,9 +12,9 @@ from sundog.resource import exec as exec_
 from sundog.resource import parameters, zone, zpool
 from sundog.resource.parts import zone_requirements
 from sundog.resource.parts.preflight import run_preflight
-from sundog.solaris.run import CommandFailed
-from sundog.solaris.storage import units
+from sundog.solaris.storage import comstar
 from sundog.support.host import system
+from sundog.system.run import CommandFailed
 from unit.scripted import host
 
 NOTHING = (0, "", "")
@@ -56,7 +56,7 @@ def test_local_paths_fail_if_smf_does_not_respond() -> None:
 
 
 def test_volume_of_the_groups_own_target_does_not_block_a_switchover(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(units, "STMFADM", "/bin/sh")
+    monkeypatch.setattr(comstar, "STMFADM", "/bin/sh")
     here, script = host(mount=NOTHING, zpool_list=(0, "tank\tONLINE\t1\n", ""))
     script.answers.update(
         {

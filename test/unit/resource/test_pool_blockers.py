@@ -7,7 +7,7 @@ import pytest
 from sundog.config.fields import PoolName
 from sundog.resource import zpool
 from sundog.resource.parts import stop_blockers
-from sundog.solaris.storage import units
+from sundog.solaris.storage import comstar
 from sundog.solaris.storage.zpool import PoolBusy, parse_pools
 from unit.scripted import host
 
@@ -55,7 +55,7 @@ def test_upgraded_pool_fails_preflight_on_older_hosts(status: str) -> None:
 
 
 def test_served_volume_is_listed_with_the_command_that_releases_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(units, "STMFADM", "/bin/sh")
+    monkeypatch.setattr(comstar, "STMFADM", "/bin/sh")
     said = "".join(
         f"LU Name: 600144F0{number}\n    Operational Status: Online\n"
         f"    Alias             : /dev/zvol/rdsk/{volume}\n    Data File         : /dev/zvol/rdsk/{volume}\n"

@@ -11,10 +11,10 @@ from sundog.config.fields import PoolName
 from sundog.kinds import Permit
 from sundog.resource import zpool
 from sundog.resource.parts import pool_mounting
-from sundog.solaris.run import CommandFailed, CommandResult
-from sundog.solaris.storage import pooldisks
+from sundog.solaris.storage import pool_disk_cache
 from sundog.solaris.storage import shares as sharetab
 from sundog.solaris.storage import zpool as command
+from sundog.system.run import CommandFailed, CommandResult
 from unit.scripted import Script, host
 
 POOL = zpool.Params(PoolName("tank"))
@@ -43,7 +43,7 @@ def import_listing(*pools: str) -> "tuple[int, str, str]":
 
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    monkeypatch.setattr(pooldisks, "CACHE_DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(pool_disk_cache, "CACHE_DIRECTORY", str(tmp_path))
     return tmp_path
 
 
@@ -74,21 +74,21 @@ def test_known_disks_are_searched_before_all_others(folder: Path) -> None:
 
 def test_outdated_disk_list_is_not_used(folder: Path) -> None:
     """Another host may have replaced all the disks since, and a disk that was left behind has old data."""
-    pooldisks.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
-    assert pooldisks.link_directory(OURS) == f"{folder}/{OURS}"
+    pool_disk_cache.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    assert pool_disk_cache.link_directory(OURS) == f"{folder}/{OURS}"
     os.utime(folder / OURS, (0, 0))
     here, script = host(zpool_list=AWAY, zpool_import=NOTHING, zfs_list=NOTHING)
     zpool.start(here, POOL, PERMIT)
     assert imports(script) == [f"{OURS} tank"]
-    pooldisks.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
-    assert pooldisks.link_directory(OURS)
+    pool_disk_cache.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    assert pool_disk_cache.link_directory(OURS)
     ahead = time.time() + 9000  # written by a wrong clock
     os.utime(folder / OURS, (ahead, ahead))
-    assert not pooldisks.link_directory(OURS)
+    assert not pool_disk_cache.link_directory(OURS)
 
 
 def test_import_that_timed_out_is_not_retried(folder: Path) -> None:
-    pooldisks.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    pool_disk_cache.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
     here, script = host(zpool_list=AWAY, zpool_import=(-9, "", ""))
     with pytest.raises(CommandFailed):
         zpool.start(here, POOL, PERMIT)
@@ -128,7 +128,7 @@ def test_two_pools_of_one_name_are_refused_until_a_guid_is_known() -> None:
 
 def test_disk_links_are_hidden_once_so_that_zfs_uses_the_real_names(folder: Path) -> None:
     """ZFS looks a disk up again if its old path no longer exists."""
-    pooldisks.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    pool_disk_cache.record_disks(command.ImportablePool("ONLINE", "", ("c0t5d0",), "tank", OURS))
     here, script = host(zpool_list=AWAY, zpool_import=NOTHING, zfs_list=NOTHING)
     zpool.start(here, POOL, PERMIT)
     hidden: list[bool] = []
@@ -145,8 +145,8 @@ def test_disk_links_are_hidden_once_so_that_zfs_uses_the_real_names(folder: Path
             0.0,
         )
 
-    pooldisks.record_imported_disks(status, "tank", OURS)
-    pooldisks.record_imported_disks(status, "tank", OURS)
+    pool_disk_cache.record_imported_disks(status, "tank", OURS)
+    pool_disk_cache.record_imported_disks(status, "tank", OURS)
     assert hidden == [True, False]
     assert os.listdir(folder / OURS) == ["c0t7d0s0"]
 
@@ -249,7 +249,7 @@ def test_standby_is_not_ready_while_the_mountpoint_is_not_empty(tmp_path: Path, 
     place = tmp_path / "shop"
     here, script = host(zpool_list=HERE, zpool_status=NOTHING, zfs_list=file_system_listing(place, "yes"))
     zpool.known(here, POOL)
-    assert pooldisks.recorded_mounts(OURS) == [str(place)]
+    assert pool_disk_cache.recorded_mounts(OURS) == [str(place)]
     script.answers.update(
         {"zpool list": AWAY, "zpool import": import_listing(f"{OURS} c0t5d0"), "hostid": HOSTID, "mount": NOTHING}
     )

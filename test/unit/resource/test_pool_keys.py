@@ -9,7 +9,7 @@ from sundog.config.fields import PoolName
 from sundog.kinds import Permit
 from sundog.resource import zpool
 from sundog.resource.parts import pool_keys, pool_mounting
-from sundog.solaris.run import CommandFailed
+from sundog.system.run import CommandFailed
 from unit.scripted import host
 
 POOL = zpool.Params(PoolName("tank"))

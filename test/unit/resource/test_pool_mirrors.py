@@ -11,9 +11,9 @@ from sundog.errors import SundogError
 from sundog.kinds import Permit
 from sundog.resource import zpool
 from sundog.resource.parts import pool_device_survey, pool_stale_check
-from sundog.solaris.run import CommandFailed
-from sundog.solaris.storage import label_reader, pooldisks, poolstatus
+from sundog.solaris.storage import label_reader, pool_disk_cache, pool_status
 from sundog.solaris.storage import zpool as command
+from sundog.system.run import CommandFailed
 from unit.resource.disk_labels import POOL_GUID, host, status, write_label
 
 A = 10**19 + 1
@@ -28,8 +28,8 @@ ONLY_B = status(f"{A} UNAVAIL 0", "c0t2d0 ONLINE 0")
 
 @pytest.fixture
 def disks(tmp_path, monkeypatch):
-    monkeypatch.setattr(pooldisks, "RAW_DEVICES", str(tmp_path))
-    monkeypatch.setattr(pooldisks, "CACHE_DIRECTORY", f"{tmp_path}.notes")
+    monkeypatch.setattr(pool_disk_cache, "RAW_DEVICES", str(tmp_path))
+    monkeypatch.setattr(pool_disk_cache, "CACHE_DIRECTORY", f"{tmp_path}.notes")
     write_label(tmp_path / "c0t1d0s0", A, (A, B), txg=100)
     write_label(tmp_path / "c0t2d0s0", B, (A, B))
     return tmp_path
@@ -65,7 +65,7 @@ def test_labels_of_either_byte_order_are_read_and_invalid_data_is_ignored(tmp_pa
 
 
 def test_status_lists_data_and_log_devices_but_no_cache_or_idle_spare():
-    found = poolstatus.parse_status(
+    found = pool_status.parse_status(
         "tank\n state: DEGRADED\n  scan: resilver in progress since Sat\nconfig:\n\n\tNAME STATE READ WRITE CKSUM\n"
         "\ttank DEGRADED 0 0 0\n\t  mirror-0 DEGRADED 0 0 0\n\t    c0t1d0 ONLINE 0 0 0  27K resilvered\n"
         "\t    spare-1 DEGRADED 0 0 0\n\t      c0t2d0 FAULTED 0 1.2K 0  too many errors\n"
@@ -122,7 +122,7 @@ def test_hanging_status_does_not_prevent_recording_the_disk_failure(disks):
 
 def test_start_refuses_the_stale_half_even_if_that_disk_is_known(disks):
     (disks / "c0t1d0s0").unlink()
-    pooldisks.write_links(str(POOL_GUID), ["c0t1d0s0", "c0t2d0s0"])
+    pool_disk_cache.write_links(str(POOL_GUID), ["c0t1d0s0", "c0t2d0s0"])
     here, script = host(zpool_list=AWAY, hostid=(0, "0abc\n", ""))
     with pytest.raises(pool_stale_check.PoolStale, match="1970-01-01 00:00:10 UTC; stale: c0t2d0s0, [0-9]+ d old"):
         zpool.start(here, POOL, permit([A]))
@@ -172,7 +172,7 @@ def test_abandoned_newer_half_is_refused_as_a_member_and_excluded_once_detached(
         zpool.start(here, POOL, permit([B]))
     write_label(disks / "c0t2d0s0", B, (B, C))
     zpool.start(here, POOL, permit([B]))
-    folder = f"{pooldisks.CACHE_DIRECTORY}/{POOL_GUID}"
+    folder = f"{pool_disk_cache.CACHE_DIRECTORY}/{POOL_GUID}"
     assert f"-d {folder} " in changes(script)[0] and os.listdir(folder) == ["c0t2d0s0"]
 
 

@@ -8,7 +8,7 @@ import pytest
 from sundog.config.fields import PoolName
 from sundog.kinds import RESET, RESTART, Condition, Permit
 from sundog.resource import zpool
-from sundog.solaris.storage import pooldisks, shares, zfs
+from sundog.solaris.storage import pool_disk_cache, shares, zfs
 from sundog.solaris.storage.zpool import PoolSuspended
 from unit.scripted import host
 
@@ -23,7 +23,7 @@ SHARES = f"zfs list -H -r -t filesystem -o {zfs.SHARE_PROPERTIES}"
 
 @pytest.fixture(autouse=True)
 def folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(pooldisks, "CACHE_DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(pool_disk_cache, "CACHE_DIRECTORY", str(tmp_path))
     monkeypatch.setattr(shares, "SHARETAB", str(tmp_path / "sharetab"))
 
 

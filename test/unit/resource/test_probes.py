@@ -13,8 +13,8 @@ from sundog.kinds import MOVE, RESET, RESTART, Condition, Permit
 from sundog.resource import exec as exec_
 from sundog.resource import floating_ip, service, zone, zpool
 from sundog.resource.parts import pool_mount_check
-from sundog.solaris.net import neighbours
-from sundog.solaris.storage import pooldisks
+from sundog.solaris.net import address_conflicts
+from sundog.solaris.storage import pool_disk_cache
 from unit.scripted import contract, host
 
 NOTHING = (0, "", "")
@@ -97,7 +97,7 @@ errors: No known data errors
 def test_fallback_check_reads_the_disks_that_currently_hold_the_data(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(pooldisks, "CACHE_DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(pool_disk_cache, "CACHE_DIRECTORY", str(tmp_path))
     here, script = host(
         dd=NOTHING,
         zpool_status=(0, STATUS, ""),
@@ -139,7 +139,7 @@ NAME = "net0/" + floating_ip.address_label("10.0.0.100")
 def test_address_state_follows_ipadm(
     state: str, condition: Condition, cure: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(neighbours, "probe_with_cache", lambda *_: "")
+    monkeypatch.setattr(address_conflicts, "probe_with_cache", lambda *_: "")
     here, _ = host(
         ipadm=(0, f"{NAME}:static:{state}:10.0.0.100/24\n", ""),
         arp=(0, "10.0.0.100 (10.0.0.100) at 2:8:20:a:b:c\n", ""),
@@ -150,7 +150,7 @@ def test_address_state_follows_ipadm(
 
 
 def test_duplicate_address_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(neighbours, "probe_with_cache", lambda *_: "0:1:2:3:4:5")
+    monkeypatch.setattr(address_conflicts, "probe_with_cache", lambda *_: "0:1:2:3:4:5")
     here, _ = host(ipadm=(0, f"{NAME}:static:ok:10.0.0.100/24\n", ""))
     state = floating_ip.probe(here, IP)
     assert (state.condition, state.warning) == (
@@ -200,18 +200,18 @@ def reply(mac: bytes, address: str) -> tuple[bytes, bytes]:
 
 def test_only_another_machines_claim_to_the_address_counts() -> None:
     line = FakeNetwork(reply(OTHER, "10.0.0.7"), reply(MINE, "10.0.0.100"), reply(OTHER, "10.0.0.100"))
-    assert neighbours.probe_datalink("net0", "10.0.0.100", line, most=1) == ["5:4:3:2:1:0"]
+    assert address_conflicts.probe_datalink("net0", "10.0.0.100", line, most=1) == ["5:4:3:2:1:0"]
     to, asked = line.sent[0]
     # A request without a source address is a probe (RFC 5227), which changes no ARP table.
     assert to == b"\xff" * 6 and asked[8:18] == MINE + bytes(4) and asked[24:] == socket.inet_aton("10.0.0.100")
-    assert neighbours.probe_datalink("net0", "10.0.0.100", FakeNetwork()) == []
+    assert address_conflicts.probe_datalink("net0", "10.0.0.100", FakeNetwork()) == []
 
 
 def test_ipv6_address_is_queried_by_neighbour_solicitation() -> None:
     raw = socket.inet_pton(socket.AF_INET6, "fd00::1:2345")
     claim = bytes(6) + bytes([58]) + bytes(33) + bytes([136]) + bytes(7) + raw
     line = FakeNetwork((OTHER, claim))
-    assert neighbours.probe_datalink("net0", "fd00::1:2345", line, most=1) == ["5:4:3:2:1:0"]
+    assert address_conflicts.probe_datalink("net0", "fd00::1:2345", line, most=1) == ["5:4:3:2:1:0"]
     to, asked = line.sent[0]
     assert to == b"\x33\x33\xff\x01\x23\x45" and len(asked) == 64 and asked[48:] == raw
     whole = asked[8:40] + struct.pack("!II", 24, 58) + asked[40:]
@@ -223,7 +223,7 @@ def test_ipv6_address_is_queried_by_neighbour_solicitation() -> None:
 def test_standby_queries_from_its_own_address(address: str, source: str) -> None:
     """A probe without a source aborts the start on a host that is adding the address (ip_arp.c, NCE_F_UNVERIFIED)."""
     line = FakeNetwork()
-    assert neighbours.probe_datalink("net0", address, line, source=source) == []
+    assert address_conflicts.probe_datalink("net0", address, line, source=source) == []
     _, asked = line.sent[0]
     if ":" not in address:
         assert asked[8:18] == MINE + socket.inet_aton(source) and asked[24:] == socket.inet_aton(address)
@@ -237,7 +237,7 @@ def test_standby_queries_from_its_own_address(address: str, source: str) -> None
 def test_duplicate_query_is_rate_limited_and_pauses_longer_after_a_reply(monkeypatch: pytest.MonkeyPatch) -> None:
     asked: list[str] = []
     clock = [1e9]
-    monkeypatch.setattr(neighbours.time, "time", lambda: clock[0])
+    monkeypatch.setattr(address_conflicts.time, "time", lambda: clock[0])
 
     def ask(interface: str, address: str) -> str:
         asked.append(address)
@@ -245,8 +245,8 @@ def test_duplicate_query_is_rate_limited_and_pauses_longer_after_a_reply(monkeyp
 
     def look(after_s: float) -> str:
         clock[0] += after_s
-        found = neighbours.probe_with_cache("net0", "10.0.0.100", ask)
-        path = Path(neighbours.CACHE_DIRECTORY, "10.0.0.100")
+        found = address_conflicts.probe_with_cache("net0", "10.0.0.100", ask)
+        path = Path(address_conflicts.CACHE_DIRECTORY, "10.0.0.100")
         if len(asked) > known[0]:
             import os
 
@@ -289,8 +289,8 @@ class FakeLibdlpi:
 
 def test_query_uses_libdlpi_on_solaris() -> None:
     library = FakeLibdlpi()
-    assert neighbours.probe_datalink(
-        "net0", "10.0.0.100", lambda name, kind: neighbours.Dlpi(name, kind, library), 1
+    assert address_conflicts.probe_datalink(
+        "net0", "10.0.0.100", lambda name, kind: address_conflicts.Dlpi(name, kind, library), 1
     ) == ["5:4:3:2:1:0"]
     assert library.calls == ["dlpi_open", "dlpi_bind", "dlpi_get_physaddr", "dlpi_send", "dlpi_recv", "dlpi_close"]
 

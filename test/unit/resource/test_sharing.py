@@ -15,8 +15,8 @@ from sundog.resource import iscsi_target, nfs_share, parameters, smb_share
 from sundog.resource.parts import smb_server
 from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage import shares
+from sundog.system.run import CommandFailed, CommandResult
 from unit.scripted import Script, host
 
 PERMIT = Permit(4, False, "first start")

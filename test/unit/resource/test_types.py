@@ -10,8 +10,8 @@ from sundog.kinds import Condition, Permit
 from sundog.resource import floating_ip, service, zone, zpool
 from sundog.resource.parts import zone_file
 from sundog.resource.parts.zone_attach import ZoneNotInstalled
-from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage.zpool import PoolBusy, PoolInUse, PoolSuspended
+from sundog.system.run import CommandFailed
 from unit.scripted import Script, host
 
 PERMIT = Permit(4, False, "first start")

@@ -13,7 +13,7 @@ from sundog.resource import exec as exec_
 from sundog.resource import zone
 from sundog.resource.parts import zone_attach, zone_requirements
 from sundog.resource.parts.zone_file import ZoneFile, host_paths
-from sundog.solaris.release import is_later
+from sundog.solaris.os_release import is_later
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.zones import ZoneFailed
 from unit.scripted import Script, host

@@ -11,8 +11,8 @@ from sundog.kinds import Condition, Permit
 from sundog.resource import zone
 from sundog.resource.parts.zone_file import ZoneFile
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandResult
 from sundog.solaris.zone import zones
+from sundog.system.run import CommandResult
 
 ZONE = zone.Params(ZoneName("web1"), ZoneFile("web1.cfg"))
 FILE = "create -b\n"

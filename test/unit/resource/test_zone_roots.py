@@ -2,8 +2,8 @@
 
 import pytest
 
-from sundog.solaris.zone import zoneroot
-from sundog.solaris.zone.zoneroot import ZoneRootAmbiguous
+from sundog.solaris.zone import root_datasets
+from sundog.solaris.zone.root_datasets import ZoneRootAmbiguous
 from unit.scripted import Answer, Script
 
 ABOVE = "shop/web1\t/shop/web1\n"
@@ -30,22 +30,22 @@ def changing_commands(asked: Script) -> list[str]:
 @pytest.mark.parametrize(("listed", "last"), [(TOP + OLDER + USED, "-"), (TOP + CLONED + USED, "be1")])
 def test_the_root_that_the_zone_last_ran_on_is_mounted(listed: str, last: str) -> None:
     run = script(ABOVE, listed, last)
-    zoneroot.mount_last_root(run, "/shop/web1")
+    root_datasets.mount_last_root(run, "/shop/web1")
     assert changing_commands(run) == ["mount -F zfs shop/web1/ROOT/zbe /shop/web1/root"]
 
 
 def test_a_root_is_not_guessed() -> None:
     run = script(ABOVE, TOP + CLONED + USED)
     with pytest.raises(ZoneRootAmbiguous, match="could be any of shop/web1/ROOT/zbe-1, shop/web1/ROOT/zbe; import"):
-        zoneroot.mount_last_root(run, "/shop/web1")
+        root_datasets.mount_last_root(run, "/shop/web1")
     assert changing_commands(run) == []
 
 
 def test_mounted_root_is_kept_and_becomes_the_only_active_one_after_attach() -> None:
     run = script(ABOVE + "shop/web1/ROOT/zbe\tlegacy\n", TOP + CLONED + USED)
-    zoneroot.mount_last_root(run, "/shop/web1")
+    root_datasets.mount_last_root(run, "/shop/web1")
     assert changing_commands(run) == []
-    zoneroot.record_mounted_root(run, "/shop/web1")
+    root_datasets.record_mounted_root(run, "/shop/web1")
     assert changing_commands(run) == [
         "zfs set sundog:parentbe=be1 shop/web1/ROOT",
         "zfs set org.opensolaris.libbe:active=off shop/web1/ROOT/zbe-1",
@@ -54,4 +54,4 @@ def test_mounted_root_is_kept_and_becomes_the_only_active_one_after_attach() -> 
 
 def test_a_zonepath_without_a_file_system_of_its_own_has_no_such_roots() -> None:
     """The parent's ROOT dataset may be the host's own."""
-    assert zoneroot.list_roots(script("rpool\t/rpool\n", "rpool/ROOT/be1\ton\tbe1\t-\n"), "/rpool/web1") == []
+    assert root_datasets.list_roots(script("rpool\t/rpool\n", "rpool/ROOT/be1\ton\tbe1\t-\n"), "/rpool/web1") == []

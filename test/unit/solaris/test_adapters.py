@@ -4,11 +4,11 @@ import pytest
 
 from sundog.errors import SundogError
 from sundog.solaris import smf
-from sundog.solaris.columns import split_fields
 from sundog.solaris.net import ipadm
-from sundog.solaris.run import CommandFailed
+from sundog.solaris.parsable_output import split_fields
 from sundog.solaris.storage import mnttab, zfs, zpool
 from sundog.solaris.zone import zones
+from sundog.system.run import CommandFailed
 from unit.scripted import Answer, Script, host
 
 A = "svc:/system/sundog/group:a"

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Iterator
 
 from sundog.failfast import server
-from sundog.solaris.run import CommandResult, run
+from sundog.system.run import CommandResult, run
 
 HANGS_S = 1.5
 

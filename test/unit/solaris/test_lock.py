@@ -9,7 +9,7 @@ from contextlib import closing, contextmanager
 import pytest
 
 from sundog.errors import ConfigProblem
-from sundog.solaris import lock
+from sundog.system import lock
 
 HOLDS = (
     "import fcntl, sys; file = open(sys.argv[1], 'a+'); fcntl.lockf(file, int(sys.argv[2]) | fcntl.LOCK_NB); "

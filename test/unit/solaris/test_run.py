@@ -10,10 +10,10 @@ from typing import Any, Iterator
 
 import pytest
 
-from sundog.solaris import run as module
-from sundog.solaris import unended
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, CommandMissing, CommandNotRun, run
+from sundog.system import run as module
+from sundog.system import stuck_processes
+from sundog.system.run import CommandFailed, CommandMissing, CommandNotRun, run
 
 
 def test_output_and_exit_status_are_returned() -> None:
@@ -105,7 +105,7 @@ def test_exhausted_processes_or_descriptors_are_reported(monkeypatch: pytest.Mon
     pipe = os.pipe
     before = len(os.listdir("/proc/self/fd"))
     with monkeypatch.context() as patch:
-        patch.setattr("sundog.solaris.run.spawn", full)
+        patch.setattr("sundog.system.run.spawn", full)
         with pytest.raises(CommandNotRun, match="/bin/true cannot be run: Resource temporarily unavailable; .*swap -s"):
             run(["/bin/true"], timeout_s=10)
     with monkeypatch.context() as patch:
@@ -136,7 +136,7 @@ def unkillable(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[int]]:
 
 def until_ended(argv: list[str]) -> None:
     end = time.monotonic() + 10
-    while unended.pids_of_command(argv):
+    while stuck_processes.pids_of_command(argv):
         assert time.monotonic() < end
         time.sleep(0.01)
 
@@ -147,7 +147,7 @@ def test_command_that_hangs_in_the_kernel_does_not_block_its_caller(unkillable: 
     assert (done.timed_out, done.ok, done.rc) == (True, False, -9)
     assert done.took_s < 3
     assert len(os.listdir("/proc/self/fd")) == before
-    assert unended.pids_of_command(["/bin/sleep", "77"]) == unended.pids_using_path("77") == unkillable
+    assert stuck_processes.pids_of_command(["/bin/sleep", "77"]) == stuck_processes.pids_using_path("77") == unkillable
 
 
 def test_stuck_command_is_reaped_when_it_finally_exits(unkillable: list[int]) -> None:
@@ -166,7 +166,7 @@ def test_number_of_stuck_processes_per_command_is_limited(unkillable: list[int])
     assert run(["/bin/sleep", "0"], timeout_s=10).ok
     os.kill(unkillable[0], signal.SIGKILL)
     end = time.monotonic() + 10
-    while len(unended.pids_of_command(["/bin/sleep", "77"])) == module.MAX_STUCK_PROCESSES:
+    while len(stuck_processes.pids_of_command(["/bin/sleep", "77"])) == module.MAX_STUCK_PROCESSES:
         assert time.monotonic() < end
     assert run(["/bin/sleep", "77"], timeout_s=0.02).timed_out
 

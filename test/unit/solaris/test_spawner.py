@@ -14,10 +14,10 @@ from typing import Callable, Iterator
 
 import pytest
 
-from sundog.solaris import process, spawner
-from sundog.solaris.run import CommandMissing, CommandNotRun, run
-from sundog.solaris.spawner import Spawner
-from sundog.solaris.user import run_as
+from sundog.system import process, spawner
+from sundog.system.run import CommandMissing, CommandNotRun, run
+from sundog.system.run_as_user import run_as
+from sundog.system.spawner import Spawner
 from unit.solaris.test_exec_waits import hanging
 
 LIMIT_S = 60
@@ -191,8 +191,8 @@ def test_a_spawner_without_descriptors_refuses_and_recovers(helper: Spawner) -> 
 DAEMON = """
 import os, sys
 from sundog.solaris import process, spawner
-from sundog.solaris.run import run
-from sundog.solaris.urgency import enter_realtime_class as be_urgent
+from sundog.system.run import run
+from sundog.system.realtime import enter_realtime_class as be_urgent
 before = os.sched_getscheduler(0)
 be_urgent()
 spawner.enable()

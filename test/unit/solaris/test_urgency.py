@@ -6,13 +6,13 @@ import sys
 
 import pytest
 
-from sundog.solaris import urgency
+from sundog.system import realtime
 
 TELL = "import os; print(os.sched_getscheduler(0))"
 RUN = f"""
 import os, sys
-from sundog.solaris.run import run
-from sundog.solaris.urgency import enter_realtime_class as be_urgent, restore_child_class as calm
+from sundog.system.run import run
+from sundog.system.realtime import enter_realtime_class as be_urgent, restore_child_class as calm
 refused = be_urgent()
 print(refused or os.sched_getscheduler(0) == os.SCHED_RR)
 print(run([sys.executable, "-c", {TELL!r}], timeout_s=30).out, end="")
@@ -37,6 +37,6 @@ def test_a_child_that_has_ended_already_needs_no_class(monkeypatch: pytest.Monke
     def ended(pid: int, *more: object) -> None:
         raise ProcessLookupError(3, "No such process")
 
-    monkeypatch.setitem(urgency._child_options, "scheduler", (0, os.sched_param(0)))
+    monkeypatch.setitem(realtime._child_options, "scheduler", (0, os.sched_param(0)))
     monkeypatch.setattr(os, "sched_setscheduler", ended)
-    urgency.restore_child_class(1234)
+    realtime.restore_child_class(1234)

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sundog.solaris.columns import split_fields
+from sundog.solaris.parsable_output import split_fields
 from sunlab.commands import ifconfig, route
 from sunlab.net import columns, groups, neighbours
 from sunlab.net.addresses import free_name, parse_address

@@ -5,8 +5,8 @@ import ctypes
 from sundog.console.login import pam
 from sundog.failfast import host_reset, server
 from sundog.net import heartbeat_links
-from sundog.solaris import login, unlocked
-from sundog.solaris.net.neighbours import Dlpi
+from sundog.solaris.net.address_conflicts import Dlpi
+from sundog.system import login, spawn
 from sunlab.standin import abi
 
 
@@ -19,11 +19,11 @@ def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
         "GLOBAL_ZONEID": host_reset.GLOBAL_ZONEID,
         "MCL_CURRENT | MCL_FUTURE": server.LOCK_ALL_MEMORY,
         "SO_EXCLBIND": heartbeat_links.SO_EXCLBIND,
-        "POSIX_SPAWN_SETPGROUP": unlocked._SETPGROUP,
-        "POSIX_SPAWN_SETSIGDEF": unlocked._SETSIGDEF,
-        "POSIX_SPAWN_SETSCHEDULER": unlocked._SETSCHEDULER,
+        "POSIX_SPAWN_SETPGROUP": spawn._SETPGROUP,
+        "POSIX_SPAWN_SETSIGDEF": spawn._SETSIGDEF,
+        "POSIX_SPAWN_SETSCHEDULER": spawn._SETSCHEDULER,
         **{
-            f"sizeof({kind}) <= {unlocked._OBJECT_BYTES}": 1
+            f"sizeof({kind}) <= {spawn._OBJECT_BYTES}": 1
             for kind in ("posix_spawnattr_t", "posix_spawn_file_actions_t", "sigset_t", "struct sched_param")
         },
         **{f"sizeof({kind})": ctypes.sizeof(ctypes.c_int) for kind in ("pid_t", "uid_t", "zoneid_t")},

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.solaris.run import CommandResult
+from sundog.system.run import CommandResult
 from sundog.trial import course, report
 from sundog.trial.course import StepOutcome
 from sundog.trial.standins import Anonymiser

@@ -14,7 +14,7 @@ from sundog.cli import trial as command
 from sundog.cli.main import run
 from sundog.cli.parts.session import Failed, Session
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandMissing
+from sundog.system.run import CommandMissing
 from sundog.trial import course, made, pool, zone
 from sundog.trial.address import free_network
 from sundog.trial.alone import TrialOptions

@@ -5,7 +5,7 @@ from typing import Sequence
 
 from sundog.alert.parts.quoting import WITHHELD, reveals_secret
 from sundog.errors import SundogError
-from sundog.solaris.run import run
+from sundog.system.run import run
 from sundog.text import MASK, clean
 
 _OUTPUT_BYTES = 64 << 10

@@ -6,7 +6,7 @@ from typing import Any
 import click
 
 from sundog.cli.parts.session import Failed
-from sundog.solaris.log import sanitize
+from sundog.system.log import sanitize
 
 passphrase_option = click.option(
     "--passphrase-file",

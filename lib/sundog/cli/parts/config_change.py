@@ -17,7 +17,7 @@ from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
 from sundog.control.user_label import current_user_label
 from sundog.json_types import Plain
-from sundog.solaris.log import sanitize
+from sundog.system.log import sanitize
 from sundog.terminal import show
 from sundog.terminal.overview import smf_setup_failure_lines
 

@@ -14,8 +14,8 @@ from sundog.cli.parts.session import Session
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.errors import SundogError
-from sundog.solaris.log import log
-from sundog.solaris.run import run
+from sundog.system.log import log
+from sundog.system.run import run
 
 Status = Mapping[str, Any]
 Stretch = Mapping[str, Any]

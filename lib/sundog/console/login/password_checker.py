@@ -15,8 +15,8 @@ from contextlib import closing, suppress
 from sundog.console.login import pam
 from sundog.directories import make_directory
 from sundog.errors import SundogError
-from sundog.solaris.log import log
 from sundog.solaris.rbac import peer_uid
+from sundog.system.log import log
 
 CHECK_TIMEOUT_S = 30
 MAX_CONCURRENT_CHECKS = 8

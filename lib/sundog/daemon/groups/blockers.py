@@ -9,9 +9,9 @@ from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
 from sundog.kinds import defect
 from sundog.resource import hook, trait
-from sundog.solaris.contract import list_contracts
 from sundog.solaris.host import Host
-from sundog.solaris.storage import users
+from sundog.solaris.process_contracts import list_contracts
+from sundog.solaris.storage import fuser
 
 QUERY_TIMEOUT_S = 10.0  # timeout of a pool query: while one pool hangs, all queries wait
 _RESOURCE_FMRI_PREFIX = "svc:/system/sundog/resource/"
@@ -76,7 +76,7 @@ def find_lingering_processes(host: Host, group: Group) -> dict[str, str]:
     if not any(pids.values()):
         return {}
     # Every group runs the same ps command, so that groups which stop together share its output.
-    commands = users.command_names(
+    commands = fuser.command_names(
         host.run,
         [
             pid

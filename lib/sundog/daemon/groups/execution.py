@@ -42,9 +42,9 @@ from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.kinds import CommandAbsent, CommandRefused
 from sundog.resource.parts import config_change_checks
-from sundog.solaris.contract import ProcessStuck
-from sundog.solaris.run import CommandMissing, CommandNotRun
+from sundog.solaris.process_contracts import ProcessStuck
 from sundog.solaris.smf import RestarterProperties
+from sundog.system.run import CommandMissing, CommandNotRun
 
 POLL_INTERVAL_S = 1.0
 _STOP_POLL_DELAYS_S = (0.02, 0.03, 0.05, 0.05, 0.1, 0.15, 0.25)

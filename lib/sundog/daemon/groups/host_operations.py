@@ -22,10 +22,10 @@ from sundog.kinds import Activity, defect
 from sundog.resource.parts import activity_checks, smf_sync
 from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem, check_planned_resources
 from sundog.resource.parts.preflight import cache_commands, run_preflight, tidy_standby
-from sundog.solaris.contract import continue_stopped, kill_all
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandNotRun, CommandResult, Run, run
+from sundog.solaris.process_contracts import continue_stopped, kill_all
 from sundog.solaris.storage import zfs, zpool
+from sundog.system.run import CommandNotRun, CommandResult, Run, run
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 MONITOR = "svc:/system/sundog/monitor:default"

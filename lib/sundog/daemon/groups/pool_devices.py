@@ -18,7 +18,7 @@ from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.resource.parts.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
-from sundog.solaris.run import Run
+from sundog.system.run import Run
 
 CHECK_INTERVAL_S = 1.0
 #: A method waits 15 s for its reply.

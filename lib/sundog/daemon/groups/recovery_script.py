@@ -12,7 +12,7 @@ from sundog.core.messages.effects import Restart
 from sundog.core.recovery.failures import recovery_settings
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandResult, run
+from sundog.system.run import CommandResult, run
 
 ENV = "/usr/bin/env"
 SCRIPT_TIMEOUT_S = 60.0

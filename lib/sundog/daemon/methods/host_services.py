@@ -1,7 +1,7 @@
 """Applies the recovery rules to the host services that `service` resources represent.
 
 SMF restarts such a service without asking Sundog, so the coordinator reads its state every second and counts restarts
-afterwards. While the resource is suspended, a hold file keeps SMF from starting the service (solaris/holds.py). A
+afterwards. While the resource is suspended, a hold file keeps SMF from starting the service (solaris/hold_files.py). A
 service that may not be restarted is disabled, and its resource counts as unhealthy.
 """
 
@@ -15,7 +15,7 @@ from sundog.daemon.groups.state_machine import ACTIVE, GroupStateMachine
 from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.errors import SundogError
 from sundog.resource import by_hook
-from sundog.solaris.holds import HoldFiles
+from sundog.solaris.hold_files import HoldFiles
 from sundog.solaris.smf import DEGRADED, DISABLED, MAINTENANCE, OFFLINE, ONLINE, RestarterProperties
 
 READ_INTERVAL_S = 1.0

@@ -9,7 +9,7 @@ from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.solaris import rbac
-from sundog.solaris.run import run
+from sundog.system.run import run
 from sundog.text import clean, shorten
 
 _PEER_TIMEOUT_S = 20.0

@@ -15,7 +15,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.resource.parts import pool_labels, pool_stale_check
 from sundog.resource.parts.preflight import cache_commands
-from sundog.solaris.run import Run
+from sundog.system.run import Run
 
 _SETTLE_TIMEOUT_S = 10.0
 _POLL_S = 0.05

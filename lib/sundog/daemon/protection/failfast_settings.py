@@ -8,7 +8,7 @@ import asyncio
 from typing import Callable, Optional
 
 from sundog.config.model import Protection, Watchdog
-from sundog.solaris.watchdog import INTERRUPTS, watchdog_command
+from sundog.solaris.ipmitool import INTERRUPTS, watchdog_command
 
 POLL_INTERVAL_S = 2.0
 LogFunction = Callable[[str, str, str], None]  # code, severity, text

@@ -12,7 +12,7 @@ import queue
 import threading
 from typing import Callable, Optional
 
-from sundog.solaris import process
+from sundog.system import process
 
 TRUE = "/usr/bin/true"
 _TOUCHED = 1 << 20

@@ -21,7 +21,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.peer_requests import PeerClient
-from sundog.solaris.run import CommandResult, run
+from sundog.system.run import CommandResult, run
 from sundog.text import clean, shorten_message
 
 BEGUN = "begun"

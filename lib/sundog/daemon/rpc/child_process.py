@@ -13,7 +13,7 @@ from typing import Any
 from sundog import version
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandResult, run
+from sundog.system.run import CommandResult, run
 
 MAX_RUNNING = 3
 MAX_PENDING = 32

@@ -9,8 +9,8 @@ from typing import Callable, Optional, Sequence, TypeVar, Union
 from sundog.config.sections import scsi
 from sundog.errors import NoThread, SundogError
 from sundog.fence.parts.device import FenceFailed, NoAnswer
-from sundog.solaris import unended
-from sundog.solaris.sgpersist import REGISTRANTS_ONLY, DiskNotResponding, Reservation, ReservationFailed, ScsiDisk
+from sundog.solaris.sg_persist import REGISTRANTS_ONLY, DiskNotResponding, Reservation, ReservationFailed, ScsiDisk
+from sundog.system import stuck_processes
 
 T = TypeVar("T")
 
@@ -91,7 +91,7 @@ def call_on_each_disk(
 
 def _check_not_stuck(disk: ScsiDisk) -> None:
     """Raise NoAnswer if an earlier command still hangs on the disk. Each further command would hang as well."""
-    pids = unended.pids_using_path(disk.path)
+    pids = stuck_processes.pids_using_path(disk.path)
     if pids:
         raise NoAnswer(
             f"disk {disk.path} does not answer: an earlier command was killed and is still blocked on it",

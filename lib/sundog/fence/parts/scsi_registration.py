@@ -10,8 +10,8 @@ from typing import Callable, Mapping, NamedTuple, Optional, Sequence, Union
 
 from sundog.fence.parts.device import FenceFailed
 from sundog.fence.parts.scsi_disks import call_on_each_disk, check_no_foreign_keys, seconds_until
-from sundog.solaris.run import Run, run
-from sundog.solaris.sgpersist import REGISTRANTS_ONLY, Reservation, ReservationConflict, ScsiDisk
+from sundog.solaris.sg_persist import REGISTRANTS_ONLY, Reservation, ReservationConflict, ScsiDisk
+from sundog.system.run import Run, run
 
 HELD = "held"
 OPEN = "open"

@@ -22,7 +22,7 @@ from sundog.monitor.parts.check_errors import (
 )
 from sundog.monitor.parts.connection_pool import ConnectionPool
 from sundog.monitor.parts.socket_files import MAX_TOTAL_BYTES, DriverFile, RawReader
-from sundog.solaris.run import CommandResult, run
+from sundog.system.run import CommandResult, run
 
 MAX_LINE_BYTES = 8192
 MAX_REPLY_BYTES = 256 * 1024
@@ -97,7 +97,7 @@ class CheckContext:
                 zone_shell.build_command(self.zone, user, argv, left_s), timeout_s=left_s, most=MAX_TOTAL_BYTES
             )
             return zone_shell.decode_result(result, left_s)
-        from sundog.solaris.user import run_as
+        from sundog.system.run_as_user import run_as
 
         return run_as(_find_account(user), argv, timeout_s=self.left_s(argv[0], True))
 

@@ -5,7 +5,7 @@ from typing import Optional, Sequence
 from sundog.config.fields import DIGITS, Field, strangers
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
 from sundog.monitor.parts.connection import CheckContext
-from sundog.solaris.run import CommandResult, run
+from sundog.system.run import CommandResult, run
 from sundog.text import clean
 
 KSTAT = "/usr/bin/kstat"

@@ -12,8 +12,8 @@ import signal
 import socket
 from typing import Sequence
 
-from sundog.solaris import process
-from sundog.solaris.run import CommandResult, spawn
+from sundog.system import process
+from sundog.system.run import CommandResult, spawn
 
 ZLOGIN = "/usr/sbin/zlogin"
 SHELL = "/bin/bash"

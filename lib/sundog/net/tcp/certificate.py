@@ -12,7 +12,7 @@ import tempfile
 from typing import NamedTuple
 
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandFailed, Run, run
+from sundog.system.run import CommandFailed, Run, run
 
 _OPENSSL = ("/usr/bin/openssl", "/opt/ooce/bin/openssl", "/opt/local/bin/openssl", "/usr/sfw/bin/openssl")
 _GENERATE_TIMEOUT_S = 60.0

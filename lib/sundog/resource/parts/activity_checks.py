@@ -10,7 +10,7 @@ from sundog.config.model import Resource
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandResult, Run
+from sundog.system.run import CommandResult, Run
 
 #: A resource, and the identities that the ledger has for its group.
 ActivityQuery = tuple[Resource, Mapping[str, str]]

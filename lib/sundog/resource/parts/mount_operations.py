@@ -15,8 +15,8 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Problem, State
 from sundog.resource.parts import stop_blockers
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, CommandResult
 from sundog.solaris.storage import mnttab
+from sundog.system.run import CommandFailed, CommandResult
 
 UMOUNT = "/usr/sbin/umount"
 DF = "/usr/sbin/df"

@@ -12,8 +12,8 @@ import time
 from typing import NamedTuple, Optional
 
 from sundog.kinds import CommandStatus
-from sundog.solaris import contract
-from sundog.solaris.run import Run
+from sundog.solaris import process_contracts
+from sundog.system.run import Run
 
 _MAX_BYTES = 64  # bytes that are read
 _POLL_INTERVAL_S = 0.05
@@ -57,8 +57,10 @@ def read_pidfile(path: str) -> PidFileContent:
 def find_main_process(run: Run, fmri: str, path: str) -> PidFileContent:
     """Like `read_pidfile`, but accept only a running process of the instance. Raises OSError, CommandFailed."""
     content = read_pidfile(path)
-    if content.pid and (content.pid == os.getpid() or content.pid not in contract.list_members(run, fmri)):
-        problem = "was not started by this resource" if contract.is_process_alive(content.pid) else "is not running"
+    if content.pid and (content.pid == os.getpid() or content.pid not in process_contracts.list_members(run, fmri)):
+        problem = (
+            "was not started by this resource" if process_contracts.is_process_alive(content.pid) else "is not running"
+        )
         return content._replace(pid=0, problem=f"pid file {path} names process {content.pid}, which {problem}")
     return content
 
@@ -70,17 +72,24 @@ def remove_if_reused(run: Run, fmri: str, path: str) -> None:
     SundogError.
     """
     content = read_pidfile(path)
-    if not content.pid or content.has_more or content.version is None or not contract.is_process_alive(content.pid):
+    if (
+        not content.pid
+        or content.has_more
+        or content.version is None
+        or not process_contracts.is_process_alive(content.pid)
+    ):
         return
     asked_at = time.time()
     elapsed = _ELAPSED.fullmatch(
-        run([contract.PS, "-o", "etime=", "-p", str(content.pid)], timeout_s=contract.QUERY_TIMEOUT_S).out.strip()
+        run(
+            [process_contracts.PS, "-o", "etime=", "-p", str(content.pid)], timeout_s=process_contracts.QUERY_TIMEOUT_S
+        ).out.strip()
     )
     if elapsed is None:
         return
     age_s = sum(int(number or 0) * unit_s for number, unit_s in zip(elapsed.groups(), (86400, 3600, 60, 1)))
     is_younger = asked_at - age_s > content.version[1] / 1e9 + _CLOCK_SKEW_S
-    if is_younger and content.pid not in contract.list_members(run, fmri) and read_pidfile(path) == content:
+    if is_younger and content.pid not in process_contracts.list_members(run, fmri) and read_pidfile(path) == content:
         os.unlink(path)
 
 
@@ -90,7 +99,7 @@ def remove_if_stale(path: str) -> PidFileContent:
     A file with anything but the pid of an exited process may be a lock or a wrong path, and is kept. Raises OSError.
     """
     content = read_pidfile(path)
-    if content.pid and not content.has_more and not contract.is_process_alive(content.pid):
+    if content.pid and not content.has_more and not process_contracts.is_process_alive(content.pid):
         with contextlib.suppress(OSError):
             os.unlink(path)
     return read_pidfile(path)
@@ -105,7 +114,7 @@ def wait_until_written(run: Run, fmri: str, path: str, stale: PidFileContent, de
         now = time.monotonic()
         content = read_pidfile(path)
         if content.version != version or now >= min(list_at, deadline):
-            has_processes = bool(contract.signal_members(run, fmri))
+            has_processes = bool(process_contracts.signal_members(run, fmri))
             content = find_main_process(run, fmri, path)
             if content.pid and (content.version, content.pid) != (stale.version, stale.pid):
                 return

@@ -13,9 +13,9 @@ from sundog.core.ledger import pool_devices
 from sundog.core.ledger.pool_devices import Tags
 from sundog.errors import SundogError
 from sundog.resource.parts import pool_labels
-from sundog.solaris.run import Run
-from sundog.solaris.storage import poolstatus, zpool
-from sundog.solaris.storage.poolstatus import DeviceRow, PoolStatus
+from sundog.solaris.storage import pool_status, zpool
+from sundog.solaris.storage.pool_status import DeviceRow, PoolStatus
+from sundog.system.run import Run
 
 STATUS_TIMEOUT_S = 8.0
 #: A device that comes back is ONLINE before its resilver begins, for up to a transaction group (5 s).
@@ -114,10 +114,10 @@ def survey_pools(
 ) -> dict[str, DeviceSurvey]:
     """Check the pools that are unhealthy, due or forced, with at most two `zpool status`. Raises SundogError."""
     is_watching = any(surveyor.current and pool not in forced for pool, surveyor in surveyors.items())
-    statuses = poolstatus.read_unhealthy_pools(run, STATUS_TIMEOUT_S) if is_watching else {}
+    statuses = pool_status.read_unhealthy_pools(run, STATUS_TIMEOUT_S) if is_watching else {}
     due = [pool for pool, surveyor in surveyors.items() if pool not in statuses and (pool in forced or surveyor.is_due)]
     try:
-        statuses.update(poolstatus.read_pools(run, due, STATUS_TIMEOUT_S) if due else {})
+        statuses.update(pool_status.read_pools(run, due, STATUS_TIMEOUT_S) if due else {})
     except SundogError:
         # The command opens the pools' disks, and one may hang. Later checks must be free to see ZFS fault that disk.
         for pool in due:

@@ -9,8 +9,8 @@ from typing import Iterator, Mapping
 from sundog.kinds import Problem
 from sundog.resource.parts import exec_programs, zone_requirements
 from sundog.solaris.host import Host
-from sundog.solaris.log import log
 from sundog.solaris.storage import zfs, zpool
+from sundog.system.log import log
 
 FILE_SCHEME = "file://"
 

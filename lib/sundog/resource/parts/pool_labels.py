@@ -8,8 +8,8 @@ from typing import Any, Sequence
 
 from sundog import version
 from sundog.core.group.stale_devices import DeviceLabel, Vdev
-from sundog.solaris.run import CommandFailed, Run
-from sundog.solaris.storage import pooldisks
+from sundog.solaris.storage import pool_disk_cache
+from sundog.system.run import CommandFailed, Run
 
 READER = (
     sys.executable,
@@ -25,12 +25,12 @@ POOL_DISKS_TIMEOUT_S = 8.0
 
 def read_all_labels(run: Run) -> tuple[DeviceLabel, ...]:
     """Return the labels of all disks of this host. Raises CommandFailed."""
-    return _run_reader(run, [pooldisks.RAW_DEVICES], ALL_DISKS_TIMEOUT_S)
+    return _run_reader(run, [pool_disk_cache.RAW_DEVICES], ALL_DISKS_TIMEOUT_S)
 
 
 def read_labels(run: Run, names: Sequence[str]) -> dict[str, DeviceLabel]:
     """Return the readable labels of these disks, by the names that `zpool status` prints. Raises CommandFailed."""
-    paths = {name: pooldisks.raw_paths(name) for name in names}
+    paths = {name: pool_disk_cache.raw_paths(name) for name in names}
     wanted = [path for choices in paths.values() for path in choices]
     labels = {label.path: label for label in _run_reader(run, wanted, POOL_DISKS_TIMEOUT_S)} if wanted else {}
     return {name: labels[path] for name, choices in paths.items() for path in reversed(choices) if path in labels}

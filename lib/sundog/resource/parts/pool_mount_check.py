@@ -13,8 +13,8 @@ import json
 import os
 from typing import NamedTuple, Optional, Sequence
 
-from sundog.solaris.run import Run
-from sundog.solaris.storage import mnttab, pooldisks, zfs
+from sundog.solaris.storage import mnttab, pool_disk_cache, zfs
+from sundog.system.run import Run
 
 MAX_LISTED = 3
 
@@ -37,7 +37,7 @@ def save_expected(pool: str, expected: ExpectedMounts) -> None:
     """Record the expected mounts and shares. If this fails, each health check queries ZFS instead."""
     path = _record_path(pool)
     with contextlib.suppress(OSError):
-        os.makedirs(pooldisks.CACHE_DIRECTORY, 0o700, exist_ok=True)
+        os.makedirs(pool_disk_cache.CACHE_DIRECTORY, 0o700, exist_ok=True)
         with open(f"{path}.new", "w", encoding="utf-8") as file:
             json.dump(expected._asdict(), file)
         os.replace(f"{path}.new", path)
@@ -94,7 +94,7 @@ def _load_expected(pool: str) -> Optional[ExpectedMounts]:
 
 
 def _record_path(pool: str) -> str:
-    return f"{pooldisks.CACHE_DIRECTORY}/{pool}.expected"
+    return f"{pool_disk_cache.CACHE_DIRECTORY}/{pool}.expected"
 
 
 def _format_names(names: Sequence[str]) -> str:

@@ -7,10 +7,10 @@ from typing import AbstractSet, Sequence
 from sundog.errors import ConfigProblem
 from sundog.resource.parts.stop_blockers import POOL_INSTANCES
 from sundog.solaris import smf
-from sundog.solaris.log import log
-from sundog.solaris.run import Run
 from sundog.solaris.storage import mnttab, zfs
-from sundog.solaris.storage.pooldisks import is_below
+from sundog.solaris.storage.pool_disk_cache import is_below
+from sundog.system.log import log
+from sundog.system.run import Run
 
 MAX_LISTED = 3
 #: OmniOS writes this log below the zonepath when it boots without the zone's pool, as every host does that crashed

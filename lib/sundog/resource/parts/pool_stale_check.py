@@ -13,9 +13,9 @@ from sundog.core.ledger import pool_devices
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import own_group
 from sundog.resource.parts import pool_labels
-from sundog.solaris.log import log
-from sundog.solaris.run import Run
-from sundog.solaris.storage import pooldisks, poolstatus, zpool
+from sundog.solaris.storage import pool_disk_cache, pool_status, zpool
+from sundog.system.log import log
+from sundog.system.run import Run
 
 _MAX_LISTED = 3  # devices in a message
 
@@ -41,7 +41,9 @@ class DeviceSelection(NamedTuple):
 
     def search_directory(self) -> str:
         """Return the directory that `zpool import` may search, or "" for all devices. Raises OSError."""
-        return pooldisks.write_links(self.labels[0].pool_guid, disk_names(self.labels)) if self.has_outsiders else ""
+        return (
+            pool_disk_cache.write_links(self.labels[0].pool_guid, disk_names(self.labels)) if self.has_outsiders else ""
+        )
 
 
 class StaleDeviceCheck:
@@ -56,7 +58,7 @@ class StaleDeviceCheck:
     def is_complete_in(self, directory: str) -> bool:
         """Return whether the links in a directory lead to all devices of the pool, and all of them are current."""
         labels = self._filter_own_labels(
-            list(pool_labels.read_labels(self._run, pooldisks.linked_devices(directory)).values())
+            list(pool_labels.read_labels(self._run, pool_disk_cache.linked_devices(directory)).values())
         )
         current = self._record.current
         visible = {(label.vdev, pool_devices.device_tag(label.guid)) for label in labels}
@@ -111,7 +113,7 @@ class StaleDeviceCheck:
             folder=directory,
         )
         if directory:
-            pooldisks.mark_imported(selection.labels[0].pool_guid)
+            pool_disk_cache.mark_imported(selection.labels[0].pool_guid)
 
     def verify_imported(self) -> None:
         """Check the devices that ZFS really uses: the pool may have been imported by hand, or a disk may just have
@@ -139,7 +141,7 @@ class StaleDeviceCheck:
         return stale_devices.judge_import(self._record.current, self._labels_in_use())
 
     def _labels_in_use(self) -> list[DeviceLabel]:
-        status = poolstatus.read_pools(self._run, [self._pool], zpool.QUERY_TIMEOUT_S).get(self._pool)
+        status = pool_status.read_pools(self._run, [self._pool], zpool.QUERY_TIMEOUT_S).get(self._pool)
         working = [row.name for row in status.devices if row.state in zpool.WORKING_STATES] if status else []
         by_name = pool_labels.read_labels(self._run, working)
         labels = self._filter_own_labels(list(by_name.values()))

@@ -10,8 +10,8 @@ from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
 from sundog.kinds import defect
 from sundog.solaris.host import Host
-from sundog.solaris.log import log
-from sundog.solaris.run import CommandResult, Run, never_cancelled
+from sundog.system.log import log
+from sundog.system.run import CommandResult, Run, never_cancelled
 
 _COMMAND_FOR_GROUP = re.compile(r"\b(accept|online) GROUP")
 

@@ -11,8 +11,8 @@ from sundog.resource import service
 from sundog.resource.parts.mount_operations import refuse_symlink
 from sundog.solaris import smf
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import shares
+from sundog.system.run import CommandFailed
 
 
 class SharedDirectory(TablePath):

@@ -10,10 +10,10 @@ import os
 
 from sundog.method_args import decode_value
 from sundog.solaris import smf
-from sundog.solaris.log import log
-from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage import shares
-from sundog.solaris.storage.pooldisks import is_below
+from sundog.solaris.storage.pool_disk_cache import is_below
+from sundog.system.log import log
+from sundog.system.run import CommandFailed, Run
 
 SERVER = "svc:/network/smb/server:default"
 INSTANCES = "svc:/system/sundog/resource/smb-share:*"

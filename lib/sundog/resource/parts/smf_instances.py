@@ -16,8 +16,8 @@ from sundog.control.operations import CONFIGURE, MANAGE
 from sundog.control.rights import AUTHORISATIONS, group_authorisations
 from sundog.resource import hook, module, trait
 from sundog.solaris import smf
-from sundog.solaris.run import Run
 from sundog.solaris.smf import quote_value
+from sundog.system.run import Run
 
 METHOD = "/lib/svc/method/sundog-resource"
 COORDINATOR = "svc:/system/sundog/coordinator:default"

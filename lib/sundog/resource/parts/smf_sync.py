@@ -15,7 +15,7 @@ from sundog.errors import SundogError
 from sundog.kinds import defect
 from sundog.resource.parts import smf_instances
 from sundog.solaris import smf, svccfg
-from sundog.solaris.run import CommandFailed, Run
+from sundog.system.run import CommandFailed, Run
 
 INSTANCE_PATTERNS = (f"{fmris.RESOURCE_PREFIX}*", f"{smf_instances.GROUP_PREFIX}*")
 

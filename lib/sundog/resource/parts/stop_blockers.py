@@ -8,11 +8,11 @@ from typing import Collection, Sequence
 
 from sundog.errors import SundogError
 from sundog.method_args import decode_value
-from sundog.solaris import contract, smf
+from sundog.solaris import process_contracts, smf
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed
-from sundog.solaris.storage import mnttab, units, users
-from sundog.solaris.storage.pooldisks import is_below
+from sundog.solaris.storage import comstar, fuser, mnttab
+from sundog.solaris.storage.pool_disk_cache import is_below
+from sundog.system.run import CommandFailed
 
 SUNDOG_PREFIX = "svc:/system/sundog/"
 SERVICE_INSTANCES = SUNDOG_PREFIX + "resource/service:*"
@@ -23,9 +23,9 @@ MAX_LISTED = 5
 
 def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool = False) -> list[str]:
     """Describe each process that uses one of the mount points, with its ID, name and user. Raises SundogError."""
-    blockers = users.find_processes(host.run, mountpoints)
+    blockers = fuser.find_processes(host.run, mountpoints)
     if blockers and not everybody:
-        owners = contract.instances_by_pid(host.run)
+        owners = process_contracts.instances_by_pid(host.run)
         managed_services = smf.read_property_of_instances(host.run, "sundog/fmri", SERVICE_INSTANCES).values()
         # A process in a zone stops with the zone. A process without any service was started by the kernel.
         blockers = [
@@ -36,7 +36,7 @@ def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool =
             and not owners[user.pid].startswith(SUNDOG_PREFIX)
             and owners[user.pid] not in managed_services
         ]
-    names = users.command_names(host.run, [user.pid for user in blockers])
+    names = fuser.command_names(host.run, [user.pid for user in blockers])
     descriptions = [
         f"process {user.pid}{f' ({names[user.pid]})' if user.pid in names else ''}"
         f"{f' of {user.login}' if user.login else ''} {user.how} {user.place}"
@@ -78,7 +78,7 @@ def blocking_mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody
 
 def blocking_volumes(host: Host, pool: str, everybody: bool = False) -> list[str]:
     """Describe the pool's volumes that COMSTAR serves, each with the command that frees it. Raises SundogError."""
-    served = units.logical_units_of_pool(host.run, pool)
+    served = comstar.logical_units_of_pool(host.run, pool)
     lists = configured_values(host, "volumes") if served and not everybody else ()
     managed = {volume for text in lists for volume in text.split(",")}
     return [

@@ -14,9 +14,9 @@ from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address
 from sundog.solaris.net.ipadm import AddressObject
-from sundog.solaris.run import CommandResult
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.services import ZLOGIN
+from sundog.system.run import CommandResult
 
 #: Both fit in the start method's timeout. A zone's network comes up a few seconds after the boot begins.
 BOOT_TIMEOUT_S = 70.0

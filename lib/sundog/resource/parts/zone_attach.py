@@ -9,7 +9,7 @@ from sundog.errors import SundogError
 from sundog.kinds import Permit
 from sundog.resource.parts import zonepath_parent
 from sundog.solaris.host import Host
-from sundog.solaris.zone import zoneroot, zones
+from sundog.solaris.zone import root_datasets, zones
 from sundog.solaris.zone.brands import Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
 
@@ -35,7 +35,7 @@ def attach_zone(host: Host, name: str, permit: Permit) -> None:
     zone = zones.list_zones(host.run)[name]
     rules = get_brand(zone.brand)
     if rules.has_root_datasets:
-        zoneroot.mount_last_root(host.run, zone.path)
+        root_datasets.mount_last_root(host.run, zone.path)
     if rules.stale_path:
         remove_in_zone_root(zone.path, rules.stale_path)
     variants = [*rules.attach, *([rules.force_options] if rules.force_options and permit.force else [])]
@@ -50,7 +50,7 @@ def attach_zone(host: Host, name: str, permit: Permit) -> None:
             failed.said = failed.said or zones.read_attach_log(name)
             if failed.is_pool_full and rules.has_root_datasets:
                 # The pool is full. Either the zone root is as this host left it, or the boot finds none, because only
-                # the last root is active (see `zoneroot.record_mounted_root`).
+                # the last root is active (see `root_datasets.record_mounted_root`).
                 zones.run_zoneadm(host.run, name, "mark", "-F", "installed", timeout_s=MARK_TIMEOUT_S)
                 return
             if rules.files and not has_files(zone.path):
@@ -62,7 +62,7 @@ def attach_zone(host: Host, name: str, permit: Permit) -> None:
             if options == variants[-1] or time.monotonic() > deadline:
                 raise first_error from None
     if rules.has_root_datasets:
-        zoneroot.record_mounted_root(host.run, zone.path)
+        root_datasets.record_mounted_root(host.run, zone.path)
 
 
 def not_installed_error(name: str, zonepath: str, output: Optional[str]) -> ZoneNotInstalled:

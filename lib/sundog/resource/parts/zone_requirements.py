@@ -6,11 +6,11 @@ from typing import Iterator, Mapping, Optional, Sequence
 from sundog.kinds import Problem, accept
 from sundog.resource.parts import stop_blockers, zone_file, zonepath_parent
 from sundog.resource.parts.zone_attach import has_files
-from sundog.solaris import release
+from sundog.solaris import os_release
 from sundog.solaris.host import Host
 from sundog.solaris.net import dladm, ipadm
 from sundog.solaris.storage import mnttab, zfs
-from sundog.solaris.storage.pooldisks import is_below
+from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.solaris.zone.brands import get_brand
 from sundog.solaris.zone.zones import Zone
 
@@ -22,7 +22,7 @@ MAX_PATHS = 8  # limited because the paths are stored in the ledger
 def describe_requirements(host: Host, zone: Zone, text: str) -> str:
     """Return the zone's requirements as one line: the release, then paths and datasets. Raises CommandFailed."""
     rules = get_brand(zone.brand)
-    version = release.read_release(host.run) if rules.packaged else ANY_RELEASE
+    version = os_release.read_release(host.run) if rules.packaged else ANY_RELEASE
     # The zonepath itself is local only by mistake, or if each host has its own copy.
     paths = [*([zone.path] if rules.files else []), *zone_file.host_paths(text)]
     has_own_parent = zonepath_parent.is_checked_by(zone.brand) and zonepath_parent.is_parent_local(host, zone.path)
@@ -77,8 +77,8 @@ def requirement_problems(host: Host, name: str, known: Mapping[str, str], text: 
     """
     wanted, _, rest = known.get(identity_key(name), "").partition(" ")
     if wanted not in ("", ANY_RELEASE):
-        local_release = release.read_release(host.run)
-        if release.is_later(wanted, local_release):
+        local_release = os_release.read_release(host.run)
+        if os_release.is_later(wanted, local_release):
             yield Problem(
                 f"zone {name} has the packages of {wanted}, and this host is older: {local_release}",
                 f"update this host, because a zone cannot be downgraded; to try anyway: {accept()}",
@@ -119,7 +119,7 @@ def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -
         return None
     # A file that names no brand gets the host's default.
     brand_name = zone_file.global_properties(text).get("brand") or (
-        "solaris" if release.is_solaris(host.run) else "ipkg"
+        "solaris" if os_release.is_solaris(host.run) else "ipkg"
     )
     return (
         zonepath_parent.check_local_parent(host, name, zonepath) if zonepath_parent.is_checked_by(brand_name) else None

@@ -11,9 +11,9 @@ from sundog.errors import SundogError
 from sundog.kinds import Problem
 from sundog.resource.parts import zone_file
 from sundog.solaris.host import Host
-from sundog.solaris.log import log
 from sundog.solaris.net import dladm
 from sundog.solaris.zone import zones
+from sundog.system.log import log
 
 
 def find_vnics(host: Host, zone: str, texts: Sequence[str]) -> list[str]:

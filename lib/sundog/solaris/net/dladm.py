@@ -1,7 +1,7 @@
 """Manages datalinks through dladm(8): physical links, VNICs, aggregations and etherstubs."""
 
-from sundog.solaris.columns import split_fields
-from sundog.solaris.run import CommandFailed, Run
+from sundog.solaris.parsable_output import split_fields
+from sundog.system.run import CommandFailed, Run
 
 DLADM = "/usr/sbin/dladm"
 COMMAND_TIMEOUT_S = 30.0

@@ -4,8 +4,8 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from sundog.errors import SundogError
-from sundog.solaris.columns import split_fields
-from sundog.solaris.run import CommandFailed, Run
+from sundog.solaris.parsable_output import split_fields
+from sundog.system.run import CommandFailed, Run
 
 IPADM = "/usr/sbin/ipadm"
 ARP = "/usr/sbin/arp"

@@ -3,7 +3,7 @@
 import re
 from typing import NamedTuple
 
-from sundog.solaris.run import CommandFailed, Run
+from sundog.system.run import CommandFailed, Run
 
 MOUNT = "/usr/sbin/mount"
 QUERY_TIMEOUT_S = 20.0

@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandFailed, Run
+from sundog.system.run import CommandFailed, Run
 
 SHARETAB = "/etc/dfs/sharetab"
 SHARE = "/usr/sbin/share"

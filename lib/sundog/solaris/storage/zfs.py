@@ -3,8 +3,8 @@
 from typing import NamedTuple, Sequence
 
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage import shares
+from sundog.system.run import CommandFailed, Run
 
 ZFS = "/usr/sbin/zfs"
 QUERY_TIMEOUT_S = 60.0

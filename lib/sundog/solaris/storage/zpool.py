@@ -4,8 +4,8 @@ import re
 from typing import NamedTuple, Optional
 
 from sundog.errors import ConfigProblem, SundogError
-from sundog.solaris.run import CommandFailed, CommandResult, Run
 from sundog.solaris.storage.zfs import ZFS
+from sundog.system.run import CommandFailed, CommandResult, Run
 
 ZPOOL = "/usr/sbin/zpool"
 READ_ONLY = "readonly=on"

@@ -27,7 +27,7 @@ class Brand(NamedTuple):
     force_options: AttachOptions = ()  # used instead after a crash, when the last owner can no longer write
     stale_path: str = ""  # a path below the zone's root that is removed before an attach, as a detach does
     mark_args: AttachOptions = ("-F", "configured")  # arguments of `zoneadm mark` for a zone that is not detached
-    has_root_datasets: bool = False  # one root file system for each boot environment (solaris/zone/zoneroot.py)
+    has_root_datasets: bool = False  # one root file system for each boot environment (solaris/zone/root_datasets.py)
     files: bool = True  # the zone is installed at its zonepath
     packaged: bool = False  # the zone's packages must not be newer than the host's
     refreshes_catalogs: bool = False  # each attach fetches the catalogs of the host's publishers

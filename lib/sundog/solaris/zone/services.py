@@ -6,8 +6,8 @@ options with a usage error, so there the same commands run inside the zone, thro
 
 from typing import Optional, Sequence
 
-from sundog.solaris.run import CommandResult, Run
 from sundog.solaris.smf import RESTARTER, SVCPROP, SVCS
+from sundog.system.run import CommandResult, Run
 
 ZLOGIN = "/usr/sbin/zlogin"
 TIMEOUT_S = 10.0

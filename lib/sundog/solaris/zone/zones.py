@@ -7,8 +7,8 @@ from typing import NamedTuple, Optional, Sequence
 
 from sundog.directories import is_own_file
 from sundog.errors import SundogError
-from sundog.solaris.columns import split_fields
-from sundog.solaris.run import CommandFailed, Run
+from sundog.solaris.parsable_output import split_fields
+from sundog.system.run import CommandFailed, Run
 
 ZONEADM = "/usr/sbin/zoneadm"
 ZONECFG = "/usr/sbin/zonecfg"

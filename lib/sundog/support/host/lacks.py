@@ -14,7 +14,7 @@ def find_missing_prerequisites(cluster: Cluster) -> list[str]:
     """Return the prerequisites that this host is missing to be a node of `cluster`."""
     from sundog.errors import ConfigProblem
     from sundog.net.key_files import load_key, require_trusted_owner
-    from sundog.solaris.watchdog import missing_prerequisites
+    from sundog.solaris.ipmitool import missing_prerequisites
 
     problems = []
     try:
@@ -196,7 +196,7 @@ def check_controller_address(cluster: Cluster, name: str) -> list[str]:
     from ipaddress import ip_address
 
     from sundog.joining.host_discovery import find_bmc_address
-    from sundog.solaris.run import run
+    from sundog.system.run import run
 
     others = {
         ip_address(level.params.address): node

@@ -9,15 +9,15 @@ from typing import Sequence
 from sundog import fmris
 from sundog.errors import SundogError
 from sundog.solaris import smf
-from sundog.solaris.columns import split_fields
-from sundog.solaris.contract import list_contracts
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import to_number
-from sundog.solaris.run import CommandFailed
-from sundog.solaris.storage import users, zfs, zpool
+from sundog.solaris.parsable_output import split_fields
+from sundog.solaris.process_contracts import list_contracts
+from sundog.solaris.storage import fuser, zfs, zpool
 from sundog.solaris.zone import services as zone_services
 from sundog.solaris.zone import zones
+from sundog.system.run import CommandFailed
 
 CHECK_TIMEOUT_S = 30.0
 #: An instance that exists on no host.
@@ -162,9 +162,9 @@ def check_file_systems(host: Host) -> str:
 def check_processes(host: Host) -> str:
     """Check that ps lists this process, and that fuser finds a user of the root file system."""
     pid = os.getpid()
-    if pid not in users.command_names(host.run, [pid]):
-        return f"{users.PS} does not show the command of process {pid}"
-    return "" if users.find_processes(host.run, ["/"]) else f"{users.FUSER} lists no process that uses /"
+    if pid not in fuser.command_names(host.run, [pid]):
+        return f"{fuser.PS} does not show the command of process {pid}"
+    return "" if fuser.find_processes(host.run, ["/"]) else f"{fuser.FUSER} lists no process that uses /"
 
 
 def check_usage(host: Host, command: Sequence[str], words: Sequence[str]) -> str:

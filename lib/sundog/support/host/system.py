@@ -13,15 +13,15 @@ from sundog.resource import zpool
 from sundog.resource.parts import network_profile_check, smf_instances, stop_blockers
 from sundog.resource.parts.zone_attach import has_files
 from sundog.resource.zone import DEFAULT_ZONES_STOP_TIMEOUT_S, ZONES_SERVICE, zones_stop_timeout_s
-from sundog.solaris import release, smf
+from sundog.solaris import os_release, smf
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
-from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage import zpool as zpools
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import get_brand
 from sundog.support.host.outputs import CHECK_TIMEOUT_S, global_zone_fields
+from sundog.system.run import CommandFailed
 
 ZONENAME = "/usr/bin/zonename"
 DUMPADM = "/usr/sbin/dumpadm"
@@ -53,17 +53,17 @@ MAX_CLOCK_RESOLUTION_S = 0.001
 
 
 def check_system(host: Host) -> str:
-    output = _command_output(host, release.UNAME, "-s", "-r")
+    output = _command_output(host, os_release.UNAME, "-s", "-r")
     return "" if output == "SunOS 5.11" else f"this host runs {output}"
 
 
 def check_version(host: Host) -> str:
-    output = release.read_release(host.run)
+    output = os_release.read_release(host.run)
     return "" if output.startswith(SUPPORTED_VERSIONS) else f"its version is {output}"
 
 
 def check_processor(host: Host) -> str:
-    output = _command_output(host, release.UNAME, "-p")
+    output = _command_output(host, os_release.UNAME, "-p")
     return "" if output == "i386" else f"its processor is of kind {output}"
 
 
@@ -239,7 +239,7 @@ def check_rights_profile(host: Host) -> str:
     """
     directory = f"{PROF_ATTR}.d"
     fragments = [os.path.join(directory, name) for name in os.listdir(directory)] if os.path.isdir(directory) else []
-    merged = not release.read_release(host.run).startswith(SUPPORTED_VERSIONS[0])
+    merged = not os_release.read_release(host.run).startswith(SUPPORTED_VERSIONS[0])
     for path in [PROF_ATTR] if merged else [PROF_ATTR, *fragments]:
         with open(path, encoding="utf-8", errors="replace") as file:
             if any(line.startswith(f"{PROFILE}:") for line in file):

@@ -9,8 +9,8 @@ from typing import Any, Callable, Collection, NamedTuple
 from sundog.errors import SundogError
 from sundog.resource import RESOURCES
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, CommandMissing
 from sundog.support.host import outputs, system
+from sundog.system.run import CommandFailed, CommandMissing
 
 AS_ASSUMED = "as assumed"
 DIFFERS = "differs"

@@ -16,7 +16,7 @@ from sundog.daemon.groups.execution import GroupExecutor, ServiceManager
 from sundog.daemon.groups.state_machine import InstanceStatus
 from sundog.errors import SundogError
 from sundog.resource.exec import CommandAbsent, CommandRefused, CommandStatus
-from sundog.solaris.run import CommandMissing, CommandNotRun
+from sundog.system.run import CommandMissing, CommandNotRun
 
 
 class EmptyParams(NamedTuple):

@@ -13,8 +13,8 @@ from sundog.resource import exec as exec_type
 from sundog.resource import zpool
 from sundog.resource.parts import stop_blockers
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed, CommandNotRun, CommandResult
-from sundog.solaris.storage import users
+from sundog.solaris.storage import fuser
+from sundog.system.run import CommandFailed, CommandNotRun, CommandResult
 from unit import scripted
 
 APP = Resource("app", "exec", (), exec_type.Params(start="/opt/app/start"))
@@ -81,7 +81,7 @@ def test_lingering_processes_are_listed_with_their_programs(ps: Any, named: str)
     pids: list[int] = [os.getppid(), 1]
 
     def run(argv: Any, **_: Any) -> CommandResult:
-        if argv[0] == users.PS:
+        if argv[0] == fuser.PS:
             if ps is None:
                 raise CommandNotRun("no process")
             return CommandResult(tuple(argv), 0, ps.format(*pids), "", False, 0.0)
@@ -95,7 +95,7 @@ def test_lingering_processes_are_listed_with_their_programs(ps: Any, named: str)
 def test_only_some_of_many_processes_are_listed() -> None:
     pids = range(100, 110)
     said = blockers.describe_processes(
-        blockers.users.command_names(lambda *_, **__: CommandResult((), 1, "", "", False, 0.0), pids), pids
+        blockers.fuser.command_names(lambda *_, **__: CommandResult((), 1, "", "", False, 0.0), pids), pids
     )
     assert said == "processes 100, 101, 102, 103, 104 and 5 more"
 

@@ -16,7 +16,7 @@ from sundog.core.ledger.pool_devices import PoolDevices, join_tags
 from sundog.daemon.groups.pool_devices import PoolDeviceRecorder
 from sundog.daemon.groups.state_machine import GroupStateMachine
 from sundog.resource import zpool
-from sundog.solaris.storage import pooldisks
+from sundog.solaris.storage import pool_disk_cache
 from unit.resource.disk_labels import host, status, write_label
 
 A = 11
@@ -50,7 +50,7 @@ class Owner:
 
 @pytest.fixture(autouse=True)
 def disks(tmp_path, monkeypatch):
-    monkeypatch.setattr(pooldisks, "RAW_DEVICES", str(tmp_path))
+    monkeypatch.setattr(pool_disk_cache, "RAW_DEVICES", str(tmp_path))
     write_label(tmp_path / "c0t1d0s0", A, (A, B))
 
 

@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 import sundog.daemon.protection.host_health as host_health
-import sundog.solaris.watchdog as watchdog_module
+import sundog.solaris.ipmitool as ipmitool
 from sundog.config.model import Probe, Protection, Watchdog
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth, HostProblem
 from sundog.daemon.protection.host_probes import ProbeThread, check_disk_write, check_memory, check_process_start
-from sundog.solaris.watchdog import missing_prerequisites
+from sundog.solaris.ipmitool import missing_prerequisites
 from sundog.terminal.overview import host_problem_lines
 
 LIBRARY = str(Path(host_health.__file__).parents[3])
@@ -278,12 +278,12 @@ def test_old_failfast_is_logged_once():
 def test_missing_watchdog_prerequisites_are_reported(tmp_path, monkeypatch):
     password = tmp_path / "bmc"
     watchdog = Watchdog(20.0, "lanplus", "none", {"n1": "10.9.0.1"}, "sundog", str(password))
-    monkeypatch.setattr(watchdog_module, "_IPMITOOL_PATHS", ("/nowhere/ipmitool",))
+    monkeypatch.setattr(ipmitool, "_IPMITOOL_PATHS", ("/nowhere/ipmitool",))
     assert [one.split(";")[1] for one in missing_prerequisites(watchdog)] == [
         " pkg install ipmitool",
         " write the BMC's password into it",
     ]
-    monkeypatch.setattr(watchdog_module, "_IPMITOOL_PATHS", ("/bin/sh",))
+    monkeypatch.setattr(ipmitool, "_IPMITOOL_PATHS", ("/bin/sh",))
     password.write_text("secret")
     password.chmod(0o644)
     assert missing_prerequisites(watchdog) == [
@@ -310,10 +310,10 @@ def test_missing_watchdog_prerequisites_are_reported(tmp_path, monkeypatch):
 )
 def test_local_controller_is_reached_through_the_driver_that_the_host_has(tmp_path, monkeypatch, drivers, asked, used):
     """One configuration serves all nodes: Solaris has /dev/bmc, and illumos on x86 has /dev/ipmi0."""
-    monkeypatch.setattr(watchdog_module, "DRIVERS", {"bmc": str(tmp_path / "bmc"), "open": str(tmp_path / "ipmi0")})
+    monkeypatch.setattr(ipmitool, "DRIVERS", {"bmc": str(tmp_path / "bmc"), "open": str(tmp_path / "ipmi0")})
     for driver in drivers:
         (tmp_path / driver).touch()
-    assert watchdog_module.watchdog_command(Watchdog(20.0, asked), "n1")[1:] == ["-I", used]
+    assert ipmitool.watchdog_command(Watchdog(20.0, asked), "n1")[1:] == ["-I", used]
 
 
 def test_watchdog_failure_and_recovery_are_logged():

@@ -12,7 +12,7 @@ from sundog.config.sections.scsi import Scsi, reservation_key
 from sundog.daemon import scsi_reservations
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.errors import NotPermitted
-from sundog.solaris import sgpersist
+from sundog.solaris import sg_persist
 from unit.fence.array import FakeDiskArray
 from unit.pauses import run_without_pauses
 
@@ -79,7 +79,7 @@ class World:
 
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sgpersist, "PATHS", ("/bin/sh",))
+    monkeypatch.setattr(sg_persist, "PATHS", ("/bin/sh",))
     monkeypatch.setattr(scsi_reservations, "RECHECK_S", 0.01)
     monkeypatch.setattr(scsi_reservations, "CHECK_INTERVAL_S", 0.01)
 

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from sundog.solaris.columns import split_fields
+from sundog.solaris.parsable_output import split_fields
 from sunlab import platform
 from sunlab.commands import zonecfg
 from sunlab.zones import config, instance, listing, registry, schema

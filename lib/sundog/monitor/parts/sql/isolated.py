@@ -16,7 +16,7 @@ from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.socket_files import MAX_TOTAL_BYTES
 from sundog.monitor.parts.sql.database_check import Database, DatabaseError, Rows, SqlErrorKind, statement_timeout_s
-from sundog.solaris.run import ENVIRONMENT, spawn
+from sundog.system.run import ENVIRONMENT, spawn
 
 LAUNCH = os.path.join(os.path.dirname(version.__file__), "launch.py")
 WORKER = (sys.executable, "-I", LAUNCH, "-m", "sundog.monitor.parts.sql.worker")

@@ -6,7 +6,7 @@ removed from the list before it is waited for, so no two threads wait for the sa
 
 from typing import Sequence
 
-from sundog.solaris import process
+from sundog.system import process
 
 _killed: dict[int, tuple[str, ...]] = {}
 _abandoned: list[int] = []  # the killed processes for which no thread waits any more

@@ -1,6 +1,6 @@
 """Starts a process and waits for its exit. All of Sundog's commands are started here.
 
-A daemon with threads must not fork on illumos, so its spawner forks for it (solaris/spawner.py). The process is then
+A daemon with threads must not fork on illumos, so its spawner forks for it (system/spawner.py). The process is then
 not a child of the daemon: use `wait`, never os.waitpid. SMF methods and the command line start their processes
 directly.
 """
@@ -11,7 +11,7 @@ import signal
 import time
 from typing import Any, Mapping, Optional, Protocol, Sequence
 
-from sundog.solaris.urgency import child_spawn_options, restore_child_class
+from sundog.system.realtime import child_spawn_options, restore_child_class
 
 #: An entry of passwd(5), as the pwd module returns it.
 Account = Any
@@ -52,7 +52,7 @@ def start(argv: Sequence[str], environment: Mapping[str, str], streams: Optional
         return spawner.start(argv, environment, streams or (0, 1, 2), None, None)
     if streams and _thread._count():
         # An SMF method has no threads, and should not pay for importing ctypes.
-        from sundog.solaris.unlocked import posix_spawn
+        from sundog.system.spawn import posix_spawn
 
         return posix_spawn(argv[0], argv, environment, ends=streams, sigdef=[signal.SIGPIPE], **child_spawn_options())
     actions = [

@@ -1,7 +1,7 @@
 """Runs a command of the host with a timeout, and collects its output. Calls block, and durations are in seconds.
 
 Commands are named by their absolute path, and run in the C locale so that their output can be parsed. The module is
-built on solaris/process.py and poll(2), because an SMF method must not pay for importing subprocess.
+built on system/process.py and poll(2), because an SMF method must not pay for importing subprocess.
 """
 
 import errno
@@ -12,7 +12,7 @@ import time
 from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.solaris import process, unended
+from sundog.system import process, stuck_processes
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"}
 #: How often to check for the command's exit while another process, such as a daemon that it started, holds the pipes
@@ -150,7 +150,7 @@ def _check_stuck_limit(argv: Sequence[str]) -> None:
 
     Repeated calls must not fill the process table.
     """
-    pids = unended.pids_of_command(argv)
+    pids = stuck_processes.pids_of_command(argv)
     if len(pids) >= MAX_STUCK_PROCESSES:
         raise CommandNotRun(
             f"'{describe_command(argv)}' is not started again: {len(pids)} earlier runs were killed and have "
@@ -172,7 +172,7 @@ def _start_error(command: str, error: OSError) -> CommandNotRun:
 def spawn(
     argv: Sequence[str], stdin: Optional[int], out: int, err: int, environment: Mapping[str, str] = ENVIRONMENT
 ) -> int:
-    """Start `argv` in its own process group, and return its pid for solaris/process.py to wait on. Raises OSError."""
+    """Start `argv` in its own process group, and return its pid for system/process.py to wait on. Raises OSError."""
     return process.start(argv, environment, (stdin, out, err))
 
 
@@ -244,17 +244,17 @@ class RunningCommand:
     def kill(self) -> None:
         """Kill the command and its process group. A command that survives is left behind, and reported as killed."""
         self.killed = True
-        unended.add(self.pid, self.argv)
+        stuck_processes.add(self.pid, self.argv)
         try:
             os.killpg(self.pid, signal.SIGKILL)
         except ProcessLookupError:
             # illumos reports this for a group whose processes have all exited but are not yet reaped.
             pass
         if self.wait_until(time.monotonic() + KILL_TIMEOUT_S):
-            unended.discard(self.pid)
+            stuck_processes.discard(self.pid)
         else:
             self.rc = -signal.SIGKILL
-            unended.abandon(self.pid)
+            stuck_processes.abandon(self.pid)
 
     def transfer(self, wait_s: float) -> bool:
         """Read and write the pipes that are ready. Return False if none became ready within `wait_s`."""

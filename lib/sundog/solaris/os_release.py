@@ -3,7 +3,7 @@
 import re
 from typing import Optional
 
-from sundog.solaris.run import CommandFailed, Run
+from sundog.system.run import CommandFailed, Run
 
 UNAME = "/usr/bin/uname"
 QUERY_TIMEOUT_S = 20.0

@@ -3,8 +3,8 @@
 import re
 from typing import NamedTuple, Sequence
 
-from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage.zpool import SUSPENDED_MESSAGE, ZPOOL
+from sundog.system.run import CommandFailed, Run
 
 _NO_POOL = re.compile("no such pool|no pools available")
 _ROW = re.compile(r"( +)(\S+) +([A-Z]+) +\d\S* +(\d\S*) +\d\S*(.*)")

@@ -10,8 +10,8 @@ import re
 import time
 from typing import Iterable, Sequence
 
-from sundog.solaris.run import Run
 from sundog.solaris.storage.zpool import ZPOOL, ImportablePool, parse_pools, parse_working_disks
+from sundog.system.run import Run
 
 CACHE_DIRECTORY = "/var/sundog/pools"
 BLOCK_DEVICES = "/dev/dsk"

@@ -1,6 +1,6 @@
 """Calls posix_spawn(3C) without holding the GIL, for a process with threads.
 
-Only solaris/process.py and solaris/spawner.py use this module. os.posix_spawn holds the GIL until exec(2) has finished,
+Only system/process.py and system/spawner.py use this module. os.posix_spawn holds the GIL until exec(2) has finished,
 which may have to read a stalled disk. Releasing the GIL does not help on illumos, where the kernel itself stops the
 other threads for that long, so daemons use a spawner.
 """

@@ -10,7 +10,7 @@ from typing import Iterable
 
 from sundog.directories import RUN, make_directory
 from sundog.solaris import smf
-from sundog.solaris.run import Run
+from sundog.system.run import Run
 
 DIRECTORY_NAME = "suspended"
 DEPENDENCY = "sundog-suspended"

@@ -12,7 +12,7 @@ from functools import lru_cache
 from typing import Collection, NamedTuple, Sequence
 
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandFailed, Run
+from sundog.system.run import CommandFailed, Run
 
 CTSTAT = "/usr/bin/ctstat"
 PS = "/usr/bin/ps"

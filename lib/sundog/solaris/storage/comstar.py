@@ -6,7 +6,7 @@ parsed messages come from stmfadm.c and itadm.c of illumos.
 
 import os
 
-from sundog.solaris.run import CommandFailed, CommandResult, Run
+from sundog.system.run import CommandFailed, CommandResult, Run
 
 STMFADM = "/usr/sbin/stmfadm"
 ITADM = "/usr/sbin/itadm"

@@ -10,7 +10,7 @@ import re
 from typing import NamedTuple, Optional
 
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandResult, Run, run
+from sundog.system.run import CommandResult, Run, run
 
 PATHS = (
     "/usr/sbin/sg_persist",

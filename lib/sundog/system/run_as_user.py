@@ -7,8 +7,8 @@ import os
 import sys
 from typing import Any, Mapping, Optional, Sequence
 
-from sundog.solaris import process
-from sundog.solaris.run import CommandResult, run, spawn
+from sundog.system import process
+from sundog.system.run import CommandResult, run, spawn
 
 #: A command that prints this much is killed.
 MAX_OUTPUT_BYTES = 1_000_000

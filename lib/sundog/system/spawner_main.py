@@ -1,4 +1,4 @@
-"""The spawner process: it has no threads, and forks for the daemon that started it (solaris/spawner.py).
+"""The spawner process: it has no threads, and forks for the daemon that started it (system/spawner.py).
 
 Standard input is a socket to that daemon; the spawner exits when it closes. A request is one byte, GROUP or SESSION,
 with five descriptors: a setup socket, a status socket, and the command's input, output and error output.

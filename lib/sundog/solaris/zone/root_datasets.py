@@ -8,8 +8,8 @@ environment to which it belongs (omniosorg/pkg5, src/brand/ipkg/common.ksh).
 from typing import NamedTuple
 
 from sundog.errors import SundogError
-from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage.zfs import MOUNT_TIMEOUT_S, QUERY_TIMEOUT_S, ZFS
+from sundog.system.run import CommandFailed, Run
 
 MOUNT = "/usr/sbin/mount"
 ACTIVE_PROPERTY = "org.opensolaris.libbe:active"

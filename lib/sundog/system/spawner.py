@@ -1,4 +1,4 @@
-"""Starts the commands of a multithreaded daemon through a single-threaded helper process (solaris/spawner_main.py).
+"""Starts the commands of a multithreaded daemon through a single-threaded helper process (system/spawner_main.py).
 
 On illumos, fork(2), vfork(2) and posix_spawn(3C) first stop all other threads of the caller, and wait for any that is
 in disk I/O (holdlwps in uts/common/os/lwp.c). One thread on a stalled disk would stop the whole daemon at its next
@@ -21,9 +21,9 @@ import threading
 import time
 from typing import Mapping, Optional, Sequence
 
-from sundog.solaris import process, spawner_main, unlocked
-from sundog.solaris.log import log
-from sundog.solaris.urgency import child_spawn_options
+from sundog.system import process, spawn, spawner_main
+from sundog.system.log import log
+from sundog.system.realtime import child_spawn_options
 
 COMMAND = (sys.executable, "-IS", spawner_main.__file__)
 #: A thread that waits for the spawner sends it SIGCONT at this interval.
@@ -69,7 +69,7 @@ class Spawner:
             self._control, theirs = socket.socketpair()
             self._control.setblocking(False)
             with theirs:
-                self.pid = unlocked.posix_spawn(COMMAND[0], COMMAND, os.environ, ends=(theirs.fileno(),), sigdef=())
+                self.pid = spawn.posix_spawn(COMMAND[0], COMMAND, os.environ, ends=(theirs.fileno(),), sigdef=())
 
     def start(
         self,
@@ -79,7 +79,7 @@ class Spawner:
         user: Optional[process.Account],
         folder: Optional[str],
     ) -> int:
-        """Start a command as solaris/process.py does, and return its pid. Raises OSError."""
+        """Start a command as system/process.py does, and return its pid. Raises OSError."""
         scheduler = child_spawn_options().get("scheduler")
         command = marshal.dumps(
             {
@@ -105,7 +105,7 @@ class Spawner:
         return pid in self._statuses
 
     def wait(self, pid: int, within_s: float) -> Optional[int]:
-        """Wait for a command as solaris/process.py does. Return its exit code, or None on timeout."""
+        """Wait for a command as system/process.py does. Return its exit code, or None on timeout."""
         deadline = time.monotonic() + within_s
         while True:
             remaining_s = max(deadline - time.monotonic(), 0.0)

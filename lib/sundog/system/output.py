@@ -6,7 +6,7 @@ import os
 import sys
 from typing import Callable
 
-from sundog.solaris.log import log
+from sundog.system.log import log
 
 FAILED = 1
 

@@ -16,7 +16,7 @@ from typing import Any, Callable, Optional, Sequence
 from sundog.directories import make_directory
 from sundog.errors import SundogError
 from sundog.solaris.net import ipadm
-from sundog.solaris.run import Run
+from sundog.system.run import Run
 
 ARP = 0x0806
 IPV6 = 0x86DD

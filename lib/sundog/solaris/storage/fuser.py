@@ -4,7 +4,7 @@ import re
 from typing import NamedTuple, Sequence
 
 from sundog.errors import SundogError
-from sundog.solaris.run import Run
+from sundog.system.run import Run
 
 FUSER = "/usr/sbin/fuser"
 PS = "/usr/bin/ps"
