@@ -183,7 +183,7 @@ def find_missing_secrets(cluster: Cluster) -> list[str]:
     is missing.
     """
     from sundog import monitor
-    from sundog.support.host.lacks import check_alerts_and_remote_clusters
+    from sundog.support.host.prerequisites import check_alerts_and_remote_clusters
 
     host = os.uname().nodename.split(".")[0]
     groups = [group for group in cluster.groups.values() if cluster.single or host in group.nodes]

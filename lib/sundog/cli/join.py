@@ -77,7 +77,7 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
     finally:
         connection.close()
     session.record_change()
-    from sundog.support.host.lacks import find_missing_prerequisites
+    from sundog.support.host.prerequisites import find_missing_prerequisites
 
     missing = find_missing_prerequisites(cluster)
     addresses = list(cluster.nodes[guest.name].addresses)

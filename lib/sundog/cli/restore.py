@@ -161,7 +161,7 @@ def _confirm(session: Session, plan: "RestorePlan") -> None:
 
 
 def _missing_prerequisites(plan: "RestorePlan") -> list[str]:
-    from sundog.support.host.lacks import find_missing_prerequisites
+    from sundog.support.host.prerequisites import find_missing_prerequisites
 
     return [f"this host is not ready yet: {text}" for text in find_missing_prerequisites(plan.cluster)]
 

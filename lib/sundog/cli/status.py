@@ -10,7 +10,7 @@ from sundog.cli.parts.group_patterns import match_groups
 from sundog.cli.parts.session import EXITS, NO_DAEMON, Failed, Session, json_option, pass_session, until_interrupted
 from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
-from sundog.support import elsewhere
+from sundog.support import peer_queries
 from sundog.system.log import sanitize
 from sundog.terminal import show
 from sundog.terminal.overview import render_overview
@@ -56,7 +56,7 @@ def command(session: Session, groups: Sequence[str], watch: bool, every: bool, n
     if node:
         if watch or local:
             raise click.UsageError("--from cannot be combined with --watch or --local")
-        status = filter_status(elsewhere.fetch_status(node), groups)
+        status = filter_status(peer_queries.fetch_status(node), groups)
         session.print_result(render_overview(status, {}, show.terminal_size(), every, remote=True), status)
         return 0
     if not watch:
@@ -100,7 +100,7 @@ def show_once(session: Session, groups: Sequence[str], every: bool, local: bool)
             raise
         return NO_DAEMON
     reason = f"{status['node']} is out of the cluster; 'sundog status --local' shows its own view"
-    if local or elsewhere.is_in_cluster(status) or not show_from_peer(session, groups, reason, every):
+    if local or peer_queries.is_in_cluster(status) or not show_from_peer(session, groups, reason, every):
         shown = filter_status(status, groups)
         text = format_status(session, shown, every)
         if groups and not local:
@@ -119,7 +119,7 @@ def format_resource_section(session: Session, groups: Sequence[str]) -> str:
 
 def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: bool) -> bool:
     """Print the status from a node that is in the cluster. Return False if no such node responds."""
-    status = elsewhere.fetch_member_status(session.path)
+    status = peer_queries.fetch_member_status(session.path)
     if status is not None:
         session.close()
         click.echo(sanitize(f"sundog: {reason}"), err=True)

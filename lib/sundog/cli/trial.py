@@ -241,10 +241,10 @@ def host_check_lines() -> list[str]:
     """Return the results of 'sundog check --here' on this host, for the report."""
     from sundog.resource import names
     from sundog.solaris.host import Host
-    from sundog.support.host import table
+    from sundog.support.host import requirements
 
-    results = table.check_requirements(Host(), names())
-    others = [f"  {result}" for result in results if result.state != table.AS_ASSUMED]
+    results = requirements.check_requirements(Host(), names())
+    others = [f"  {result}" for result in results if result.state != requirements.AS_ASSUMED]
     return [
         "",
         f"sundog check --here: {len(results) - len(others)} of {len(results)} checks passed",

@@ -273,7 +273,7 @@ class ControlServer:
             if isinstance(error, ConnectionError) or (call.caller.rights.root and not only_reads):
                 raise
             # Neither a user's request nor a read-only one may end the coordinator. A failed step of the core still
-            # does. support/anonymous/sources.py finds the user's name by the wording of this message.
+            # does. support/anonymous/name_finder.py finds the user's name by the wording of this message.
             message = one_line(f"'{call.name}' of {call.caller.by or call.caller.user} has failed: {error!r}")
             if self._take_log_quota(call):
                 self.journal.log_line(traceback.format_exc())

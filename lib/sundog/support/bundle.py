@@ -14,7 +14,7 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Any, Callable, Mapping
 
 from sundog.errors import SundogError
-from sundog.support import hidden
+from sundog.support import redaction
 from sundog.support.client import DiagnosticClient, SilentClient
 from sundog.system.run import run as run_command
 from sundog.terminal import show
@@ -200,17 +200,17 @@ def make_cleaner(anonymous: bool, host: str, contents: Mapping[str, str] = {}) -
         source = read_file(path)
     except OSError:
         source = ""
-    secrets = hidden.read_secrets([*glob.glob(f"{ETC}/*"), *hidden.find_paths(source)])
-    secrets += hidden.find_alert_secrets(source)
+    secrets = redaction.read_secrets([*glob.glob(f"{ETC}/*"), *redaction.find_paths(source)])
+    secrets += redaction.find_alert_secrets(source)
     if not anonymous:
-        return lambda text: hidden.redact(text, secrets)
+        return lambda text: redaction.redact(text, secrets)
     anonymizer = _anonymizer(path, host, contents, secrets)
-    return lambda text: anonymizer.anonymize(hidden.redact(text, secrets))
+    return lambda text: anonymizer.anonymize(redaction.redact(text, secrets))
 
 
 def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: list[str]) -> "Anonymizer":
     """Return an Anonymizer that knows the names in the configuration at `path` and in the parts of the archive."""
-    from sundog.support.anonymous import sources
+    from sundog.support.anonymous import name_finder
     from sundog.support.anonymous.anonymizer import Anonymizer
     from sundog.support.host_check import read_configuration
 
@@ -224,7 +224,7 @@ def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: list[st
     if cluster is not None:
         names += [("host", node) for node in cluster.nodes] + [("group", group) for group in cluster.groups]
         names += [("domain", name) for name in (cluster.name, *cluster.cluster_links)]
-        names += sources.find_in_configuration(cluster)
+        names += name_finder.find_in_configuration(cluster)
     # SMF keeps the logs of groups that were removed.
     names += [
         ("group", log.rpartition(":")[2].partition(".")[0]) for log in sorted(glob.glob(f"{LOGS}/*sundog-group:*.log"))
@@ -235,10 +235,10 @@ def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: list[st
         for name in re.findall(line, parts.get(part, ""), re.MULTILINE)
     ]
     for text in parts.values():
-        names += sources.find_in_text(text)
+        names += name_finder.find_in_text(text)
     anonymizer = Anonymizer()
     for kind, name in dict.fromkeys(names):
-        anonymizer.learn(kind, hidden.redact(str(name), secrets))
+        anonymizer.learn(kind, redaction.redact(str(name), secrets))
     return anonymizer
 
 

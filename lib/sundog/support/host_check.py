@@ -6,8 +6,8 @@ from typing import Any, NamedTuple, Optional
 from sundog.config.load import ValidationResult, validate_file
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.support.host.groups import find_unstartable_groups
-from sundog.support.host.lacks import find_missing_prerequisites
+from sundog.support.host.group_readiness import find_unstartable_groups
+from sundog.support.host.prerequisites import find_missing_prerequisites
 
 ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"
 
@@ -40,16 +40,16 @@ def check_host(cluster: Optional[Cluster]) -> HostCheckResult:
     """Check this host as a node of `cluster` or, if there is no configuration yet, for every resource type."""
     from sundog.resource import names as type_names
     from sundog.solaris.host import Host as ThisHost
-    from sundog.support.host import table
+    from sundog.support.host import requirements
 
     types = (
         type_names()
         if cluster is None
         else {entry.type for group in cluster.groups.values() for entry in group.resources}
     )
-    results = table.check_requirements(ThisHost(), types)
+    results = requirements.check_requirements(ThisHost(), types)
     missing = [str(entry) for entry in results if entry.is_blocking]
-    warnings = [str(entry) for entry in results if entry.state != table.AS_ASSUMED and not entry.is_blocking]
+    warnings = [str(entry) for entry in results if entry.state != requirements.AS_ASSUMED and not entry.is_blocking]
     if cluster and len(results) > 1:  # on another operating system nothing else is checked
         try:
             name = cluster.name if cluster.single else os.uname().nodename.split(".")[0]

@@ -12,7 +12,7 @@ from sundog.control.operations import UNKNOWN_OP
 from sundog.incident import journal_entries
 from sundog.incident.entry_parser import SkippedData
 from sundog.incident.journal_entries import MAX_LINES, RECENT_ENTRIES, Entry, EntryFilter, NoJournal
-from sundog.support import elsewhere
+from sundog.support import peer_queries
 from sundog.support.client import DiagnosticClient
 from sundog.terminal import show
 
@@ -94,7 +94,7 @@ def read_journal_files(paths: Sequence[str], lines: int, choice: EntryFilter) ->
 def _read_without_coordinator(
     session: DiagnosticClient, lines: int, choice: EntryFilter, error: NoDaemon
 ) -> dict[str, Any]:
-    answers = elsewhere.query_all_peers(session.path, {**choice.request(lines), "here": True})
+    answers = peer_queries.query_all_peers(session.path, {**choice.request(lines), "here": True})
     name = os.uname().nodename.split(".")[0]
     try:
         own = [

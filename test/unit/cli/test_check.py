@@ -20,7 +20,7 @@ from sundog.errors import SundogError
 from sundog.resource import names
 from sundog.resource.floating_ip import TargetZoneName
 from sundog.support import host_check
-from sundog.support.host import table
+from sundog.support.host import requirements
 from unit.coordinator import Coordinator
 
 
@@ -56,7 +56,7 @@ def few_types(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the command use the resource types of this test."""
     for module in (host_check, config_change):
         monkeypatch.setattr(module, "examine_file", lambda file, _: validate_file(file, TYPES))
-    monkeypatch.setattr(table, "check_requirements", lambda host, types: [])  # the test host is not Solaris
+    monkeypatch.setattr(requirements, "check_requirements", lambda host, types: [])  # the test host is not Solaris
 
 
 @pytest.fixture
@@ -176,7 +176,9 @@ def test_check_here_names_the_links_that_this_host_cannot_use(
     top = file.parent
     (top / "key").write_text("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n")
     (top / "key").chmod(0o600)
-    monkeypatch.setattr("sundog.support.host.lacks.os.uname", lambda: SimpleNamespace(nodename="n1.example.org"))
+    monkeypatch.setattr(
+        "sundog.support.host.prerequisites.os.uname", lambda: SimpleNamespace(nodename="n1.example.org")
+    )
     file.write_text(LINKED.format(top=top))
     assert sundog(file, "check", str(file), "--here", "--json") == 2
     absent = json.loads(read_output(capsys)[0])["host"]
@@ -207,10 +209,10 @@ def test_check_here_without_a_configuration_checks_only_the_host(
 ) -> None:
     monkeypatch.setattr(check, "ACTIVE_CONFIG", str(file.parent / "none.yaml"))
     looked: list[object] = []
-    row = table.SYSTEM._replace(name="clock", made_for="a good one", remedy="mend it")
-    slow = table.RequirementResult(row, table.DIFFERS, "it is slow")
+    row = requirements.SYSTEM._replace(name="clock", made_for="a good one", remedy="mend it")
+    slow = requirements.RequirementResult(row, requirements.DIFFERS, "it is slow")
     monkeypatch.setattr(
-        table,
+        requirements,
         "check_requirements",
         lambda host, types: looked.append(types) or [slow, slow._replace(row=row._replace(must=False, name="rights"))],
     )

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from sundog.support import bundle, hidden
+from sundog.support import bundle, redaction
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.two_nodes import TWO
 
@@ -38,7 +38,7 @@ from unit.two_nodes import TWO
     ],
 )
 def test_secret_is_recognised_by_the_preceding_keyword(text, told):
-    assert hidden.redact(text) == told
+    assert redaction.redact(text) == told
 
 
 @pytest.mark.parametrize(
@@ -55,7 +55,7 @@ def test_secret_is_recognised_by_the_preceding_keyword(text, told):
     ],
 )
 def test_text_without_secrets_is_unchanged(text):
-    assert hidden.redact(text) == text
+    assert redaction.redact(text) == text
 
 
 @pytest.fixture
@@ -126,8 +126,8 @@ def test_secrets_in_webhooks_and_multiline_files_are_removed(host):
     source.write_text(source.read_text() + "alerts:\n  chat: {type: webhook, url: https://chat.example/hooks/T0/x9}\n")
     source.chmod(0o600)
     clean = bundle.make_cleaner(False, "n1")
-    assert clean(source.read_text()) == source.read_text().replace("/hooks/T0/x9", hidden.REMOVED)
-    assert json.loads(clean(json.dumps([*keys, 'hun"ter2']))) == [hidden.REMOVED] * 3
+    assert clean(source.read_text()) == source.read_text().replace("/hooks/T0/x9", redaction.REMOVED)
+    assert json.loads(clean(json.dumps([*keys, 'hun"ter2']))) == [redaction.REMOVED] * 3
 
 
 def test_anonymous_bundle_hides_group_names_or_is_refused(host, sundog):  # noqa: F811

@@ -11,9 +11,9 @@ from sundog.config.model import Cluster, Group, Resource
 from sundog.resource import zone
 from sundog.solaris.host import Host
 from sundog.solaris.smf import RESTARTER
-from sundog.support.host import system, table
-from sundog.support.host.groups import find_unstartable_groups
-from sundog.support.host.lacks import check_resources_and_monitors
+from sundog.support.host import requirements, system_checks
+from sundog.support.host.group_readiness import find_unstartable_groups
+from sundog.support.host.prerequisites import check_resources_and_monitors
 from sundog.system.run import CommandMissing, CommandResult
 from unit.scripted import Script, contract
 
@@ -32,12 +32,12 @@ SOLARIS = {
     "svcprop -c -p general_ovr/enabled svc:/system/sundog/absent:default": "",
     f"svcs -H -o state,nstate,fmri {RESTARTER}": f"online - {RESTARTER}\n",
     "svcs -H -o state,nstate,fmri svc:/system/filesystem/local:default": "".join(
-        f"online - {fmri}\n" for fmri in system.BASE_SERVICES
+        f"online - {fmri}\n" for fmri in system_checks.BASE_SERVICES
     ),
     "svcs -H -o state,nstate,fmri svc:/system/sundog/failfast:default": "".join(
-        f"disabled - {fmri}\n" for fmri in system.SUNDOG_SERVICES
+        f"disabled - {fmri}\n" for fmri in system_checks.SUNDOG_SERVICES
     ),
-    f"svcs -H -o state,nstate,fmri {system.UPGRADE_SERVICE}": f"online - {system.UPGRADE_SERVICE}\n",
+    f"svcs -H -o state,nstate,fmri {system_checks.UPGRADE_SERVICE}": f"online - {system_checks.UPGRADE_SERVICE}\n",
     "svcs -H -R": "",
     "svcs -Z": "global online\n",
     "svcprop -f -p sundog/pool": "",
@@ -76,27 +76,27 @@ ELSEWHERE = {
 }
 
 
-ROWS = {row.name: row for row in (table.SYSTEM, *table.REQUIREMENTS) if row.name not in ELSEWHERE}
+ROWS = {row.name: row for row in (requirements.SYSTEM, *requirements.REQUIREMENTS) if row.name not in ELSEWHERE}
 
 
 @pytest.fixture(autouse=True)
 def no_votes_yet(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(system.os.path, "isdir", lambda path: False)
+    monkeypatch.setattr(system_checks.os.path, "isdir", lambda path: False)
 
 
-def check_row(name: str, answer: str = "", text: str = "") -> table.RequirementResult:
+def check_row(name: str, answer: str = "", text: str = "") -> requirements.RequirementResult:
     """Check one requirement on a host that meets all of them, except for one command's output."""
     answers: dict[str, Any] = {key: (0, said, "") for key, said in SOLARIS.items()}
     answers.update({key: (1, "", said) for key, said in ERRORS.items()})
     if answer:
         answers = {key: said for key, said in answers.items() if not key.startswith(answer)}
         answers[answer] = (0, text, "")
-    return table.check_requirement(Host(Script(answers)), ROWS[name])
+    return requirements.check_requirement(Host(Script(answers)), ROWS[name])
 
 
 @pytest.mark.parametrize("name", ROWS)
 def test_solaris_host_meets_every_requirement(name: str) -> None:
-    assert check_row(name) == (ROWS[name], table.AS_ASSUMED, "")
+    assert check_row(name) == (ROWS[name], requirements.AS_ASSUMED, "")
 
 
 @pytest.mark.parametrize(
@@ -119,7 +119,7 @@ def test_solaris_host_meets_every_requirement(name: str) -> None:
             "local:default is in maintenance",
         ),
         ("Sundog's services", "svcs -H", "", "svc:/system/sundog/failfast:default is absent"),
-        ("upgrade service", "svcs -H", f"disabled - {system.UPGRADE_SERVICE}\n", "upgrade:default is disabled"),
+        ("upgrade service", "svcs -H", f"disabled - {system_checks.UPGRADE_SERVICE}\n", "upgrade:default is disabled"),
         ("crash dump", "dumpadm", "      Dump content: all pages\n", "dumps all pages"),
         ("crash dump", "dumpadm", "       Dump device: none (dumps disabled)\n", "no dump device"),
         ("place of the votes", "zfs list -H -o name /var", "rpool/ROOT/be1\n", "the boot environment rpool/ROOT/be1"),
@@ -152,13 +152,13 @@ def test_solaris_host_meets_every_requirement(name: str) -> None:
 )
 def test_deviation_is_reported_with_its_remedy(name: str, answer: str, text: str, seen: str) -> None:
     one = check_row(name, answer, text)
-    assert one.state == table.DIFFERS and seen in one.seen
+    assert one.state == requirements.DIFFERS and seen in one.seen
     assert f"Sundog expects {one.row.made_for}; {one.row.remedy}" in str(one)
 
 
 def test_smf_that_refuses_the_instance_names_cannot_run_groups() -> None:
     script = Script({"svcs -H -R": (1, "", 'svcs: Restarter FMRI "x" is invalid.\n')})
-    found = table.check_requirement(Host(script), ROWS["instance names"])
+    found = requirements.check_requirement(Host(script), ROWS["instance names"])
     assert found.is_blocking and "floating-ip:my_web-1,ip_v4-1" in found.seen
 
 
@@ -169,38 +169,46 @@ def test_timeout_is_unknown_and_a_missing_command_is_a_deviation() -> None:
     def absent(argv: Any, **_: Any) -> CommandResult:
         raise CommandMissing("/usr/bin/ctstat cannot be run: No such file or directory")
 
-    row = next(row for row in table.REQUIREMENTS if row.name == "ctstat")
-    assert table.check_requirement(Host(silent), row).state == table.UNKNOWN
-    missing = table.check_requirement(Host(absent), row)
+    row = next(row for row in requirements.REQUIREMENTS if row.name == "ctstat")
+    assert requirements.check_requirement(Host(silent), row).state == requirements.UNKNOWN
+    missing = requirements.check_requirement(Host(absent), row)
     assert missing.is_blocking and "pkg install" in str(missing) and "makers" not in str(missing)
 
 
 def test_halt_on_panic_is_reported(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     (tmp_path / "sundog").write_text("* as always\nset halt_on_panic = 1\n")
-    monkeypatch.setattr(system.glob, "glob", lambda pattern: [str(tmp_path / "sundog")])
-    assert system.check_reboot_after_panic(Host()) == f"{tmp_path}/sundog sets halt_on_panic"
+    monkeypatch.setattr(system_checks.glob, "glob", lambda pattern: [str(tmp_path / "sundog")])
+    assert system_checks.check_reboot_after_panic(Host()) == f"{tmp_path}/sundog sets halt_on_panic"
     (tmp_path / "sundog").write_text("set halt_on_panic=0\n")
-    assert system.check_reboot_after_panic(Host()) == ""
+    assert system_checks.check_reboot_after_panic(Host()) == ""
 
 
 def test_load_balancer_address_on_loopback_is_accepted() -> None:
     known = SOLARIS["ipadm show-addr"] + "lo0/vip:static:down:10.0.0.80/32\n"
-    assert check_row("ipadm show-addr", "ipadm show-addr", known).state == table.AS_ASSUMED
+    assert check_row("ipadm show-addr", "ipadm show-addr", known).state == requirements.AS_ASSUMED
 
 
 def test_nothing_else_is_checked_on_another_operating_system() -> None:
     linux = Host(Script({"uname": (0, "Linux 6.1\n", "")}))
-    assert [str(one)[:30] for one in table.check_requirements(linux, ("zone",))] == ["system: this host runs Linux 6"]
+    assert [str(one)[:30] for one in requirements.check_requirements(linux, ("zone",))] == [
+        "system: this host runs Linux 6"
+    ]
 
 
 def test_only_requirements_of_the_configured_resource_types_are_checked(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(table, "check_requirement", lambda host, row: table.RequirementResult(row, table.AS_ASSUMED))
-    names = {one.row.name for one in table.check_requirements(Host(), ("exec",))}
+    monkeypatch.setattr(
+        requirements,
+        "check_requirement",
+        lambda host, row: requirements.RequirementResult(row, requirements.AS_ASSUMED),
+    )
+    names = {one.row.name for one in requirements.check_requirements(Host(), ("exec",))}
     assert "ctstat" in names and not names & {"zoneadm list", "zpool list", "ipadm show-addr"}
 
 
 def test_brand_of_a_zone_that_may_run_here_is_checked(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(system.os.path, "isdir", lambda path: path in (zone.BRANDS_DIR, f"{zone.BRANDS_DIR}/sparse"))
+    monkeypatch.setattr(
+        system_checks.os.path, "isdir", lambda path: path in (zone.BRANDS_DIR, f"{zone.BRANDS_DIR}/sparse")
+    )
     web = Resource("z", "zone", (), SimpleNamespace(zone="web1", config="web1.cfg"))
     for text, wrong in (("create -t sparse", 0), ("create -t SYSsolaris-kz", 1), ("create -b; set brand=lx", 1)):
         cluster = Cluster("shop", "key", {}, {}, {"web": Group("web", ("n1",), (web,))}, files={"web1.cfg": text})

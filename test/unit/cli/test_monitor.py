@@ -9,7 +9,7 @@ import pytest
 from sundog.cli.main import run
 from sundog.config.load import validate
 from sundog.resource import parameters
-from sundog.support.host.lacks import check_resources_and_monitors
+from sundog.support.host.prerequisites import check_resources_and_monitors
 from sundog.terminal import show
 from unit.talkers import fake_server, http_response, sends_http_response
 from unit.two_nodes import TWO

@@ -11,7 +11,7 @@ from sundog.config.sections.scsi import Scsi, all_fence_disks, disks_to_register
 from sundog.fence.ipmi import Params as Ipmi
 from sundog.fence.manual import Params as Manual
 from sundog.fence.redfish import Params as Redfish
-from sundog.support.host.lacks import check_controller_address
+from sundog.support.host.prerequisites import check_controller_address
 
 TEXT = """cluster: shop
 nodes:

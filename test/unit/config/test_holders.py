@@ -20,7 +20,7 @@ from sundog.config.witness import validate as examine_witness
 from sundog.daemon import start
 from sundog.daemon.quorum.devices import worker_factory
 from sundog.errors import ConfigProblem
-from sundog.support.host.lacks import check_quorum_device
+from sundog.support.host.prerequisites import check_quorum_device
 from unit.two_nodes import TWO, WITNESS, cluster, read
 
 ENSEMBLE = TWO + (

@@ -18,7 +18,7 @@ from sundog.incident import journal_entries
 from sundog.incident.correlate import format_timestamp
 from sundog.incident.timeline import STARTED, GroupMove, TimelinePhase, with_steps
 from sundog.journal import writer as journal
-from sundog.support import elsewhere, journals
+from sundog.support import journals, peer_queries
 from unit.daemon.test_three import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
@@ -78,8 +78,8 @@ def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path
             assert text in (await asyncio.to_thread(next, followed))["text"]
 
         await three.kill()
-        monkeypatch.setattr(elsewhere, "can_query_peers", lambda control: True)
-        monkeypatch.setattr(elsewhere, "TIMEOUT_S", 20)
+        monkeypatch.setattr(peer_queries, "can_query_peers", lambda control: True)
+        monkeypatch.setattr(peer_queries, "TIMEOUT_S", 20)
         monkeypatch.setattr(peer_requests, "load_peer_client", lambda path: three.run.daemon.peers)
         monkeypatch.setattr(journal_entries, "JOURNAL", os.path.join(three.paths.var, "journal"))
         assert (await sundog(three, "log", "--grep", "backup"))[1].count("Backup") == 3

@@ -13,7 +13,7 @@ from sundog.resource import parameters, zone, zpool
 from sundog.resource.parts import zone_requirements
 from sundog.resource.parts.preflight import run_preflight
 from sundog.solaris.storage import comstar
-from sundog.support.host import system
+from sundog.support.host import system_checks
 from sundog.system.run import CommandFailed
 from unit.scripted import host
 
@@ -75,7 +75,7 @@ def test_volume_of_the_groups_own_target_does_not_block_a_switchover(monkeypatch
     )
     pool = zpool.Params(PoolName("tank"))
     by_hand = "tank/c is served as logical unit 6c (to release it: stmfadm delete-lu -k 6c)"
-    assert zpool.holders(here, pool) == [by_hand] and system.check_exported_volumes(here) == by_hand
+    assert zpool.holders(here, pool) == [by_hand] and system_checks.check_exported_volumes(here) == by_hand
     assert len(zpool.holders(here, pool, everybody=True)) == 3
 
 

@@ -33,7 +33,7 @@ TEMPLATES: Mapping[str, str] = {
     codes.STOP_RETRIED: "an operator retried the stop",
     codes.CLUSTER_STOPPED: "the cluster was stopped; 'sundog cluster start' starts it",
     codes.CLUSTER_STARTED: "an operator started the cluster",
-    # Support bundles find the operator's text by this wording (support/anonymous/sources.py).
+    # Support bundles find the operator's text by this wording (support/anonymous/name_finder.py).
     codes.DRAINED: "an operator drained {node}: {detail}",
     codes.SHUTDOWN: "coordinator shutdown on {node}",
     codes.SHUTDOWN_NO_NODE: "coordinator shutdown on {node}, and no other node can run it",

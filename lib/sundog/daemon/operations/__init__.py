@@ -65,7 +65,7 @@ class ClientCall:
     def log_request(self, by: str, action: str, group: str = "") -> None:
         """Write an audit entry that says who requested what.
 
-        support/anonymous/sources.py finds user names by the wording of this entry.
+        support/anonymous/name_finder.py finds user names by the wording of this entry.
         """
         self.daemon.log("ASKED", "notice", f"{one_line(by) or 'a program'} asks: {one_line(action)}", one_line(group))
 

@@ -32,7 +32,7 @@ async def change_rights(
         raise UnknownGroup(f"there is no group {clean(unknown[0], 80)}", "see 'sundog group list'")
     names = [*(AUTHORISATIONS[item] for item in rights), *(f"{AUTHORISATIONS[MANAGE]}/{item}" for item in groups)]
     if names:
-        # support/anonymous/sources.py finds the user's name by this wording.
+        # support/anonymous/name_finder.py finds the user's name by this wording.
         call.log_request(by, f"{'take from' if remove else 'give'} {user} {', '.join(names)}")
     local, changed = await _change_local_rights(call, user, names, remove)
     hosts = {daemon.name: local}

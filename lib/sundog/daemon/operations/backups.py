@@ -11,7 +11,7 @@ from sundog.resource.parts import restored_pools
 
 
 async def log_backup(call: ClientCall, file: str, by: str) -> Answer:
-    # support/anonymous/sources.py finds the user's name by this wording.
+    # support/anonymous/name_finder.py finds the user's name by this wording.
     call.daemon.log("BACKUP-WRITTEN", "notice", one_line(f"{by or 'a program'} has written a backup to {file}"))
     return {"ok": True}
 

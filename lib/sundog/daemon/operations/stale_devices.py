@@ -71,7 +71,7 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
     if stale and not dry_run:
         tags = {f"pool {pool['pool']}": tuple(pool["tags"]) for pool in stale}
         await daemon.request(AcceptDataLoss(group, node, entry.epoch, tags))
-        # support/anonymous/sources.py finds the user's name by the wording of this entry.
+        # support/anonymous/name_finder.py finds the user's name by the wording of this entry.
         for pool in stale:
             daemon.log(
                 "LOSS-ACCEPTED",

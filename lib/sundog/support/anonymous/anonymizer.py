@@ -5,7 +5,7 @@ import re
 from typing import Match, Optional
 
 from sundog.support.anonymous.vocabulary import is_common
-from sundog.support.hidden import REMOVED
+from sundog.support.redaction import REMOVED
 from sundog.trial.standins import COMMON_NAMES, PUBLIC_SERVERS, Anonymiser
 
 #: `Anonymiser` replaces names of these kinds on its own.

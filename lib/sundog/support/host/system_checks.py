@@ -1,6 +1,6 @@
 """Checks the host's operating system, reset mechanism, services, and the file system that stores the votes.
 
-As in support/host/outputs.py, a check returns a description of the deviation, or "" if it passes.
+As in support/host/command_checks.py, a check returns a description of the deviation, or "" if it passes.
 """
 
 import ctypes
@@ -20,7 +20,7 @@ from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage import zpool as zpools
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import get_brand
-from sundog.support.host.outputs import CHECK_TIMEOUT_S, global_zone_fields
+from sundog.support.host.command_checks import CHECK_TIMEOUT_S, global_zone_fields
 from sundog.system.run import CommandFailed
 
 ZONENAME = "/usr/bin/zonename"
