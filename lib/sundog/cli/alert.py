@@ -10,7 +10,7 @@ from sundog.cli.parts import completion
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import FENCE_TEST_TIMEOUT_S, Control, NoDaemon
 from sundog.incident.history_files import DIRECTORY
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"
 COLUMNS = ("ALERT", "TYPE", "TELLS OF", "WAITING", "TROUBLE")
@@ -58,7 +58,9 @@ def list_alerts(session: Session) -> None:
         for alert in alerts
     ]
     session.print_result(
-        show.table(COLUMNS, rows) if rows else "no alerts are configured; see docs/reference/alerts.md for examples",
+        formatting.table(COLUMNS, rows)
+        if rows
+        else "no alerts are configured; see docs/reference/alerts.md for examples",
         answer,
     )
     _print_warnings(
@@ -105,7 +107,7 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
     warnings = answer.get("warnings", [])
     ok = all(result["ok"] for result in results)
     lines = [
-        f"{result['alert']}: {'sent' if result['ok'] else show.printable(result['error'])}"
+        f"{result['alert']}: {'sent' if result['ok'] else formatting.printable(result['error'])}"
         + (f" ({result['hint']})" if result["hint"] else "")
         for result in results
     ]

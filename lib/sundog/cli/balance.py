@@ -12,8 +12,8 @@ from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.node_load import format_load
 from sundog.cli.parts.request_outcome import GroupGoal
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.terminal import show
-from sundog.terminal.overview import move_blocking_maintenance_lines
+from sundog.terminal import formatting
+from sundog.terminal.status_overview import move_blocking_maintenance_lines
 
 _RETRY_HINT = "no further switchover was started; 'sundog balance' shows the remaining ones"
 
@@ -76,12 +76,14 @@ def moved_groups(move: Mapping[str, Any]) -> list[str]:
 
 def format_plan(planned: Mapping[str, Any]) -> str:
     if not planned["moves"]:
-        return show.table(("NODE", "LOAD"), [(name, format_load(usage)) for name, usage in planned["before"].items()])
+        return formatting.table(
+            ("NODE", "LOAD"), [(name, format_load(usage)) for name, usage in planned["before"].items()]
+        )
     moves = [(", ".join(moved_groups(move)), move["from"], move["to"], move["why"]) for move in planned["moves"]]
     nodes = [
         (name, format_load(usage), format_load(planned["after"][name])) for name, usage in planned["before"].items()
     ]
-    return f"{show.table(('GROUP', 'FROM', 'TO', 'WHY'), moves)}\n\n{show.table(('NODE', 'NOW', 'AFTER'), nodes)}"
+    return f"{formatting.table(('GROUP', 'FROM', 'TO', 'WHY'), moves)}\n\n{formatting.table(('NODE', 'NOW', 'AFTER'), nodes)}"
 
 
 def run_switchover(session: Session, move: Mapping[str, Any], timeout: float) -> float:

@@ -11,7 +11,7 @@ from sundog.cli.parts.cause_codes import has_older_leader
 from sundog.cli.parts.request_outcome import Entry, GroupGoal, is_restarting
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut
 from sundog.control.client import START_COMMAND, Refused
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 STOP_NOTICE = "nothing starts until 'sundog cluster start', also after a reboot"
 _FORCE_HINT = "end the blocking processes, or force the stop: sundog cluster stop --force"
@@ -97,7 +97,7 @@ def start(session: Session, wait: bool, timeout: float) -> None:
 def print_progress(session: Session, text: str) -> None:
     """Print a progress message. With --json nothing is printed until the end."""
     if not session.json:
-        click.echo(show.printable(text))
+        click.echo(formatting.printable(text))
 
 
 def describe_stops(groups: Groups) -> str:

@@ -7,8 +7,8 @@ import click
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.control.user_label import current_user_label
-from sundog.terminal import show
-from sundog.terminal.overview import format_time
+from sundog.terminal import formatting
+from sundog.terminal.status_overview import format_time
 
 COLUMNS = ("WHEN", "CLUSTER", "EVENT", "STATE", "RESULT")
 RETRY_NOTICE = "delivery is retried for a day; follow it with 'sundog event list'"
@@ -55,7 +55,7 @@ def list_events(session: Session, lines: int) -> None:
         )
         for event in answer["events"]
     ]
-    session.print_result(show.table(COLUMNS, rows) if rows else "no events are recorded", answer)
+    session.print_result(formatting.table(COLUMNS, rows) if rows else "no events are recorded", answer)
 
 
 @command.command("send", epilog=EXITS)

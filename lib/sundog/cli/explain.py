@@ -4,7 +4,7 @@ import click
 
 from sundog.cli.parts import completion
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 
 @click.command(epilog=EXITS)
@@ -23,16 +23,18 @@ def command(session: Session, group: str) -> None:
     """
     explanation = session.control.explain(group)
     owner = f" on {explanation['owner']}" if explanation.get("owner") and explanation["state"] != "offline" else ""
-    reason = f": {show.format_reason(explanation)}" if explanation["why"] else ""
+    reason = f": {formatting.format_reason(explanation)}" if explanation["why"] else ""
     text = f"{explanation['group']} is {explanation['state']}{owner}{reason}"
     busy = explanation.get("doing") or explanation.get("waits_for_groups")
-    moving = show.describe_progress(explanation["group"], explanation) if busy else ""
+    moving = formatting.describe_progress(explanation["group"], explanation) if busy else ""
     text += "".join(f"\n{line}" for line in (moving, explanation.get("waits")) if line)
     text += "".join(
-        f"\n{show.printable(stray['text'])}" for stray in explanation.get("strays") or () if stray["text"] not in text
+        f"\n{formatting.printable(stray['text'])}"
+        for stray in explanation.get("strays") or ()
+        if stray["text"] not in text
     )
-    text += "".join(f"\n{line}" for line in show.stale_pool_lines(group, explanation))
+    text += "".join(f"\n{line}" for line in formatting.stale_pool_lines(group, explanation))
     rows = [(candidate["node"], candidate["verdict"]) for candidate in explanation["candidates"]]
     if explanation["seen_by"] is None:
         text += "\nNo leader is known; this node's copy of the ledger may be out of date:"
-    session.print_result(f"{text}\n\n{show.table(('NODE', 'VERDICT'), rows)}", explanation)
+    session.print_result(f"{text}\n\n{formatting.table(('NODE', 'VERDICT'), rows)}", explanation)

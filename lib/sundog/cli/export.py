@@ -14,7 +14,7 @@ from sundog.config.load import parse, read_text_file
 from sundog.config.overlay import Overlay
 from sundog.errors import ConfigProblem
 from sundog.resource import parameters
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 
 @click.command(epilog=EXITS)
@@ -82,7 +82,7 @@ def command(
         session.close()
         click.echo(source.encode(), nl=False)
         if files:
-            click.echo(show.sanitise(f"sundog: name a directory to get {', '.join(files)} as well"), err=True)
+            click.echo(formatting.sanitise(f"sundog: name a directory to get {', '.join(files)} as well"), err=True)
 
 
 def apply_overlay(overlay: str, source: str, files: Mapping[str, str]) -> tuple[str, dict[str, str]]:

@@ -6,7 +6,7 @@ import click
 
 from sundog.cli.parts import completion
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 COLUMNS = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")
 
@@ -103,7 +103,7 @@ def list_devices(session: Session) -> None:
     """
     levels = session.control.status().get("fence", {})
     session.print_result(
-        show.table(COLUMNS, device_rows(levels)) if levels else "no fence devices are configured", levels
+        formatting.table(COLUMNS, device_rows(levels)) if levels else "no fence devices are configured", levels
     )
 
 
@@ -124,7 +124,7 @@ def test(session: Session, node: str) -> int:
     """
     levels = session.control.fence_test(node)
     session.print_result(
-        show.table(COLUMNS, device_rows(levels)) if levels else "no fence devices are configured", levels
+        formatting.table(COLUMNS, device_rows(levels)) if levels else "no fence devices are configured", levels
     )
     return 1 if any(level["error"] for node_levels in levels.values() for level in node_levels) else 0
 

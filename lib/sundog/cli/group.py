@@ -26,8 +26,8 @@ from sundog.cli.parts.request_outcome import (
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.control.client import Refused, ReplyStream
 from sundog.control.user_label import current_user_label
-from sundog.terminal import show
-from sundog.terminal.show import describe_progress
+from sundog.terminal import formatting
+from sundog.terminal.formatting import describe_progress
 
 QUIET_S = 1.0  # after this long without a change, check whether the request can still succeed
 PROPAGATION_S = 3.0  # within this time, an accepted request shows on every node that reaches the leader
@@ -109,8 +109,10 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
     """
     known = session.control.status()["groups"]
     shown = {name: known[name] for name in match_groups(groups, known)} if groups else known
-    rows = show.group_rows({"groups": shown})
-    session.print_result(show.table(show.GROUP_COLUMNS, rows) if rows else "no groups are configured", shown)
+    rows = formatting.group_rows({"groups": shown})
+    session.print_result(
+        formatting.table(formatting.GROUP_COLUMNS, rows) if rows else "no groups are configured", shown
+    )
 
 
 @command.command(epilog=EXITS)

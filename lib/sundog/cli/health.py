@@ -11,7 +11,7 @@ from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.health.catalogue import CRITICAL, DEGRADED, OK, SEVERITIES, STOPPED
 from sundog.terminal import problems
-from sundog.terminal.show import printable
+from sundog.terminal.formatting import printable
 
 Status = Mapping[str, Any]
 

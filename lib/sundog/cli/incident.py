@@ -13,7 +13,7 @@ from sundog.incident import queries, render
 from sundog.incident.history_files import DIRECTORY
 from sundog.language import localise
 from sundog.support.journals import report_skipped
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 #: If the coordinator has not updated the history files within this time, they are read as they are.
 _FETCH_S = 6.0
@@ -68,14 +68,16 @@ def list_incidents(session: Session, lines: int, planned: bool, directory: str) 
     rows = [
         (
             incident["id"],
-            show.format_clock_time(incident["began"]),
+            formatting.format_clock_time(incident["began"]),
             incident["lasted"],
             incident["headline"],
             incident["cause"],
         )
         for incident in incidents
     ]
-    session.print_result(show.table(COLUMNS, rows) if rows else "no incidents are recorded", {"ok": True, **answer})
+    session.print_result(
+        formatting.table(COLUMNS, rows) if rows else "no incidents are recorded", {"ok": True, **answer}
+    )
 
 
 @command.command("show", epilog=EXITS)

@@ -5,7 +5,7 @@ from typing import Any
 import click
 
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 COLUMNS = ("TO", "FROM", "LINK", "STATE", "FOR")
 
@@ -58,11 +58,11 @@ def format_links(answer: dict[str, Any]) -> str:
             link["from"],
             link["link"],
             link["state"],
-            "-" if link["for_s"] is None else show.format_age(link["for_s"]),
+            "-" if link["for_s"] is None else formatting.format_age(link["for_s"]),
         )
         for link in answer["links"]
     ]
-    text = show.table(COLUMNS, rows) if rows else "no link is lost"
+    text = formatting.table(COLUMNS, rows) if rows else "no link is lost"
     return (
         text
         if answer["leader"]

@@ -16,7 +16,7 @@ from sundog.incident import journal_entries
 from sundog.incident.journal_entries import SEVERITIES, EntryFilter
 from sundog.language import localise as local_words
 from sundog.support import journals
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 _MAX_NAMES = 10000
 
@@ -157,11 +157,11 @@ def command(
             printed += 1
             remedy = entry["remedy"] if advice else ""
             to_do = f"\n  {local_words('to do')}: {local_words(remedy)}" if remedy else ""
-            session.print_result(show.format_journal_entry(entry) + to_do, entry)
+            session.print_result(formatting.format_journal_entry(entry) + to_do, entry)
         if not printed and choice and not session.json:
             click.echo("sundog: no journal entry matches", err=True)
             for hint in unknown_name_hints(session, choice, files):
-                click.echo(f"sundog: {show.printable(hint)}", err=True)
+                click.echo(f"sundog: {formatting.printable(hint)}", err=True)
         if printed == lines and has_default_limit and choice and not session.json:
             click.echo(
                 f"sundog: these are the last {printed} matching entries; use -n or --until to see earlier ones",
@@ -172,7 +172,7 @@ def command(
 def unknown_name_hints(session: Session, choice: EntryFilter, files: Sequence[str]) -> Iterator[str]:
     """Yield a hint for each code, group or node in the filter that does not exist."""
     from sundog.codes import CODES
-    from sundog.terminal.overview import abbreviate_names
+    from sundog.terminal.status_overview import abbreviate_names
 
     yield from (f"there is no code {code!r}{suggest_name(code, CODES)}" for code in choice.codes if code not in CODES)
     requested = dict.fromkeys(

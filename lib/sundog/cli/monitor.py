@@ -13,7 +13,7 @@ from sundog.cli.parts.maintenance import parse_duration_option
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.errors import SundogError
 from sundog.json_types import Plain
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 COLUMNS = ("GROUP", "MONITOR", "TYPE", "RESOURCE", "NODE", "STATE", "FOR", "TOOK", "ANSWER")
 ACTIVE_CONFIG = "/etc/sundog/cluster.yaml"
@@ -69,9 +69,9 @@ def list_monitors(session: Session, group: str) -> None:
             monitor["resource"] or "-",
             monitor["node"] or "-",
             monitor["state"] + (", frozen" if monitor["frozen"] else ""),
-            show.format_age(monitor["for_s"]),
+            formatting.format_age(monitor["for_s"]),
             _format_duration(monitor["took_s"]),
-            show.printable(monitor["said"]) or "-",
+            formatting.printable(monitor["said"]) or "-",
         )
         for monitor in monitors
     ]
@@ -79,12 +79,12 @@ def list_monitors(session: Session, group: str) -> None:
         session,
         answer,
         [
-            show.table(COLUMNS, rows)
+            formatting.table(COLUMNS, rows)
             if rows
             else "no monitors are configured; see docs/reference/monitors.md for examples",
             *(
                 f"warning: {recovery_suspension.label(monitor['group'], monitor['monitor'])} on {monitor['node']}: "
-                f"{show.printable(monitor['warning'])}"
+                f"{formatting.printable(monitor['warning'])}"
                 for monitor in monitors
                 if monitor.get("warning")
             ),
@@ -135,8 +135,8 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
         answer,
         [
             f"{_monitor_label(answer)}: {answer['state']} after {answer['took_s']:.3f} s: "
-            f"{show.printable(answer['said'])}",
-            *([f"warning: {show.printable(answer['warning'])}"] if answer["warning"] else []),
+            f"{formatting.printable(answer['said'])}",
+            *([f"warning: {formatting.printable(answer['warning'])}"] if answer["warning"] else []),
             *(
                 [
                     f"{answer['group']} runs on {owner}, not on this host: "
@@ -226,7 +226,7 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
         session,
         answer,
         [
-            show.table(("FROM", "NODE", "ANSWERS", "WORST", "SLOWEST", "OF LIMIT"), rows)
+            formatting.table(("FROM", "NODE", "ANSWERS", "WORST", "SLOWEST", "OF LIMIT"), rows)
             if rows
             else f"{_monitor_label(answer)} has no stored check results in that period"
         ],
@@ -338,7 +338,8 @@ def _query(session: Session, op: str, wanted: str, **params: Any) -> Plain:
 
 def _print_result(session: Session, answer: Plain, lines: list[str]) -> None:
     missing = [
-        f"no results from {node}: {show.printable(reason)}" for node, reason in answer.get("unreached", {}).items()
+        f"no results from {node}: {formatting.printable(reason)}"
+        for node, reason in answer.get("unreached", {}).items()
     ]
     session.print_result("\n".join(lines + missing), answer)
 

@@ -11,7 +11,7 @@ from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.control.client import START_COMMAND, STOP_COMMAND
 from sundog.control.user_label import current_user_label
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 _REPLACE_TIMEOUT_S = 60.0
 
@@ -44,7 +44,7 @@ def list_nodes(session: Session) -> None:
       sundog node list --json | jq -r 'to_entries[] | select(.value.state != "up") | .key'
     """
     status = session.control.status()
-    session.print_result(show.table(show.NODE_COLUMNS, show.node_rows(status)), status["nodes"])
+    session.print_result(formatting.table(formatting.NODE_COLUMNS, formatting.node_rows(status)), status["nodes"])
 
 
 @command.command(epilog=EXITS)

@@ -9,8 +9,8 @@ from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.group_patterns import match_groups
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import FENCE_TEST_TIMEOUT_S
-from sundog.terminal import show
-from sundog.terminal.overview import move_blocking_maintenance_lines
+from sundog.terminal import formatting
+from sundog.terminal.status_overview import move_blocking_maintenance_lines
 
 
 @click.command(epilog=EXITS)
@@ -40,7 +40,7 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
     warn_of_unverified_monitors(session, selected or status["groups"])
     standbys = [row for row in rows if row["state"] != "active"]
     ready = sum(row["state"] == "ready" for row in standbys)
-    table = show.table(
+    table = formatting.table(
         ("GROUP", "NODE", "STATE", "PROBLEMS"),
         [
             (row["group"], row["node"], row["state"], "; ".join(row["problems"]) or "-")

@@ -8,7 +8,7 @@ import click
 from sundog.cli.parts import forced_quorum
 from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 _POLL_S = 0.2
 _CHANGE_TIMEOUT_S = 30.0
@@ -64,7 +64,7 @@ def format_quorum(answer: dict[str, Any]) -> str:
         )
         for name, voter in answer["holders"].items()
     ]
-    lines = [show.table(("HOLDER", "KIND", "LIFE", "ANSWERED", "STATE"), rows), ""]
+    lines = [formatting.table(("HOLDER", "KIND", "LIFE", "ANSWERED", "STATE"), rows), ""]
     voting = sum(voter["votes"] for voter in answer["holders"].values())
     majority = " and ".join(map(str, answer["majority"])) or "-"
     lines.append(f"{voting} votes, {majority} needed for quorum; leader: {answer['leader'] or 'none'}")

@@ -14,7 +14,7 @@ from sundog.errors import ConfigProblem
 from sundog.incident import history_files
 from sundog.incident.durations import measure_durations
 from sundog.support.host_check import ACTIVE_CONFIG
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 _MAX_PAIRS = 10
 _DEFAULT_SEED = 1
@@ -116,7 +116,7 @@ def format_report(report: Mapping[str, Any]) -> str:
     return "\n".join(
         [
             f"{report['faults']} faults in {report['trials']} trials",
-            show.table(("GROUP", "EXPECTED", "WORST", "TIMES", "WORST CASE"), rows),
+            formatting.table(("GROUP", "EXPECTED", "WORST", "TIMES", "WORST CASE"), rows),
             *format_faults("faults that cause a split brain", report["two_owners"]),
             *(
                 format_faults("single points of failure", report["single_points"])

@@ -9,7 +9,7 @@ import click
 from sundog.cli.parts import config_change
 from sundog.cli.parts.comment_option import comment_option
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 _CHANGE_COLUMNS = 32
 
@@ -41,7 +41,7 @@ def command(
     base = history["version"]
     if listed:
         # At a terminal, a change of many groups would push the author and comment off the screen.
-        shown = partial(show.truncate, room=_CHANGE_COLUMNS) if show.terminal_size().width else str
+        shown = partial(formatting.truncate, room=_CHANGE_COLUMNS) if formatting.terminal_size().width else str
         rows = [
             (
                 f"{entry['version']}{' (active)' * (entry['version'] == base)}",
@@ -52,7 +52,7 @@ def command(
             )
             for entry in history["versions"]
         ]
-        session.print_result(show.table(("VERSION", "SAVED", "CHANGE", "AUTHOR", "COMMENT"), rows), history)
+        session.print_result(formatting.table(("VERSION", "SAVED", "CHANGE", "AUTHOR", "COMMENT"), rows), history)
         return 0
     if version is None and base < 2:
         raise Failed("there is no earlier configuration: the first one is active")

@@ -10,7 +10,7 @@ from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_s
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.control.user_label import current_user_label
 from sundog.secret.validation import parse_name
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 _TIMEOUT_S = 180.0
 _dry_run_option = click.option(
@@ -151,7 +151,7 @@ def list_secrets(session: Session) -> None:
     """
     answer = session.control.ask(op="secrets")
     rows = [_row(secret) for secret in answer["secrets"]]
-    text = show.table(("NAME", "IN USE", "SET", "BY", "NODES"), rows) if rows else "there are no secrets"
+    text = formatting.table(("NAME", "IN USE", "SET", "BY", "NODES"), rows) if rows else "there are no secrets"
     session.print_result("\n".join([text, *answer["unreached"].values()]), answer)
 
 

@@ -13,7 +13,7 @@ from sundog.core.placement import forecast, outage, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.errors import ConfigProblem
 from sundog.support.host_check import read_configuration
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 _EXITS = """\b
 Exit status: 0 every group would run; 1 a group would have no node to run on;
@@ -95,8 +95,8 @@ def format_forecast(answer: Mapping[str, Any]) -> str:
             None,
             (
                 "\n".join(head),
-                show.table(("GROUP", "FROM", "TO", "WHY"), groups) if groups else "No group moves.",
-                show.table(("NODE", "STATE", "LOAD"), nodes),
+                formatting.table(("GROUP", "FROM", "TO", "WHY"), groups) if groups else "No group moves.",
+                formatting.table(("NODE", "STATE", "LOAD"), nodes),
                 "\n".join(f"note: {note}" for note in answer["notes"]),
             ),
         )

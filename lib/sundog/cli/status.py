@@ -12,8 +12,8 @@ from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
 from sundog.support import peer_queries
 from sundog.system.log import sanitize
-from sundog.terminal import show
-from sundog.terminal.overview import render_overview
+from sundog.terminal import formatting
+from sundog.terminal.status_overview import render_overview
 
 CLEAR = "\x1b[H\x1b[2J"
 #: The leader's report on standbys is omitted if it takes longer than this.
@@ -57,7 +57,7 @@ def command(session: Session, groups: Sequence[str], watch: bool, every: bool, n
         if watch or local:
             raise click.UsageError("--from cannot be combined with --watch or --local")
         status = filter_status(peer_queries.fetch_status(node), groups)
-        session.print_result(render_overview(status, {}, show.terminal_size(), every, remote=True), status)
+        session.print_result(render_overview(status, {}, formatting.terminal_size(), every, remote=True), status)
         return 0
     if not watch:
         return show_once(session, groups, every, local or session.json)
@@ -80,7 +80,7 @@ def filter_status(status: Mapping[str, Any], patterns: Sequence[str]) -> Mapping
         return status
     groups = {name: status["groups"][name] for name in match_groups(patterns, status["groups"])}
     failures = [entry for entry in status.get("layout_failures", ()) if not entry["group"] or entry["group"] in groups]
-    by_owner = show.groups_by_owner(status)
+    by_owner = formatting.groups_by_owner(status)
     nodes = {name: {**node, "groups": by_owner.get(name, [])} for name, node in status["nodes"].items()}
     problems = [entry for entry in status.get("problems", ()) if not entry["group"] or entry["group"] in groups]
     return {
@@ -124,7 +124,7 @@ def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: 
         session.close()
         click.echo(sanitize(f"sundog: {reason}"), err=True)
         session.print_result(
-            render_overview(filter_status(status, groups), {}, show.terminal_size(), every, remote=True), status
+            render_overview(filter_status(status, groups), {}, formatting.terminal_size(), every, remote=True), status
         )
     return status is not None
 
@@ -140,4 +140,4 @@ def format_status(session: Session, status: Mapping[str, Any], every: bool) -> s
         except SundogError:  # a coordinator of an earlier version, or one that has just lost its leader
             pass
     without_standby = {name: reason for name, reason in without_standby.items() if name in status["groups"]}
-    return render_overview(status, without_standby, show.terminal_size(), every)
+    return render_overview(status, without_standby, formatting.terminal_size(), every)

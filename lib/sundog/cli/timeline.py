@@ -13,7 +13,7 @@ from sundog.incident import queries
 from sundog.incident.history_files import DIRECTORY
 from sundog.incident.timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.support.journals import report_skipped
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 COLUMNS = ("WHEN", "FROM", "TO", *(kind.upper() for kind in PHASE_KINDS), "AWAY", "WHY")
 #: The width of the chart when the output is not a terminal.
@@ -69,7 +69,9 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
     if not answer["moves"]:
         raise Failed(f"no move of {group} is recorded", "'sundog status' lists the groups")
     session.print_result(
-        format_timeline(group, list(map(from_plain, answer["moves"])), show.terminal_size().width or DEFAULT_WIDTH),
+        format_timeline(
+            group, list(map(from_plain, answer["moves"])), formatting.terminal_size().width or DEFAULT_WIDTH
+        ),
         {"ok": True, "group": group, **answer},
     )
 
@@ -88,7 +90,9 @@ def fetch_timeline(session: Session, group: str, count: int) -> Optional[dict[st
 
 def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
     lines = [
-        show.truncate(f"{group}, {format_start_time(moves[-1])}, {describe_route(moves[-1])}: {moves[-1].why}", width),
+        formatting.truncate(
+            f"{group}, {format_start_time(moves[-1])}, {describe_route(moves[-1])}: {moves[-1].why}", width
+        ),
         *draw_bars(moves[-1], width),
     ]
     rows = [
@@ -102,7 +106,7 @@ def format_timeline(group: str, moves: Sequence[GroupMove], width: int) -> str:
         )
         for move in reversed(moves)
     ]
-    return "\n".join([*lines, "", show.table(COLUMNS, rows, cut=True)])
+    return "\n".join([*lines, "", formatting.table(COLUMNS, rows, cut=True)])
 
 
 def describe_route(move: GroupMove) -> str:
@@ -118,7 +122,7 @@ def format_start_time(move: GroupMove) -> str:
 def format_duration(seconds: Optional[float]) -> str:
     if seconds is None:
         return "-"
-    return f"{seconds:.2f} s" if seconds < 120 else show.format_age(seconds)
+    return f"{seconds:.2f} s" if seconds < 120 else formatting.format_age(seconds)
 
 
 def draw_bars(move: GroupMove, width: int) -> list[str]:
@@ -126,8 +130,8 @@ def draw_bars(move: GroupMove, width: int) -> list[str]:
     rows: list[Union[TimelinePhase, TimelineStep]] = []
     for phase in move.phases:
         rows += [phase, *phase.steps]
-    names = ["  " * (1 + isinstance(row, TimelineStep)) + show.printable(row.text) for row in rows]
-    bar_width = max(width - max(map(len, names)) - _TIME_WIDTH - 3, show.MIN_LAST_COLUMN_WIDTH)
+    names = ["  " * (1 + isinstance(row, TimelineStep)) + formatting.printable(row.text) for row in rows]
+    bar_width = max(width - max(map(len, names)) - _TIME_WIDTH - 3, formatting.MIN_LAST_COLUMN_WIDTH)
     begin = move.phases[0].begin
     scale = bar_width / max(move.phases[-1].end - begin, 0.001)
     lines = []

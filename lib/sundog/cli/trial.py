@@ -11,7 +11,7 @@ import click
 
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue, Cidr
-from sundog.terminal import show
+from sundog.terminal import formatting
 from sundog.trial import report, zone
 from sundog.trial.alone import TrialOptions, one_host_steps
 from sundog.trial.course import FAILED, PASSED, Log, StepOutcome, run_steps
@@ -356,7 +356,7 @@ def clean_leftovers(session: Session, here: LocalTestHost) -> int:
 
 def print_progress(session: Session, text: str) -> None:
     if not session.json:
-        click.echo("\n".join(map(show.printable, text.split("\n"))))
+        click.echo("\n".join(map(formatting.printable, text.split("\n"))))
 
 
 def print_outcome(session: Session, outcome: StepOutcome) -> None:

@@ -17,7 +17,7 @@ from sundog.errors import SundogError
 from sundog.support import redaction
 from sundog.support.client import DiagnosticClient, SilentClient
 from sundog.system.run import run as run_command
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 if TYPE_CHECKING:
     from sundog.support.anonymous.anonymizer import Anonymizer
@@ -155,9 +155,9 @@ def version_text() -> str:
 
 
 def status_text(status: dict[str, Any]) -> str:
-    from sundog.terminal.overview import render_overview
+    from sundog.terminal.status_overview import render_overview
 
-    return render_overview(status, {}, show.TerminalSize()) + "\n"
+    return render_overview(status, {}, formatting.TerminalSize()) + "\n"
 
 
 def host_check_text() -> str:

@@ -14,7 +14,7 @@ from sundog.incident.entry_parser import SkippedData
 from sundog.incident.journal_entries import MAX_LINES, RECENT_ENTRIES, Entry, EntryFilter, NoJournal
 from sundog.support import peer_queries
 from sundog.support.client import DiagnosticClient
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 POLL_S = 1.0
 
@@ -135,4 +135,4 @@ def read_local_journal(session: DiagnosticClient, lines: int, follow: bool, choi
 
 
 def _warn(text: str) -> None:
-    click.echo(f"sundog: {show.printable(text)}", err=True)
+    click.echo(f"sundog: {formatting.printable(text)}", err=True)

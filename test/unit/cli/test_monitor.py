@@ -10,7 +10,7 @@ from sundog.cli.main import run
 from sundog.config.load import validate
 from sundog.resource import parameters
 from sundog.support.host.prerequisites import check_resources_and_monitors
-from sundog.terminal import show
+from sundog.terminal import formatting
 from unit.talkers import fake_server, http_response, sends_http_response
 from unit.two_nodes import TWO
 
@@ -50,7 +50,7 @@ def test_status_shows_a_failed_monitor_beside_the_resources() -> None:
         "resources": {"db": "online"},
         "monitors": {"page": {"state": "bad", "said": "status 503"}, "mail": {"state": "good", "said": ""}},
     }
-    assert show.summarise_resources(group) == "1/1 (monitor page failed: status 503)"
+    assert formatting.summarise_resources(group) == "1/1 (monitor page failed: status 503)"
 
 
 def test_host_check_reports_a_missing_monitor_password() -> None:

@@ -9,7 +9,7 @@ import pytest
 import sundog
 from sundog.cli.main import run
 from sundog.language import choose_language, load_catalogue, translate_line
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 JAPANESE = load_catalogue("ja")
 
@@ -61,8 +61,10 @@ def test_an_error_is_japanese_and_its_json_english(japanese, tmp_path, capsys):
 
 
 def test_wide_characters_keep_columns_and_the_terminals_width(japanese):
-    assert show.table(("GROUP", "STATE", "NODE"), [("down", "online", "n1")], show.TerminalSize()).split("\n") == [
+    assert formatting.table(("GROUP", "STATE", "NODE"), [("down", "online", "n1")], formatting.TerminalSize()).split(
+        "\n"
+    ) == [
         "グループ  状態        ホスト",
         "down      オンライン  n1",
     ]
-    assert max(len(line.encode("euc_jp")) for line in show.wrap_text("a" + "あ" * 50 + "bあ" * 30, 20)) <= 20
+    assert max(len(line.encode("euc_jp")) for line in formatting.wrap_text("a" + "あ" * 50 + "bあ" * 30, 20)) <= 20

@@ -18,8 +18,8 @@ from sundog.config.problems import ConfigError
 from sundog.control.user_label import current_user_label
 from sundog.json_types import Plain
 from sundog.system.log import sanitize
-from sundog.terminal import show
-from sundog.terminal.overview import smf_setup_failure_lines
+from sundog.terminal import formatting
+from sundog.terminal.status_overview import smf_setup_failure_lines
 
 _POLL_S = 0.2
 _MAX_REASONS = 3
@@ -91,7 +91,7 @@ def format_change(change: Mapping[str, Any]) -> str:
         )
         for impact in change["groups"]
     ]
-    lines = [show.table(("GROUP", "ACTION", "NODE", "TAKES", "WHY"), rows)] if rows else []
+    lines = [formatting.table(("GROUP", "ACTION", "NODE", "TAKES", "WHY"), rows)] if rows else []
     lines += [f"{impact['group']}: {_partial_restart(impact)}" for impact in change["groups"] if impact.get("keeps")]
     lines += [
         f"{key.replace('_', ' ')}: {', '.join(change[key])}"
@@ -140,7 +140,7 @@ def confirm_change(session: Session, change: Mapping[str, Any], name: str, yes: 
         raise Failed(change["refusal"], "--no-check skips the checks on the nodes" if change["hosts"] else "")
     should_ask = not yes and is_interactive(session)
     for text in [format_change(change)] if change["interrupts"] and not session.json else node_warnings(change):
-        click.echo(show.sanitise(text), err=True)
+        click.echo(formatting.sanitise(text), err=True)
     removed = ", ".join(change["nodes_removed"])
     if not yes and not should_ask and (removed or change["interrupts"]):
         raise Failed(f"nothing was applied: {name} would {_describe_disruption(change)}", "add --yes to confirm")

@@ -6,7 +6,7 @@ from typing import Any, Mapping, NamedTuple
 from sundog.cli.parts.session import Session
 from sundog.control.client import Control
 from sundog.control.user_label import current_user_label
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 #: The request is slow because every node reads the labels of all its disks.
 REPLY_TIMEOUT_S = 180.0
@@ -38,4 +38,4 @@ def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
 
 def _age(instant: str) -> str:
     at = datetime.fromisoformat(instant.replace("Z", "+00:00"))
-    return show.format_age(max((datetime.now(timezone.utc) - at).total_seconds(), 0))
+    return formatting.format_age(max((datetime.now(timezone.utc) - at).total_seconds(), 0))

@@ -10,7 +10,7 @@ from sundog.cli.parts.session import FAILED, Session
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.language import localise
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 _PREVIEW_TIMEOUT_S = 120.0
 #: A warning is omitted if its query takes longer than this.
@@ -20,7 +20,7 @@ _WARNING_TIMEOUT_S = 2.0
 def format_estimate(seconds: Optional[float]) -> str:
     if seconds is None:
         return "unknown"
-    return f"{seconds:.1f} s" if seconds < 120 else show.format_age(seconds)
+    return f"{seconds:.1f} s" if seconds < 120 else formatting.format_age(seconds)
 
 
 def show_previews(session: Session, goals: Sequence[GroupGoal]) -> None:
@@ -75,7 +75,7 @@ def find_unverified_monitors(session: Session, status: Mapping[str, Any]) -> dic
                     monitor["group"]
                     and not monitor["frozen"]
                     and (
-                        line := show.unverified_monitor_warning(
+                        line := formatting.unverified_monitor_warning(
                             monitor["group"], monitor["monitor"], monitor["node"], monitor
                         )
                     )
@@ -105,7 +105,7 @@ def warn_of_unverified_monitors(session: Session, groups: Collection[str], reque
             )
     for line in (line for group in warnings if group in stopped for line in warnings[group]):
         session.close()
-        click.echo(f"{localise('warning')}: {show.printable(localise(line))}", err=True)
+        click.echo(f"{localise('warning')}: {formatting.printable(localise(line))}", err=True)
 
 
 def format_preview(preview: Mapping[str, Any]) -> Iterator[str]:

@@ -8,7 +8,7 @@ import click
 
 from sundog.cli.parts.session import Failed, Session, TimedOut
 from sundog.control.user_label import current_user_label
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 ForcedQuorumPlan = dict[str, Any]
 
@@ -46,7 +46,7 @@ def confirm(session: Session, plan: ForcedQuorumPlan) -> None:
             "confirmation needs a terminal, so quorum was not forced", "read the risk with --dry-run, then use --yes"
         )
     session.close()
-    click.echo(show.sanitise(f"{format_plan(plan)}\n"))
+    click.echo(formatting.sanitise(f"{format_plan(plan)}\n"))
     lost = ", ".join(plan["lost_nodes"])
     if not click.confirm(f"Have you made sure that {lost} cannot run? Force quorum" if lost else "Force quorum"):
         raise Failed("quorum was not forced")
@@ -80,7 +80,7 @@ def format_plan(plan: ForcedQuorumPlan) -> str:
     ]
     rows = [(name, group["owner"] or "-", _OUTCOMES[group["outcome"]]) for name, group in plan["groups"].items()]
     if rows:
-        lines += [show.table(("GROUP", "WAS ON", "THEN"), rows), ""]
+        lines += [formatting.table(("GROUP", "WAS ON", "THEN"), rows), ""]
     return "\n".join([*lines, *(f"risk: {risk}" for risk in describe_risks(plan))])
 
 

@@ -12,7 +12,7 @@ from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.request_outcome import is_in_use, is_online, with_owner
 from sundog.cli.parts.session import Failed, Session, TimedOut, json_option, pass_session
 from sundog.control.client import Refused
-from sundog.terminal.show import describe_progress, format_age
+from sundog.terminal.formatting import describe_progress, format_age
 
 QUIET_S = 3.0  # after this long without a move, check whether the remaining groups can move at all
 _MAX_DURATION_S = 366 * 86400

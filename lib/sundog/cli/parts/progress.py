@@ -4,7 +4,7 @@ import sys
 import time
 from typing import Any
 
-from sundog.terminal.show import printable, truncate
+from sundog.terminal.formatting import printable, truncate
 
 SHOW_AFTER_S = 1.0
 CLEAR = "\r\x1b[K"

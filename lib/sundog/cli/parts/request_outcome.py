@@ -7,7 +7,7 @@ from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.cli.parts import cause_codes
 from sundog.cli.parts.cause_codes import cause_of
-from sundog.terminal.show import is_unconfirmed
+from sundog.terminal.formatting import is_unconfirmed
 
 Entry = Mapping[str, Any]  # a group in the status; see docs/reference/control.md
 

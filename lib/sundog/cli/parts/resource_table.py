@@ -5,7 +5,7 @@ from typing import Any, Mapping, Sequence
 from sundog.cli.parts.cause_codes import is_unknown_operation
 from sundog.cli.parts.session import Failed, Session
 from sundog.control.client import REPLY_TIMEOUT_S, Refused
-from sundog.terminal import show
+from sundog.terminal import formatting
 
 COLUMNS = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
 
@@ -38,8 +38,10 @@ def format_table(answer: Mapping[str, Any]) -> str:
         (f"{row['group']}.{row['resource']}", row["type"], row["state"], row["node"] or "-", format_health(row))
         for row in answer["resources"]
     ]
-    unreached = [show.printable(f"no answer from {node}: {reason}") for node, reason in answer["unreached"].items()]
-    return "\n".join([show.table(COLUMNS, rows) if rows else "no resources are configured", *unreached])
+    unreached = [
+        formatting.printable(f"no answer from {node}: {reason}") for node, reason in answer["unreached"].items()
+    ]
+    return "\n".join([formatting.table(COLUMNS, rows) if rows else "no resources are configured", *unreached])
 
 
 def format_health(row: Mapping[str, Any]) -> str:

@@ -9,7 +9,7 @@ from sundog.cli.parts.progress import Progress
 from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
 from sundog.language import localise
-from sundog.terminal.show import sanitise
+from sundog.terminal.formatting import sanitise
 
 FAILED = 1
 BAD = 2

@@ -2,8 +2,8 @@
 
 import re
 
-from sundog.terminal.overview import render_overview
-from sundog.terminal.show import TerminalSize
+from sundog.terminal.formatting import TerminalSize
+from sundog.terminal.status_overview import render_overview
 from unit.coordinator import group, status
 
 TERMINAL = TerminalSize(80, 24)

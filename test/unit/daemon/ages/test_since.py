@@ -7,7 +7,7 @@ import pytest
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.daemon.timestamps import groups
 from sundog.daemon.timestamps.groups import GroupTimestamps
-from sundog.terminal.show import group_rows
+from sundog.terminal.formatting import group_rows
 
 ONLINE = GroupEntry("online", "n1", 4, reason="chosen")
 

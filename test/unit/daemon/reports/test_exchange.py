@@ -12,8 +12,8 @@ from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.monitors import liveness
 from sundog.health import assessment, core_evidence
 from sundog.resource.parts import smf_instances
-from sundog.terminal.overview import render_overview
-from sundog.terminal.show import TerminalSize
+from sundog.terminal.formatting import TerminalSize
+from sundog.terminal.status_overview import render_overview
 from unit.daemon.test_three import Task, run_on_three_nodes
 
 pytestmark = pytest.mark.slow

@@ -8,9 +8,9 @@ from datetime import datetime, timezone
 from typing import Any, Collection, Iterable, Mapping, Sequence
 
 from sundog.language import localise
-from sundog.terminal import problems, show
+from sundog.terminal import formatting, problems
 from sundog.terminal.colour import coloured
-from sundog.terminal.show import TerminalSize, printable
+from sundog.terminal.formatting import TerminalSize, printable
 
 Status = Mapping[str, Any]
 #: For each group without a ready standby, the reason why no other node can run it.
@@ -42,7 +42,10 @@ def render_overview(
         first = f"single host {status['node']}, configuration {status.get('config_version')}"
         without_standby = {}
     lines = [
-        line for text in (first, status.get("waits")) if text for line in show.wrap_text(localise(text), page.width)
+        line
+        for text in (first, status.get("waits"))
+        if text
+        for line in formatting.wrap_text(localise(text), page.width)
     ]
     troubled: Collection[str]
     if "problems" in status:
@@ -58,13 +61,13 @@ def render_overview(
         lines += render_section("PROBLEMS", derive_problems(status, troubles, without_standby), page, "red")
         notes = warning_lines(status)
     lines += render_section("MAINTENANCE", [*maintenance_lines(status), *detached_node_lines(status)], page, "yellow")
-    moving = [show.describe_progress(name, group) for name, group in status["groups"].items()]
+    moving = [formatting.describe_progress(name, group) for name, group in status["groups"].items()]
     lines += render_section("UNDER WAY", [line for line in moving if line], page, "yellow")
-    lines += ["", *show.table(show.NODE_COLUMNS, node_table_rows(status, page), page).split("\n")]
+    lines += ["", *formatting.table(formatting.NODE_COLUMNS, node_table_rows(status, page), page).split("\n")]
     end = [
         line
         for text in (*version_lines(status), *notes, *tie_breaker_lines(status))
-        for line in show.wrap_text(localise(text), page.width, "  ")
+        for line in formatting.wrap_text(localise(text), page.width, "  ")
     ]
     end = ["", *end] if end else []
     room = page.height - RESERVED_LINES - len(lines) - len(end) - 2
@@ -76,14 +79,14 @@ def render_overview(
 def health_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
     """Return the health line, and the problems that no other section shows."""
     health = status["health"]
-    moving = {name for name, group in status["groups"].items() if show.describe_progress(name, group)}
+    moving = {name for name, group in status["groups"].items() if formatting.describe_progress(name, group)}
     shown = [
         problem
         for problem in status["problems"]
         if problem["code"] not in _SHOWN_IN_DETAIL
         and not (problem["code"] == "group-in-transition" and problem["group"] in moving)
     ]
-    stale = [line for name, group in status["groups"].items() for line in show.stale_pool_lines(name, group)]
+    stale = [line for name, group in status["groups"].items() for line in formatting.stale_pool_lines(name, group)]
     known = problems.format_problems((problem for problem in shown if problem["severity"] != "unknown"), every)
     unknown = problems.format_problems((problem for problem in shown if problem["severity"] == "unknown"), every)
     line = localise(f"health: {health}")
@@ -96,7 +99,9 @@ def health_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
 
 def render_section(head: str, items: Sequence[str], page: TerminalSize, colour: str) -> list[str]:
     """Return a heading with its indented items, or no lines if there are no items."""
-    lines = [line for text in items for line in show.wrap_text(f"  {printable(localise(text))}", page.width, "    ")]
+    lines = [
+        line for text in items for line in formatting.wrap_text(f"  {printable(localise(text))}", page.width, "    ")
+    ]
     return ["", coloured(localise(head), f"bold {colour}") if page.width else localise(head), *lines] if lines else []
 
 
@@ -132,12 +137,12 @@ def version_lines(status: Status) -> list[str]:
 
 def format_time(seconds: float) -> str:
     """Format a Unix time in this host's time zone."""
-    return show.format_clock_time(datetime.fromtimestamp(seconds, timezone.utc).isoformat())
+    return formatting.format_clock_time(datetime.fromtimestamp(seconds, timezone.utc).isoformat())
 
 
-def node_table_rows(status: Status, on: TerminalSize) -> list[show.Row]:
+def node_table_rows(status: Status, on: TerminalSize) -> list[formatting.Row]:
     """Return the rows of the node table. If the links would take too much width, those that are up are only counted."""
-    rows = show.node_rows(status)
+    rows = formatting.node_rows(status)
     if on.width and any(len(row[3]) > on.width // 3 for row in rows):
         return [
             (*row[:3], summarise_links(status["nodes"][name].get("links") or {}), row[4])
@@ -163,11 +168,11 @@ def group_table(status: Status, troubled: Collection[str], page: TerminalSize, m
     if max_lines and len(shown) > max_lines:
         shown = {name: group for name, group in shown.items() if name in troubled or not is_settled(group)}
     # At a terminal, the details of single resources are already shown among the problems.
-    rows = show.group_rows({"groups": shown}, brief=bool(page.width))
+    rows = formatting.group_rows({"groups": shown}, brief=bool(page.width))
     more = len(status["groups"]) - len(shown)
     summary = f"{more} {'more ' if rows else ''}groups are online and healthy: 'sundog status --all' lists them"
     return [
-        *(show.table(show.GROUP_COLUMNS, rows, page, cut=True).split("\n") if rows or not more else []),
+        *(formatting.table(formatting.GROUP_COLUMNS, rows, page, cut=True).split("\n") if rows or not more else []),
         *([localise(summary)] if more else []),
     ]
 
@@ -195,7 +200,7 @@ def derive_problems(status: Status, troubles: Mapping[str, str], without_standby
         *smf_setup_failure_lines(status),
         *(
             f"{name}: {'not in the cluster' if node['state'] == 'out' else node['state']} for "
-            f"{show.format_age(node.get('since_s'))}"
+            f"{formatting.format_age(node.get('since_s'))}"
             for name, node in status["nodes"].items()
             if node["state"] != "up" and not (outside and node["state"] == "unknown")
         ),
@@ -217,7 +222,7 @@ def derive_problems(status: Status, troubles: Mapping[str, str], without_standby
         *merge_by_text(
             (name, f"{group['misplaced']}; see 'sundog balance'") for name, group in of_groups if group.get("misplaced")
         ),
-        *(line for name, group in of_groups for line in show.stale_pool_lines(name, group)),
+        *(line for name, group in of_groups for line in formatting.stale_pool_lines(name, group)),
         *fence_problem_lines(status),
         *dropped_frame_lines(status),
         *unverified_monitor_lines(status),
@@ -256,7 +261,7 @@ def unverified_monitor_lines(status: Status) -> list[str]:
     """Return a warning for each unverified monitor of this node's groups. Only the owner has the check results."""
     frozen = {entry["what"] for entry in status.get("maintenance") or ()}
     lines = (
-        show.unverified_monitor_warning(name, monitor, status["node"], entry)
+        formatting.unverified_monitor_warning(name, monitor, status["node"], entry)
         for name, group in status["groups"].items()
         for monitor, entry in (group.get("monitors") or {}).items()
         if f"{name}.{monitor}" not in frozen
@@ -295,11 +300,13 @@ def owner_down_warning(status: Status, group: Mapping[str, Any]) -> str:
 def describe_outage(group: Mapping[str, Any]) -> str:
     """Return why the group is fully or partly out of service, or ""."""
     if group["state"] == "stop-failed":
-        return f"does not stop on {group['owner']}: {show.format_reason(group)}"
+        return f"does not stop on {group['owner']}: {formatting.format_reason(group)}"
     if group["state"] == "offline" and group.get("wanted") == "online":
-        return f"offline: {show.format_reason(group) or 'no reason is known'}"
+        return f"offline: {formatting.format_reason(group) or 'no reason is known'}"
     details = (
-        list(show.abnormal_resources(group).values()) if group["state"] == "online" and not group.get("doing") else []
+        list(formatting.abnormal_resources(group).values())
+        if group["state"] == "online" and not group.get("doing")
+        else []
     )
     details += [
         f"monitor {name} failed: {result['said']}"
@@ -307,7 +314,7 @@ def describe_outage(group: Mapping[str, Any]) -> str:
         if result["state"] == "bad"
     ]
     # Only the owner has the check results. Other nodes learn from the ledger that a group is unhealthy.
-    return ", ".join(details) or (show.format_reason(group) if group.get("ill") else "")
+    return ", ".join(details) or (formatting.format_reason(group) if group.get("ill") else "")
 
 
 def merge_by_text(entries: Iterable[tuple[str, str]]) -> list[str]:
