@@ -13,14 +13,14 @@ from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_s
 from sundog.config.fields import BadValue, Cidr
 from sundog.terminal import formatting
 from sundog.trial import report, zone
-from sundog.trial.alone import TrialOptions, one_host_steps
-from sundog.trial.course import FAILED, PASSED, Log, StepOutcome, run_steps
-from sundog.trial.far import RemoteTrialHost, TrialServer
-from sundog.trial.made import NAME, TRIAL_DIRECTORY, TrialFailed
-from sundog.trial.player import CLEAN_COMMAND, TrialActions
-from sundog.trial.record import CommandRecorder
-from sundog.trial.standins import Anonymiser
-from sundog.trial.together import two_host_steps
+from sundog.trial.actions import CLEAN_COMMAND, TrialActions
+from sundog.trial.anonymise import Anonymiser
+from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, TrialFailed
+from sundog.trial.one_host import TrialOptions, one_host_steps
+from sundog.trial.recorder import CommandRecorder
+from sundog.trial.remote import RemoteTrialHost, TrialServer
+from sundog.trial.steps import FAILED, PASSED, Log, StepOutcome, run_steps
+from sundog.trial.two_hosts import two_host_steps
 
 
 class LocalTestHost:

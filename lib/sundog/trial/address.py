@@ -17,7 +17,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.net import address_conflicts, ipadm
 from sundog.solaris.net.addresses import is_same_address, to_number
 from sundog.system.run import CommandFailed
-from sundog.trial.made import NAME, CreatedObjects, TrialFailed
+from sundog.trial.cleanup import NAME, CreatedObjects, TrialFailed
 
 DLADM = "/usr/sbin/dladm"
 STUB, OWN, WORLD = LINKS = "sdtrial0", "sdtrial1", "sdtrial2"

@@ -16,7 +16,7 @@ from sundog.resource.parts import pool_mounting
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, zpool
 from sundog.system.run import CommandFailed
-from sundog.trial.made import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
+from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
 
 DISK = f"{TRIAL_DIRECTORY}/disk"
 #: A copy of the disk in the state that a power cut would have left.

@@ -10,9 +10,9 @@ from typing import Any, Mapping, Sequence
 from sundog.solaris.parsable_output import split_fields
 from sundog.system.run import CommandResult
 from sundog.text import shorten
-from sundog.trial.course import FAILED, PASSED, SKIPPED, StepOutcome
-from sundog.trial.made import NAME
-from sundog.trial.standins import Anonymiser
+from sundog.trial.anonymise import Anonymiser
+from sundog.trial.cleanup import NAME
+from sundog.trial.steps import FAILED, PASSED, SKIPPED, StepOutcome
 
 #: The name prefixes of the self-test's own objects.
 OWN_NAMES = (NAME, "sdtrial")

@@ -19,7 +19,7 @@ from sundog.resource.parts.zone_file import ZoneFile
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import get_brand
-from sundog.trial.made import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
+from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
 from sundog.trial.pool import MOUNT_POINT, append_synced
 
 PATH = f"{MOUNT_POINT}/zone"

@@ -3,9 +3,9 @@
 import pytest
 
 from sundog.system.run import CommandResult
-from sundog.trial import course, report
-from sundog.trial.course import StepOutcome
-from sundog.trial.standins import Anonymiser
+from sundog.trial import report, steps
+from sundog.trial.anonymise import Anonymiser
+from sundog.trial.steps import StepOutcome
 
 # ---- anonymisation
 
@@ -74,8 +74,8 @@ def test_report_omits_unrelated_objects_of_the_host() -> None:
         ran("/usr/sbin/zpool import x", err="cannot import 'x': it is mounted in payroll on db1.shop.example", rc=1),
     ]
     outcomes = [
-        StepOutcome("boot the zone", course.PASSED, "", 1.5, [("db1.shop.example", one) for one in commands]),
-        StepOutcome("stop it", course.FAILED, "10.0.0.1 answers", 0.5, []),
+        StepOutcome("boot the zone", steps.PASSED, "", 1.5, [("db1.shop.example", one) for one in commands]),
+        StepOutcome("stop it", steps.FAILED, "10.0.0.1 answers", 0.5, []),
     ]
     facts = {
         "db1.shop.example": {

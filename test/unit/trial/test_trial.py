@@ -15,14 +15,14 @@ from sundog.cli.main import run
 from sundog.cli.parts.session import Failed, Session
 from sundog.errors import SundogError
 from sundog.system.run import CommandMissing
-from sundog.trial import course, made, pool, zone
+from sundog.trial import cleanup, pool, steps, zone
+from sundog.trial.actions import TrialActions
 from sundog.trial.address import free_network
-from sundog.trial.alone import TrialOptions
-from sundog.trial.course import StepOutcome, run_steps, step
-from sundog.trial.far import RemoteTrialHost, TrialServer
-from sundog.trial.made import CreatedObjects, TrialFailed
-from sundog.trial.player import TrialActions
-from sundog.trial.record import CommandRecorder, TrialInterrupted
+from sundog.trial.cleanup import CreatedObjects, TrialFailed
+from sundog.trial.one_host import TrialOptions
+from sundog.trial.recorder import CommandRecorder, TrialInterrupted
+from sundog.trial.remote import RemoteTrialHost, TrialServer
+from sundog.trial.steps import StepOutcome, run_steps, step
 from unit.scripted import Script
 
 # ---- running
@@ -92,7 +92,7 @@ def test_missing_command_appears_in_the_report() -> None:
 
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
-    monkeypatch.setattr(made, "REMOVE_IF_EMPTY", ())
+    monkeypatch.setattr(cleanup, "REMOVE_IF_EMPTY", ())
     return str(tmp_path / "trial")
 
 
@@ -417,7 +417,7 @@ def test_report_cannot_be_written_to_a_full_disk() -> None:
 def test_interrupted_trial_does_not_ask_for_the_report_to_be_sent(capsys: pytest.CaptureFixture[str]) -> None:
     session = Session("", False)
     assert (
-        command.print_summary(session, [StepOutcome("boot", course.FAILED, course.INTERRUPTED, 1, [], True)], "/x") == 1
+        command.print_summary(session, [StepOutcome("boot", steps.FAILED, steps.INTERRUPTED, 1, [], True)], "/x") == 1
     )
     assert capsys.readouterr().out.endswith("the report is in /x\n")
 

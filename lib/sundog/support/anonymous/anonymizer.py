@@ -6,7 +6,7 @@ from typing import Match, Optional
 
 from sundog.support.anonymous.vocabulary import is_common
 from sundog.support.redaction import REMOVED
-from sundog.trial.standins import COMMON_NAMES, PUBLIC_SERVERS, Anonymiser
+from sundog.trial.anonymise import COMMON_NAMES, PUBLIC_SERVERS, Anonymiser
 
 #: `Anonymiser` replaces names of these kinds on its own.
 _SITE_KINDS = ("host", "group", "domain", "pool", "zone", "user")

@@ -6,8 +6,8 @@ The pool's disk is a file, which is copied to the host that takes the pool over.
 from functools import partial
 from typing import Any, Callable
 
-from sundog.trial.alone import ZONE, TrialOptions, address_steps, coordinator_steps, setup_steps
-from sundog.trial.course import TrialHost, TrialStep, step
+from sundog.trial.one_host import ZONE, TrialOptions, address_steps, coordinator_steps, setup_steps
+from sundog.trial.steps import TrialHost, TrialStep, step
 
 
 def two_host_steps(here: TrialHost, there: TrialHost, wanted: TrialOptions) -> list[TrialStep]:

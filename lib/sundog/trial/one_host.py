@@ -3,7 +3,7 @@
 from functools import partial
 from typing import NamedTuple
 
-from sundog.trial.course import TrialHost, TrialStep, step
+from sundog.trial.steps import TrialHost, TrialStep, step
 
 ZONE = "zone pool"  # a zone depends on its pool
 

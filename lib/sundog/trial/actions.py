@@ -13,8 +13,8 @@ from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
 from sundog.solaris.zone import zones
 from sundog.trial import address, coordinator, pool, zone
-from sundog.trial.made import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
-from sundog.trial.record import CommandRecorder
+from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
+from sundog.trial.recorder import CommandRecorder
 from sundog.version import VERSION
 
 CLEAN_COMMAND = "sundog trial --clean"

@@ -16,10 +16,10 @@ from typing import Any, Callable, Optional
 
 from sundog.errors import SundogError
 from sundog.system.run import CommandResult
-from sundog.trial.course import Log
-from sundog.trial.made import TrialFailed
-from sundog.trial.player import CLEAN_COMMAND, TrialActions
-from sundog.trial.record import CommandRecorder, TrialInterrupted
+from sundog.trial.actions import CLEAN_COMMAND, TrialActions
+from sundog.trial.cleanup import TrialFailed
+from sundog.trial.recorder import CommandRecorder, TrialInterrupted
+from sundog.trial.steps import Log
 
 COMMAND = ("/usr/sbin/sundog", "trial", "--serve")
 POLL_S = 0.1
