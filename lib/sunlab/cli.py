@@ -132,25 +132,25 @@ def draw(options: argparse.Namespace) -> int:
     if options.json:
         print(json.dumps({**lab.status(), "networks": dict(lab.spec.networks), "zones": zones}))
     else:
-        from sunlab.picture import draw as drawn
+        from sunlab.topology import draw as drawn
 
         print(drawn(lab.spec, lab.status(), zones))
     return 0
 
 
 def run(options: argparse.Namespace) -> int:
-    from sunlab import rehearse, scenario
+    from sunlab import scenario, scenario_runner
 
     plan = scenario.load(Path(options.file))
 
-    def print_outcome(outcome: "rehearse.Outcome") -> None:
+    def print_outcome(outcome: "scenario_runner.Outcome") -> None:
         print(f"{'FAILED' if outcome.error else 'ok':<7}{outcome.seconds:7.2f} s  {outcome.step.name}", flush=True)
         if outcome.error:
             print(f"{options.file}:{outcome.step.line}: {outcome.error}", file=sys.stderr)
 
-    outcomes = rehearse.run_scenario(plan, keep=options.keep, tell=print_outcome)
+    outcomes = scenario_runner.run_scenario(plan, keep=options.keep, tell=print_outcome)
     if options.report:
-        Path(options.report).write_text(rehearse.junit_report(plan, outcomes), encoding="utf-8")
+        Path(options.report).write_text(scenario_runner.junit_report(plan, outcomes), encoding="utf-8")
     return 1 if any(outcome.error is not None for outcome in outcomes) else 0
 
 

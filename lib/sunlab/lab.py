@@ -20,7 +20,7 @@ from sunlab import bmc, cgroups, image, init, linux, network, power, serial
 from sunlab.disks import array, drives
 from sunlab.disks.fault import parse_fault
 from sunlab.nfs import nas
-from sunlab.places import BASE, LabPaths
+from sunlab.paths import BASE, LabPaths
 from sunlab.smf.client import call
 from sunlab.spec import Spec, parse, read
 from sunlab.standin.python import CLOCK_OFFSET

@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 from typing import Iterable, Mapping, Optional, Sequence
 
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 from sunlab.spec import Spec
 
 TABLE = "bridge sunlab"

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from sunlab import cgroups, init, linux, network, serial
 from sunlab.disks import drives
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 from sunlab.spec import NodeSpec, Spec
 from sunlab.zones.registry import is_alive
 

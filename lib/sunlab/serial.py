@@ -17,7 +17,7 @@ import tty
 from pathlib import Path
 
 from sunlab import linux, network
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 from sunlab.spec import Spec
 
 #: The directory of the sunlab package, for the relay's PYTHONPATH.

@@ -26,7 +26,7 @@ from typing import IO, Optional
 
 from lab.chaos_site import GROUPS, NODES
 from sunlab import cgroups, linux, power
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 
 EVERY_S = 0.05
 THAW_S = 1.0

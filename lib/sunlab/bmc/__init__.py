@@ -10,7 +10,7 @@ import sys
 from pathlib import Path
 
 from sunlab import cgroups, network, power
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 
 #: The directory that contains the package, for the PYTHONPATH of a new interpreter.
 _LIB = Path(__file__).resolve().parent.parent.parent

@@ -22,7 +22,7 @@ from sunlab import cgroups, linux, network
 from sunlab.bmc import redfish, simulator
 from sunlab.bmc.chassis import Chassis, ChassisError
 from sunlab.lab import ENTER
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 from sunlab.spec import Spec
 
 _END_OF_MESSAGE = 0xA0

@@ -6,7 +6,7 @@ import threading
 import time
 
 from sunlab import power
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 
 
 class ChassisError(Exception):

@@ -3,7 +3,7 @@
 import os
 import sys
 
-from sunlab import ending
+from sunlab import system_halt
 
 
 def shut_down(name: str, action: str, argv: "list[str]") -> int:
@@ -19,11 +19,11 @@ def shut_down(name: str, action: str, argv: "list[str]") -> int:
         sys.stderr.write(f"{name}: permission denied\n")
         return 1
     if "q" not in letters:
-        ending.kill_all()
+        system_halt.kill_all()
     if "n" not in letters and "q" not in letters:
-        ending.flush_file_systems()
-    ending.freeze_devices()
-    ending.reboot_or_power_off(action)
+        system_halt.flush_file_systems()
+    system_halt.freeze_devices()
+    system_halt.reboot_or_power_off(action)
     return 1
 
 

@@ -9,7 +9,7 @@ import errno
 import os
 import sys
 
-from sunlab import ending
+from sunlab import system_halt
 
 #: AD_HALT, AD_BOOT, AD_POWEROFF, AD_FASTREBOOT
 FUNCTIONS = {"0": "halt", "1": "reboot", "6": "power off", "8": "reboot"}
@@ -29,7 +29,7 @@ def main(argv: "list[str]") -> int:
         sys.stderr.write(f"uadmin: {REFUSALS[refusal]}\n")
         return 1
     if args[:2] == NOSYNC:
-        os.close(os.open(ending.NOSYNC, os.O_WRONLY | os.O_CREAT, 0o600))
+        os.close(os.open(system_halt.NOSYNC, os.O_WRONLY | os.O_CREAT, 0o600))
         return 0
     if command not in ("1", "2", "5") or function not in FUNCTIONS:
         sys.stderr.write(
@@ -39,10 +39,10 @@ def main(argv: "list[str]") -> int:
         )
         return 1
     if command == "5":
-        ending.panic()
+        system_halt.panic()
     if command == "2":
-        ending.kill_all(asked=False)
-        ending.flush_file_systems()
-    ending.freeze_devices()
-    ending.reboot_or_power_off(FUNCTIONS[function])
+        system_halt.kill_all(asked=False)
+        system_halt.flush_file_systems()
+    system_halt.freeze_devices()
+    system_halt.reboot_or_power_off(FUNCTIONS[function])
     return 1

@@ -14,7 +14,7 @@ from pathlib import Path
 from sunlab import cgroups
 from sunlab.disks.iscsi import PORT
 from sunlab.disks.lun import Lun
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 from sunlab.spec import Spec
 
 TGTD = "/usr/sbin/tgtd"

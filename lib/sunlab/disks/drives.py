@@ -5,7 +5,7 @@ import os
 import time
 
 from sunlab.disks import array, server
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 from sunlab.spec import NodeSpec, Spec
 from sunlab.zones.registry import is_alive
 

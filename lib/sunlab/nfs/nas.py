@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 from sunlab import cgroups, network
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 from sunlab.spec import NasSpec, Spec
 
 GANESHA = "/usr/bin/ganesha.nfsd"

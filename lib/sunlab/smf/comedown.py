@@ -44,10 +44,10 @@ class HostShutdown:
             return
         self.startd.store.commit(self.startd.repository)
         self.startd.write_console("svc.startd: The system is down.")
-        from sunlab import ending
+        from sunlab import system_halt
 
-        ending.flush_file_systems()
-        ending.reboot_or_power_off(FINAL_ACTIONS[self.level])
+        system_halt.flush_file_systems()
+        system_halt.reboot_or_power_off(FINAL_ACTIONS[self.level])
 
 
 def change_run_level(startd: "Startd", name: str) -> None:

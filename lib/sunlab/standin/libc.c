@@ -10,7 +10,7 @@
 
 #include "solaris.h"
 
-/* As in sunlab/ending.py. */
+/* As in sunlab/system_halt.py. */
 #define ATTACHING "/run/sunlab-attaching"
 #define NOSYNC "/run/sunlab-nosync"
 #define FREEZES_WITHIN_S 3

@@ -11,7 +11,7 @@ import pytest
 from lab.two_hosts import build, plan
 from sunlab import network
 from sunlab.lab import Lab, LabError, list_labs, take_down
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 from sunlab.zones.registry import is_alive
 
 pytestmark = [pytest.mark.lab]

@@ -12,7 +12,7 @@ import pytest
 from lab.machines.test_down import is_alive, supplies, traces
 from lab.shared_pool import CONFIGURE, Hosts, build
 from lab.two_hosts import until
-from sunlab.places import BASE, LabPaths
+from sunlab.paths import BASE, LabPaths
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-zones")]
 NAMESPACES = ("mnt", "net", "pid", "uts", "ipc")

@@ -8,7 +8,7 @@ import pytest
 
 from lab.chaos_site import GROUPS
 from lab.chaos_watch import THAW_S, Watch
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 
 DB = next(group for group in GROUPS if group.name == "db")
 NOTHING: tuple[frozenset[str], str] = (frozenset(), "on")

@@ -4,14 +4,14 @@ from pathlib import Path
 
 import pytest
 
-from sunlab import places as where
+from sunlab import paths
 from sunlab.disks import drives
-from sunlab.places import LabPaths
+from sunlab.paths import LabPaths
 
 
 @pytest.fixture
 def places(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> LabPaths:
-    monkeypatch.setattr(where, "BASE", tmp_path)
+    monkeypatch.setattr(paths, "BASE", tmp_path)
     found = LabPaths("lab")
     found.faults("n1").mkdir(parents=True)
     return found

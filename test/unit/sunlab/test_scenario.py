@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from sunlab.rehearse import describe_mismatch
 from sunlab.scenario import Step, load
+from sunlab.scenario_runner import describe_mismatch
 from sunlab.spec import SpecError
 
 LAB = (
