@@ -17,7 +17,7 @@ from typing import Any, Mapping, Optional, Sequence, Union
 import yaml
 
 from sunlab import bmc, cgroups, image, init, linux, network, power, serial
-from sunlab.disks import array, drives
+from sunlab.disks import array, driver_control
 from sunlab.disks.fault import parse_fault
 from sunlab.nfs import nas
 from sunlab.paths import BASE, LabPaths
@@ -308,7 +308,7 @@ class Lab:
             parse_fault(fault)
         except ValueError as error:
             raise LabError(str(error)) from error
-        drives.set_fault(
+        driver_control.set_fault(
             self.places,
             node,
             disk,
@@ -360,7 +360,7 @@ class Lab:
                 "pid": pid or None,
                 "frozen": frozen,
                 "addresses": dict(node.addresses),
-                "faults": drives.read_faults(self.places, name),
+                "faults": driver_control.read_faults(self.places, name),
                 "bmc": "".join(node.bmc.addresses.values()).partition("/")[0] if node.bmc else None,
             }
         servers = {

@@ -13,7 +13,7 @@ import traceback
 from pathlib import Path
 
 from sunlab import cgroups, init, linux, network, serial
-from sunlab.disks import drives
+from sunlab.disks import driver_control
 from sunlab.paths import LabPaths
 from sunlab.spec import NodeSpec, Spec
 from sunlab.zones.registry import is_alive
@@ -165,7 +165,7 @@ def _run_init(spec: Spec, places: LabPaths, node: NodeSpec, from_parent: int, co
                 places.image,
                 disks,
                 contracts,
-                lambda root: drives.start(spec, places, node, root),
+                lambda root: driver_control.start(spec, places, node, root),
                 serial.node_terminals(places, node.name),
             )
     except Exception:  # noqa: BLE001 - as above

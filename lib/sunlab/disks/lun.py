@@ -13,7 +13,7 @@ import socket
 import struct
 from typing import Callable, NamedTuple
 
-from sunlab.disks import wire
+from sunlab.disks import fuse_protocol
 from sunlab.disks.iscsi import IscsiSession, ScsiResult
 
 #: The path in the node. sgio.c connects once for each open of a disk.
@@ -56,16 +56,16 @@ class LogicalUnit:
         self.session = session
         self.size = size
 
-    def execute(self, request: wire.FuseRequest, reply: Reply) -> None:
+    def execute(self, request: fuse_protocol.FuseRequest, reply: Reply) -> None:
         """Execute a FUSE READ, WRITE or FSYNC request, and pass the result to `reply`."""
-        if request.opcode == wire.FSYNC:
+        if request.opcode == fuse_protocol.FSYNC:
             self._submit(bytes([SYNCHRONIZE]).ljust(10, b"\0"), b"", 0, lambda data: reply(b"", 0), reply)
             return
-        _, offset, size, _, _, _, _ = wire.IO.unpack_from(request.body)
-        if request.opcode == wire.READ:
+        _, offset, size, _, _, _, _ = fuse_protocol.IO.unpack_from(request.body)
+        if request.opcode == fuse_protocol.READ:
             self._read(offset, min(size, max(0, self.size - offset)), reply)
             return
-        data = request.body[wire.IO.size : wire.IO.size + size]
+        data = request.body[fuse_protocol.IO.size : fuse_protocol.IO.size + size]
         if offset % BLOCK or size % BLOCK:
             reply(b"", errno.EINVAL)
         elif offset + size > self.size:

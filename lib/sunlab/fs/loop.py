@@ -16,7 +16,7 @@ import stat
 import struct
 
 from sunlab import linux
-from sunlab.disks import server, wire
+from sunlab.disks import disk_driver, fuse_protocol
 
 CONTROL = os.makedev(10, 237)
 GET_FREE = 0x4C82
@@ -106,9 +106,9 @@ def open_through_driver(disk: str, path: str) -> int:
     The FUSE mount behind the descriptor is detached, so it is not visible.
     """
     os.close(os.open(path, os.O_CREAT | os.O_WRONLY, 0o600))
-    fuse_fd = wire.mount_fuse(path, f"sunlab:{disk}", stat.S_IFREG)
+    fuse_fd = fuse_protocol.mount_fuse(path, f"sunlab:{disk}", stat.S_IFREG)
     try:
-        message = server.send_message(server.SOCKET, f"serve {disk}", fuse_fd)
+        message = disk_driver.send_message(disk_driver.SOCKET, f"serve {disk}", fuse_fd)
         if message:
             raise OSError(errno.ENXIO, message)
         return os.open(path, os.O_RDWR | os.O_CLOEXEC)

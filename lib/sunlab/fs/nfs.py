@@ -17,7 +17,7 @@ import sys
 import time
 from typing import Callable
 
-from sunlab.disks import wire
+from sunlab.disks import fuse_protocol
 from sunlab.fs import options, table
 from sunlab.nfs import rpc, v3
 from sunlab.nfs.client import NfsClient
@@ -196,7 +196,7 @@ def try_mount(
     root = fetch_root_handle(host, path, str(address))
     port = counts.get("port") or query_port(host, str(address), v3.NFS)
     try:
-        descriptor = wire.mount_fuse(mount_point, special, stat.S_IFDIR, flags=options.mount_flags(accepted))
+        descriptor = fuse_protocol.mount_fuse(mount_point, special, stat.S_IFDIR, flags=options.mount_flags(accepted))
     except OSError as error:
         raise NfsMountError(f"mount: {mount_point}: {os.strerror(error.errno or errno.EIO)}") from None
     table.save_note(mount_point, "nfs", mnttab_options(accepted), int(time.time()))

@@ -14,14 +14,14 @@ import struct
 import time
 from typing import Callable
 
-from sunlab.disks import wire
+from sunlab.disks import fuse_protocol
 from sunlab.nfs import link, v3
 from sunlab.nfs.xdr import Reader, long, numbers, opaque
 
 ROOT = 1
 ATTRIBUTE_CACHE_S = 3  # acregmin of Solaris
 AUTO_INVALIDATE = 1 << 12
-FLAGS = wire.ASYNC_READ | wire.BIG_WRITES | wire.PARALLEL_DIROPS | AUTO_INVALIDATE
+FLAGS = fuse_protocol.ASYNC_READ | fuse_protocol.BIG_WRITES | fuse_protocol.PARALLEL_DIROPS | AUTO_INVALIDATE
 READDIR_SIZE = 8192
 #: On a mount with intr, an operation can be interrupted once it has been outstanding for this long.
 INTERRUPTIBLE_S = 1.0
@@ -46,14 +46,14 @@ class NfsClient:
     """Serves one NFS mount."""
 
     def __init__(self, descriptor: int, root: bytes, address: str, port: int, patience_s: float, intr: bool) -> None:
-        self.mount = wire.FuseMount(descriptor)
+        self.mount = fuse_protocol.FuseMount(descriptor)
         self.intr = intr
         self.nodes = {ROOT: NfsNode(root)}
         self.numbers = {root: ROOT}
         self.last_node_id = ROOT
         self.silly_count = 0
         # FUSE request ID -> the outstanding request and the time of its call.
-        self.outstanding: dict[int, tuple[wire.FuseRequest, float]] = {}
+        self.outstanding: dict[int, tuple[fuse_protocol.FuseRequest, float]] = {}
         self.interrupted: set[int] = set()
         self.poll = select.poll()
         self.link = link.NfsConnection(address, port, patience_s, self.poll)
@@ -67,7 +67,7 @@ class NfsClient:
                 if ready == self.mount.descriptor:
                     try:
                         request = self.mount.receive()
-                    except wire.UnmountedError:
+                    except fuse_protocol.UnmountedError:
                         return
                     if request is not None:
                         self.on_request(request)
@@ -76,7 +76,7 @@ class NfsClient:
             self.link.on_time()
             self.fail_interrupted()
 
-    def on_request(self, request: wire.FuseRequest) -> None:
+    def on_request(self, request: fuse_protocol.FuseRequest) -> None:
         handler = HANDLERS.get(request.opcode)
         if handler is None:
             self.mount.answer(request, error=errno.ENOSYS)
@@ -94,7 +94,7 @@ class NfsClient:
             raise OSError(errno.ESTALE, "forgotten")
         return self.nodes[number].handle
 
-    def call_server(self, request: wire.FuseRequest, procedure: int, arguments: bytes, done: Done) -> None:
+    def call_server(self, request: fuse_protocol.FuseRequest, procedure: int, arguments: bytes, done: Done) -> None:
         """Call an NFS procedure for a request. `done` receives the data after NFS3_OK, and may raise OSError."""
         self.outstanding[request.unique] = request, time.monotonic()
 
@@ -112,7 +112,7 @@ class NfsClient:
 
         self.link.submit(procedure, arguments, request.uid, request.gid, answered, failed)
 
-    def empty_reply(self, request: wire.FuseRequest) -> Done:
+    def empty_reply(self, request: fuse_protocol.FuseRequest) -> Done:
         """Return a callback that sends an empty reply to the request."""
         return lambda reader: self.mount.answer(request)
 
@@ -138,7 +138,11 @@ class NfsClient:
             self.numbers.pop(node.handle, None)
 
     def reply_with_entry(
-        self, request: wire.FuseRequest, handle: bytes | None, attributes: v3.Attributes | None, more: bytes = b""
+        self,
+        request: fuse_protocol.FuseRequest,
+        handle: bytes | None,
+        attributes: v3.Attributes | None,
+        more: bytes = b"",
     ) -> None:
         """Reply with a directory entry, followed by `more`.
 
@@ -160,15 +164,15 @@ class NfsClient:
         head = struct.pack("<QQQQII", number, 0, 0, ATTRIBUTE_CACHE_S, 0, 0)
         self.mount.answer(request, head + attributes.fuse() + more)
 
-    def reply_with_attributes(self, request: wire.FuseRequest, attributes: v3.Attributes) -> None:
+    def reply_with_attributes(self, request: fuse_protocol.FuseRequest, attributes: v3.Attributes) -> None:
         self.mount.answer(request, struct.pack("<QII", ATTRIBUTE_CACHE_S, 0, 0) + attributes.fuse())
 
     # ---- handlers of FUSE requests
 
-    def on_init(self, request: wire.FuseRequest) -> None:
+    def on_init(self, request: fuse_protocol.FuseRequest) -> None:
         self.mount.reply_to_init(request, FLAGS)
 
-    def on_lookup(self, request: wire.FuseRequest) -> None:
+    def on_lookup(self, request: fuse_protocol.FuseRequest) -> None:
         name = request.body.rstrip(b"\0")
         self.call_server(
             request,
@@ -177,15 +181,15 @@ class NfsClient:
             lambda reader: self.reply_with_entry(request, reader.opaque(), v3.read_post_op_attr(reader)),
         )
 
-    def on_forget(self, request: wire.FuseRequest) -> None:
+    def on_forget(self, request: fuse_protocol.FuseRequest) -> None:
         self.forget(request.node, struct.unpack_from("<Q", request.body)[0])
 
-    def on_batch_forget(self, request: wire.FuseRequest) -> None:
+    def on_batch_forget(self, request: fuse_protocol.FuseRequest) -> None:
         count = struct.unpack_from("<I", request.body)[0]
         for index in range(count):
             self.forget(*struct.unpack_from("<QQ", request.body, 8 + 16 * index))
 
-    def on_getattr(self, request: wire.FuseRequest) -> None:
+    def on_getattr(self, request: fuse_protocol.FuseRequest) -> None:
         self.call_server(
             request,
             v3.GETATTR,
@@ -193,7 +197,7 @@ class NfsClient:
             lambda reader: self.reply_with_attributes(request, v3.Attributes(reader)),
         )
 
-    def on_setattr(self, request: wire.FuseRequest) -> None:
+    def on_setattr(self, request: fuse_protocol.FuseRequest) -> None:
         self.call_server(
             request,
             v3.SETATTR,
@@ -201,19 +205,19 @@ class NfsClient:
             lambda reader: self.on_getattr(request),
         )
 
-    def on_readlink(self, request: wire.FuseRequest) -> None:
+    def on_readlink(self, request: fuse_protocol.FuseRequest) -> None:
         def done(reader: Reader) -> None:
             v3.read_post_op_attr(reader)
             self.mount.answer(request, reader.opaque())
 
         self.call_server(request, v3.READLINK, opaque(self.handle(request.node)), done)
 
-    def on_open(self, request: wire.FuseRequest) -> None:
+    def on_open(self, request: fuse_protocol.FuseRequest) -> None:
         self.handle(request.node)
         self.nodes[request.node].opened += 1
         self.mount.answer(request, struct.pack("<QII", 0, 0, 0))
 
-    def on_release(self, request: wire.FuseRequest) -> None:
+    def on_release(self, request: fuse_protocol.FuseRequest) -> None:
         node = self.nodes.get(request.node)
         self.mount.answer(request)
         if node is None:
@@ -226,11 +230,11 @@ class NfsClient:
                 v3.REMOVE, opaque(directory) + opaque(name), 0, 0, lambda reader: None, lambda number: None
             )
 
-    def on_read(self, request: wire.FuseRequest) -> None:
-        _, offset, size, *_ = wire.IO.unpack_from(request.body)
+    def on_read(self, request: fuse_protocol.FuseRequest) -> None:
+        _, offset, size, *_ = fuse_protocol.IO.unpack_from(request.body)
         self.read(request, offset, size, b"")
 
-    def read(self, request: wire.FuseRequest, offset: int, size: int, before: bytes) -> None:
+    def read(self, request: fuse_protocol.FuseRequest, offset: int, size: int, before: bytes) -> None:
         """Read from a file. If the server returns less than was requested, request the rest."""
 
         def done(reader: Reader) -> None:
@@ -244,11 +248,11 @@ class NfsClient:
 
         self.call_server(request, v3.READ, opaque(self.handle(request.node)) + long(offset) + numbers(size), done)
 
-    def on_write(self, request: wire.FuseRequest) -> None:
-        _, offset, size, *_ = wire.IO.unpack_from(request.body)
-        self.write(request, offset, request.body[wire.IO.size : wire.IO.size + size], size)
+    def on_write(self, request: fuse_protocol.FuseRequest) -> None:
+        _, offset, size, *_ = fuse_protocol.IO.unpack_from(request.body)
+        self.write(request, offset, request.body[fuse_protocol.IO.size : fuse_protocol.IO.size + size], size)
 
-    def write(self, request: wire.FuseRequest, offset: int, data: bytes, total: int) -> None:
+    def write(self, request: fuse_protocol.FuseRequest, offset: int, data: bytes, total: int) -> None:
         def done(reader: Reader) -> None:
             v3.skip_wcc_data(reader)
             count = reader.number()
@@ -264,14 +268,14 @@ class NfsClient:
             done,
         )
 
-    def on_done(self, request: wire.FuseRequest) -> None:
+    def on_done(self, request: fuse_protocol.FuseRequest) -> None:
         """Reply with success at once. Data is written through, so there is nothing to flush."""
         self.mount.answer(request)
 
     # ---- directories
 
     def create_entry(
-        self, request: wire.FuseRequest, procedure: int, name: bytes, rest: bytes, more: bytes = b""
+        self, request: fuse_protocol.FuseRequest, procedure: int, name: bytes, rest: bytes, more: bytes = b""
     ) -> None:
         self.call_server(
             request,
@@ -280,7 +284,7 @@ class NfsClient:
             lambda reader: self.reply_with_created(request, name, reader, more),
         )
 
-    def reply_with_created(self, request: wire.FuseRequest, name: bytes, reader: Reader, more: bytes) -> None:
+    def reply_with_created(self, request: fuse_protocol.FuseRequest, name: bytes, reader: Reader, more: bytes) -> None:
         """Reply with the entry of a newly created file. Look the file up if the server did not return its handle."""
         handle, attributes = v3.read_created(reader)
         if handle is not None:
@@ -295,7 +299,7 @@ class NfsClient:
                 ),
             )
 
-    def on_create(self, request: wire.FuseRequest) -> None:
+    def on_create(self, request: fuse_protocol.FuseRequest) -> None:
         flags, mode, _, _ = struct.unpack_from("<IIII", request.body)
         create_mode = v3.GUARDED if flags & os.O_EXCL else v3.UNCHECKED
         settings = v3.encode_sattr(mode=mode & 0o7777, size=0 if flags & os.O_TRUNC else None)
@@ -307,11 +311,11 @@ class NfsClient:
             struct.pack("<QII", 0, 0, 0),
         )
 
-    def on_mkdir(self, request: wire.FuseRequest) -> None:
+    def on_mkdir(self, request: fuse_protocol.FuseRequest) -> None:
         mode, _ = struct.unpack_from("<II", request.body)
         self.create_entry(request, v3.MKDIR, request.body[8:].rstrip(b"\0"), v3.encode_sattr(mode=mode & 0o7777))
 
-    def on_mknod(self, request: wire.FuseRequest) -> None:
+    def on_mknod(self, request: fuse_protocol.FuseRequest) -> None:
         mode, device, _, _ = struct.unpack_from("<IIII", request.body)
         name = request.body[16:].rstrip(b"\0")
         settings = v3.encode_sattr(mode=mode & 0o7777)
@@ -322,11 +326,11 @@ class NfsClient:
             rest = numbers(device >> 8 & 0xFFF, device & 255) if kind in (3, 4) else b""
             self.create_entry(request, v3.MKNOD, name, numbers(kind) + settings + rest)
 
-    def on_symlink(self, request: wire.FuseRequest) -> None:
+    def on_symlink(self, request: fuse_protocol.FuseRequest) -> None:
         name, target = request.body.rstrip(b"\0").split(b"\0", 1)
         self.create_entry(request, v3.SYMLINK, name, v3.encode_sattr(mode=0o777) + opaque(target))
 
-    def on_link(self, request: wire.FuseRequest) -> None:
+    def on_link(self, request: fuse_protocol.FuseRequest) -> None:
         old = self.handle(struct.unpack_from("<Q", request.body)[0])
         self.call_server(
             request,
@@ -335,7 +339,7 @@ class NfsClient:
             lambda reader: self.reply_with_entry(request, old, v3.read_post_op_attr(reader)),
         )
 
-    def on_unlink(self, request: wire.FuseRequest) -> None:
+    def on_unlink(self, request: fuse_protocol.FuseRequest) -> None:
         """Remove a file. An open file is only renamed until it is closed, because the server does not know that it is
         open.
         """
@@ -359,7 +363,7 @@ class NfsClient:
 
         self.call_server(request, v3.LOOKUP, opaque(directory) + opaque(name), on_lookup_reply)
 
-    def on_rmdir(self, request: wire.FuseRequest) -> None:
+    def on_rmdir(self, request: fuse_protocol.FuseRequest) -> None:
         self.call_server(
             request,
             v3.RMDIR,
@@ -367,16 +371,16 @@ class NfsClient:
             self.empty_reply(request),
         )
 
-    def on_rename(self, request: wire.FuseRequest) -> None:
+    def on_rename(self, request: fuse_protocol.FuseRequest) -> None:
         self.rename(request, struct.unpack_from("<Q", request.body)[0], request.body[8:])
 
-    def on_rename2(self, request: wire.FuseRequest) -> None:
+    def on_rename2(self, request: fuse_protocol.FuseRequest) -> None:
         new_parent, flags, _ = struct.unpack_from("<QII", request.body)
         if flags:
             raise OSError(errno.EINVAL, "NFS has no such rename")
         self.rename(request, new_parent, request.body[16:])
 
-    def rename(self, request: wire.FuseRequest, new_parent: int, names: bytes) -> None:
+    def rename(self, request: fuse_protocol.FuseRequest, new_parent: int, names: bytes) -> None:
         old, new = names.rstrip(b"\0").split(b"\0", 1)
         self.call_server(
             request,
@@ -385,11 +389,11 @@ class NfsClient:
             self.empty_reply(request),
         )
 
-    def on_opendir(self, request: wire.FuseRequest) -> None:
+    def on_opendir(self, request: fuse_protocol.FuseRequest) -> None:
         self.mount.answer(request, struct.pack("<QII", 0, 0, 0))
 
-    def on_readdir(self, request: wire.FuseRequest) -> None:
-        _, cookie, size, *_ = wire.IO.unpack_from(request.body)
+    def on_readdir(self, request: fuse_protocol.FuseRequest) -> None:
+        _, cookie, size, *_ = fuse_protocol.IO.unpack_from(request.body)
 
         def done(reader: Reader) -> None:
             self.mount.answer(request, v3.pack_dirents(v3.read_directory_entries(reader)[1], size))
@@ -401,7 +405,7 @@ class NfsClient:
             done,
         )
 
-    def on_statfs(self, request: wire.FuseRequest) -> None:
+    def on_statfs(self, request: fuse_protocol.FuseRequest) -> None:
         def done(reader: Reader) -> None:
             v3.read_post_op_attr(reader)
             total, free, available, files, free_files, _ = reader.take(">6Q")
@@ -415,7 +419,7 @@ class NfsClient:
 
         self.call_server(request, v3.FSSTAT, opaque(self.handle(request.node)), done)
 
-    def on_interrupt(self, request: wire.FuseRequest) -> None:
+    def on_interrupt(self, request: fuse_protocol.FuseRequest) -> None:
         """Mark a request as interrupted. It fails only if the server has not answered within `INTERRUPTIBLE_S`."""
         unique = struct.unpack_from("<Q", request.body)[0]
         if self.intr and unique in self.outstanding:
@@ -431,33 +435,33 @@ class NfsClient:
             self.mount.answer(self.outstanding.pop(unique)[0], error=errno.EINTR)
 
 
-HANDLERS: dict[int, Callable[[NfsClient, wire.FuseRequest], None]] = {
-    wire.INIT: NfsClient.on_init,
-    wire.LOOKUP: NfsClient.on_lookup,
-    wire.FORGET: NfsClient.on_forget,
-    wire.BATCH_FORGET: NfsClient.on_batch_forget,
-    wire.GETATTR: NfsClient.on_getattr,
-    wire.SETATTR: NfsClient.on_setattr,
-    wire.READLINK: NfsClient.on_readlink,
-    wire.OPEN: NfsClient.on_open,
-    wire.RELEASE: NfsClient.on_release,
-    wire.READ: NfsClient.on_read,
-    wire.WRITE: NfsClient.on_write,
-    wire.FLUSH: NfsClient.on_done,
-    wire.FSYNC: NfsClient.on_done,
-    wire.FSYNCDIR: NfsClient.on_done,
-    wire.CREATE: NfsClient.on_create,
-    wire.MKDIR: NfsClient.on_mkdir,
-    wire.MKNOD: NfsClient.on_mknod,
-    wire.SYMLINK: NfsClient.on_symlink,
-    wire.LINK: NfsClient.on_link,
-    wire.UNLINK: NfsClient.on_unlink,
-    wire.RMDIR: NfsClient.on_rmdir,
-    wire.RENAME: NfsClient.on_rename,
-    wire.RENAME2: NfsClient.on_rename2,
-    wire.OPENDIR: NfsClient.on_opendir,
-    wire.RELEASEDIR: NfsClient.on_done,
-    wire.READDIR: NfsClient.on_readdir,
-    wire.STATFS: NfsClient.on_statfs,
-    wire.INTERRUPT: NfsClient.on_interrupt,
+HANDLERS: dict[int, Callable[[NfsClient, fuse_protocol.FuseRequest], None]] = {
+    fuse_protocol.INIT: NfsClient.on_init,
+    fuse_protocol.LOOKUP: NfsClient.on_lookup,
+    fuse_protocol.FORGET: NfsClient.on_forget,
+    fuse_protocol.BATCH_FORGET: NfsClient.on_batch_forget,
+    fuse_protocol.GETATTR: NfsClient.on_getattr,
+    fuse_protocol.SETATTR: NfsClient.on_setattr,
+    fuse_protocol.READLINK: NfsClient.on_readlink,
+    fuse_protocol.OPEN: NfsClient.on_open,
+    fuse_protocol.RELEASE: NfsClient.on_release,
+    fuse_protocol.READ: NfsClient.on_read,
+    fuse_protocol.WRITE: NfsClient.on_write,
+    fuse_protocol.FLUSH: NfsClient.on_done,
+    fuse_protocol.FSYNC: NfsClient.on_done,
+    fuse_protocol.FSYNCDIR: NfsClient.on_done,
+    fuse_protocol.CREATE: NfsClient.on_create,
+    fuse_protocol.MKDIR: NfsClient.on_mkdir,
+    fuse_protocol.MKNOD: NfsClient.on_mknod,
+    fuse_protocol.SYMLINK: NfsClient.on_symlink,
+    fuse_protocol.LINK: NfsClient.on_link,
+    fuse_protocol.UNLINK: NfsClient.on_unlink,
+    fuse_protocol.RMDIR: NfsClient.on_rmdir,
+    fuse_protocol.RENAME: NfsClient.on_rename,
+    fuse_protocol.RENAME2: NfsClient.on_rename2,
+    fuse_protocol.OPENDIR: NfsClient.on_opendir,
+    fuse_protocol.RELEASEDIR: NfsClient.on_done,
+    fuse_protocol.READDIR: NfsClient.on_readdir,
+    fuse_protocol.STATFS: NfsClient.on_statfs,
+    fuse_protocol.INTERRUPT: NfsClient.on_interrupt,
 }

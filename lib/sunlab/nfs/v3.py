@@ -6,7 +6,7 @@ import errno
 import stat
 import struct
 
-from sunlab.disks import wire
+from sunlab.disks import fuse_protocol
 from sunlab.nfs.xdr import Reader, long, numbers, opaque
 
 PORTMAP = 100000
@@ -87,7 +87,7 @@ class Attributes:
     def fuse(self) -> bytes:
         """Return the attributes as a struct fuse_attr."""
         atime, atime_ns, mtime, mtime_ns, ctime, ctime_ns = self.times
-        return wire.ATTR.pack(
+        return fuse_protocol.ATTR.pack(
             self.number,
             self.size,
             -(-self.used // 512),

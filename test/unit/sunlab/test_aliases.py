@@ -18,7 +18,7 @@ def run_python(statement):
 @pytest.mark.parametrize(
     ("released", "now"),
     [
-        ("sunlab.drives", "sunlab.disks.drives"),
+        ("sunlab.drives", "sunlab.disks.driver_control"),
         ("sunlab.smf.machine", "sunlab.smf.restarter.machine"),
         ("sunlab.zones.session", "sunlab.zones.editor.session"),
     ],

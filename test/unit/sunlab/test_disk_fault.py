@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from sunlab.disks import server, wire
+from sunlab.disks import disk_driver, fuse_protocol
 from sunlab.disks.fault import parse_fault
 
 
@@ -31,19 +31,24 @@ class FakeKernel:
     def __init__(self, folder: Path) -> None:
         image = folder / "image"
         image.write_bytes(b"0123" * 1024)
-        self.disk = server.Disk(str(image))
-        self.server = server.DiskDriver.__new__(server.DiskDriver)
+        self.disk = disk_driver.Disk(str(image))
+        self.server = disk_driver.DiskDriver.__new__(disk_driver.DiskDriver)
         self.server.disks = {"c0t1d0s0": self.disk}
         self.server.waiting = []
         self.said: "list[tuple[int, bytes, int]]" = []
 
-    def answer(self, request: wire.FuseRequest, body: bytes = b"", error: int = 0) -> None:
+    def answer(self, request: fuse_protocol.FuseRequest, body: bytes = b"", error: int = 0) -> None:
         self.said.append((request.unique, body, error))
 
     def read(self, unique: int, offset: int, size: int) -> None:
-        body = wire.IO.pack(0, offset, size, 0, 0, 0, 0)
-        packet = wire.HEADER.pack(wire.HEADER.size + len(body), wire.READ, unique, 1, 0, 0, 0, 0, 0) + body
-        self.server.submit(self.disk, self, wire.FuseRequest(packet))  # type: ignore[arg-type]
+        body = fuse_protocol.IO.pack(0, offset, size, 0, 0, 0, 0)
+        packet = (
+            fuse_protocol.HEADER.pack(
+                fuse_protocol.HEADER.size + len(body), fuse_protocol.READ, unique, 1, 0, 0, 0, 0, 0
+            )
+            + body
+        )
+        self.server.submit(self.disk, self, fuse_protocol.FuseRequest(packet))  # type: ignore[arg-type]
 
 
 @pytest.fixture
@@ -83,12 +88,13 @@ def test_command_that_cannot_be_run_gets_a_reply(asked: FakeKernel) -> None:
 def test_reply_to_the_kernel_stays_within_its_offer() -> None:
     sent: "list[bytes]" = []
 
-    class Kernel(wire.FuseMount):
-        def answer(self, request: wire.FuseRequest, body: bytes = b"", error: int = 0) -> None:
+    class Kernel(fuse_protocol.FuseMount):
+        def answer(self, request: fuse_protocol.FuseRequest, body: bytes = b"", error: int = 0) -> None:
             sent.append(body)
 
-    body = struct.pack("<IIII", 7, 40, 65536, wire.BIG_WRITES)
+    body = struct.pack("<IIII", 7, 40, 65536, fuse_protocol.BIG_WRITES)
     Kernel(-1).reply_to_init(
-        wire.FuseRequest(wire.HEADER.pack(56, wire.INIT, 1, 0, 0, 0, 0, 0, 0) + body), server.FLAGS
+        fuse_protocol.FuseRequest(fuse_protocol.HEADER.pack(56, fuse_protocol.INIT, 1, 0, 0, 0, 0, 0, 0) + body),
+        disk_driver.FLAGS,
     )
-    assert struct.unpack_from("<IIII", sent[0]) == (7, wire.MINOR, 65536, wire.BIG_WRITES)
+    assert struct.unpack_from("<IIII", sent[0]) == (7, fuse_protocol.MINOR, 65536, fuse_protocol.BIG_WRITES)

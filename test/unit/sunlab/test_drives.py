@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from sunlab import paths
-from sunlab.disks import drives
+from sunlab.disks import driver_control
 from sunlab.paths import LabPaths
 
 
@@ -18,13 +18,13 @@ def places(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> LabPaths:
 
 
 def test_concurrent_reader_sees_the_old_or_the_new_fault(places: LabPaths) -> None:
-    drives.set_fault(places, "n1", "c0t1d0s0", "slow 5", 0)
+    driver_control.set_fault(places, "n1", "c0t1d0s0", "slow 5", 0)
     with open(places.faults("n1") / "c0t1d0s0", encoding="ascii") as reader:
-        drives.set_fault(places, "n1", "c0t1d0s0", "fail", 0)
+        driver_control.set_fault(places, "n1", "c0t1d0s0", "fail", 0)
         assert reader.read() == "slow 5"
-    assert drives.read_faults(places, "n1") == {"c0t1d0s0": "fail"}
+    assert driver_control.read_faults(places, "n1") == {"c0t1d0s0": "fail"}
 
 
 def test_fault_that_is_repaired_during_a_listing_is_omitted(places: LabPaths) -> None:
     (places.faults("n1") / "c0t1d0s0").symlink_to("healed")
-    assert drives.read_faults(places, "n1") == {}
+    assert driver_control.read_faults(places, "n1") == {}

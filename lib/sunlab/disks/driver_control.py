@@ -4,7 +4,7 @@ import contextlib
 import os
 import time
 
-from sunlab.disks import array, server
+from sunlab.disks import array, disk_driver
 from sunlab.paths import LabPaths
 from sunlab.spec import NodeSpec, Spec
 from sunlab.zones.registry import is_alive
@@ -23,7 +23,7 @@ def start(spec: Spec, places: LabPaths, node: NodeSpec, root: str) -> None:
     The node's first process calls this in its namespaces.
     """
     if node.disks:
-        server.start(
+        disk_driver.start(
             root,
             {node.local_disk_name(name): str(places.disks / name) for name in node.disks},
             {node.local_disk_name(name): fault for name, fault in read_faults(places, node.name).items()},
@@ -70,7 +70,7 @@ def _send_to_driver(pid: int, message: str) -> str:
     deadline = time.monotonic() + _DRIVER_TIMEOUT_S
     while True:
         try:
-            return server.send_message(f"/proc/{pid}/root{server.SOCKET}", message)
+            return disk_driver.send_message(f"/proc/{pid}/root{disk_driver.SOCKET}", message)
         except (FileNotFoundError, ConnectionError, NotADirectoryError):
             if not is_alive(pid):
                 return ""

@@ -22,8 +22,8 @@ from pathlib import Path
 from typing import Callable, Collection
 
 from sunlab import cgroups, linux
+from sunlab.disks import fuse_protocol
 from sunlab.disks import lun as luns
-from sunlab.disks import wire
 from sunlab.disks.fault import OK, Fault, parse_fault
 from sunlab.disks.iscsi import IscsiSession, ScsiResult
 
@@ -31,14 +31,14 @@ from sunlab.disks.iscsi import IscsiSession, ScsiResult
 #: /dev/fuse. The reply is empty, or an error message.
 SOCKET = "/run/sunlab-disks"
 PR_SET_NAME = 15
-FLAGS = wire.ASYNC_READ | wire.BIG_WRITES | wire.ASYNC_DIO
-OPEN_REPLY = struct.pack("<QII", 0, wire.FOPEN_DIRECT_IO | wire.FOPEN_PARALLEL_DIRECT_WRITES, 0)
+FLAGS = fuse_protocol.ASYNC_READ | fuse_protocol.BIG_WRITES | fuse_protocol.ASYNC_DIO
+OPEN_REPLY = struct.pack("<QII", 0, fuse_protocol.FOPEN_DIRECT_IO | fuse_protocol.FOPEN_PARALLEL_DIRECT_WRITES, 0)
 ATTRIBUTE_CACHE_S = 3600
 #: The space that a pool reserves at the start of a disk (vdev_impl.h), and the magic number of a block with an embedded
 #: checksum (zio_checksum.h).
 LABEL_AREA_SIZE = 4 << 20
 EMBEDDED_CHECKSUM_MAGIC = struct.pack("<Q", 0x210DA7AB10C7A11)
-MEDIA_OPCODES = (wire.READ, wire.WRITE, wire.FSYNC)
+MEDIA_OPCODES = (fuse_protocol.READ, fuse_protocol.WRITE, fuse_protocol.FSYNC)
 
 
 class Disk:
@@ -73,7 +73,7 @@ class DelayedRequest:
     mount that made the request, or None for a SCSI command.
     """
 
-    def __init__(self, disk: Disk, mount: wire.FuseMount | None, act: Callable[[], None], due: float) -> None:
+    def __init__(self, disk: Disk, mount: fuse_protocol.FuseMount | None, act: Callable[[], None], due: float) -> None:
         self.disk = disk
         self.mount = mount
         self.act = act
@@ -95,7 +95,7 @@ class DiskDriver:
         self.control_socket = control_socket
         self.commands = commands
         self.sessions = sessions
-        self.mounts: dict[int, tuple[Disk, wire.FuseMount]] = {}
+        self.mounts: dict[int, tuple[Disk, fuse_protocol.FuseMount]] = {}
         self.callers: dict[int, luns.SgioClient] = {}
         self.waiting: list[DelayedRequest] = []
         self.poll = poll
@@ -106,7 +106,7 @@ class DiskDriver:
     def serve(self, disk: str, descriptor: int) -> None:
         """Start to serve the disk on this descriptor of /dev/fuse."""
         os.set_blocking(descriptor, False)
-        self.mounts[descriptor] = self.disks[disk], wire.FuseMount(descriptor)
+        self.mounts[descriptor] = self.disks[disk], fuse_protocol.FuseMount(descriptor)
         self.poll.register(descriptor, select.POLLIN)
 
     def run(self) -> None:
@@ -138,13 +138,13 @@ class DiskDriver:
         disk, mount = self.mounts[ready]
         try:
             request = mount.receive()
-        except wire.UnmountedError:
+        except fuse_protocol.UnmountedError:
             self.drop_mount(ready)
             return
         if request is not None:
             self.submit(disk, mount, request)
 
-    def submit(self, disk: Disk, mount: wire.FuseMount, request: wire.FuseRequest) -> None:
+    def submit(self, disk: Disk, mount: fuse_protocol.FuseMount, request: fuse_protocol.FuseRequest) -> None:
         """Execute a request now, or queue it if the disk's fault delays it."""
         if request.opcode in MEDIA_OPCODES and disk.fault.delay_s:
             due = time.monotonic() + disk.fault.delay_s
@@ -226,21 +226,21 @@ class DiskDriver:
                 delayed.due = time.monotonic() + fault.delay_s
 
 
-def is_intent_log_write(request: wire.FuseRequest) -> bool:
+def is_intent_log_write(request: fuse_protocol.FuseRequest) -> bool:
     """Return whether the request writes a block of the ZFS intent log.
 
     zfs-fuse confirms an fsync even if this write fails, whereas real ZFS then waits for the transaction group. The
     block is therefore written even to a failing disk, as if only the reply had been lost.
     """
-    if request.opcode != wire.WRITE:
+    if request.opcode != fuse_protocol.WRITE:
         return False
-    _, offset, _, _, _, _, _ = wire.IO.unpack_from(request.body)
+    _, offset, _, _, _, _, _ = fuse_protocol.IO.unpack_from(request.body)
     return offset >= LABEL_AREA_SIZE and EMBEDDED_CHECKSUM_MAGIC in request.body
 
 
-def execute_request(disk: Disk, mount: wire.FuseMount, request: wire.FuseRequest) -> None:
+def execute_request(disk: Disk, mount: fuse_protocol.FuseMount, request: fuse_protocol.FuseRequest) -> None:
     """Execute a FUSE request and send the reply."""
-    if request.opcode == wire.INIT:
+    if request.opcode == fuse_protocol.INIT:
         mount.reply_to_init(request, FLAGS)
         return
     if disk.fault.fails and disk.unit is not None and is_intent_log_write(request):
@@ -264,7 +264,7 @@ def forward_scsi_command(disk: Disk, caller: luns.SgioClient, cdb: bytes, out: b
         disk.unit.session.submit(disk.unit.number, cdb, out, read_length, caller.send_result)
 
 
-def execute_on_image(disk: Disk, request: wire.FuseRequest) -> bytes:
+def execute_on_image(disk: Disk, request: fuse_protocol.FuseRequest) -> bytes:
     """Execute a request against the disk's image. Return the body of the reply, or raise OSError."""
     if request.opcode in MEDIA_OPCODES:
         if disk.fault.fails:
@@ -272,29 +272,34 @@ def execute_on_image(disk: Disk, request: wire.FuseRequest) -> bytes:
                 transfer_data(disk, request)
             raise OSError(errno.EIO, "the lab says so")
         return transfer_data(disk, request)
-    if request.opcode in (wire.GETATTR, wire.SETATTR):  # SETATTR is ignored: a disk cannot be truncated
-        return struct.pack("<QII", ATTRIBUTE_CACHE_S, 0, 0) + wire.pack_attributes(os.fstat(disk.descriptor), 1)
-    if request.opcode == wire.OPEN:
+    if request.opcode in (
+        fuse_protocol.GETATTR,
+        fuse_protocol.SETATTR,
+    ):  # SETATTR is ignored: a disk cannot be truncated
+        return struct.pack("<QII", ATTRIBUTE_CACHE_S, 0, 0) + fuse_protocol.pack_attributes(
+            os.fstat(disk.descriptor), 1
+        )
+    if request.opcode == fuse_protocol.OPEN:
         return OPEN_REPLY
-    if request.opcode in (wire.RELEASE, *wire.NO_REPLY_OPCODES):
+    if request.opcode in (fuse_protocol.RELEASE, *fuse_protocol.NO_REPLY_OPCODES):
         return b""
     raise OSError(errno.ENOSYS, "not an operation of a disk")
 
 
-def transfer_data(disk: Disk, request: wire.FuseRequest) -> bytes:
+def transfer_data(disk: Disk, request: fuse_protocol.FuseRequest) -> bytes:
     """Execute a READ, WRITE or FSYNC on the disk's image. Return the body of the reply."""
     descriptor = disk.descriptor
-    if request.opcode == wire.FSYNC:
+    if request.opcode == fuse_protocol.FSYNC:
         os.fsync(descriptor)
         disk.cached.clear()
         return b""
-    _, offset, size, _, _, _, _ = wire.IO.unpack_from(request.body)
-    if request.opcode == wire.READ:
+    _, offset, size, _, _, _, _ = fuse_protocol.IO.unpack_from(request.body)
+    if request.opcode == fuse_protocol.READ:
         return os.pread(descriptor, size, offset)
     end = os.fstat(descriptor).st_size
     if offset >= end:
         raise OSError(errno.ENXIO, "beyond the end of the disk")
-    data = memoryview(request.body)[wire.IO.size : wire.IO.size + min(size, end - offset)]
+    data = memoryview(request.body)[fuse_protocol.IO.size : fuse_protocol.IO.size + min(size, end - offset)]
     return struct.pack("<II", disk.write(data, offset), 0)
 
 
@@ -373,7 +378,7 @@ def mount_device_files(root: str, name: str) -> int:
     """Mount a FUSE file system on the disk's device files. Return its descriptor of /dev/fuse."""
     for kind in ("dsk", "rdsk"):
         Path(f"{root}/dev/{kind}/{name}").touch()
-    descriptor = wire.mount_fuse(f"{root}/dev/dsk/{name}", f"sunlab:{name}", stat.S_IFREG)
+    descriptor = fuse_protocol.mount_fuse(f"{root}/dev/dsk/{name}", f"sunlab:{name}", stat.S_IFREG)
     linux.mount(f"{root}/dev/dsk/{name}", f"{root}/dev/rdsk/{name}", flags=linux.MS_BIND)
     return descriptor
 
