@@ -6,7 +6,7 @@ import os
 import sys
 
 from sunlab import getopt, platform
-from sunlab.fs import table, usage, vfstab
+from sunlab.fs import df_format, mount_table, vfstab
 
 USAGE = "Usage: df [-F FSType] [-abeghklntVvZ] [-o FSType-specific_options] [directory | block_device | resource]\n"
 
@@ -22,8 +22,8 @@ def main(argv: list[str]) -> int:
         if name in opts:
             sys.stderr.write(f"df: sunlab: {name} is not modelled in this lab\n")
             return 1
-    mounts = table.read()
-    chosen: list[table.MnttabEntry] = []
+    mounts = mount_table.read()
+    chosen: list[mount_table.MnttabEntry] = []
     errors = 0
     for operand in operands:
         match = find_mount(mounts, operand)
@@ -45,9 +45,9 @@ def main(argv: list[str]) -> int:
     return errors + print_mounts(included, opts)
 
 
-def find_mount(mounts: list[table.MnttabEntry], operand: str) -> table.MnttabEntry | None:
+def find_mount(mounts: list[mount_table.MnttabEntry], operand: str) -> mount_table.MnttabEntry | None:
     """Return the mount that an operand names, or None. The operand is a device, a resource, or a path in the mount."""
-    match = table.find_newest(mounts, special=operand)
+    match = mount_table.find_newest(mounts, special=operand)
     if match is not None or operand.startswith(("/dev/dsk/", "/dev/rdsk/")):
         return match
     try:
@@ -63,14 +63,14 @@ def find_mount(mounts: list[table.MnttabEntry], operand: str) -> table.MnttabEnt
     )
 
 
-def exclusion_warning(mount: table.MnttabEntry, opts: dict[str, str]) -> str:
+def exclusion_warning(mount: mount_table.MnttabEntry, opts: dict[str, str]) -> str:
     """Return the warning if the options exclude this mount, or "" if they include it."""
     if opts.get("-F", mount.kind) != mount.kind:
         return f"{mount.point} mounted as a {mount.kind} file system"
     return f"{mount.point} is not a local file system" if "-l" in opts and mount.kind in vfstab.remote_types() else ""
 
 
-def print_mounts(mounts: list[table.MnttabEntry], opts: dict[str, str]) -> int:
+def print_mounts(mounts: list[mount_table.MnttabEntry], opts: dict[str, str]) -> int:
     """Print the header and a row for each mount. Return the number of mounts for which statvfs(2) failed."""
     posix = platform.here().df_posix
     errors = 0
@@ -85,21 +85,25 @@ def print_mounts(mounts: list[table.MnttabEntry], opts: dict[str, str]) -> int:
             sys.stderr.write(f"df: cannot statvfs {mount.point}: {error.strerror}\n")
             errors += 1
             continue
-        space = usage.Space(stats.f_frsize, stats.f_blocks, stats.f_bfree, stats.f_bavail, stats.f_files, stats.f_ffree)
+        space = df_format.Space(
+            stats.f_frsize, stats.f_blocks, stats.f_bfree, stats.f_bavail, stats.f_files, stats.f_ffree
+        )
         header, line = format_mount(mount, space, opts, posix)
         sys.stdout.write(line if has_header else header + line)
         has_header = True
     return errors
 
 
-def format_mount(mount: table.MnttabEntry, space: usage.Space, opts: dict[str, str], posix: bool) -> tuple[str, str]:
+def format_mount(
+    mount: mount_table.MnttabEntry, space: df_format.Space, opts: dict[str, str], posix: bool
+) -> tuple[str, str]:
     """Return the header and the row for a mount. If several formats are requested, the first one tested here wins."""
     if "-h" in opts:
-        return usage.header_h(posix), usage.row_h(mount.special, mount.point, space, posix)
+        return df_format.header_h(posix), df_format.row_h(mount.special, mount.point, space, posix)
     if "-k" in opts:
-        return usage.header_k(posix), usage.row_k(mount.special, mount.point, space, posix)
+        return df_format.header_k(posix), df_format.row_k(mount.special, mount.point, space, posix)
     if "-t" in opts:
-        return "", usage.rows_t(mount.special, mount.point, space)
+        return "", df_format.rows_t(mount.special, mount.point, space)
     free_kb = space.kilobytes(space.free)
     if {"-b", "-e"} <= set(opts):
         before = f"{mount.point:<19}({mount.special:<18}): "
@@ -108,4 +112,4 @@ def format_mount(mount: table.MnttabEntry, space: usage.Space, opts: dict[str, s
         return f"{'Filesystem':<20} {'avail':>8}\n", f"{mount.special:<20} {free_kb:>8}\n"
     if "-e" in opts:
         return f"{'Filesystem':<20} {'ifree':>8}\n", f"{mount.special:<20} {space.free_files:>8}\n"
-    return "", usage.default_row(mount.special, mount.point, space)
+    return "", df_format.default_row(mount.special, mount.point, space)

@@ -1,4 +1,4 @@
-"""fsck(8): the generic front end (cmd/fs.d/fsck.c). The checker for ufs is in fs/check.py."""
+"""fsck(8): the generic front end (cmd/fs.d/fsck.c). The checker for ufs is in fs/fsck_ufs.py."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import os
 import sys
 
 from sunlab import getopt
-from sunlab.fs import check, vfstab
+from sunlab.fs import fsck_ufs, vfstab
 
 USAGE = """Usage:
 fsck [-F FSType] [-V] [-m] [special ...]
@@ -83,17 +83,17 @@ def check_one(special: str, kind: str, names: list[str], suboptions: str) -> int
         if any(word.startswith("b=") for word in suboption_list):
             sys.stderr.write("fsck: sunlab: -o b= is not modelled in this lab\n")
         else:
-            sys.stderr.write(check.USAGE)
-        return check.USAGE_ERROR
+            sys.stderr.write(fsck_ufs.USAGE)
+        return fsck_ufs.USAGE_ERROR
     if "w" in suboption_list and not is_writable(special):
         sys.stderr.write(f"not writeable '{special}'\n")
-        return check.USAGE_ERROR
+        return fsck_ufs.USAGE_ERROR
     answers = [name for name in names if name in ("-n", "-N", "-y", "-Y")]
     answer = {"n": "no", "y": "yes"}[answers[-1][1].lower()] if answers else ""
-    return check.UfsCheck(special, answer, "-m" in names, "p" in suboption_list, "f" in suboption_list).run()
+    return fsck_ufs.UfsCheck(special, answer, "-m" in names, "p" in suboption_list, "f" in suboption_list).run()
 
 
 def is_writable(special: str) -> bool:
     """Return whether the file system is writable, which it is unless vfstab has the option `ro` for it."""
-    entry = vfstab.match(vfstab.read()[0], special=check.DSK + os.path.basename(special), kind="ufs")
+    entry = vfstab.match(vfstab.read()[0], special=fsck_ufs.DSK + os.path.basename(special), kind="ufs")
     return entry is None or "ro" not in entry.options.split(",")

@@ -9,7 +9,7 @@ import os
 import pwd
 import sys
 
-from sunlab.fs import table
+from sunlab.fs import mount_table
 
 USAGE = "Usage:  fuser [-[k|s sig]un[c|f|d]] files [-[[k|s sig]un[c|f|d]] files]..\n"
 LINKS = (("c", "cwd"), ("r", "root"), ("t", "exe"))
@@ -18,7 +18,7 @@ LETTER_ORDER = "crtom"
 
 def read_mount_points() -> list[str]:
     with open("/proc/mounts", encoding="utf-8") as file:
-        return [table.unescape(line.split()[1]) for line in file]
+        return [mount_table.unescape(line.split()[1]) for line in file]
 
 
 def mount_point_of(path: str, mounted: list[str]) -> str:

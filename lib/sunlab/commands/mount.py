@@ -7,7 +7,7 @@ import sys
 import time
 
 from sunlab import getopt, linux
-from sunlab.fs import options, table, vfstab
+from sunlab.fs import mount_options, mount_table, vfstab
 
 USAGE = """Usage:
 mount [-v | -p]
@@ -66,20 +66,23 @@ def check_arguments(opts: dict[str, str], operands: list[str]) -> None:
 def print_mounts(long: bool, as_vfstab: bool) -> None:
     """Print the mount table: in the format of -v if `long`, and in that of -p if `as_vfstab`."""
     remote = vfstab.remote_types()
-    for mounted in table.read():
+    for mounted in mount_table.read():
         when = time.strftime("%a %b %e %H:%M:%S %Y", time.localtime(mounted.time))
         remote_flag = "remote/" if mounted.kind in remote else ""
         if as_vfstab:
-            line = f"{mounted.special} - {mounted.point} {mounted.kind} - no {options.without_device(mounted.options)}"
+            line = (
+                f"{mounted.special} - {mounted.point} {mounted.kind} - no "
+                f"{mount_options.without_device(mounted.options)}"
+            )
         elif long:
             line = (
                 f"{mounted.special} on {mounted.point} type {mounted.kind} "
-                f"{remote_flag}{options.format_for_listing(mounted.options, True)} on {when}"
+                f"{remote_flag}{mount_options.format_for_listing(mounted.options, True)} on {when}"
             )
         else:
             line = (
                 f"{mounted.point} on {mounted.special} "
-                f"{remote_flag}{options.format_for_listing(mounted.options, False)} on {when}"
+                f"{remote_flag}{mount_options.format_for_listing(mounted.options, False)} on {when}"
             )
         sys.stdout.write(line + "\n")
 
@@ -156,7 +159,7 @@ def mount_by_type(kind: str, special: str, mount_point: str, option_text: str, o
         ]
         sys.stdout.write(" ".join(line) + "\n")
         return 0
-    mount_opts = options.split(option_text) + (["ro"] if "-r" in opts else [])
+    mount_opts = mount_options.split(option_text) + (["ro"] if "-r" in opts else [])
     if kind == "ufs":
         from sunlab.fs import ufs
 
@@ -179,13 +182,13 @@ def mount_lofs_or_tmpfs(kind: str, special: str, mount_point: str, mount_opts: l
     try:
         if kind == "lofs":
             linux.mount(os.path.realpath(special), mount_point, "", linux.MS_BIND)
-        flags = options.mount_flags(mount_opts)
+        flags = mount_options.mount_flags(mount_opts)
         if kind == "tmpfs":
             sizes = [f"size={word[5:]}" for word in mount_opts if word.startswith("size=")]
             linux.mount(special, mount_point, "tmpfs", flags, ",".join(sizes))
         elif flags:
             linux.mount("none", mount_point, "", flags | linux.MS_BIND | linux.MS_REMOUNT)
-        table.save_note(
+        mount_table.save_note(
             mount_point,
             kind,
             ",".join(

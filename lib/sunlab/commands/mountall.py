@@ -9,7 +9,7 @@ import sys
 
 from sunlab import getopt
 from sunlab.commands import fsck, mount
-from sunlab.fs import check, table, vfstab
+from sunlab.fs import fsck_ufs, mount_table, vfstab
 
 USAGE = "Usage:\nmountall [-F FSType] [-l|-r] [file_system_table]\n"
 
@@ -39,7 +39,7 @@ def main(argv: list[str]) -> int:
     ]
     status = 0
     for item in sorted(entries, key=lambda entry: entry.point.count("/")):
-        if not table.find_newest(table.read(), special=item.special, point=item.point):
+        if not mount_table.find_newest(mount_table.read(), special=item.special, point=item.point):
             status = (
                 fsck_if_needed(item)
                 or mount.main(
@@ -54,7 +54,7 @@ def fsck_if_needed(entry: vfstab.VfstabEntry) -> int:
     if entry.kind != "ufs" or not entry.raw:
         return 0
     status = fsck.main(["-F", "ufs", "-m", entry.raw])
-    if status != check.NEEDS_CHECK:
+    if status != fsck_ufs.NEEDS_CHECK:
         return status
     sys.stdout.write(f"{entry.raw} is being checked.\n")
     return fsck.main(["-F", "ufs", "-o", "p", entry.raw])

@@ -6,7 +6,7 @@ import os
 import sys
 
 from sunlab import getopt, spawn
-from sunlab.fs import superblock, table
+from sunlab.fs import mount_table, superblock
 
 USAGE = """usage: newfs [ -v ] [ mkfs-options ] raw-special-device
 where mkfs-options are:
@@ -94,7 +94,7 @@ def ask_confirmation(device: str) -> bool:
 def make_filesystem(device: str, size: int, opts: dict[str, str]) -> int:
     """Create a file system of `size` sectors, unless -N is given, and print its summary. Return the exit status."""
     block = f"/dev/dsk/{os.path.basename(device)}"
-    if table.find_newest(table.read(), special=block) and "-N" not in opts:
+    if mount_table.find_newest(mount_table.read(), special=block) and "-N" not in opts:
         sys.stderr.write(f"{block} is mounted, can't mkfs\n")
         return 32
     bytes_per_inode = opts.get("-i", "8192")

@@ -9,7 +9,7 @@ import struct
 import sys
 
 from sunlab import getopt, linux
-from sunlab.fs import table
+from sunlab.fs import mount_table
 from sunlab.storage import smbserver
 from sunlab.storage.mounts import ZfsFuseMounts
 
@@ -53,15 +53,17 @@ def main(argv: list[str]) -> int:
     if "-a" not in flags and len(operands) != 1 or flags.count("-o") > 1 or flags.count("-V") > 1:
         sys.stderr.write(USAGE)
         return 1
-    mounts = table.read()
+    mounts = mount_table.read()
     if "-a" in flags and len(operands) != 1:
         return unmount_all(mounts, operands, flags)
     name = operands[0]
     # Try the literal name first. Resolving links accesses the file system, which hangs if its server is down.
-    mounted = table.find_newest(mounts, point=name) or table.find_newest(mounts, point=os.path.realpath(name))
+    mounted = mount_table.find_newest(mounts, point=name) or mount_table.find_newest(
+        mounts, point=os.path.realpath(name)
+    )
     if mounted is None:
-        mounted = table.find_newest(mounts, special=name)
-        topmost = table.find_newest(mounts, point=mounted.point) if mounted else None
+        mounted = mount_table.find_newest(mounts, special=name)
+        topmost = mount_table.find_newest(mounts, point=mounted.point) if mounted else None
         if mounted and topmost and topmost.special != mounted.special:
             return report_error(errno.EBUSY, name)
     if mounted is None:
@@ -70,7 +72,7 @@ def main(argv: list[str]) -> int:
     return unmount_one(mounted, flags)
 
 
-def unmount_all(mounts: list[table.MnttabEntry], points: list[str], flags: list[str]) -> int:
+def unmount_all(mounts: list[mount_table.MnttabEntry], points: list[str], flags: list[str]) -> int:
     """Run `umount -a`, the deepest mount points first. Return the exit status."""
     chosen = [
         mounted
@@ -86,15 +88,15 @@ def unmount_all(mounts: list[table.MnttabEntry], points: list[str], flags: list[
     return status
 
 
-def unmount_one(mounted: table.MnttabEntry, flags: list[str]) -> int:
+def unmount_one(mounted: mount_table.MnttabEntry, flags: list[str]) -> int:
     """Unmount one file system. Return the exit status."""
     if "-V" in flags:
         sys.stdout.write(f"umount {'-f ' if '-f' in flags else ''}{mounted.point}\n")
         return 0
     if (
-        mounted.place in table.SYSTEM_MOUNTS
+        mounted.place in mount_table.SYSTEM_MOUNTS
         or "-f" not in flags
-        and smbserver.has_share_on(mounted.point, [other.point for other in table.read()])
+        and smbserver.has_share_on(mounted.point, [other.point for other in mount_table.read()])
     ):
         return report_error(errno.EBUSY, mounted.point)
     try:
@@ -109,18 +111,18 @@ def unmount_one(mounted: table.MnttabEntry, flags: list[str]) -> int:
             sys.stderr.write(f"nfs umount: {mounted.point}: is busy\n")
             return 32
         return report_error(error.errno or errno.EIO, mounted.point)
-    table.delete_note(mounted.number)
+    mount_table.delete_note(mounted.number)
     return 0
 
 
-def unmount_zfs(mounted: table.MnttabEntry, by_force: bool) -> None:
+def unmount_zfs(mounted: mount_table.MnttabEntry, by_force: bool) -> None:
     """Unmount a ZFS file system. Raise OSError on failure.
 
     As on Solaris, the call returns when the file system is written and closed, so it can be destroyed at once.
     """
     served = ZfsFuseMounts()
     try:
-        if mounted.device in table.devices_in_zones():
+        if mounted.device in mount_table.devices_in_zones():
             raise OSError(errno.EBUSY, mounted.point)
         linux.umount(mounted.place)
     except OSError as error:
@@ -129,11 +131,11 @@ def unmount_zfs(mounted: table.MnttabEntry, by_force: bool) -> None:
         # A process that has a file open also keeps the file system open in zfs-fuse.
         linux.umount(mounted.place, linux.MNT_DETACH)
         return
-    if all(other.device != mounted.device for other in table.read()):
+    if all(other.device != mounted.device for other in mount_table.read()):
         served.wait_for_unmounts(1)
 
 
-def force_unmount(mounted: table.MnttabEntry) -> None:
+def force_unmount(mounted: mount_table.MnttabEntry) -> None:
     """Force an unmount, after which processes with open files get EIO. Raise OSError on failure."""
     if mounted.kind == "ufs":
         descriptor = os.open(mounted.place, os.O_RDONLY | os.O_DIRECTORY)

@@ -10,7 +10,7 @@ import posix
 import sys
 
 from sunlab import getopt, platform
-from sunlab.fs import table
+from sunlab.fs import mount_table
 from sunlab.storage import datasets, devices, mounts, multihost, shares, smbserver, words
 
 ZFS_FUSE_ZPOOL = "/usr/lib/sunlab/zfs-fuse/zpool"
@@ -229,7 +229,7 @@ def unmount_pools(pools: list[str]) -> tuple[str, str] | None:
 
     Return None, or the pool and the mount point of a file system that is busy.
     """
-    mounted = table.read()
+    mounted = mount_table.read()
     pool_mounts = [
         (pool, mount)
         for mount in mounted
@@ -239,9 +239,9 @@ def unmount_pools(pools: list[str]) -> tuple[str, str] | None:
     if not pool_mounts:
         return None
     shown_elsewhere = {
-        mount.device for mount in mounted if mount.kind == "lofs" and mount.place not in table.SYSTEM_MOUNTS
+        mount.device for mount in mounted if mount.kind == "lofs" and mount.place not in mount_table.SYSTEM_MOUNTS
     }
-    shown_elsewhere |= table.devices_in_zones()
+    shown_elsewhere |= mount_table.devices_in_zones()
     shares.unshare([mount.point for _, mount in pool_mounts])
     served = mounts.ZfsFuseMounts()
     for pool, mount in reversed(pool_mounts):

@@ -18,7 +18,7 @@ import time
 from typing import Callable
 
 from sunlab.disks import fuse_protocol
-from sunlab.fs import options, table
+from sunlab.fs import mount_options, mount_table
 from sunlab.nfs import rpc, v3
 from sunlab.nfs.client import NfsClient
 from sunlab.nfs.xdr import numbers, opaque
@@ -150,14 +150,14 @@ def parse_options(special: str, mount_point: str, opts: list[str], quiet: bool) 
         name = option.partition("=")[0]
         if name in NUMERIC_OPTIONS:
             try:
-                numeric[name] = options.numeric_value(option)
+                numeric[name] = mount_options.numeric_value(option)
             except ValueError:
                 raise NfsMountError(f'invalid option: "{option}"') from None
         elif name == "nolargefiles":
             raise NfsMountError('NFS can\'t support "nolargefiles"')
         elif name == "proto" and option not in ("proto=tcp", "proto=tcp6") or name == "sec" and option != "sec=sys":
             raise NfsMountError(f"sunlab: {option} is not modelled in this lab")
-        elif option not in FLAG_OPTIONS and option not in options.GENERIC and name not in ("proto", "sec"):
+        elif option not in FLAG_OPTIONS and option not in mount_options.GENERIC and name not in ("proto", "sec"):
             if not quiet:
                 sys.stderr.write(f'mount: {special} on {mount_point} - WARNING unknown option "{option}"\n')
             continue
@@ -171,14 +171,14 @@ def parse_options(special: str, mount_point: str, opts: list[str], quiet: bool) 
 
 def mnttab_options(accepted: list[str]) -> str:
     """Return the options as mnttab shows them."""
-    access = "ro" if options.last_of(accepted, "ro", "rw") == "ro" else "rw"
+    access = "ro" if mount_options.last_of(accepted, "ro", "rw") == "ro" else "rw"
     rest = [option for option in accepted if option not in ("ro", "rw")]
     return ",".join([access, *rest, *([] if {"xattr", "noxattr"} & set(accepted) else ["xattr"])])
 
 
 def operation_timeout(opts: list[str], numeric: dict[str, int]) -> float:
     """Return the time in seconds for which an operation waits for the server. It is infinite for a hard mount."""
-    if options.last_of(opts, "soft", "hard", "semisoft") in ("soft", "semisoft"):
+    if mount_options.last_of(opts, "soft", "hard", "semisoft") in ("soft", "semisoft"):
         return numeric.get("timeo", TIMEOUT_TENTHS) / 10 * numeric.get("retrans", RETRANSMISSIONS)
     return math.inf
 
@@ -191,16 +191,18 @@ def try_mount(
         address = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)[0][4][0]
     except socket.gaierror:
         raise NfsMountError(f"{host}: Unknown host") from None
-    if not overlay and any(mounted.place == mount_point for mounted in table.read()):
+    if not overlay and any(mounted.place == mount_point for mounted in mount_table.read()):
         raise NfsMountError(f"mount: {mount_point}: Device busy")
     root = fetch_root_handle(host, path, str(address))
     port = counts.get("port") or query_port(host, str(address), v3.NFS)
     try:
-        descriptor = fuse_protocol.mount_fuse(mount_point, special, stat.S_IFDIR, flags=options.mount_flags(accepted))
+        descriptor = fuse_protocol.mount_fuse(
+            mount_point, special, stat.S_IFDIR, flags=mount_options.mount_flags(accepted)
+        )
     except OSError as error:
         raise NfsMountError(f"mount: {mount_point}: {os.strerror(error.errno or errno.EIO)}") from None
-    table.save_note(mount_point, "nfs", mnttab_options(accepted), int(time.time()))
-    intr = options.last_of(accepted, "intr", "nointr") != "nointr"
+    mount_table.save_note(mount_point, "nfs", mnttab_options(accepted), int(time.time()))
+    intr = mount_options.last_of(accepted, "intr", "nointr") != "nointr"
     start_client(NfsClient(descriptor, root, str(address), port, operation_timeout(accepted, counts), intr))
 
 

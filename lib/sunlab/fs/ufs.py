@@ -12,7 +12,7 @@ import sys
 import time
 
 from sunlab import linux, spawn
-from sunlab.fs import loop, options, superblock, table
+from sunlab.fs import loop_device, mount_options, mount_table, superblock
 
 DSK = "/dev/dsk/"
 RDSK = "/dev/rdsk/"
@@ -53,7 +53,7 @@ mount [-F ufs] [generic options] [-o suboptions] {special | mount_point}
 
 
 def is_known_option(option: str) -> bool:
-    return option in UFS_OPTIONS or option in options.GENERIC or option.partition("=")[0] == "onerror"
+    return option in UFS_OPTIONS or option in mount_options.GENERIC or option.partition("=")[0] == "onerror"
 
 
 def has_invalid_onerror(opts: list[str]) -> bool:
@@ -63,16 +63,16 @@ def has_invalid_onerror(opts: list[str]) -> bool:
 
 def mnttab_options(opts: list[str], is_logging: bool) -> str:
     """Return the options of the mount as mnttab shows them."""
-    read_only = options.last_of(opts, "ro", "rw") == "ro"
+    read_only = mount_options.last_of(opts, "ro", "rw") == "ro"
     shown = ["ro" if read_only else "rw"]
     shown += [
         option
         for option in ("nosuid", "nosetuid", "nodevices", "noexec", "noatime", "forcedirectio", "quota")
         if option in opts
     ]
-    shown.append("nointr" if options.last_of(opts, "intr", "nointr") == "nointr" else "intr")
+    shown.append("nointr" if mount_options.last_of(opts, "intr", "nointr") == "nointr" else "intr")
     shown.append(
-        "nolargefiles" if options.last_of(opts, "largefiles", "nolargefiles") == "nolargefiles" else "largefiles"
+        "nolargefiles" if mount_options.last_of(opts, "largefiles", "nolargefiles") == "nolargefiles" else "largefiles"
     )
     shown += ["logging"] if is_logging and not read_only else []
     shown.append("xattr")
@@ -132,7 +132,7 @@ def mount_device(special: str, mount_point: str, opts: list[str], overlay: bool)
 
     Raise OSError with the errno that Solaris would give.
     """
-    mounts = table.read()
+    mounts = mount_table.read()
     if os.geteuid() != 0:
         raise OSError(errno.EPERM, "not root")
     if special.startswith(RDSK):
@@ -143,7 +143,7 @@ def mount_device(special: str, mount_point: str, opts: list[str], overlay: bool)
     if not special.startswith(DSK):
         raise OSError(errno.ENOTBLK, "sunlab: only the node's disks are modelled")
     if (
-        table.find_newest(mounts, special=special)
+        mount_table.find_newest(mounts, special=special)
         or not overlay
         and any(mounted.place == mount_point for mounted in mounts)
     ):
@@ -151,22 +151,24 @@ def mount_device(special: str, mount_point: str, opts: list[str], overlay: bool)
     sblock = superblock.read(special)
     if sblock is None:
         raise OSError(errno.EINVAL, "not a UFS")
-    read_only = options.last_of(opts, "ro", "rw") == "ro"
+    read_only = mount_options.last_of(opts, "ro", "rw") == "ro"
     if not sblock.is_mountable and not read_only:
         raise OSError(errno.ENOSPC, sblock.state)
     is_logging = (
-        sblock.has_log if read_only else set_logging(special, sblock, options.last_of(opts, "logging", "nologging"))
+        sblock.has_log
+        if read_only
+        else set_logging(special, sblock, mount_options.last_of(opts, "logging", "nologging"))
     )
-    flags = options.mount_flags(opts)
+    flags = mount_options.mount_flags(opts)
     # A dirty file system may be mounted read-only. Its log, if it has one, is not replayed.
-    loop.mount(
+    loop_device.mount(
         os.path.basename(special),
         mount_point,
         "ext4",
         flags,
         "errors=continue" + (",noload" if read_only and sblock.needs_log_replay else ""),
     )
-    table.save_note(mount_point, "ufs", mnttab_options(opts, bool(is_logging)), int(time.time()))
+    mount_table.save_note(mount_point, "ufs", mnttab_options(opts, bool(is_logging)), int(time.time()))
     return is_logging
 
 
@@ -189,16 +191,16 @@ def set_logging(special: str, sblock: superblock.Superblock, requested: str) -> 
 
 def remount(special: str, mount_point: str, opts: list[str]) -> bool:
     """Change the options of a mounted file system. Return whether it is logging, or raise OSError."""
-    mounted = table.find_newest(table.read(), point=mount_point)
+    mounted = mount_table.find_newest(mount_table.read(), point=mount_point)
     if mounted is None or mounted.kind != "ufs" or mounted.special != special:
         raise OSError(errno.ENOENT if mounted is None else errno.EINVAL, mount_point)
     is_logging = "logging" in mounted.options.split(",")
-    requested = options.last_of(opts, "logging", "nologging")
+    requested = mount_options.last_of(opts, "logging", "nologging")
     if requested and (requested == "logging") != is_logging:
         sys.stderr.write("mount: sunlab: remount with another kind of logging is not modelled in this lab\n")
         raise OSError(errno.ENOTSUP, mount_point)
     # As on Solaris, a remount can only change read-only to read/write.
     rest = [option for option in opts if option != "ro"]
-    linux.mount("none", mount_point, "", options.mount_flags([*rest, "remount"]))
-    table.save_note(mount_point, "ufs", mnttab_options(rest, is_logging), int(time.time()))
+    linux.mount("none", mount_point, "", mount_options.mount_flags([*rest, "remount"]))
+    mount_table.save_note(mount_point, "ufs", mnttab_options(rest, is_logging), int(time.time()))
     return is_logging

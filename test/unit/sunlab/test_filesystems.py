@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from sunlab.commands import fstyp, newfs
-from sunlab.fs import check, options, superblock, table, ufs, usage, vfstab
+from sunlab.fs import df_format, fsck_ufs, mount_options, mount_table, superblock, ufs, vfstab
 
 MOUNTINFO = r"""28 1 0:50 / / rw,relatime - overlay overlay rw,lowerdir=a
 30 28 0:51 / /proc rw - proc proc rw
@@ -26,7 +26,7 @@ def test_mount_table_shows_solaris_mounts_and_hides_those_of_the_lab() -> None:
         "36": "nfs 1700000001 rw,hard",
         "37": "lofs 1700000002 rw\n/tank/my home/ann",
     }
-    found = table.parse_mountinfo(MOUNTINFO, notes, 5)
+    found = mount_table.parse_mountinfo(MOUNTINFO, notes, 5)
     assert [(one.special, one.point, one.kind) for one in found] == [
         ("sunlab", "/", "lofs"),
         ("proc", "/proc", "proc"),
@@ -38,8 +38,8 @@ def test_mount_table_shows_solaris_mounts_and_hides_those_of_the_lab() -> None:
     ]
     assert (found[4].options, found[4].time, found[4].read_only) == ("rw,intr,logging,dev=700", 1700000000, False)
     assert found[3].read_only
-    assert table.find_newest(found, special="nas:/export") is found[5]
-    assert table.find_newest(found, point="/nowhere") is None
+    assert mount_table.find_newest(found, special="nas:/export") is found[5]
+    assert mount_table.find_newest(found, point="/nowhere") is None
 
 
 def test_vfstab_is_parsed_and_wrong_field_counts_are_reported() -> None:
@@ -67,17 +67,17 @@ def test_vfstab_is_parsed_and_wrong_field_counts_are_reported() -> None:
     ],
 )
 def test_options_are_shown_as_mount_does(said: str, shown: str) -> None:
-    assert options.format_for_listing(said, False) == shown
+    assert mount_options.format_for_listing(said, False) == shown
 
 
 def test_mount_v_writes_read_only_with_a_hyphen() -> None:
-    assert options.format_for_listing("ro", True) == "read-only/setuid/devices"
-    assert options.without_device("rw,dev=700,x") == "rw,x"
+    assert mount_options.format_for_listing("ro", True) == "read-only/setuid/devices"
+    assert mount_options.without_device("rw,dev=700,x") == "rw,x"
 
 
 def test_later_option_overrides_an_earlier_one() -> None:
-    assert options.mount_flags(["ro", "rw"]) == 0
-    assert options.mount_flags(["rw", "ro", "noexec"]) == 9
+    assert mount_options.mount_flags(["ro", "rw"]) == 0
+    assert mount_options.mount_flags(["rw", "ro", "noexec"]) == 9
 
 
 def test_stored_options_of_a_ufs_mount() -> None:
@@ -129,25 +129,30 @@ def test_other_data_is_not_recognised_as_ufs() -> None:
     ],
 )
 def test_a_number_is_scaled_as_df_h_does(number: int, unit: int, shown: str) -> None:
-    assert usage.format_size(number, unit) == shown
+    assert df_format.format_size(number, unit) == shown
 
 
 def test_rows_of_df_have_each_systems_widths() -> None:
-    space = usage.Space(1024, 1000, 400, 300, 50, 40)
-    assert usage.row_k("tank", "/tank", space, False) == "tank                    1000     600    300    67%    /tank\n"
-    assert usage.row_k("tank", "/tank", space, True) == (
+    space = df_format.Space(1024, 1000, 400, 300, 50, 40)
+    assert (
+        df_format.row_k("tank", "/tank", space, False)
+        == "tank                    1000     600    300    67%    /tank\n"
+    )
+    assert df_format.row_k("tank", "/tank", space, True) == (
         "tank                        1000         600        300    67%    /tank\n"
     )
-    assert usage.default_row("tank", "/tank", space) == (
+    assert df_format.default_row("tank", "/tank", space) == (
         "/tank              (tank              ):     800 blocks       40 files\n"
     )
-    assert usage.header_h(False).split() == ["Filesystem", "size", "used", "avail", "capacity", "Mounted", "on"]
+    assert df_format.header_h(False).split() == ["Filesystem", "size", "used", "avail", "capacity", "Mounted", "on"]
 
 
 def test_fsck_totals_are_in_kilobytes() -> None:
     said = "e2fsck 1.47\nPass 1\n/dev/rdsk/c0: 12/16384 files (8.3% non-contiguous), 100/1000 blocks\n"
-    assert check.format_summary(said, 4) == "3 files, 400 used, 3600 free (0 frags, 450 blocks, 8.3% fragmentation)\n"
-    assert check.problem_lines(said + "Inode 12 is bad\n", "/dev/rdsk/c0") == ["Inode 12 is bad"]
+    assert (
+        fsck_ufs.format_summary(said, 4) == "3 files, 400 used, 3600 free (0 frags, 450 blocks, 8.3% fragmentation)\n"
+    )
+    assert fsck_ufs.problem_lines(said + "Inode 12 is bad\n", "/dev/rdsk/c0") == ["Inode 12 is bad"]
 
 
 def test_newfs_shows_the_geometry_of_an_efi_label() -> None:

@@ -10,7 +10,7 @@ import os
 import sys
 
 from sunlab import spawn
-from sunlab.fs import superblock, table, vfstab
+from sunlab.fs import mount_table, superblock, vfstab
 
 OKAY = 0
 USAGE_ERROR = 1
@@ -109,7 +109,7 @@ class UfsCheck:
         if not os.path.exists(self.operand):
             raise self.exit_with(NO_STAT, f"fsck: could not stat {self.operand}: No such file or directory")
         if os.path.isdir(self.operand):
-            mounted = table.find_newest(table.read(), point=os.path.realpath(self.operand))
+            mounted = mount_table.find_newest(mount_table.read(), point=os.path.realpath(self.operand))
             entry = vfstab.match(vfstab.read()[0], point=self.operand)
             if mounted is None and entry is None:
                 raise self.exit_with(
@@ -126,7 +126,7 @@ class UfsCheck:
 
     def require_unmounted(self) -> None:
         """Raise `FsckExit` if the file system is mounted."""
-        mounted = table.find_newest(table.read(), special=DSK + os.path.basename(self.device))
+        mounted = mount_table.find_newest(mount_table.read(), special=DSK + os.path.basename(self.device))
         if mounted is None:
             return
         if self.sanity:
