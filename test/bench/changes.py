@@ -16,7 +16,7 @@ from pathlib import Path
 from lab.site import Site, layout
 from sundog.incident.correlate import parse_timestamp
 from sunlab.lab import Lab
-from sunlab.measure import cost
+from sunlab.measure import process_usage
 
 APP = "type: exec, start: /usr/bin/sleep 100000 &, watch: {every: 10m}"
 WATCHED = APP.replace("10m", "20m")
@@ -45,7 +45,7 @@ def cpu_s(site):
     for pid in filter(str.isdigit, os.listdir("/proc")):
         with suppress(OSError):
             if os.readlink(f"/proc/{pid}/ns/pid") in spaces:
-                total += cost.cpu_s(pid) + cost.children_cpu_s(pid)
+                total += process_usage.cpu_s(pid) + process_usage.children_cpu_s(pid)
     return total
 
 

@@ -21,7 +21,7 @@ sys.path.insert(0, str(TOP / "lib"))
 
 from sunlab.demo.shop import groups_online, start_cluster, status, wait_for, write_key  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
-from sunlab.measure import answers  # noqa: E402
+from sunlab.measure import poll_results  # noqa: E402
 
 NODES = ("n1", "n2", "n3")
 #: Pacemaker 2.1 + Corosync 3.1, token 1 s, monitor 1 s, an address and a TCP service, measured on such a machine.
@@ -42,7 +42,7 @@ class Bench:
         found: list[float] = []
 
         def look() -> bool:
-            at = answers.first_response_time(answers.read(self.polls), "tcp", moment)
+            at = poll_results.first_response_time(poll_results.read(self.polls), "tcp", moment)
             if at is not None:
                 found.append(at)
             return at is not None
@@ -61,7 +61,7 @@ class Bench:
     def gap(self, begin: float) -> float:
         self.answered_after(time.time())
         time.sleep(0.3)
-        return answers.downtime(answers.read(self.polls), "tcp", begin, time.time())
+        return poll_results.downtime(poll_results.read(self.polls), "tcp", begin, time.time())
 
     def kill_service(self, owner: str) -> None:
         done = self.lab.exec(owner, ["svcs", "-H", "-p", "svc:/system/sundog/resource/exec:tcp,server"])

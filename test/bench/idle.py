@@ -23,7 +23,7 @@ sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 from lab.exhaustion import child_of  # noqa: E402
 from sunlab.demo.shop import status, wait_for  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
-from sunlab.measure.cost import cpu_s, resident_mb  # noqa: E402
+from sunlab.measure.process_usage import cpu_s, resident_mb  # noqa: E402
 
 DAEMONS = {
     "sundog.daemon.start": "sundogd",

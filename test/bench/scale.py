@@ -32,7 +32,7 @@ from sundog.core.ledger.ledger import Ledger  # noqa: E402
 from sundog.daemon.vote_store import VoteStore  # noqa: E402
 from sunlab.demo.shop import wait_for, write_key  # noqa: E402
 from sunlab.lab import Lab, LabError  # noqa: E402
-from sunlab.measure.cost import cpu_s, resident_mb  # noqa: E402
+from sunlab.measure.process_usage import cpu_s, resident_mb  # noqa: E402
 
 TIMEOUT_S = 2.0
 BEYOND_S = 0.3  # membership must settle within this time after the timeout

@@ -25,7 +25,7 @@ import idle  # noqa: E402
 from lab.exhaustion import child_of, command_line  # noqa: E402
 from sunlab.demo.shop import status, wait_for  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
-from sunlab.measure.cost import children_cpu_s, cpu_s, memory_mb, resident_mb  # noqa: E402
+from sunlab.measure.process_usage import children_cpu_s, cpu_s, memory_mb, resident_mb  # noqa: E402
 
 MONITOR = "svc:/system/sundog/monitor:default"
 GROUPS = 4

@@ -22,7 +22,7 @@ sys.path.insert(0, str(TOP / "lib"))
 from sundog.core.ledger.ledger import GroupEntry, Ledger  # noqa: E402
 from sundog.core.messages.frames import Block  # noqa: E402
 from sundog.quorum.witness_client import WitnessClient  # noqa: E402
-from sunlab.measure.cost import cpu_s, resident_mb  # noqa: E402
+from sunlab.measure.process_usage import cpu_s, resident_mb  # noqa: E402
 
 BEAT_S = 0.2
 KEY = bytes(range(32))

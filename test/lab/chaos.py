@@ -50,7 +50,7 @@ from lab.site import Site  # noqa: E402
 from sunlab import cgroups  # noqa: E402
 from sunlab.demo import shop  # noqa: E402
 from sunlab.lab import Lab, LabError  # noqa: E402
-from sunlab.measure import answers  # noqa: E402
+from sunlab.measure import poll_results  # noqa: E402
 
 CALM_WITHIN_S = 120.0  # Time limit from the end of a storm until every group is online. It allows for a busy machine.
 _PAUSE_S = (0.2, 4.0)  # range of the pause between two faults
@@ -245,7 +245,7 @@ class Chaos:
         )
         began = time.monotonic()
         try:
-            shop.wait_for("answers", lambda: self.polls.exists() and bool(answers.read(self.polls)), 30)
+            shop.wait_for("answers", lambda: self.polls.exists() and bool(poll_results.read(self.polls)), 30)
             while time.monotonic() - began < 60 * minutes and not self.report.violations:
                 Storm(self.lab, self.dice, self.say, self.report.faults).blow(
                     min(self.storm_s, max(5.0, 60 * minutes - (time.monotonic() - began)))
@@ -348,10 +348,10 @@ class Chaos:
             report.violations.append(f"the observer never saw {', '.join(sorted(unseen))}")
         if not self.all_online():
             return  # Already reported as a violation. Writes that cannot be read do not count as lost.
-        responses = answers.read(self.polls)
+        responses = poll_results.read(self.polls)
         for group in POOL_GROUPS:
             owner = owners(self.lab, "n1")[group.name]
-            acknowledged = answers.acknowledged_writes(responses, group.name)
+            acknowledged = poll_results.acknowledged_writes(responses, group.name)
             lost = sorted(acknowledged - set(shop.stored_writes(self.lab, owner, group.name)))
             report.acknowledged += len(acknowledged)
             if lost:

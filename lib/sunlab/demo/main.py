@@ -19,7 +19,7 @@ from sunlab.demo.report import Report
 from sunlab.demo.shop import ADDRESSES, MOUNTS, NODES, PORTS, DemoFailed
 from sunlab.image import INSTALLED
 from sunlab.lab import Lab, LabError
-from sunlab.measure import answers
+from sunlab.measure import poll_results
 from sunlab.measure.observer import Observer
 
 SETTLE_S = 2.0  # Steady polling before and after each event, so that an outage has a start and an end.
@@ -70,7 +70,7 @@ class Demo:
     def first_response_after(self, group: str, moment: float) -> Optional[float]:
         if not self.polls.exists():
             return None
-        return answers.first_response_time(answers.read(self.polls), group, moment)
+        return poll_results.first_response_time(poll_results.read(self.polls), group, moment)
 
     def cut_power(self) -> str:
         """Cut the power of web's owner, and measure the time until web responds again. Return the name of that node."""
@@ -146,7 +146,7 @@ class Demo:
         shop.wait_for(f"db online on {target}", lambda: shop.groups_online(self.lab, source).get("db") == target, 30)
         shop.wait_for("db responds", lambda: self.first_response_after("db", time.time() - 0.05) is not None, 30)
         time.sleep(SETTLE_S)
-        self.report.downtime_s = answers.downtime(answers.read(self.polls), "db", begin, time.time())
+        self.report.downtime_s = poll_results.downtime(poll_results.read(self.polls), "db", begin, time.time())
         log_step(f"db switched over; downtime {self.report.downtime_s:.3f} s")
 
     def boot(self, dead: str) -> None:
@@ -178,12 +178,12 @@ class Demo:
         self.report.samples = self.observer.samples
 
     def count_writes(self) -> None:
-        polls = answers.read(self.polls)
+        polls = poll_results.read(self.polls)
         self.report.answers = sum(answer.ok for answer in polls)
         online = shop.groups_online(self.lab, "n2")
         lost = 0
         for group in ADDRESSES:
-            acknowledged = answers.acknowledged_writes(polls, group)
+            acknowledged = poll_results.acknowledged_writes(polls, group)
             # If a group is not online, all its writes count as lost.
             stored = set(shop.stored_writes(self.lab, online[group], group)) if group in online else set()
             self.report.acknowledged += len(acknowledged)

@@ -22,7 +22,7 @@ from pathlib import Path
 TOP = Path(__file__).parents[3]
 sys.path[:1] = [str(TOP / "lib"), str(TOP / "test")]
 
-from sunlab.measure.cost import cpu_s  # noqa: E402
+from sunlab.measure.process_usage import cpu_s  # noqa: E402
 from unit.console.served import Browser, serve  # noqa: E402
 
 ROUNDS = 20

@@ -28,8 +28,8 @@ from contestants import PORT, TIMEOUT_S, everyone, lay_out, wait_for  # noqa: E4
 from plot import bars  # noqa: E402
 
 from sunlab.lab import Lab  # noqa: E402
-from sunlab.measure import answers  # noqa: E402
-from sunlab.measure.cost import cpu_s, memory_mb  # noqa: E402
+from sunlab.measure import poll_results  # noqa: E402
+from sunlab.measure.process_usage import cpu_s, memory_mb  # noqa: E402
 
 _ANSWER_WITHIN_S = 60.0
 
@@ -39,7 +39,7 @@ class Compare:
         self.contestants = contestants
         self.polls = polls
         self.offset = 0
-        self.heard: list[answers.PollResult] = []
+        self.heard: list[poll_results.PollResult] = []
         self.found: dict[str, dict[str, Any]] = {
             one.name: {
                 "settings": one.settings,
@@ -51,7 +51,7 @@ class Compare:
             for one in contestants
         }
 
-    def listen(self) -> list[answers.PollResult]:
+    def listen(self) -> list[poll_results.PollResult]:
         """Read the new polls, and return the successful ones since the last power cut."""
         with open(self.polls, encoding="utf-8") as file:
             file.seek(self.offset)
@@ -62,13 +62,13 @@ class Compare:
             fact = json.loads(line)
             if fact["ok"]:
                 self.heard.append(
-                    answers.PollResult(fact["at"], fact["done"], fact["service"], fact["n"], True, fact["by"])
+                    poll_results.PollResult(fact["at"], fact["done"], fact["service"], fact["n"], True, fact["by"])
                 )
         return self.heard
 
-    def answer(self, service: str, after: float, but: str = "") -> answers.PollResult:
+    def answer(self, service: str, after: float, but: str = "") -> poll_results.PollResult:
         """Wait for the first reply to a poll sent after `after`, from a host other than `but`."""
-        found: list[answers.PollResult] = []
+        found: list[poll_results.PollResult] = []
 
         def look() -> bool:
             found[:] = [one for one in self.listen() if one.service == service and one.at > after and one.by != but]

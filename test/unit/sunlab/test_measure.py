@@ -8,9 +8,9 @@ import sys
 import time
 from pathlib import Path
 
-from sunlab.measure.answers import PollResult, acknowledged_writes, downtime, first_response_time, read
-from sunlab.measure.cost import children_cpu_s, cpu_s, memory_mb, resident_mb
 from sunlab.measure.observer import Observer
+from sunlab.measure.poll_results import PollResult, acknowledged_writes, downtime, first_response_time, read
+from sunlab.measure.process_usage import children_cpu_s, cpu_s, memory_mb, resident_mb
 
 
 def answer(at: float, ok: bool = True, number: int = 0) -> PollResult:
