@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from sunlab.net import netlink, objects
+from sunlab.net import address_objects, netlink
 
 COMPLETE = 0x2
 
@@ -23,7 +23,7 @@ def read_arp_table() -> list[tuple[str, str, str, bool]]:
 
 def local_mac_for(address: str) -> str:
     """Return the MAC address that this host uses for the address, or "" if the address is not local."""
-    links = objects.links()
+    links = address_objects.links()
     for assigned in netlink.addresses():
         if assigned.address == address:
             return next(

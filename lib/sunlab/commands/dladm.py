@@ -5,8 +5,8 @@ from __future__ import annotations
 import sys
 
 from sunlab import platform
-from sunlab.net import interfaces, loans, netlink, objects, persistent, vnic
-from sunlab.net.columns import NetCommandError, NetUsageError, parse_options, print_table
+from sunlab.net import address_objects, exclusive_links, interfaces, netlink, persistent, vnic
+from sunlab.net.command_line import NetCommandError, NetUsageError, parse_options, print_table
 
 LINK_COLUMNS = {"LINK": 11, "CLASS": 9, "MTU": 7, "STATE": 9, "BRIDGE": 11, "OVER": 11}
 PHYS_COLUMNS = {"LINK": 13, "MEDIA": 21, "STATE": 11, "SPEED": 7, "DUPLEX": 10, "DEVICE": 13}
@@ -19,9 +19,9 @@ def data_links(names: list[str]) -> dict[str, netlink.Link]:
 
     Links that are assigned to zones are included. The loopback interface is not a datalink.
     """
-    before = loans.read_assignments()  # Read before and after: a link may move to or from a zone in between.
-    links = {name: link for name, link in objects.links().items() if name != "lo0"}
-    for name, (_, link) in {**before, **loans.read_assignments()}.items():
+    before = exclusive_links.read_assignments()  # Read before and after: a link may move to or from a zone in between.
+    links = {name: link for name, link in address_objects.links().items() if name != "lo0"}
+    for name, (_, link) in {**before, **exclusive_links.read_assignments()}.items():
         links.setdefault(name, link)
     for name in names:
         if name not in links:
@@ -35,7 +35,7 @@ def link_state(link: netlink.Link, under: netlink.Link | None = None) -> str:
     The state of a link that is not open is unknown. A VNIC that is not open, or is in a zone, has the state of the
     underlying link.
     """
-    if under is not None and (not link.up or link.name in loans.read_assignments()):
+    if under is not None and (not link.up or link.name in exclusive_links.read_assignments()):
         return link_state(under)
     if link.running:
         return "up"
@@ -71,7 +71,7 @@ def show_link(args: list[str]) -> None:
         }
         for name, link in data_links(require_at_most_one(names, "show-link")).items()
     ]
-    in_zones = loans.read_assignments() if platform.here().zone_links and not names else {}
+    in_zones = exclusive_links.read_assignments() if platform.here().zone_links and not names else {}
     rows += [{**row, "LINK": f"{in_zones[row['LINK']][0]}/{row['LINK']}"} for row in rows if row["LINK"] in in_zones]
     print_table(LINK_COLUMNS, platform.here().link_columns, rows, opts)
 
@@ -162,7 +162,7 @@ def create_vnic(args: list[str]) -> None:
     data_links([over])
     if names[0] in data_links([]):
         raise NetCommandError(f"vnic creation over {over} failed: object already exists")
-    if over in loans.read_assignments():
+    if over in exclusive_links.read_assignments():
         raise NetCommandError("sunlab: create-vnic over a link that is lent to a zone: not modelled in this lab")
     requested_mac = parse_mac_option(opts.get("m", ""))
     reason = vnic_refusal_reason(data_links([])[over], requested_mac, "t" in opts)
@@ -175,7 +175,7 @@ def create_vnic(args: list[str]) -> None:
 
 def is_busy(name: str) -> bool:
     """Return whether the link is assigned to a zone or has an IP interface."""
-    return name in loans.read_assignments() or name in interfaces.plumbed_links(objects.links())
+    return name in exclusive_links.read_assignments() or name in interfaces.plumbed_links(address_objects.links())
 
 
 def check_link_name(name: str) -> None:
@@ -228,7 +228,7 @@ def delete_etherstub(args: list[str]) -> None:
     _, names = parse_options(args, "", "t")
     if len(names) != 1:
         raise NetUsageError("delete-etherstub [-t] <link>")
-    link = objects.links().get(names[0])
+    link = address_objects.links().get(names[0])
     if link is None or link.kind != vnic.STUB:
         raise NetCommandError(f"invalid etherstub name '{names[0]}': object not found")
     if any(other.kind == vnic.KIND and other.over == link.index for other in data_links([]).values()):

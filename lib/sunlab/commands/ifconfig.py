@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import sys
 
-from sunlab.net import addresses, interfaces, netlink, objects
-from sunlab.net.columns import NetCommandError, NetUsageError
-from sunlab.net.objects import AddressObject
+from sunlab.net import address_objects, addresses, interfaces, netlink
+from sunlab.net.address_objects import AddressObject
+from sunlab.net.command_line import NetCommandError, NetUsageError
 
 #: The flags of <net/if.h>, in the order in which they are printed.
 FLAGS = (
@@ -44,7 +44,7 @@ def logical_interfaces(links: dict[str, netlink.Link], family: str) -> list[Logi
 
     An interface without an IPv4 address still has one logical interface, which is down.
     """
-    all_addrobjs = objects.all_addresses(links)
+    all_addrobjs = address_objects.all_addresses(links)
     rows = []
     for name in interfaces.plumbed_links(links):
         on_interface = [
@@ -84,9 +84,9 @@ def format_interface(row: LogicalInterface, links: dict[str, netlink.Link]) -> s
     else:
         mtu = link.mtu
     text = f"{row.name}: flags={format_flags(link, name, row)} mtu {mtu} index {link.index}\n"
-    from sunlab.net import apart
+    from sunlab.net import zone_isolation
 
-    zone = apart.read_assignments().get(row.addrobj.address) if row.addrobj else None
+    zone = zone_isolation.read_assignments().get(row.addrobj.address) if row.addrobj else None
     text += f"\tzone {zone}\n" if zone else ""
     if row.family == "inet6":
         text += f"\tinet6 {row.addrobj.cidr if row.addrobj else '::/0'} \n"
@@ -158,12 +158,12 @@ def find_logical(name: str, family: str, links: dict[str, netlink.Link]) -> Logi
 def add_address(interface: str, args: list[str], links: dict[str, netlink.Link]) -> AddressObject:
     """Create an address object in the state `down`. Its name is generated, and only ipadm shows it."""
     address, prefix = pop_address(args)
-    taken = objects.all_addresses(links)
+    taken = address_objects.all_addresses(links)
     if any(addrobj.address == address for addrobj in taken):
         raise NetCommandError(f"{address}: address already in use")
     name = addresses.free_name(interface, address, {addrobj.name for addrobj in taken})
     addrobj = AddressObject(name, address, prefix, "down")
-    objects.save_object(addrobj)
+    address_objects.save_object(addrobj)
     return addrobj
 
 
@@ -171,9 +171,9 @@ def change_interface(name: str, family: str, args: list[str]) -> None:
     """Plumb, unplumb or configure the logical interface."""
     interface = name.partition(":")[0]
     if args == ["plumb"]:
-        interfaces.plumb(interface, objects.links())
+        interfaces.plumb(interface, address_objects.links())
         return
-    links = objects.links()
+    links = address_objects.links()
     row = find_logical(name, family, links)
     if args == ["unplumb"]:
         unplumb(row, links)
@@ -242,32 +242,32 @@ def set_state(name: str, addrobj: AddressObject | None, up: bool, links: dict[st
     if addrobj is None:
         raise NetCommandError(f"sunlab: {name} has no address to bring up or down: not modelled in this lab")
     if up and addrobj.state in ("down", "duplicate"):
-        addrobj.state = objects.bring_object_up(addrobj, links)
+        addrobj.state = address_objects.bring_object_up(addrobj, links)
         if addrobj.state == "duplicate":
             raise NetCommandError(f"setifflags: SIOCSLIFFLAGS: {name}: Duplicate address detected")
     elif not up:
-        objects.bring_object_down(addrobj, links)
+        address_objects.bring_object_down(addrobj, links)
         addrobj.state = "down"
-    objects.save_object(addrobj)
+    address_objects.save_object(addrobj)
     return addrobj
 
 
 def assign_to_zone(name: str, addrobj: AddressObject, zone: str) -> None:
     """Assign the address to the zone, or to the global zone if `zone` is empty."""
-    from sunlab.net import apart
+    from sunlab.net import zone_isolation
 
-    if zone and not apart.is_up(zone):
+    if zone and not zone_isolation.is_up(zone):
         raise NetCommandError(f"unknown zone '{zone}'")
     if zone and ":" not in name and ":" not in addrobj.address:
         raise NetCommandError(f"SIOCSLIFZONE: {name}: Operation not supported")
-    apart.assign_addresses(zone, addrobj.address)
+    zone_isolation.assign_addresses(zone, addrobj.address)
 
 
 def remove_address(row: LogicalInterface, links: dict[str, netlink.Link]) -> None:
     if row.addrobj is None:
         raise NetCommandError("removeif: no such logical interface")
-    objects.bring_object_down(row.addrobj, links)
-    objects.delete_object(row.addrobj.name)
+    address_objects.bring_object_down(row.addrobj, links)
+    address_objects.delete_object(row.addrobj.name)
 
 
 def main(argv: list[str]) -> int:
@@ -275,7 +275,7 @@ def main(argv: list[str]) -> int:
     try:
         if not args:
             raise NetUsageError(SYNOPSIS)
-        name, links = args.pop(0), objects.links()
+        name, links = args.pop(0), address_objects.links()
         family = args.pop(0) if args[:1] in (["inet"], ["inet6"]) else ""
         if args and name != "-a":
             change_interface(name, family or "inet", args)

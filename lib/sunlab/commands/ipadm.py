@@ -10,7 +10,7 @@ import os
 import sys
 
 from sunlab.net import addresses
-from sunlab.net.columns import NetCommandError, NetUsageError
+from sunlab.net.command_line import NetCommandError, NetUsageError
 from sunlab.net.netlink import NetlinkError
 
 #: Subcommand -> the module of sunlab.net that implements it, in a function that is named after the subcommand. These

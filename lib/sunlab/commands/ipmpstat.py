@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import sys
 
-from sunlab.net import groups, mpathd, netlink, objects
-from sunlab.net.columns import NetCommandError, NetUsageError, parse_options, print_table
+from sunlab.net import address_objects, ipmp_groups, mpathd, netlink
+from sunlab.net.command_line import NetCommandError, NetUsageError, parse_options, print_table
 
 ADDRESS_COLUMNS = {"ADDRESS": 26, "STATE": 7, "GROUP": 12, "INBOUND": 12, "OUTBOUND": 23}
 GROUP_COLUMNS = {"GROUP": 12, "GROUPNAME": 12, "STATE": 10, "FDT": 10, "INTERFACES": 30}
@@ -17,11 +17,11 @@ def address_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     by_index = {link.index: name for name, link in links.items()}
     link_of = {assigned.address: by_index[assigned.index] for assigned in netlink.addresses()}
     rows = []
-    groups_by_name = groups.read()
-    for addrobj in objects.all_addresses(links):
+    groups_by_name = ipmp_groups.read()
+    for addrobj in address_objects.all_addresses(links):
         if addrobj.interface not in groups_by_name or addrobj.state == "disabled":
             continue
-        active = groups.active_members(groups_by_name[addrobj.interface], links)
+        active = ipmp_groups.active_members(groups_by_name[addrobj.interface], links)
         up = addrobj.state in ("ok", "inaccessible")
         bound = link_of.get(addrobj.address, "")
         inbound = bound if up and bound in active else ""
@@ -39,15 +39,15 @@ def address_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
 
 def group_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     rows = []
-    for group in groups.read().values():
-        active = groups.active_members(group, links)
-        idle = [f"({name})" for name in group.members if name not in active and groups.is_usable(links.get(name))]
-        failed = [f"[{name}]" for name in group.members if not groups.is_usable(links.get(name))]
+    for group in ipmp_groups.read().values():
+        active = ipmp_groups.active_members(group, links)
+        idle = [f"({name})" for name in group.members if name not in active and ipmp_groups.is_usable(links.get(name))]
+        failed = [f"[{name}]" for name in group.members if not ipmp_groups.is_usable(links.get(name))]
         rows.append(
             {
                 "GROUP": group.name,
                 "GROUPNAME": group.name,
-                "STATE": groups.group_state(group, links),
+                "STATE": ipmp_groups.group_state(group, links),
                 "FDT": "",
                 "INTERFACES": " ".join([*active, *idle, *failed]),
             }
@@ -57,11 +57,11 @@ def group_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
 
 def interface_rows(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     rows = []
-    for group in groups.read().values():
-        active = groups.active_members(group, links)
+    for group in ipmp_groups.read().values():
+        active = ipmp_groups.active_members(group, links)
         for name in group.members:
             link = links.get(name)
-            is_usable = groups.is_usable(link)
+            is_usable = ipmp_groups.is_usable(link)
             standby = "s" if name in group.standby else "-"
             inactive = "i" if is_usable and name not in active else "-"
             multicast_flags = "mbM" if name in active[:1] else "---"
@@ -99,7 +99,7 @@ def main(argv: list[str]) -> int:
         if not mpathd.is_running():
             raise NetCommandError("cannot contact in.mpathd(1M) -- is IPMP in use?")
         columns, rows = MODES[modes[0]]
-        print_table(columns, ",".join(columns), rows(objects.links()), opts, "P")
+        print_table(columns, ",".join(columns), rows(address_objects.links()), opts, "P")
     except NetUsageError as error:
         sys.stderr.write(f"usage: ipmpstat {error.form}\n")
         return 1

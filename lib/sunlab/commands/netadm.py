@@ -8,7 +8,7 @@ from __future__ import annotations
 import sys
 
 from sunlab.net import profile
-from sunlab.net.columns import NetCommandError, NetUsageError, parse_options
+from sunlab.net.command_line import NetCommandError, NetUsageError, parse_options
 
 
 def main(argv: list[str]) -> int:

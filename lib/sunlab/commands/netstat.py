@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from sunlab.net import netlink, objects, routes
+from sunlab.net import address_objects, netlink, routes
 
 HEADER = (
     "\nRouting Table: IPv4\n  Destination           Gateway           Flags  Ref     Use     Interface\n"
@@ -18,7 +18,7 @@ def main(argv: list[str]) -> int:
     if sorted(letters.replace("f", "")) != ["n", "r"] or operands not in ([], ["inet"]):
         sys.stderr.write("netstat: sunlab: only -rn [-f inet] is modelled in this lab\n")
         return 1
-    by_index = {link.index: name for name, link in objects.links().items()}
+    by_index = {link.index: name for name, link in address_objects.links().items()}
     first_address = {
         by_index[assigned.index]: assigned.address
         for assigned in reversed(netlink.addresses())

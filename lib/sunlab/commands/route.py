@@ -8,7 +8,7 @@ from __future__ import annotations
 import sys
 
 from sunlab.net import netlink, routes
-from sunlab.net.columns import NetCommandError
+from sunlab.net.command_line import NetCommandError
 
 SYNOPSIS = (
     "route [-n] [-p] add|delete [-net|-host] destination gateway; route get destination; route -p show; route monitor"
@@ -95,9 +95,9 @@ def main(argv: list[str]) -> int:
         if verb == "get" and len(args) == 1:
             return show_route(args[0])
         if verb == "monitor" and tuple(args) in FAMILIES:
-            from sunlab.net import listening
+            from sunlab.net import route_monitor
 
-            return listening.run(FAMILIES[tuple(args)])
+            return route_monitor.run(FAMILIES[tuple(args)])
         if verb == "show" and persistent and not args:
             for line in routes.read_persistent():
                 network, prefix, gateway = line.split()

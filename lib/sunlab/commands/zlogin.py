@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 
-from sunlab.net.columns import NetUsageError, parse_options
+from sunlab.net.command_line import NetUsageError, parse_options
 from sunlab.zones import registry
 
 USAGE = "usage: zlogin [ -nQCES ] [ -e cmdchar ] [-l user] zonename [command [args ...] ]\n"

@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import sys
 
-from sunlab.net.columns import NetUsageError, parse_options
+from sunlab.net.command_line import NetUsageError, parse_options
 from sunlab.zones import registry
 from sunlab.zones.editor.editing import ZonecfgAbort, ZonecfgError
 from sunlab.zones.editor.language import VERBS, ZonecfgSyntaxError, parse_statement, tokenize

@@ -5,9 +5,9 @@ from __future__ import annotations
 import sys
 
 from sunlab import platform
-from sunlab.net import groups, netlink, objects, persistent
-from sunlab.net.columns import NetCommandError, NetUsageError, parse_options, print_table
-from sunlab.net.objects import AddressObject
+from sunlab.net import address_objects, ipmp_groups, netlink, persistent
+from sunlab.net.address_objects import AddressObject
+from sunlab.net.command_line import NetCommandError, NetUsageError, parse_options, print_table
 from sunlab.platform import Platform
 
 COLUMNS = {"ADDROBJ": 18, "TYPE": 9, "STATE": 13, "CURRENT": 8, "PERSISTENT": 11, "ADDR": 46}
@@ -28,8 +28,8 @@ def show_addr(args: list[str]) -> None:
     name = names[0] if names else ""
     if name and "/" not in name and not here().guesses_address:
         raise NetCommandError("Invalid address object name provided")
-    links = objects.links()
-    addrobjs = objects.all_addresses(links)
+    links = address_objects.links()
+    addrobjs = address_objects.all_addresses(links)
     interface, slash, label = name.partition("/")
     if interface and not label and not has_interface(interface, links):
         raise NetCommandError("Could not get address: Interface does not exist")
@@ -89,12 +89,12 @@ def create_addr(args: list[str]) -> None:
     address, prefix = parse_address(opts["a"]) if kind == "static" else ("::", 0)
     if label and not is_valid_label(label):
         raise NetCommandError("Error in creating address object: Invalid argument provided")
-    links = objects.links()
-    addrobjs = objects.all_addresses(links)
+    links = address_objects.links()
+    addrobjs = address_objects.all_addresses(links)
     if not label:
         name = free_name(interface, address, {addrobj.name for addrobj in addrobjs})
     ensure_interface(interface, links, system.plumbs_for_address)
-    is_group_member = any(interface in group.members for group in groups.read().values())
+    is_group_member = any(interface in group.members for group in ipmp_groups.read().values())
     if is_group_member and not system.test_addresses:
         raise NetCommandError("Could not create address: Operation not supported")
     if (
@@ -105,7 +105,7 @@ def create_addr(args: list[str]) -> None:
     ):
         # The first logical interface accepts only the link-local address (ip_if.c, ip_sioctl_addr).
         raise NetCommandError("Could not create address: Can't assign requested address")
-    if any(addrobj.name == name for addrobj in [*addrobjs, *objects.orphaned_objects()]):
+    if any(addrobj.name == name for addrobj in [*addrobjs, *address_objects.orphaned_objects()]):
         raise NetCommandError("Could not create address: Address object already exists")
     if kind == "static" and any(
         addrobj.address == address and addrobj.state not in ("disabled", "duplicate") for addrobj in addrobjs
@@ -115,8 +115,8 @@ def create_addr(args: list[str]) -> None:
     # (IPADM_DAD_FOUND).
     addrobj = AddressObject(name, address, prefix, "down", kind, deprecated=is_group_member)
     if "d" not in opts:
-        addrobj.state = objects.bring_object_up(addrobj, links)
-    objects.save_object(addrobj)
+        addrobj.state = address_objects.bring_object_up(addrobj, links)
+    address_objects.save_object(addrobj)
     if "t" not in opts:
         persistent.put_address(name, kind, addrobj.cidr, "d" not in opts)
     from sunlab.net import profile
@@ -173,7 +173,7 @@ def find_address_object(text: str, name: str, links: dict[str, netlink.Link]) ->
     """Return the address object with this name. If there is none, raise `NetCommandError` with `text` before the
     reason.
     """
-    for addrobj in [*objects.all_addresses(links), *objects.orphaned_objects()]:
+    for addrobj in [*address_objects.all_addresses(links), *address_objects.orphaned_objects()]:
         if addrobj.name == name and not name.endswith("/?"):
             return addrobj
     raise NetCommandError(f"{text}: Object not found")
@@ -183,13 +183,13 @@ def delete_addr(args: list[str]) -> None:
     opts, names = parse_options(args, "", "r")
     if len(names) != 1:
         raise NetUsageError("delete-addr [-r] <addrobj>")
-    links = objects.links()
+    links = address_objects.links()
     addrobj = find_address_object("could not delete address", names[0], links)
     if "r" in opts:
         raise NetCommandError("could not delete address: Operation not supported")  # there is no lease to release
-    if addrobj.state not in ("duplicate", "disabled", "down", objects.GONE):
-        objects.bring_object_down(addrobj, links)
-    objects.delete_object(addrobj.name)
+    if addrobj.state not in ("duplicate", "disabled", "down", address_objects.GONE):
+        address_objects.bring_object_down(addrobj, links)
+    address_objects.delete_object(addrobj.name)
     assign_to_zone(addrobj.address, "")
     if addrobj.up_at_boot is not None:
         persistent.drop("addr", addrobj.name)
@@ -197,10 +197,10 @@ def delete_addr(args: list[str]) -> None:
 
 def assign_to_zone(address: str, zone: str) -> None:
     """Assign the address to the zone, or to the global zone if `zone` is empty."""
-    from sunlab.net import apart  # imported late: few addresses are in a zone
+    from sunlab.net import zone_isolation  # imported late: few addresses are in a zone
 
-    if zone or address in apart.read_assignments():
-        apart.assign_addresses(zone, address)
+    if zone or address in zone_isolation.read_assignments():
+        zone_isolation.assign_addresses(zone, address)
 
 
 def parse_address_operand(
@@ -215,7 +215,7 @@ def parse_address_operand(
     temporary, name = interfaces.parse_single_operand(args, f"{verb} [-t] <addrobj>")
     if only_temporary and not temporary:
         raise NetCommandError(f"persistent operation not supported for {verb}")
-    return temporary, find_address_object(text, name, objects.links())
+    return temporary, find_address_object(text, name, address_objects.links())
 
 
 def mark_up_or_down(args: list[str], up: bool) -> None:
@@ -227,15 +227,15 @@ def mark_up_or_down(args: list[str], up: bool) -> None:
         raise NetCommandError(f"{text}: Operation not supported on disabled object")
     if not temporary and addrobj.up_at_boot is None:
         raise NetCommandError(f"{text}: {TEMPORARY_OBJECT_ERROR}")
-    links = objects.links()
+    links = address_objects.links()
     if not up:
-        objects.bring_object_down(addrobj, links)
+        address_objects.bring_object_down(addrobj, links)
         addrobj.state = "down"
     elif addrobj.state in ("down", "duplicate"):
-        addrobj.state = objects.bring_object_up(addrobj, links)
+        addrobj.state = address_objects.bring_object_up(addrobj, links)
     else:
         addrobj.state = "ok"
-    objects.save_object(addrobj)
+    address_objects.save_object(addrobj)
     if up and addrobj.state == "duplicate":
         raise NetCommandError(f"{text}: Duplicate address detected")
     if not temporary:
@@ -257,8 +257,8 @@ def disable_addr(args: list[str]) -> None:
         raise NetCommandError(f"{text}: {TEMPORARY_OBJECT_ERROR}")
     if addrobj.state == "disabled":
         raise NetCommandError(f"{text}: Operation not supported on disabled object")
-    objects.bring_object_down(addrobj, objects.links())
-    objects.delete_object(addrobj.name)
+    address_objects.bring_object_down(addrobj, address_objects.links())
+    address_objects.delete_object(addrobj.name)
 
 
 def enable_addr(args: list[str]) -> None:
@@ -266,10 +266,10 @@ def enable_addr(args: list[str]) -> None:
     _, addrobj = parse_address_operand(args, "enable-addr", text, True)
     if addrobj.state != "disabled":
         raise NetCommandError(f"{text}: Address object already exists")
-    links = objects.links()
+    links = address_objects.links()
     ensure_interface(addrobj.interface, links, True)
-    addrobj.state = objects.bring_object_up(addrobj, links) if addrobj.up_at_boot else "down"
-    objects.save_object(addrobj)
+    addrobj.state = address_objects.bring_object_up(addrobj, links) if addrobj.up_at_boot else "down"
+    address_objects.save_object(addrobj)
 
 
 def refresh_addr(args: list[str]) -> None:
@@ -277,14 +277,14 @@ def refresh_addr(args: list[str]) -> None:
     opts, names = parse_options(args, "", "i")
     if len(names) != 1:
         raise NetUsageError("refresh-addr [-i] <addrobj>")
-    links = objects.links()
+    links = address_objects.links()
     addrobj = find_address_object("could not refresh address", names[0], links)
     if addrobj.state == "disabled":
         raise NetCommandError("could not refresh address Operation not supported on disabled object")
     if addrobj.kind == "static" and addrobj.state in ("ok", "duplicate"):
-        objects.bring_object_down(addrobj, links)
-        addrobj.state = objects.bring_object_up(addrobj, links)
-        objects.save_object(addrobj)
+        address_objects.bring_object_down(addrobj, links)
+        addrobj.state = address_objects.bring_object_up(addrobj, links)
+        address_objects.save_object(addrobj)
         if addrobj.state == "duplicate":
             raise NetCommandError("could not refresh address Duplicate address detected")
 
@@ -294,8 +294,8 @@ def show_tree() -> None:
     from sunlab.net import interfaces
 
     columns = {"NAME": 18, "CLASS/TYPE": 11, "STATE": 13, "UNDER": 11, "ADDR": 46}
-    addrobjs = objects.all_addresses(objects.links())
-    group_of = {name: group.name for group in groups.read().values() for name in group.members}
+    addrobjs = address_objects.all_addresses(address_objects.links())
+    group_of = {name: group.name for group in ipmp_groups.read().values() for name in group.members}
     rows = []
     for interface in interfaces.all_interfaces():
         rows.append(

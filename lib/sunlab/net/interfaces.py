@@ -5,11 +5,11 @@ from __future__ import annotations
 import os
 import sys
 
-from sunlab.net import groups, netlink, objects, persistent, vnic
-from sunlab.net.columns import NetCommandError, NetUsageError, parse_options, print_table
+from sunlab.net import address_objects, ipmp_groups, netlink, persistent, vnic
+from sunlab.net.command_line import NetCommandError, NetUsageError, parse_options, print_table
 
 #: A directory with a file for each link whose IP interface was deleted or not yet created. The link itself remains.
-UNPLUMBED = f"{objects.STATE}/unplumbed"
+UNPLUMBED = f"{address_objects.STATE}/unplumbed"
 COLUMNS = {"IFNAME": 11, "CLASS": 10, "STATE": 9, "ACTIVE": 7, "CURRENT": 13, "PERSISTENT": 11, "OVER": 20}
 ROUTES = "/etc/inet/static_routes"
 NO_LINK = "Could not open DLPI link"
@@ -44,7 +44,7 @@ def plumbed_links(links: dict[str, netlink.Link]) -> list[str]:
 
 
 def exists(name: str, links: dict[str, netlink.Link]) -> bool:
-    return name in plumbed_links(links) or name in groups.read()
+    return name in plumbed_links(links) or name in ipmp_groups.read()
 
 
 def plumb(name: str, links: dict[str, netlink.Link]) -> None:
@@ -65,17 +65,25 @@ def unplumb(name: str, links: dict[str, netlink.Link]) -> None:
 
 def all_interfaces() -> list[Interface]:
     """Return all IP interfaces, including IPMP interfaces and persistent interfaces that are disabled."""
-    links = objects.links()
-    groups_by_name = groups.read()
+    links = address_objects.links()
+    groups_by_name = ipmp_groups.read()
     result = []
-    up = {item.interface for item in objects.all_addresses(links) if item.state in ("ok", "inaccessible", "tentative")}
+    up = {
+        item.interface
+        for item in address_objects.all_addresses(links)
+        if item.state in ("ok", "inaccessible", "tentative")
+    }
     persistent_names = {*persistent.entries_of_kind("if"), *persistent.entries_of_kind("ipmp")}
     member_of = {name: group for group in groups_by_name.values() for name in group.members}
     for name in plumbed_links(links):
         link = links[name]
         group = member_of.get(name)
         standby = "s" if group and name in group.standby else "-"
-        inactive = "i" if group and name not in groups.active_members(group, links) and groups.is_usable(link) else "-"
+        inactive = (
+            "i"
+            if group and name not in ipmp_groups.active_members(group, links) and ipmp_groups.is_usable(link)
+            else "-"
+        )
         current = "-m-v------46" if name == "lo0" else f"bm---{standby}{inactive}---46"
         at_boot = f"{standby}46" if name in persistent_names else "---"
         result.append(
@@ -89,7 +97,7 @@ def all_interfaces() -> list[Interface]:
             )
         )
     for group in groups_by_name.values():
-        condition = groups.group_state(group, links)
+        condition = ipmp_groups.group_state(group, links)
         if group.members and condition == "failed":
             state = "failed"
         else:
@@ -161,7 +169,7 @@ def parse_single_operand(args: list[str], usage: str, flags: str = "t") -> tuple
 
 def create_ip(args: list[str]) -> None:
     temporary, name = parse_single_operand(args, "create-ip [-t] <interface>")
-    links = objects.links()
+    links = address_objects.links()
     if exists(name, links):
         raise NetCommandError(f"Could not create {name} : Interface already exists")
     if name not in links:
@@ -173,10 +181,10 @@ def create_ip(args: list[str]) -> None:
 
 def delete_ip(args: list[str]) -> None:
     _, name = parse_single_operand(args, "delete-ip <interface>", "")
-    links = objects.links()
+    links = address_objects.links()
     if name == "lo0" or name not in plumbed_links(links) and name not in persistent.entries_of_kind("if"):
         raise NetCommandError(f"Could not delete {name}: Interface does not exist")
-    if any(name in group.members for group in groups.read().values()):
+    if any(name in group.members for group in ipmp_groups.read().values()):
         raise NetCommandError(f"Could not delete {name}: Interface already in use")
     delete_addresses(name, links)
     persistent.drop("if", name)
@@ -186,10 +194,10 @@ def delete_ip(args: list[str]) -> None:
 
 def delete_addresses(name: str, links: dict[str, netlink.Link]) -> None:
     """Delete the interface's addresses, including their persistent configuration."""
-    for addrobj in objects.all_addresses(links):
+    for addrobj in address_objects.all_addresses(links):
         if addrobj.interface == name:
-            objects.bring_object_down(addrobj, links)
-            objects.delete_object(addrobj.name)
+            address_objects.bring_object_down(addrobj, links)
+            address_objects.delete_object(addrobj.name)
             persistent.drop("addr", addrobj.name)
 
 
@@ -197,7 +205,7 @@ def disable_if(args: list[str]) -> None:
     temporary, name = parse_single_operand(args, "disable-if -t <interface>")
     if not temporary:
         raise NetCommandError("persistent operation not supported for disable-if")
-    links = objects.links()
+    links = address_objects.links()
     if name == "lo0" or name not in plumbed_links(links):
         raise NetCommandError(f"Could not disable {name}: Interface does not exist")
     if name not in persistent.entries_of_kind("if"):
@@ -208,17 +216,17 @@ def disable_if(args: list[str]) -> None:
 
 def deactivate_addresses(name: str, links: dict[str, netlink.Link]) -> None:
     """Remove the interface's addresses from the running system. The persistent ones return at the next boot."""
-    for addrobj in objects.all_addresses(links):
+    for addrobj in address_objects.all_addresses(links):
         if addrobj.interface == name:
-            objects.bring_object_down(addrobj, links)
-            objects.delete_object(addrobj.name)
+            address_objects.bring_object_down(addrobj, links)
+            address_objects.delete_object(addrobj.name)
 
 
 def enable_if(args: list[str]) -> None:
     temporary, name = parse_single_operand(args, "enable-if -t <interface>")
     if not temporary:
         raise NetCommandError("persistent operation not supported for enable-if")
-    links = objects.links()
+    links = address_objects.links()
     if name in plumbed_links(links):
         raise NetCommandError(f"Could not enable {name} : Interface already exists")
     if name not in persistent.entries_of_kind("if"):
@@ -229,12 +237,14 @@ def enable_if(args: list[str]) -> None:
 
 def restore_addresses(interface: str = "") -> None:
     """Configure the addresses that are in ipadm.conf but not in the kernel, on one interface or on all."""
-    for addrobj in objects.all_addresses(objects.links()):
+    for addrobj in address_objects.all_addresses(address_objects.links()):
         if addrobj.state != "disabled" or interface not in ("", addrobj.interface) or addrobj.up_at_boot is None:
             continue
         try:
-            addrobj.state = objects.bring_object_up(addrobj, objects.links()) if addrobj.up_at_boot else "down"
-            objects.save_object(addrobj)
+            addrobj.state = (
+                address_objects.bring_object_up(addrobj, address_objects.links()) if addrobj.up_at_boot else "down"
+            )
+            address_objects.save_object(addrobj)
         except netlink.NetlinkError as error:
             sys.stderr.write(f"ipadm: {addrobj.name}: {error}\n")
 
@@ -246,8 +256,8 @@ def at_boot() -> None:
     """
     for name, (over, mac) in persistent.entries_of_kind("vnic").items():
         vnic.create(name, over, mac=bytes.fromhex(mac.replace(":", "")))
-    links = objects.links()
-    if not os.path.exists(objects.ZONE_MARKER):  # the links that a zone sees may belong to the global zone
+    links = address_objects.links()
+    if not os.path.exists(address_objects.ZONE_MARKER):  # the links that a zone sees may belong to the global zone
         for name in links:
             if name not in ("lo0", *persistent.entries_of_kind("if")):
                 unplumb(name, links)
@@ -258,9 +268,9 @@ def at_boot() -> None:
     if stored_groups:
         from sunlab.net import mpathd
 
-        groups.write(
+        ipmp_groups.write(
             {
-                name: groups.IpmpGroup(name, groups.split_names(members), groups.split_names(standby))
+                name: ipmp_groups.IpmpGroup(name, ipmp_groups.split_names(members), ipmp_groups.split_names(standby))
                 for name, (members, standby) in stored_groups.items()
             }
         )

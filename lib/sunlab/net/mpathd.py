@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import sys
 
-from sunlab.net import groups, netlink, objects
+from sunlab.net import address_objects, ipmp_groups, netlink
 
 PID_FILE = "/var/run/ipadm/mpathd.pid"
 LOG = "/var/log/mpathd.log"
@@ -20,25 +20,25 @@ SYSCTLS = (("arp_ignore", "1"), ("arp_announce", "2"), ("ignore_routes_with_link
 
 def rebind_addresses() -> None:
     """Bind each address of each group to the right member, and announce the addresses that have moved."""
-    links = objects.links()
+    links = address_objects.links()
     by_index = {link.index: name for name, link in links.items()}
     link_of = {assigned.address: by_index[assigned.index] for assigned in netlink.addresses()}
-    groups_by_name = groups.read()
+    groups_by_name = ipmp_groups.read()
     for group in groups_by_name.values():
         group_addresses = {
             addrobj.address: addrobj
-            for addrobj in objects.all_addresses(links)
+            for addrobj in address_objects.all_addresses(links)
             if addrobj.interface == group.name and addrobj.state in ("ok", "inaccessible")
         }
         bound = {address: link_of.get(address, "") for address in group_addresses}
-        for address, member in groups.choose_bindings(group, links, bound).items():
+        for address, member in ipmp_groups.choose_bindings(group, links, bound).items():
             if member == bound[address]:
                 continue
             if bound[address]:
-                objects.remove_from_link(links[bound[address]], address)
+                address_objects.remove_from_link(links[bound[address]], address)
             addrobj = group_addresses[address]
-            addrobj.state = objects.add_to_link(links[member], address, addrobj.prefix, addrobj.deprecated)
-            objects.save_object(addrobj)
+            addrobj.state = address_objects.add_to_link(links[member], address, addrobj.prefix, addrobj.deprecated)
+            address_objects.save_object(addrobj)
 
 
 def is_running() -> bool:

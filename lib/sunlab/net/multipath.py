@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sunlab.net import groups, interfaces, mpathd, objects, persistent
-from sunlab.net.columns import NetCommandError, NetUsageError, parse_options
-from sunlab.net.groups import IpmpGroup
+from sunlab.net import address_objects, interfaces, ipmp_groups, mpathd, persistent
+from sunlab.net.command_line import NetCommandError, NetUsageError, parse_options
+from sunlab.net.ipmp_groups import IpmpGroup
 
 
 def parse_group_arguments(args: list[str], verb: str, requires_members: bool) -> tuple[bool, str, tuple[str, ...]]:
@@ -30,8 +30,8 @@ def parse_group_arguments(args: list[str], verb: str, requires_members: bool) ->
 
 def check_new_members(added: tuple[str, ...], error_prefix: str) -> None:
     """Raise `NetCommandError` unless each interface exists and belongs to no group."""
-    links = objects.links()
-    taken = {name for group in groups.read().values() for name in group.members}
+    links = address_objects.links()
+    taken = {name for group in ipmp_groups.read().values() for name in group.members}
     for name in added:
         if name not in interfaces.plumbed_links(links) or name == "lo0":
             raise NetCommandError(f"{error_prefix}: Interface does not exist")
@@ -42,7 +42,7 @@ def check_new_members(added: tuple[str, ...], error_prefix: str) -> None:
 def create_ipmp(args: list[str]) -> None:
     temporary, name, added = parse_group_arguments(args, "create-ipmp", False)
     error_prefix = f"Could not create {name}"
-    if interfaces.exists(name, objects.links()) or name in objects.links():
+    if interfaces.exists(name, address_objects.links()) or name in address_objects.links():
         raise NetCommandError(f"{error_prefix}: Interface already exists")
     if not (name.replace("_", "a").isalnum() and name[0].isalpha() and name[-1].isdigit()):
         raise NetCommandError(f"{error_prefix}: Invalid name")
@@ -64,11 +64,11 @@ def remove_ipmp(args: list[str]) -> None:
     if any(item not in group.members for item in removed):
         raise NetCommandError(f"{error_prefix}: Object not found")
     remaining = tuple(item for item in group.members if item not in removed)
-    links = objects.links()
-    group_addresses = [item for item in objects.all_addresses(links) if item.interface == name]
+    links = address_objects.links()
+    group_addresses = [item for item in address_objects.all_addresses(links) if item.interface == name]
     for member in removed:
         for item in group_addresses:
-            objects.remove_from_link(links[member], item.address)
+            address_objects.remove_from_link(links[member], item.address)
     update_group(IpmpGroup(name, remaining, tuple(item for item in group.standby if item in remaining)), temporary)
 
 
@@ -78,13 +78,13 @@ def delete_ipmp(args: list[str]) -> None:
     forced = any(word.startswith("-") and "f" in word for word in args)
     if group.members and not forced:
         raise NetCommandError(f"Could not delete {name}: IPMP group is not empty")
-    interfaces.delete_addresses(name, objects.links())
-    groups.write({other: other_group for other, other_group in groups.read().items() if other != name})
+    interfaces.delete_addresses(name, address_objects.links())
+    ipmp_groups.write({other: other_group for other, other_group in ipmp_groups.read().items() if other != name})
     persistent.drop("ipmp", name)
 
 
 def find_group(name: str, error_prefix: str) -> IpmpGroup:
-    group = groups.read().get(name)
+    group = ipmp_groups.read().get(name)
     if group is None:
         raise NetCommandError(f"{error_prefix}: Interface does not exist")
     return group
@@ -92,8 +92,8 @@ def find_group(name: str, error_prefix: str) -> IpmpGroup:
 
 def update_group(group: IpmpGroup, temporary: bool) -> None:
     """Store the group, also persistently unless `temporary`, and rebind its addresses."""
-    groups.write({**groups.read(), group.name: group})
+    ipmp_groups.write({**ipmp_groups.read(), group.name: group})
     if not temporary:
-        persistent.put("ipmp", group.name, groups.join_names(group.members), groups.join_names(group.standby))
+        persistent.put("ipmp", group.name, ipmp_groups.join_names(group.members), ipmp_groups.join_names(group.standby))
     mpathd.ensure_running()
     mpathd.rebind_addresses()

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from sunlab.net import groups, interfaces, multipath, objects, persistent
-from sunlab.net.columns import NetCommandError, NetUsageError, parse_options, print_table
+from sunlab.net import address_objects, interfaces, ipmp_groups, multipath, persistent
+from sunlab.net.address_objects import AddressObject
+from sunlab.net.command_line import NetCommandError, NetUsageError, parse_options, print_table
 from sunlab.net.netlink import Link
-from sunlab.net.objects import AddressObject
 
 COLUMNS = {"ADDROBJ": 18, "PROPERTY": 11, "PERM": 5, "CURRENT": 16, "PERSISTENT": 16, "DEFAULT": 16, "POSSIBLE": 15}
 IF_COLUMNS = {
@@ -37,7 +37,7 @@ def property_row(addrobj: AddressObject, name: str) -> dict[str, str]:
     is_persistent = addrobj.up_at_boot is not None
     max_prefix = 128 if ":" in addrobj.address else 32
     deprecated_at_boot = "on" if addrobj.deprecated_at_boot else "off"
-    from sunlab.net import apart
+    from sunlab.net import zone_isolation
 
     values = {
         "broadcast": ("r-", broadcast_address(addrobj), "", broadcast_address(addrobj), ""),
@@ -49,7 +49,7 @@ def property_row(addrobj: AddressObject, name: str) -> dict[str, str]:
             "on,off",
         ),
         "prefixlen": ("rw", str(addrobj.prefix), str(addrobj.prefix) if is_persistent else "", "", f"1-{max_prefix}"),
-        "zone": ("rw", apart.read_assignments().get(addrobj.address, "global"), "", "global", ""),
+        "zone": ("rw", zone_isolation.read_assignments().get(addrobj.address, "global"), "", "global", ""),
     }
     perm, current, at_boot, default, possible = values[name]
     if addrobj.state == "disabled":
@@ -76,7 +76,7 @@ def show_addrprop(args: list[str]) -> None:
         require_modelled(name, "show-addrprop")
     addrobjs = [
         addrobj
-        for addrobj in objects.all_addresses(objects.links())
+        for addrobj in address_objects.all_addresses(address_objects.links())
         if not addrobj.name.endswith("/?") and addrobj.kind == "static"
     ]
     chosen = [
@@ -120,8 +120,8 @@ def reset_addrprop(args: list[str]) -> None:
 def set_address_property(verb: str, object_name: str, name: str, value: str, temporary: bool) -> None:
     """Set a property of an address object. Raise `NetCommandError` on error."""
     require_modelled(name, verb)
-    links = objects.links()
-    addrobj = next((addrobj for addrobj in objects.all_addresses(links) if addrobj.name == object_name), None)
+    links = address_objects.links()
+    addrobj = next((addrobj for addrobj in address_objects.all_addresses(links) if addrobj.name == object_name), None)
     if addrobj is None:
         raise NetCommandError(f"{verb}: {name}: Object not found")
     if addrobj.kind != "static" or name == "broadcast":
@@ -136,13 +136,13 @@ def set_address_property(verb: str, object_name: str, name: str, value: str, tem
     check_value(addrobj, f"{verb}: {name}", name, value)
     old_state = addrobj.state
     if old_state not in ("down", "duplicate"):
-        objects.bring_object_down(addrobj, links)
+        address_objects.bring_object_down(addrobj, links)
     if name == "deprecated":
         addrobj.deprecated = value == "on"
     else:
         addrobj.prefix = int(value)
-    addrobj.state = old_state if old_state in ("down", "duplicate") else objects.bring_object_up(addrobj, links)
-    objects.save_object(addrobj)
+    addrobj.state = old_state if old_state in ("down", "duplicate") else address_objects.bring_object_up(addrobj, links)
+    address_objects.save_object(addrobj)
     if not temporary:
         persistent.put_address(addrobj.name, addrobj.kind, addrobj.cidr, bool(addrobj.up_at_boot), addrobj.deprecated)
 
@@ -154,20 +154,20 @@ def set_zone_property(
 
     The first IPv4 address of an interface (ipif_id 0) cannot move to a zone (ip_sioctl_slifzone of the kernel).
     """
-    from sunlab.net import apart
+    from sunlab.net import zone_isolation
 
     if not temporary:
         raise NetCommandError(f"{error_prefix}: Operation not supported")
-    if zone != "global" and not apart.is_up(zone):
+    if zone != "global" and not zone_isolation.is_up(zone):
         raise NetCommandError(f"{error_prefix}: Invalid argument provided")
     on_interface = [
         other
-        for other in objects.all_addresses(links)
+        for other in address_objects.all_addresses(links)
         if other.interface == addrobj.interface and ":" not in other.address and other.state != "disabled"
     ]
     if zone != "global" and ":" not in addrobj.address and on_interface[0].name == addrobj.name:
         raise NetCommandError(f"{error_prefix}: Operation not supported")
-    apart.assign_addresses("" if zone == "global" else zone, addrobj.address)
+    zone_isolation.assign_addresses("" if zone == "global" else zone, addrobj.address)
 
 
 def check_value(addrobj: AddressObject, error_prefix: str, name: str, value: str) -> None:
@@ -190,12 +190,12 @@ def set_ifprop(args: list[str]) -> None:
         raise NetCommandError(f"sunlab: set-ifprop -p {name}: not modelled in this lab")
     if value not in ("on", "off"):
         raise NetCommandError("set-ifprop: standby: Invalid argument provided")
-    group = next((group for group in groups.read().values() if names[0] in group.members), None)
+    group = next((group for group in ipmp_groups.read().values() if names[0] in group.members), None)
     if group is None:
         raise NetCommandError("sunlab: set-ifprop -p standby of an interface without a group: not modelled in this lab")
     others = tuple(member for member in group.standby if member != names[0])
     standby = (*others, names[0]) if value == "on" else others
-    multipath.update_group(groups.IpmpGroup(group.name, group.members, standby), "t" in opts)
+    multipath.update_group(ipmp_groups.IpmpGroup(group.name, group.members, standby), "t" in opts)
 
 
 def show_ifprop(args: list[str]) -> None:

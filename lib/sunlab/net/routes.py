@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-from sunlab.net import netlink, objects
+from sunlab.net import address_objects, netlink
 from sunlab.net.interfaces import ROUTES as KEPT
 
 UP = 0x1
@@ -48,7 +48,7 @@ def read_routes() -> list[Route]:
                         parse_hex_address(fields[1]),
                         bin(int(fields[7], 16)).count("1"),
                         parse_hex_address(fields[2]) if bits & GATEWAY else "",
-                        objects.solaris_name(fields[0]),
+                        address_objects.solaris_name(fields[0]),
                     )
                 )
     return sorted(rows, key=lambda route: route.prefix != 0)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-from sunlab.net import netlink, objects
+from sunlab.net import address_objects, netlink
 
 KIND = "macvlan"
 #: The Linux link type of an etherstub, which is a switch for VNICs inside the host. It cannot have an IP interface.
@@ -28,7 +28,7 @@ def create(name: str, over: str, *, mac: bytes = b"", pid: int = 0) -> bytes:
     The caller must be root in the namespace that has `over`. Raise `NoSuchLink`, `netlink.NetlinkError` (EEXIST if the
     name is taken), or FileNotFoundError if there is no such process.
     """
-    link = objects.links().get(over)
+    link = address_objects.links().get(over)
     if link is None:
         raise NoSuchLink(f"there is no link {over}")
     address = mac or MAC_PREFIX + os.urandom(3)

@@ -6,7 +6,7 @@ import os
 import stat
 import sys
 
-from sunlab.net import objects
+from sunlab.net import address_objects
 from sunlab.spawn import run
 from sunlab.zones import config, registry
 from sunlab.zones.boot import links
@@ -127,7 +127,7 @@ def verify_permissions(path: str, wanted: "tuple[tuple[int, bool, str], ...]") -
 def verify_network(zone_config: ZoneConfig) -> bool:
     """Warn about missing interfaces. This always passes, because a zone boots without them."""
     nets = zone_config.resources_of_kind("net")
-    present = objects.links() if nets else {}
+    present = address_objects.links() if nets else {}
     for net in nets:
         if net.get("physical") not in present and not links.is_exclusive_ip(zone_config):
             print_error(

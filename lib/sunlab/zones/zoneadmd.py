@@ -14,7 +14,7 @@ import select
 import signal
 import sys
 
-from sunlab.net import apart, loans
+from sunlab.net import exclusive_links, zone_isolation
 from sunlab.zones import config, registry
 from sunlab.zones.boot import bootargs, console, links, ondemand, scratch
 from sunlab.zones.boot.bootargs import BootArguments
@@ -163,7 +163,7 @@ class ZoneDaemon:
                 return
 
     def reap(self) -> None:
-        """Reap the children that only had to close a socket (net/neighbours.py).
+        """Reap the children that only had to close a socket (net/neighbour_discovery.py).
 
         The init's exit is handled separately.
         """
@@ -246,7 +246,7 @@ class ZoneDaemon:
             os.makedirs(zone_cgroup(self.zone, directory), exist_ok=True)
         addresses = [address for _, address in links.add_shared_addresses(self.zone_config, messages)]
         registry.save_run_state(self.zone, RunningZone(registry.next_zone_id(), 0, os.getpid(), "ready"))
-        apart.assign_addresses(self.zone, *addresses)
+        zone_isolation.assign_addresses(self.zone, *addresses)
 
     def mount(self) -> None:
         zone_config = config.load(self.zone) or config.blank()
@@ -406,9 +406,9 @@ class ZoneDaemon:
             os.close(self.network)
             self.network = -1
             self.zone_links = []
-        loans.clear_assignments(self.zone)
+        exclusive_links.clear_assignments(self.zone)
         ondemand.delete(self.zone_config)
-        apart.release_addresses(self.zone)
+        zone_isolation.release_addresses(self.zone)
         links.remove_shared_addresses(self.zone_config)
         for directory, _, _ in sorted(os.walk(zone_cgroup(self.zone)), key=lambda entry: len(entry[0]), reverse=True):
             while True:
@@ -419,7 +419,7 @@ class ZoneDaemon:
                     break
                 except OSError:  # A process has died but is still counted in the group.
                     select.select([], [], [], 0.001)
-        apart.update_filter()
+        zone_isolation.update_filter()
         self.poststate_pending = not again and root.dataset_at(registry.index()[self.zone].path) != ""
         if self.poststate_pending:
             registry.write_atomically(registry.poststate_marker(self.zone), "")

@@ -12,7 +12,7 @@ from __future__ import annotations
 import os
 from _struct import pack
 
-from sunlab.net import interfaces, loans, netlink, objects
+from sunlab.net import address_objects, exclusive_links, interfaces, netlink
 from sunlab.zones.boot import birth
 from sunlab.zones.config import ZoneConfig, ZoneResource
 
@@ -51,14 +51,14 @@ def add_shared_addresses(zone_config: ZoneConfig, messages: list[str]) -> list[t
     An address in use elsewhere is skipped with a warning.
     """
     nets = [] if is_exclusive_ip(zone_config) else zone_config.resources_of_kind("net")
-    present = objects.links() if nets else {}
+    present = address_objects.links() if nets else {}
     result = []
     for net in nets:
         interface = net.get("physical")
         plain, bits = split_address(net.get("address"))
         if interface not in present:
             messages.append(f"WARNING: {interface}: no such interface")
-        elif objects.add_to_link(present[interface], plain, bits) == "ok":
+        elif address_objects.add_to_link(present[interface], plain, bits) == "ok":
             result.append((interface, plain))
         else:
             messages.append(f"WARNING: {interface}: {plain} is in use by another machine")
@@ -69,10 +69,10 @@ def add_shared_addresses(zone_config: ZoneConfig, messages: list[str]) -> list[t
 
 def remove_shared_addresses(zone_config: ZoneConfig) -> None:
     nets = [] if is_exclusive_ip(zone_config) else zone_config.resources_of_kind("net")
-    present = objects.links() if nets else {}
+    present = address_objects.links() if nets else {}
     for net in nets:
         if net.get("physical") in present:
-            objects.remove_from_link(present[net.get("physical")], split_address(net.get("address"))[0])
+            address_objects.remove_from_link(present[net.get("physical")], split_address(net.get("address"))[0])
 
 
 # --- exclusive
@@ -86,7 +86,7 @@ def link_error(zone_config: ZoneConfig) -> str:
     names = (
         [net.get("physical") for net in zone_config.resources_of_kind("net")] if is_exclusive_ip(zone_config) else []
     )
-    present = objects.links() if names else {}
+    present = address_objects.links() if names else {}
     for name in names:
         if name not in present:
             return f"WARNING: skipping network interface '{name}': object not found"
@@ -97,7 +97,7 @@ def link_error(zone_config: ZoneConfig) -> str:
 
 def assign_links(zone: str, uuid: str, zone_config: ZoneConfig, namespace: int, messages: list[str]) -> list[ZoneLink]:
     """Move the zone's links into its network `namespace`, a descriptor. Links that are not available are skipped."""
-    present = objects.links()
+    present = address_objects.links()
     zone_links = []
     for resource in [*zone_config.resources_of_kind("net"), *zone_config.resources_of_kind("anet")]:
         addresses = [address for address in resource.get("allowed-address").split(",") if address]
@@ -113,7 +113,7 @@ def assign_links(zone: str, uuid: str, zone_config: ZoneConfig, namespace: int, 
         if result is not None:
             link, inside, outside = result
             if outside:
-                loans.record_assignment(zone, link)
+                exclusive_links.record_assignment(zone, link)
             move_link(link, inside, namespace)
             zone_links.append(ZoneLink(inside, outside, addresses))
     return zone_links
@@ -140,7 +140,7 @@ def _create_anet_link(
         return None
     name = f"z{abs(checksum(zone + inside)) % 10**8}"  # A temporary name, until the link is moved.
     add_vnic(name, present[lower].index, anet_mac_address(resource, uuid, inside))
-    return objects.links()[name], inside, ""
+    return address_objects.links()[name], inside, ""
 
 
 def checksum(text: str) -> int:
@@ -190,12 +190,12 @@ def configure_links(zone_links: list[ZoneLink]) -> None:
 
     This runs in the zone's namespace, before its init.
     """
-    present = objects.links()
+    present = address_objects.links()
     netlink.set_up(present["lo0"].index, True)
     for link in zone_links:
         netlink.set_up(present[link.inside].index, True)
         for address in link.addresses:
-            objects.add_to_link(present[link.inside], *split_address(address))
+            address_objects.add_to_link(present[link.inside], *split_address(address))
             os.wait()  # Reap the child that closes the announcement socket. A guest's init would not.
 
 
@@ -212,7 +212,7 @@ def release_links(zone_links: list[ZoneLink], namespace: int) -> None:
         status = 1
         try:
             birth.join_namespaces(namespace, birth.NEWNET)
-            present = objects.links()
+            present = address_objects.links()
             for link in zone_links:
                 if link.inside in present and link.outside:
                     move_link(present[link.inside], link.outside, home)

@@ -11,7 +11,7 @@ import sys
 from _socket import AF_INET, AF_INET6, inet_ntop
 from _struct import unpack_from
 
-from sunlab.net import netlink, objects
+from sunlab.net import address_objects, netlink
 
 # sizeof (rt_msghdr_t), ifa_msghdr_t, if_msghdr_t
 RT_MSGHDR_SIZE = 76
@@ -98,7 +98,9 @@ class RouteEventTranslator:
 
     def update_link(self, datalink: netlink.Link) -> bool:
         """Record the link's name and state. Return whether the state has changed."""
-        self.link_addresses[datalink.index] = format_link_address(objects.solaris_name(datalink.name), datalink.mac)
+        self.link_addresses[datalink.index] = format_link_address(
+            address_objects.solaris_name(datalink.name), datalink.mac
+        )
         before = self.states.get(datalink.index)
         self.states[datalink.index] = (datalink.up, datalink.running)
         return before != self.states[datalink.index]
@@ -113,7 +115,7 @@ class RouteEventTranslator:
             family, prefix, _, _, index = unpack_from("BBBBi", body)
             values = netlink.parse_attributes(body, 8)
             raw = values.get(netlink.IFA_LOCAL, values.get(netlink.IFA_ADDRESS, b""))
-            # Linux adds link-local addresses by itself, so they are not reported (see `objects.all_addresses`).
+            # Linux adds link-local addresses by itself, so they are not reported (see `address_objects.all_addresses`).
             if family in self.families and not (family == AF_INET6 and raw[:2] == b"\xfe\x80"):
                 return address_messages(
                     kind == netlink.NEWADDR, family, raw, prefix, self.link_addresses.get(index, "?")

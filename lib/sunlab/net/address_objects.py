@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 
-from sunlab.net import groups, netlink, persistent
+from sunlab.net import ipmp_groups, netlink, persistent
 from sunlab.net.netlink import Link
 
 STATE = "/var/run/ipadm"
@@ -119,7 +119,7 @@ def all_addresses(links_by_name: dict[str, Link]) -> list[AddressObject]:
     in_kernel = {(by_index[assigned.index], assigned.address): assigned for assigned in netlink.addresses()}
     named = [addrobj for addrobj in _read_objects() if addrobj.state != GONE]
     stored = persistent.addresses()
-    groups_by_name = groups.read()
+    groups_by_name = ipmp_groups.read()
     active = {addrobj.name for addrobj in named}
     result = [
         AddressObject(name, entry.address, entry.prefix, "ok", entry.kind, entry.deprecated)
@@ -200,16 +200,16 @@ def choose_link(interface: str, links_by_name: dict[str, Link]) -> Link | None:
 
     For an IPMP group this is the active member with the fewest addresses.
     """
-    group = groups.read().get(interface)
+    group = ipmp_groups.read().get(interface)
     if group is None:
         return links_by_name.get(interface)
-    name = groups.least_loaded_member(group, links_by_name, netlink.addresses())
+    name = ipmp_groups.least_loaded_member(group, links_by_name, netlink.addresses())
     return links_by_name[name] if name else None
 
 
 def bring_object_down(addrobj: AddressObject, links_by_name: dict[str, Link]) -> None:
     """Remove an object's address from whichever link has it."""
-    group = groups.read().get(addrobj.interface)
+    group = ipmp_groups.read().get(addrobj.interface)
     for name in group.members if group else (addrobj.interface,):
         if name in links_by_name:
             remove_from_link(links_by_name[name], addrobj.address)
@@ -236,9 +236,9 @@ def add_to_link(link: Link, address: str, prefix: int, deprecated: bool = False)
         return "ok"
     if not link.up:
         netlink.set_up(link.index, True)
-    from sunlab.net import neighbours  # imported late: most commands only read
+    from sunlab.net import neighbour_discovery  # imported late: most commands only read
 
-    probe = neighbours.AddressProbe(link.name, netlink.pack_address(address)[1])
+    probe = neighbour_discovery.AddressProbe(link.name, netlink.pack_address(address)[1])
     try:
         if probe.is_in_use():
             return "duplicate"

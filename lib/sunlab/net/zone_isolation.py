@@ -9,10 +9,10 @@ from __future__ import annotations
 
 import os
 
-from sunlab.net import netlink, objects
+from sunlab.net import address_objects, netlink
 from sunlab.spawn import run
 
-FILE = f"{objects.STATE}/zones"
+FILE = f"{address_objects.STATE}/zones"
 CONTRACTS = "/system/contract"
 NFT = "/usr/sbin/nft"
 
@@ -28,7 +28,7 @@ def read_assignments() -> dict[str, str]:
 
 def assign_addresses(zone: str, *addresses: str) -> None:
     """Assign the addresses to the zone, or to the global zone if `zone` is empty."""
-    with objects.AddressObjectLock():
+    with address_objects.AddressObjectLock():
         zone_of = read_assignments()
         for address in addresses:
             zone_of.pop(address, None)
@@ -46,13 +46,13 @@ def is_up(zone: str) -> bool:
 def release_addresses(zone: str) -> None:
     """Remove the addresses of a zone that halts (unconfigure_shared_network_interfaces). ipadm keeps their names."""
     zone_addresses = [address for address, owner in read_assignments().items() if owner == zone]
-    links = objects.links() if zone_addresses else {}
-    for addrobj in objects.all_addresses(links) if zone_addresses else []:
+    links = address_objects.links() if zone_addresses else {}
+    for addrobj in address_objects.all_addresses(links) if zone_addresses else []:
         if addrobj.address in zone_addresses:
-            objects.bring_object_down(addrobj, links)
+            address_objects.bring_object_down(addrobj, links)
             if not addrobj.name.endswith("/?"):
-                addrobj.state = objects.GONE
-                objects.save_object(addrobj)
+                addrobj.state = address_objects.GONE
+                address_objects.save_object(addrobj)
     assign_addresses("", *zone_addresses)
 
 
@@ -69,7 +69,7 @@ def _write(zone_of: dict[str, str]) -> None:
 
 def update_filter() -> None:
     """Update the packet filter to match the current zones. Raise OSError on failure."""
-    with objects.AddressObjectLock():
+    with address_objects.AddressObjectLock():
         _load_filter()
 
 
