@@ -15,7 +15,7 @@ import time
 from typing import Callable
 
 from sunlab.disks import fuse_protocol
-from sunlab.nfs import link, v3
+from sunlab.nfs import server_connection, v3
 from sunlab.nfs.xdr import Reader, long, numbers, opaque
 
 ROOT = 1
@@ -56,7 +56,7 @@ class NfsClient:
         self.outstanding: dict[int, tuple[fuse_protocol.FuseRequest, float]] = {}
         self.interrupted: set[int] = set()
         self.poll = select.poll()
-        self.link = link.NfsConnection(address, port, patience_s, self.poll)
+        self.link = server_connection.NfsConnection(address, port, patience_s, self.poll)
         os.set_blocking(descriptor, False)
         self.poll.register(descriptor, select.POLLIN)
 
