@@ -24,7 +24,9 @@ class Platform:
     flock_is_fcntl = False  # there is no flock(3C), so Python emulates it with fcntl(2) locks
     multihost = True  # zpool has the multihost property, and the newer messages and columns
     dotted_names = False  # names in SMF may contain a dot anywhere, not only before a comma
-    incomplete_instances = False  # an instance without general/complete is not run (smf/configd/complete.py)
+    incomplete_instances = (
+        False  # an instance without general/complete is not run (smf/configd/incomplete_instances.py)
+    )
     layers = False  # svccfg and svcprop support layers (-l); svccfg delcust and svcbundle exist
     rbac_reads_fragments = False  # files in *_attr.d apply directly; otherwise svc:/system/rbac merges them
     sorts_chosen_columns = False  # svcs -o sorts its rows as svcs does; otherwise they are unsorted

@@ -14,12 +14,12 @@ import socket
 import struct
 from typing import TYPE_CHECKING, Optional
 
-from sunlab.smf.bindings import RestarterConnections
 from sunlab.smf.configd.fmri import Fmri
 from sunlab.smf.request import PendingReply, Reply, Request
+from sunlab.smf.restarter_connections import RestarterConnections
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
+    from sunlab.smf.startd_interface import Startd
 
 MAX_REQUEST_BYTES = 8 << 20
 
@@ -184,9 +184,9 @@ def dispatch_request(startd: "Startd", request: Request, reply: Reply) -> int:
 
         return synch.run(startd, request, reply)
     if request.command == "init":
-        from sunlab.smf import comedown
+        from sunlab.smf import shutdown
 
-        return comedown.run(startd, request, reply)
+        return shutdown.run(startd, request, reply)
     if request.command == "ending" and request.uid == 0:
         startd.machine.is_halting = True  # halt(8) ends svc.startd first, so that nothing is restarted
         return 0

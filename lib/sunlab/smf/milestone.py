@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Collection, Optional
 from sunlab.smf.configd.fmri import GOALS, MASTER, parse
 from sunlab.smf.configd.properties import Group, Prop, first_value
 from sunlab.smf.configd.repository import Instance, Repository
-from sunlab.smf.restarter import spec
+from sunlab.smf.restarter import instance_spec
 from sunlab.smf.restarter.graph import RUNNING, Graph, Vertex
-from sunlab.smf.restarter.orders import Enabled
+from sunlab.smf.restarter.messages import Enabled
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
+    from sunlab.smf.startd_interface import Startd
 
 NAMES = (
     "all",
@@ -160,7 +160,7 @@ def apply_boot_milestone(startd: "Startd") -> None:
         return
     graph = Graph(lambda path: False)
     for instance in startd.repository.instances():
-        graph.put(Vertex(str(instance.fmri), spec.read_spec(instance.running()), is_enabled(instance)))
+        graph.put(Vertex(str(instance.fmri), instance_spec.read_spec(instance.running()), is_enabled(instance)))
     keep = milestone_subgraph(graph, milestone) or set()
     for instance in startd.repository.instances():
         set_override(instance, str(instance.fmri) in keep)

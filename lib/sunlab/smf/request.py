@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Callable, NamedTuple, Optional
 if TYPE_CHECKING:
     from sunlab.smf.configd.properties import Group
     from sunlab.smf.configd.repository import Entity
-    from sunlab.smf.interface import Startd
+    from sunlab.smf.startd_interface import Startd
 
 
 class Request(NamedTuple):

@@ -12,17 +12,15 @@ from typing import TYPE_CHECKING, Callable, Iterable, Optional
 
 from sunlab import platform
 from sunlab.smf import milestone
-from sunlab.smf.configd import complete
+from sunlab.smf.configd import incomplete_instances
 from sunlab.smf.configd.fmri import Fmri, log_name
 from sunlab.smf.configd.properties import Group, Prop
 from sunlab.smf.configd.repository import fingerprint
 from sunlab.smf.configd.store import Store
 from sunlab.smf.door import Door
-from sunlab.smf.restarter import notices, spec, throttle
+from sunlab.smf.restarter import instance_spec, startd_log, throttle
 from sunlab.smf.restarter.contracts import CORE_SIGNALS, Contracts
-from sunlab.smf.restarter.machine import StartdMachine
-from sunlab.smf.restarter.methods import MethodRunner, StartdPaths
-from sunlab.smf.restarter.orders import (
+from sunlab.smf.restarter.messages import (
     Abandon,
     Configured,
     Delay,
@@ -40,9 +38,11 @@ from sunlab.smf.restarter.orders import (
     State,
     TakeStartSnapshot,
 )
+from sunlab.smf.restarter.methods import MethodRunner, StartdPaths
+from sunlab.smf.restarter.state_machine import StartdMachine
 
 if TYPE_CHECKING:
-    from sunlab.smf.comedown import HostShutdown
+    from sunlab.smf.shutdown import HostShutdown
 
 #: Manifests of packages that only the global zone has. A lab zone shares its node's files, so it must skip these.
 GLOBAL_ONLY = ("/system/zones.xml", "/system/stmf.xml")
@@ -80,7 +80,7 @@ class Startd:
         for path in sorted(self.manifest_files()):
             self.import_file(path)
         for instance in self.repository.instances():
-            if "running" not in instance.snapshots and complete.can_be_managed(self.platform, instance):
+            if "running" not in instance.snapshots and incomplete_instances.can_be_managed(self.platform, instance):
                 self.repository.take_snapshot(instance, "running")
         milestone.apply_boot_milestone(self)
         self.load(i.fmri for i in self.repository.instances())
@@ -134,11 +134,11 @@ class Startd:
         configs = []
         for name in names:
             instance = self.repository.instance(name)
-            if instance is not None and complete.can_be_managed(self.platform, instance):
+            if instance is not None and incomplete_instances.can_be_managed(self.platform, instance):
                 if "running" not in instance.snapshots:
                     self.repository.take_snapshot(instance, "running")
                 configs.append(
-                    Configured(str(name), spec.read_spec(instance.running()), milestone.is_enabled(instance))
+                    Configured(str(name), instance_spec.read_spec(instance.running()), milestone.is_enabled(instance))
                 )
         self.queue.append(Loaded(tuple(configs)))
 
@@ -147,7 +147,7 @@ class Startd:
         names = list(names)
         for name in names:
             instance = self.repository.instance(name)
-            if instance is not None and complete.can_be_managed(self.platform, instance):
+            if instance is not None and incomplete_instances.can_be_managed(self.platform, instance):
                 self.repository.take_snapshot(instance, "running")
         self.load(names)
 
@@ -229,7 +229,7 @@ class Startd:
 
     def log_transition(self, order: State) -> None:
         """Log to syslog that an instance enters maintenance. When syslogd comes online, send it the queued messages."""
-        message = notices.describe_maintenance(order.aux, self.methods.last_results.get(order.fmri))
+        message = startd_log.describe_maintenance(order.aux, self.methods.last_results.get(order.fmri))
         if order.state == "maintenance" and message is not None:
             self.methods.notices.log("err", "%s %s", order.fmri.removeprefix("svc:/"), message)
         elif order.state == "online" and order.fmri == "svc:/system/system-log:default":

@@ -18,7 +18,7 @@ from sundog.resource.parts.smf_sync import INSTANCE_PATTERNS, SmfSync
 from sundog.solaris.smf import SVCCFG, read_states, run_svccfg
 from sundog.system.run import CommandResult
 from sunlab.lab import Lab
-from sunlab.smf.configd import complete
+from sunlab.smf.configd import incomplete_instances
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
 
@@ -434,7 +434,12 @@ def test_the_instances_of_a_configuration_work_under_smf_and_can_be_written_twic
 
 
 @pytest.mark.parametrize(
-    ("node", "add"), [("n2", complete.PLAIN), ("n3", complete.INCOMPLETE), ("n3", complete.COMPLETE)]
+    ("node", "add"),
+    [
+        ("n2", incomplete_instances.PLAIN),
+        ("n3", incomplete_instances.INCOMPLETE),
+        ("n3", incomplete_instances.COMPLETE),
+    ],
 )
 def test_instances_are_completed_wherever_svccfg_was_killed(site: Site, node: str, add: str) -> None:
     cluster = parse(CLUSTER, name="test", types=parameters(), files={})
@@ -449,7 +454,7 @@ def test_instances_are_completed_wherever_svccfg_was_killed(site: Site, node: st
         assert run([SVCCFG, "-f", "-"], input="".join(lines[:lines_left])).ok
         raise Killed
 
-    site.sh(node, f"echo {add} > {complete.FILE}")
+    site.sh(node, f"echo {add} > {incomplete_instances.FILE}")
     try:
         # After `add`; after an empty property group; within `needs`; before the last general/enabled, and refresh.
         for lines_left in (0, 2, 15, -2, -1):  # noqa: B007
@@ -461,7 +466,7 @@ def test_instances_are_completed_wherever_svccfg_was_killed(site: Site, node: st
             assert len(site.sh(node, f"svcprop -p needs/entities -p sundog/group {' '.join(made)}").splitlines()) == 6
             assert run([SVCCFG, "-f", "-"], input=deletion_batch(made.keys())).ok
     finally:
-        site.sh(node, f"rm {complete.FILE}")
+        site.sh(node, f"rm {incomplete_instances.FILE}")
         run([SVCCFG, "-f", "-"], input=deletion_batch(read_states(run, *INSTANCE_PATTERNS).keys()))
 
 

@@ -13,7 +13,7 @@ from sundog.resource.parts.smf_instances import method_line
 from sundog.solaris.smf import unquote_value
 from sunlab import image
 from sunlab.lab import Lab
-from sunlab.smf.configd import complete
+from sunlab.smf.configd import incomplete_instances
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
@@ -70,7 +70,7 @@ def old(commit: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
         timeout_s=RESTARTS_WITHIN_S,
         platform="solaris11.4",
         more=SECOND_GROUP,
-        files={complete.FILE: complete.PLAIN},
+        files={incomplete_instances.FILE: incomplete_instances.PLAIN},
     )  # those releases work on no other Solaris
     monkeypatch.setattr(image, "install_product", install_old)
     with Lab.up(place) as lab:

@@ -19,7 +19,7 @@ def run_python(statement):
     ("released", "now"),
     [
         ("sunlab.drives", "sunlab.disks.driver_control"),
-        ("sunlab.smf.machine", "sunlab.smf.restarter.machine"),
+        ("sunlab.smf.machine", "sunlab.smf.restarter.state_machine"),
         ("sunlab.zones.session", "sunlab.zones.editor.session"),
     ],
 )

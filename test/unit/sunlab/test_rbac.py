@@ -7,7 +7,7 @@ import pytest
 from sunlab.rbac import accounts, merge, records
 from sunlab.rbac.database import load
 from sunlab.rbac.rights import Database, find_execution, list_auths, list_profiles, matches_auth
-from sunlab.smf.configd.authorise import Caller
+from sunlab.smf.configd.authorisation import Caller
 from sunlab.smf.configd.properties import Group, Prop
 from sunlab.smf.configd.repository import Instance, Repository
 

@@ -3,17 +3,17 @@
 import os
 from typing import Optional
 
+from sunlab.smf.command_line import UsageError, parse_options
 from sunlab.smf.configd import manifest, upgrade
 from sunlab.smf.configd.fmri import Fmri, matches_service, parse
 from sunlab.smf.configd.properties import Group, Prop, first_value
 from sunlab.smf.configd.repository import Entity, Service, fingerprint
-from sunlab.smf.editor import batch, export
-from sunlab.smf.editor.batch import SvccfgError, SvccfgSyntaxError, Word
+from sunlab.smf.editor import export, syntax
 from sunlab.smf.editor.entities import find_entities
 from sunlab.smf.editor.session import Subcommand, SvccfgSession, parse_operands
+from sunlab.smf.editor.syntax import SvccfgError, SvccfgSyntaxError, Word
 from sunlab.smf.milestone import is_enabled
-from sunlab.smf.options import UsageError, parse_options
-from sunlab.smf.restarter.orders import ActionRequested, Enabled
+from sunlab.smf.restarter.messages import ActionRequested, Enabled
 
 # --- reading
 
@@ -24,7 +24,7 @@ def import_(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     If one file fails, the others are still imported (engine_import).
     """
     try:
-        options, names = parse_options(batch.unquote_all(words), "np:V")
+        options, names = parse_options(syntax.unquote_all(words), "np:V")
     except UsageError as error:
         raise SvccfgSyntaxError() from error
     if not names:
@@ -226,7 +226,7 @@ def archive(session: SvccfgSession, words: tuple[Word, ...]) -> None:
 
 def extract(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `extract [> file]`, which writes a profile of the enabled state of every instance."""
-    names, file = batch.split_redirection(words)
+    names, file = syntax.split_redirection(words)
     if names:
         raise SvccfgSyntaxError()
     write_output(
@@ -235,7 +235,7 @@ def extract(session: SvccfgSession, words: tuple[Word, ...]) -> None:
 
 
 def parse_export_arguments(words: tuple[Word, ...]) -> tuple[tuple[dict[str, str], list[str]], Optional[str]]:
-    given, file = batch.split_redirection(words)
+    given, file = syntax.split_redirection(words)
     try:
         options, names = parse_options(given, "a")
     except UsageError as error:

@@ -2,14 +2,14 @@
 
 from fnmatch import fnmatchcase
 
-from sunlab.smf.configd import complete
+from sunlab.smf.command_line import UsageError, parse_options
+from sunlab.smf.configd import incomplete_instances
 from sunlab.smf.configd.fmri import is_glob, is_valid_name, is_valid_service, matches_instance, matches_service, parse
 from sunlab.smf.configd.properties import Groups, first_value
 from sunlab.smf.configd.repository import Entity, Instance, Service
-from sunlab.smf.editor import batch
-from sunlab.smf.editor.batch import SvccfgError, SvccfgSyntaxError, Word
+from sunlab.smf.editor import syntax
 from sunlab.smf.editor.session import Subcommand, SvccfgSession, parse_operands
-from sunlab.smf.options import UsageError, parse_options
+from sunlab.smf.editor.syntax import SvccfgError, SvccfgSyntaxError, Word
 
 
 def find_entities(session: SvccfgSession, pattern: str) -> list[Entity]:
@@ -68,7 +68,7 @@ def add(session: SvccfgSession, words: tuple[Word, ...]) -> None:
         if name in session.entity.instances:
             raise SvccfgError("Instance already exists.")
         instance = session.repository.add_instance(session.entity.name, name)
-        complete.initialise_instance(session.startd.platform, session.repository, instance)
+        incomplete_instances.initialise_instance(session.startd.platform, session.repository, instance)
         session.startd.load([instance.fmri])
     elif name in session.repository.services:
         raise SvccfgError("Service already exists.")
@@ -93,7 +93,7 @@ def list_(session: SvccfgSession, words: tuple[Word, ...]) -> None:
 
 def delete(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     try:
-        options, names = parse_options(batch.unquote_all(words), "f")
+        options, names = parse_options(syntax.unquote_all(words), "f")
     except UsageError as error:
         raise SvccfgSyntaxError() from error
     if len(names) != 1:
@@ -163,7 +163,7 @@ def refresh(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     session.require_permission(session.caller.may_act(instance))
     session.startd.refresh([instance.fmri])
     if first_value(instance.groups, "restarter", "state") in ("online", "degraded"):
-        from sunlab.smf.restarter.orders import ActionRequested
+        from sunlab.smf.restarter.messages import ActionRequested
 
         session.startd.queue.append(ActionRequested(str(instance.fmri), "refresh"))
 

@@ -9,9 +9,9 @@ from typing import Iterator, NamedTuple
 
 from sunlab.smf.configd.properties import Groups, Prop
 from sunlab.smf.configd.repository import Entity, Instance
-from sunlab.smf.editor import batch, propedit
-from sunlab.smf.editor.batch import SvccfgError, SvccfgSyntaxError, Word
+from sunlab.smf.editor import property_commands, syntax
 from sunlab.smf.editor.session import Subcommand, SvccfgSession
+from sunlab.smf.editor.syntax import SvccfgError, SvccfgSyntaxError, Word
 
 LAYERS = ("manifest", "system-profile", "site-profile", "admin")
 
@@ -47,9 +47,9 @@ def iter_layered_values(entity: Entity) -> Iterator[LayeredValue]:
 
 def listprop(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `listprop [-l layer] [pattern]`, where layer is all, current or the name of a layer."""
-    given = batch.unquote_all(words)
+    given = syntax.unquote_all(words)
     if given[:1] != ["-l"]:
-        propedit.listprop(session, words)
+        property_commands.listprop(session, words)
         return
     if len(given) not in (2, 3):
         raise SvccfgSyntaxError()
@@ -64,14 +64,14 @@ def listprop(session: SvccfgSession, words: tuple[Word, ...]) -> None:
         if (fnmatchcase(path, pattern) or fnmatchcase(entry.group, pattern)) and (
             wanted in ("all", entry.layer) or (wanted == "current" and effective)
         ):
-            kind, _, text = propedit.format_values(entry.value).partition(" ")
+            kind, _, text = property_commands.format_values(entry.value).partition(" ")
             rows.append((path, f"{kind:<11} {entry.layer:<14} {text.strip()}"))
-    propedit.print_table(session, rows)
+    property_commands.print_table(session, rows)
 
 
 def delcust(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `delcust [-M] [pattern]`, which deletes administrators' values and restores those of the manifest."""
-    given = [w for w in batch.unquote_all(words) if w != "-M"]
+    given = [w for w in syntax.unquote_all(words) if w != "-M"]
     if len(given) > 1:
         raise SvccfgSyntaxError()
     entity = session.entity_to_change()

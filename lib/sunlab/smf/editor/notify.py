@@ -8,9 +8,9 @@ from typing import Iterator
 
 from sunlab.smf.configd.properties import Group, Prop, first_value
 from sunlab.smf.configd.repository import Entity
-from sunlab.smf.editor import batch
-from sunlab.smf.editor.batch import SvccfgError, SvccfgSyntaxError, Word
+from sunlab.smf.editor import syntax
 from sunlab.smf.editor.session import Subcommand, SvccfgSession
+from sunlab.smf.editor.syntax import SvccfgError, SvccfgSyntaxError, Word
 
 GLOBAL = ("system/svc/global", "default")
 STATES = ("uninitialized", "maintenance", "offline", "disabled", "online", "degraded")
@@ -50,7 +50,7 @@ def choose_entity(session: SvccfgSession, words: list[str]) -> tuple[Entity, lis
 
 def setnotify(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `setnotify [-g] {event,...} uri ...`."""
-    entity, given = choose_entity(session, batch.unquote_all(words))
+    entity, given = choose_entity(session, syntax.unquote_all(words))
     if len(given) < 2:
         raise SvccfgSyntaxError()
     session.require_permission(session.caller.may_modify())
@@ -83,7 +83,7 @@ def parse_parameters(rest: str) -> dict[str, Prop]:
 
 def listnotify(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `listnotify [-g] [event,...]`."""
-    entity, given = choose_entity(session, batch.unquote_all(words))
+    entity, given = choose_entity(session, syntax.unquote_all(words))
     for line in format_notifications(entity, parse_events(given[0] if given else "all")):
         session.reply.out(line)
 
@@ -101,7 +101,7 @@ def format_notifications(entity: Entity, events: list[str]) -> Iterator[str]:
 
 def delnotify(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     """Run `delnotify [-g] event,...`."""
-    entity, given = choose_entity(session, batch.unquote_all(words))
+    entity, given = choose_entity(session, syntax.unquote_all(words))
     if len(given) != 1:
         raise SvccfgSyntaxError()
     session.require_permission(session.caller.may_modify())

@@ -3,14 +3,14 @@
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Callable, Iterator, Optional
 
-from sunlab.smf.configd.authorise import Caller
+from sunlab.smf.configd.authorisation import Caller
 from sunlab.smf.configd.repository import Entity, Instance
-from sunlab.smf.editor import batch
-from sunlab.smf.editor.batch import SvccfgError, SvccfgSyntaxError, Word
+from sunlab.smf.editor import syntax
+from sunlab.smf.editor.syntax import SvccfgError, SvccfgSyntaxError, Word
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply, Request
+    from sunlab.smf.startd_interface import Startd
 
 Subcommand = Callable[["SvccfgSession", tuple[Word, ...]], None]
 
@@ -74,7 +74,7 @@ class SvccfgSession:
 
 def parse_operands(words: tuple[Word, ...], least: int, most: int) -> list[str]:
     """Return between `least` and `most` operands. Raise `SvccfgSyntaxError` for any other number."""
-    texts = batch.unquote_all(words)
+    texts = syntax.unquote_all(words)
     if not least <= len(texts) <= most:
         raise SvccfgSyntaxError()
     return texts

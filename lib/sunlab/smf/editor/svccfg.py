@@ -1,24 +1,24 @@
 """svccfg(8), which edits the current values in the repository. They take effect at a refresh. Each request is one
 commit.
 
-The subcommands are in editor/entities.py (services and instances), editor/propedit.py (their properties) and
+The subcommands are in editor/entities.py (services and instances), editor/property_commands.py (their properties) and
 editor/bundle.py (manifests and profiles).
 """
 
 from typing import TYPE_CHECKING
 
+from sunlab.smf.command_line import UsageError, options_by_letter, parse_options
 from sunlab.smf.configd.repository import Instance
-from sunlab.smf.editor import batch, entities
-from sunlab.smf.editor.batch import SvccfgError, SvccfgSyntaxError, TokenTooLong, Word
+from sunlab.smf.editor import entities, syntax
 from sunlab.smf.editor.session import Subcommand, SvccfgSession
 from sunlab.smf.editor.session import parse_operands as parse_operands
-from sunlab.smf.options import UsageError, options_by_letter, parse_options
-from sunlab.smf.restarter import spec
-from sunlab.smf.restarter.orders import ActionRequested
+from sunlab.smf.editor.syntax import SvccfgError, SvccfgSyntaxError, TokenTooLong, Word
+from sunlab.smf.restarter import instance_spec
+from sunlab.smf.restarter.messages import ActionRequested
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply, Request
+    from sunlab.smf.startd_interface import Startd
 
 USAGE = """Usage:\tsvccfg [-v] [-s FMRI] [-f file]
 \tsvccfg [-v] [-s FMRI] <command> [args]"""
@@ -53,7 +53,7 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
             session.source = ""
             entities.select_entity(session, options["s"])
             session.source = source
-        for command in batch.parse_commands(text):
+        for command in syntax.parse_commands(text):
             session.line = command.line
             if not run_subcommand(session, command.words):
                 break
@@ -70,7 +70,7 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
 
 def run_subcommand(session: SvccfgSession, words: tuple[Word, ...]) -> bool:
     """Run one subcommand. Return False if it ends the session; raise `SvccfgError` if it fails."""
-    name = batch.unquote(words[0]) if words[0].kind in ("word", "string") else ""
+    name = syntax.unquote(words[0]) if words[0].kind in ("word", "string") else ""
     if name in ("end", "exit", "quit"):
         return False
     if name in NOT_MODELLED:
@@ -91,18 +91,18 @@ def check_partial_dependencies(session: SvccfgSession) -> None:
     instance = session.entity
     if not isinstance(instance, Instance) or session.startd.platform.incomplete_instances:
         return
-    if instance in session.newly_managed and spec.read_spec(instance.current()).invalid:
+    if instance in session.newly_managed and instance_spec.read_spec(instance.current()).invalid:
         session.newly_managed.remove(instance)
         session.startd.queue.append(ActionRequested(instance.text, "maintenance", "invalid_dependency"))
 
 
 def load_subcommands(layers: bool) -> dict[str, Subcommand]:
     """Return the subcommands of this platform. Their modules are imported at the first use of svccfg."""
-    from sunlab.smf.editor import bundle, notify, propedit
+    from sunlab.smf.editor import bundle, notify, property_commands
 
     subcommands: dict[str, Subcommand] = {
         **entities.SUBCOMMANDS,
-        **propedit.SUBCOMMANDS,
+        **property_commands.SUBCOMMANDS,
         **bundle.SUBCOMMANDS,
         **notify.SUBCOMMANDS,
     }

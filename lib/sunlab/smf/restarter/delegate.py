@@ -8,7 +8,7 @@ state changes only when the restarter reports it.
 from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.fmri import MASTER
-from sunlab.smf.restarter.orders import (
+from sunlab.smf.restarter.messages import (
     ActionRequested,
     Enabled,
     Event,
@@ -21,7 +21,7 @@ from sunlab.smf.restarter.orders import (
 from sunlab.smf.restarter.unit import Unit
 
 if TYPE_CHECKING:
-    from sunlab.smf.restarter.machine import StartdMachine
+    from sunlab.smf.restarter.state_machine import StartdMachine
 
 #: The target state of a stop -> the event that requests it.
 STOP_EVENTS = {"disabled": "disable", "offline": "stop", "maintenance": "maintenance"}

@@ -5,7 +5,7 @@ An evaluation returns 1 (satisfied), 0 (not satisfied yet) or -1 (not satisfiabl
 
 from typing import Callable, Iterator
 
-from sunlab.smf.restarter.spec import FILE, Dependency, InstanceSpec
+from sunlab.smf.restarter.instance_spec import FILE, Dependency, InstanceSpec
 
 RUNNING = ("online", "degraded")
 

@@ -13,12 +13,11 @@ from typing import Callable, NamedTuple, Optional
 from sunlab.smf.configd.fmri import MASTER, log_name, parse
 from sunlab.smf.configd.properties import Groups, first_value
 from sunlab.smf.configd.repository import Instance, Repository
-from sunlab.smf.restarter import context as context_of
-from sunlab.smf.restarter import spec as spec_of
+from sunlab.smf.restarter import instance_spec, method_context
 from sunlab.smf.restarter.contracts import CORE_SIGNALS, Contracts, Program, spawn
-from sunlab.smf.restarter.notices import StartdLog
-from sunlab.smf.restarter.orders import ChildExited, Event, MethodDone
-from sunlab.smf.restarter.tokens import TokenInvalid, expand
+from sunlab.smf.restarter.messages import ChildExited, Event, MethodDone
+from sunlab.smf.restarter.method_tokens import TokenInvalid, expand
+from sunlab.smf.restarter.startd_log import StartdLog
 
 METHOD_PATH = "/usr/sbin:/usr/bin"
 MON_DEGRADE = 97  # SMF_EXIT_MON_DEGRADE: started, but degraded
@@ -86,7 +85,7 @@ class MethodRunner:
         self.starts: dict[str, StartRecord] = {}  # instance -> its last start method
         self.last_results: dict[str, MethodDone] = {}  # instance -> the result of its last method
         self.notices = StartdLog(paths.logs, paths.syslog)
-        self.environment = context_of.read_host_environment(paths.environment)  # read once, when svc.startd starts
+        self.environment = method_context.read_host_environment(paths.environment)  # read once, when svc.startd starts
 
     # --- orders of the state machine
 
@@ -147,7 +146,7 @@ class MethodRunner:
                 look=lambda other, group, name: self.lookup_property(instance, other, group, name),
             )
             program = self.build_program(instance, running, text)
-        except (TokenInvalid, context_of.ContextInvalid) as error:
+        except (TokenInvalid, method_context.ContextInvalid) as error:
             self.log(fmri, str(error))
             self.report(MethodDone(fmri, method, 0, invalid=True))
             return
@@ -193,13 +192,13 @@ class MethodRunner:
             self.contracts.abandon(running.contract)
 
     def set_deadline(self, running: RunningMethod) -> None:
-        limit = spec_of.timeout_s(running.view, running.method)
+        limit = instance_spec.timeout_s(running.view, running.method)
         if limit is not None and running.deadline is None:
             running.deadline = time.monotonic() + limit
 
     def build_program(self, instance: Instance, running: RunningMethod, text: str) -> Program:
         method = running.method
-        context = context_of.read_context(running.view, method)
+        context = method_context.read_context(running.view, method)
         if context.unmodelled:
             self.log(running.fmri, f"sunlab: without effect in this lab: {context.unmodelled}")
         environment = {

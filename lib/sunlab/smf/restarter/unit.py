@@ -3,8 +3,8 @@
 from typing import Callable, Mapping
 
 from sunlab.smf.restarter.graph import Vertex
-from sunlab.smf.restarter.orders import MethodDone
-from sunlab.smf.restarter.spec import InstanceSpec
+from sunlab.smf.restarter.instance_spec import InstanceSpec
+from sunlab.smf.restarter.messages import MethodDone
 
 FATAL = (95, 96, 99, 100)  # exit statuses that are not retried (smf_method(7), Exiting and Exit Status)
 

@@ -4,16 +4,16 @@ import signal
 import time
 from typing import TYPE_CHECKING, Collection, Iterator, NamedTuple
 
+from sunlab.smf.command_line import resolve_operands
 from sunlab.smf.configd.fmri import parse
 from sunlab.smf.configd.properties import first_value
 from sunlab.smf.configd.repository import Instance
-from sunlab.smf.options import resolve_operands
 from sunlab.smf.tools import listing
 from sunlab.smf.tools.causes import CauseAnalysis, InstanceNode
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply
+    from sunlab.smf.startd_interface import Startd
 
 BY_EXIT = {95: "$SMF_EXIT_ERR_FATAL", 96: "$SMF_EXIT_ERR_CONFIG"}
 #: The texts of strsignal(3C) that differ on Linux.

@@ -8,10 +8,10 @@ from sunlab.smf.configd.fmri import MASTER, parse
 from sunlab.smf.configd.properties import NEEDS_QUOTES, Groups, first_value, quote_for_display, values
 from sunlab.smf.configd.repository import Instance
 from sunlab.smf.restarter.graph import service_of
-from sunlab.smf.restarter.spec import FILE
+from sunlab.smf.restarter.instance_spec import FILE
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
+    from sunlab.smf.startd_interface import Startd
 
 
 def common_name(instance: Instance) -> str:

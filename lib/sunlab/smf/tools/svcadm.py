@@ -4,19 +4,19 @@ import signal
 import time
 from typing import TYPE_CHECKING, Optional
 
-from sunlab.smf.configd import complete
-from sunlab.smf.configd.authorise import Caller
+from sunlab.smf.command_line import UsageError, apply_to_operands, options_by_letter, parse_options
+from sunlab.smf.configd import incomplete_instances
+from sunlab.smf.configd.authorisation import Caller
 from sunlab.smf.configd.fmri import GOALS
 from sunlab.smf.configd.properties import Group, Prop, first_value
 from sunlab.smf.configd.repository import Instance
 from sunlab.smf.milestone import NAMES, clear_override, is_enabled
-from sunlab.smf.options import UsageError, apply_to_operands, options_by_letter, parse_options
-from sunlab.smf.restarter.orders import ActionRequested, Enabled
+from sunlab.smf.restarter.messages import ActionRequested, Enabled
 
 if TYPE_CHECKING:
     from sunlab.platform import Platform
-    from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply, Request
+    from sunlab.smf.startd_interface import Startd
 
 USAGE = """Usage: svcadm [-v] [cmd [args ... ]]
 
@@ -135,7 +135,7 @@ class SvcadmCommand:
             if not (self.caller.may_enable(instance, False) if persistent else self.caller.may_act(instance)):
                 self.reply.err(f"svcadm: {instance.fmri}: Permission denied.")
                 return 1
-            if command == "enable" and complete.is_incomplete(self.startd.platform, instance):
+            if command == "enable" and incomplete_instances.is_incomplete(self.startd.platform, instance):
                 self.reply.err(f"svcadm: {instance.fmri}: is not complete, missing general/complete")
                 return 1
             return act(instance)
@@ -155,7 +155,7 @@ class SvcadmCommand:
         if "r" not in self.options:
             self.set_enabled(instance, True)
             return None
-        from sunlab.smf.tools.requires import find_required_instances
+        from sunlab.smf.tools.recursive_enable import find_required_instances
 
         for name in find_required_instances(self.startd, instance, self.reply):
             if not self.caller.may_enable(name, "t" in self.options):

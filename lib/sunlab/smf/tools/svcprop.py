@@ -2,16 +2,16 @@
 
 from typing import TYPE_CHECKING, Iterator, NamedTuple
 
-from sunlab.smf.configd.authorise import Caller
+from sunlab.smf.command_line import UsageError, options_by_letter, parse_options
+from sunlab.smf.configd.authorisation import Caller
 from sunlab.smf.configd.fmri import is_glob, matches_instance, matches_service, parse
 from sunlab.smf.configd.properties import Group, Groups, Prop, compose, quote_for_shell
 from sunlab.smf.configd.repository import Entity, Instance, Service
-from sunlab.smf.options import UsageError, options_by_letter, parse_options
 from sunlab.smf.request import PendingReply
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply, Request
+    from sunlab.smf.startd_interface import Startd
 
 USAGE = """Usage: svcprop [-fqtv] [-C | -c | -s snapshot] [-z zone] [-p [name/]name]... \n         {FMRI | pattern}...
        svcprop -w [-fqtv] [-z zone] [-p [name/]name] {FMRI | pattern}"""

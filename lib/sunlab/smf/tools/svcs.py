@@ -4,16 +4,16 @@ import os
 import time
 from typing import TYPE_CHECKING, Callable, Iterable, NamedTuple, Optional
 
-from sunlab.smf.configd import complete
+from sunlab.smf.command_line import UsageError, options_by_letter, parse_options, resolve_operands
+from sunlab.smf.configd import incomplete_instances
 from sunlab.smf.configd.fmri import MASTER, Fmri, is_valid_fmri, parse
 from sunlab.smf.configd.properties import first_value, values
 from sunlab.smf.configd.repository import Instance
-from sunlab.smf.options import UsageError, options_by_letter, parse_options, resolve_operands
 from sunlab.smf.tools import listing
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply, Request
+    from sunlab.smf.startd_interface import Startd
 
 USAGE = """Usage: svcs [-aHpv] [-o col[,col ... ]] [-R restarter] [-sS col] [-Z | -z zone ]
             [<service> ...]
@@ -62,7 +62,7 @@ def build_row(startd: "Startd", instance: Instance) -> Row:
     groups = instance.groups
     state = (
         "incomplete"
-        if complete.is_incomplete(startd.platform, instance)
+        if incomplete_instances.is_incomplete(startd.platform, instance)
         else first_value(groups, "restarter", "state", "-")
     )
     return Row(

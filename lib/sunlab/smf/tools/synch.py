@@ -8,16 +8,16 @@ finished the action.
 import os
 from typing import TYPE_CHECKING
 
+from sunlab.smf.command_line import find_instances
 from sunlab.smf.configd.fmri import MASTER, parse
 from sunlab.smf.configd.properties import first_value, values
 from sunlab.smf.configd.repository import Instance, Repository, Service
 from sunlab.smf.milestone import is_enabled
-from sunlab.smf.options import find_instances
-from sunlab.smf.restarter.spec import FILE
+from sunlab.smf.restarter.instance_spec import FILE
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply, Request
+    from sunlab.smf.startd_interface import Startd
 
 WAIT = -1
 EXIT_UNREACHABLE = 3  # the instance itself cannot reach the state

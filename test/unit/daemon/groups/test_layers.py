@@ -14,9 +14,9 @@ from sundog.daemon.groups.layered_stop import SETTLE_S
 from sundog.daemon.groups.state_machine import ACTIVE, GroupStateMachine
 from sundog.errors import SundogError
 from sunlab import platform
-from sunlab.smf.restarter import orders
-from sunlab.smf.restarter.machine import StartdMachine
-from sunlab.smf.restarter.spec import Dependency, InstanceSpec
+from sunlab.smf.restarter import messages
+from sunlab.smf.restarter.instance_spec import Dependency, InstanceSpec
+from sunlab.smf.restarter.state_machine import StartdMachine
 from sunlab.smf.restarter.throttle import throttle_for
 from unit.daemon.groups.test_execute import ORDER, Stage, run_scenario
 from unit.daemon.groups.test_track import DATA, DOWN, GROUP, IP, UP, WEB, EmptyParams, active, states
@@ -38,7 +38,7 @@ class Host:
         self.now = 0.0
         self.track = GroupStateMachine(SHOP)
         self.machine = StartdMachine(throttle_for(platform.SOLARIS), {}, lambda path: False, lambda fmri: False)
-        self.methods: list[orders.Run] = []
+        self.methods: list[messages.Run] = []
         self.there: set[str] = set()
         self.events: list[Any] = []
         self.fails = ""
@@ -47,9 +47,9 @@ class Host:
             SHOP.instance: tuple(FMRI.values()),
         }
         self.feed(
-            orders.Loaded(
+            messages.Loaded(
                 tuple(
-                    orders.Configured(
+                    messages.Configured(
                         fmri, InstanceSpec("transient", (Dependency("needs", "require_all", "restart", below),)), False
                     )
                     for fmri, below in needs.items()
@@ -57,9 +57,9 @@ class Host:
             )
         )
 
-    def feed(self, event: orders.Event) -> None:
+    def feed(self, event: messages.Event) -> None:
         for order in self.machine.step(self.now, event):
-            if isinstance(order, orders.Run):
+            if isinstance(order, messages.Run):
                 self.methods.append(order)
                 name = self.track.names.get(order.fmri)
                 if name is not None and order.method == "start":
@@ -72,7 +72,7 @@ class Host:
 
     def switch(self, fmris: Any, enabled: bool) -> None:
         for fmri in fmris:
-            self.feed(orders.Enabled(fmri, enabled))
+            self.feed(messages.Enabled(fmri, enabled))
 
     def follow(self, findings: list[Any]) -> None:
         for finding in findings:
@@ -103,7 +103,7 @@ class Host:
         if ended.method == "stop":
             self.there.discard(name)
         self.follow(self.track.record_outcome(ended.fmri, ended.method, ok, "" if ok else "it fails"))
-        self.feed(orders.MethodDone(ended.fmri, ended.method, 0 if ok else 96))
+        self.feed(messages.MethodDone(ended.fmri, ended.method, 0 if ok else 96))
 
     def until(self, kind: type) -> Any:
         for _ in range(500):

@@ -3,8 +3,8 @@
 from typing import Mapping
 
 from sunlab import platform
-from sunlab.smf.restarter.machine import StartdMachine
-from sunlab.smf.restarter.orders import (
+from sunlab.smf.restarter.instance_spec import Dependency, InstanceSpec
+from sunlab.smf.restarter.messages import (
     ActionRequested,
     Configured,
     Enabled,
@@ -16,7 +16,7 @@ from sunlab.smf.restarter.orders import (
     Run,
     State,
 )
-from sunlab.smf.restarter.spec import Dependency, InstanceSpec
+from sunlab.smf.restarter.state_machine import StartdMachine
 from sunlab.smf.restarter.throttle import Throttle, throttle_for
 
 ILLUMOS = throttle_for(platform.ILLUMOS)

@@ -1,6 +1,7 @@
 """Delegated restarters: the events that svc.startd sends, and how it applies their reports (smf_restarter(7))."""
 
-from sunlab.smf.restarter.orders import (
+from sunlab.smf.restarter.instance_spec import InstanceSpec
+from sunlab.smf.restarter.messages import (
     ActionRequested,
     Enabled,
     NotifyRestarter,
@@ -9,7 +10,6 @@ from sunlab.smf.restarter.orders import (
     RestarterUnbound,
     StateReported,
 )
-from sunlab.smf.restarter.spec import InstanceSpec
 from unit.sunlab.smf.smf_world import StartdHarness, fmri, needs
 
 OURS = fmri("inetd")

@@ -4,13 +4,8 @@ from typing import Optional
 
 import pytest
 
-from sunlab.smf.restarter.orders import (
-    Abandon,
-    Enabled,
-    Removed,
-    Run,
-)
-from sunlab.smf.restarter.spec import InstanceSpec
+from sunlab.smf.restarter.instance_spec import InstanceSpec
+from sunlab.smf.restarter.messages import Abandon, Enabled, Removed, Run
 from unit.sunlab.smf.smf_world import StartdHarness, fmri, needs
 
 # --- restart_on

@@ -13,7 +13,7 @@ from sunlab.smf.configd.fmri import Fmri
 from sunlab.smf.configd.properties import Group, Prop
 from sunlab.smf.configd.repository import Instance, Repository
 from sunlab.smf.configd.store import RepositoryDamaged, Store
-from sunlab.smf.restarter.spec import read_spec, timeout_s
+from sunlab.smf.restarter.instance_spec import read_spec, timeout_s
 
 ROOT = Path(__file__).parents[4]
 BASE = sorted((ROOT / "lib/sunlab/image/lib/svc/manifest").rglob("*.xml"))

@@ -2,12 +2,8 @@
 
 import pytest
 
-from sunlab.smf.restarter.orders import (
-    ChildExited,
-    Delay,
-    DelayExpired,
-)
-from sunlab.smf.restarter.spec import InstanceSpec
+from sunlab.smf.restarter.instance_spec import InstanceSpec
+from sunlab.smf.restarter.messages import ChildExited, Delay, DelayExpired
 from sunlab.smf.restarter.throttle import Throttle
 from unit.sunlab.smf.smf_world import ILLUMOS, SOLARIS, StartdHarness, fmri, needs
 

@@ -5,13 +5,9 @@ from typing import Optional
 import pytest
 
 from sunlab import platform
+from sunlab.smf.restarter.instance_spec import InstanceSpec
+from sunlab.smf.restarter.messages import Abandon, DisableTemporarily, InstanceBroken
 from sunlab.smf.restarter.methods import parse_kill_signal, signal_name
-from sunlab.smf.restarter.orders import (
-    Abandon,
-    DisableTemporarily,
-    InstanceBroken,
-)
-from sunlab.smf.restarter.spec import InstanceSpec
 from unit.sunlab.smf.smf_world import StartdHarness, fmri, needs
 
 # --- method results

@@ -1,7 +1,7 @@
 """The order in which a change of milestone disables the instances outside it."""
 
 from sunlab.smf.milestone import find_leaves
-from sunlab.smf.restarter.spec import InstanceSpec
+from sunlab.smf.restarter.instance_spec import InstanceSpec
 from unit.sunlab.smf.smf_world import StartdHarness, fmri, needs
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from sunlab.smf.configd.fmri import Fmri, log_name, matches_instance, parse
 from sunlab.smf.configd.properties import find_value_error, quote_for_shell
-from sunlab.smf.restarter.tokens import TokenInvalid, expand
+from sunlab.smf.restarter.method_tokens import TokenInvalid, expand
 
 SENDMAIL = ("network/smtp", "sendmail")
 

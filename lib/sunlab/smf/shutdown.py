@@ -8,8 +8,8 @@ from sunlab.smf import milestone
 from sunlab.smf.configd.fmri import MASTER
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply, Request
+    from sunlab.smf.startd_interface import Startd
 
 #: The run levels that end this boot, and the final action of each.
 FINAL_ACTIONS = {"0": "halt", "5": "power off", "6": "reboot"}

@@ -8,8 +8,8 @@ from sunlab.smf.configd.repository import Instance
 from sunlab.smf.tools import listing
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply
+    from sunlab.smf.startd_interface import Startd
 
 
 def find_required_instances(startd: "Startd", instance: Instance, reply: "Reply") -> list[Instance]:

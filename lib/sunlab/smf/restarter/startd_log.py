@@ -7,7 +7,7 @@ import socket
 import time
 from collections import deque
 
-from sunlab.smf.restarter.orders import MethodDone
+from sunlab.smf.restarter.messages import MethodDone
 from sunlab.syslog.message import FACILITIES, LEVELS, LONG_LEVEL_NAMES, compute_message_id
 
 SYSLOG_SOCKET = "/dev/log"

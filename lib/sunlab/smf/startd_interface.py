@@ -9,9 +9,9 @@ from sunlab.smf.configd.fmri import Fmri
 from sunlab.smf.configd.repository import Repository
 from sunlab.smf.configd.store import Store
 from sunlab.smf.restarter.contracts import Contracts
-from sunlab.smf.restarter.machine import StartdMachine
+from sunlab.smf.restarter.messages import Event
 from sunlab.smf.restarter.methods import MethodRunner
-from sunlab.smf.restarter.orders import Event
+from sunlab.smf.restarter.state_machine import StartdMachine
 
 
 class Startd(Protocol):
@@ -25,7 +25,7 @@ class Startd(Protocol):
     methods: MethodRunner
     machine: StartdMachine
     epoll: select.epoll
-    shutdown: Any  # used only by smf/comedown.py
+    shutdown: Any  # used only by smf/shutdown.py
     outside_milestone: set[str]
 
     def write_console(self, text: str) -> None: ...

@@ -1,7 +1,7 @@
 """svc.startd's state machine, which takes events and returns orders (startd/graph.c and startd/restarter.c).
 
 The machine uses no clock, file or process. Each event comes with `now`, in monotonic seconds, and the caller runs the
-methods and tracks the contracts. Events and orders are defined in restarter/orders.py. An event for an instance in
+methods and tracks the contracts. Events and orders are defined in restarter/messages.py. An event for an instance in
 transition is deferred until the transition has ended.
 """
 
@@ -10,7 +10,7 @@ from typing import Callable, Mapping, Optional
 from sunlab.smf.configd.fmri import GOALS, MASTER
 from sunlab.smf.restarter import graph as g
 from sunlab.smf.restarter.delegate import DelegatedRestarters
-from sunlab.smf.restarter.orders import (
+from sunlab.smf.restarter.messages import (
     Abandon,
     ActionRequested,
     ChildExited,

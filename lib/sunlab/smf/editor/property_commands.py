@@ -3,6 +3,7 @@
 from fnmatch import fnmatchcase
 from typing import Optional
 
+from sunlab.smf.command_line import UsageError, parse_options
 from sunlab.smf.configd.fmri import is_valid_fmri, is_valid_name
 from sunlab.smf.configd.properties import (
     NEEDS_QUOTES,
@@ -15,10 +16,9 @@ from sunlab.smf.configd.properties import (
     quote_for_display,
 )
 from sunlab.smf.configd.repository import Entity, Instance
-from sunlab.smf.editor import batch
-from sunlab.smf.editor.batch import Assignment, SvccfgError, SvccfgSyntaxError, Word
+from sunlab.smf.editor import syntax
 from sunlab.smf.editor.session import Subcommand, SvccfgSession, parse_operands
-from sunlab.smf.options import UsageError, parse_options
+from sunlab.smf.editor.syntax import Assignment, SvccfgError, SvccfgSyntaxError, Word
 
 STRING_TYPES = ("astring", "ustring")
 
@@ -75,7 +75,7 @@ def require_group(entity: Entity, group: str) -> Group:
 
 
 def setprop(session: SvccfgSession, words: tuple[Word, ...]) -> None:
-    given = batch.parse_assignment(words)
+    given = syntax.parse_assignment(words)
     entity = session.entity_to_change()
     group, prop = split_property_path(session, given.path)
     kind = parse_type(given.kind)
@@ -94,7 +94,7 @@ def assigned_values(given: Assignment, kind: str) -> list[str]:
     """Return the values of an assignment. Strings in a list must each be quoted."""
     if given.is_list and kind in STRING_TYPES and any(w.kind != "string" for w in given.values):
         raise SvccfgError("Multiple string values or string values with spaces must be quoted with '\"'.")
-    return [batch.unquote(w) for w in given.values]
+    return [syntax.unquote(w) for w in given.values]
 
 
 def split_property_path(session: SvccfgSession, path: str) -> tuple[str, str]:
@@ -188,7 +188,7 @@ def change_environment(session: SvccfgSession, words: tuple[Word, ...], count: i
     The options select the whole service, the whole instance or one method; the default is the start method.
     """
     try:
-        pairs, given = parse_options(batch.unquote_all(words), "sim:")
+        pairs, given = parse_options(syntax.unquote_all(words), "sim:")
     except UsageError as error:
         raise SvccfgSyntaxError() from error
     options = dict(pairs)

@@ -11,11 +11,11 @@ import json
 from typing import TYPE_CHECKING, Callable
 
 from sunlab.smf.configd.fmri import parse
-from sunlab.smf.restarter.orders import NotifyRestarter, RestarterBound, RestarterUnbound, StateReported
+from sunlab.smf.restarter.messages import NotifyRestarter, RestarterBound, RestarterUnbound, StateReported
 
 if TYPE_CHECKING:
-    from sunlab.smf.interface import Startd
     from sunlab.smf.request import Request
+    from sunlab.smf.startd_interface import Startd
 
 STATES = ("uninitialized", "disabled", "offline", "online", "degraded", "maintenance")
 

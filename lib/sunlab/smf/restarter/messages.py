@@ -2,7 +2,7 @@
 
 from typing import NamedTuple, Union
 
-from sunlab.smf.restarter.spec import InstanceSpec
+from sunlab.smf.restarter.instance_spec import InstanceSpec
 
 
 class Configured(NamedTuple):
