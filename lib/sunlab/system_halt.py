@@ -9,7 +9,7 @@ import time
 
 from sunlab import linux
 from sunlab.smf import client
-from sunlab.storage.mounts import ZfsFuseMounts
+from sunlab.storage.unmount_wait import ZfsFuseMounts
 
 KERNEL_PROCESSES = (
     "zfs-fuse",

@@ -11,7 +11,7 @@ import sys
 from sunlab import getopt, linux
 from sunlab.fs import mount_table
 from sunlab.storage import smbserver
-from sunlab.storage.mounts import ZfsFuseMounts
+from sunlab.storage.unmount_wait import ZfsFuseMounts
 
 USAGE = """Usage:
 umount [-f] [-V] [-o specific_options] {special | mount-point}

@@ -11,7 +11,7 @@ import sys
 
 from sunlab import getopt, platform
 from sunlab.fs import mount_table
-from sunlab.storage import datasets, devices, mounts, multihost, shares, smbserver, words
+from sunlab.storage import datasets, devices, multihost, shares, smbserver, unmount_wait, zpool_output
 
 ZFS_FUSE_ZPOOL = "/usr/lib/sunlab/zfs-fuse/zpool"
 UMOUNT = "/bin/umount"
@@ -108,7 +108,7 @@ def import_one(name: str, rest: list[str], forwarded: list[str], opts: dict[str,
         return 1
     result = run("import", *forwarded, name, *rest)
     if result.status and "cannot mount" not in result.err and "exportfs" not in result.err:
-        result.err = words.convert_import_error(result.err, here.multihost)
+        result.err = zpool_output.convert_import_error(result.err, here.multihost)
         return result.print_output()
     pool = (rest or [record.get("pool") or pool_name(name)])[0]
     if "N" in opts:
@@ -164,7 +164,7 @@ def list_importable(forwarded: list[str]) -> int:
     if not result.out and not result.err:
         sys.stderr.write("no pools available to import\n")
         return 0
-    text = words.convert_import_listing(result.out, here.messages, here.multihost)
+    text = zpool_output.convert_import_listing(result.out, here.messages, here.multihost)
     if here.multihost:
         text = "".join(mark_if_active_elsewhere(block) for block in split_pool_blocks(text))
     return ZpoolResult(result.status, text, result.err).print_output()
@@ -243,7 +243,7 @@ def unmount_pools(pools: list[str]) -> tuple[str, str] | None:
     }
     shown_elsewhere |= mount_table.devices_in_zones()
     shares.unshare([mount.point for _, mount in pool_mounts])
-    served = mounts.ZfsFuseMounts()
+    served = unmount_wait.ZfsFuseMounts()
     for pool, mount in reversed(pool_mounts):
         is_busy = mount.device in shown_elsewhere or smbserver.has_share_on(
             mount.point, [other.point for other in mounted]
@@ -272,17 +272,20 @@ def run_list(argv: list[str]) -> int:
     if "v" in opts or "T" in opts or any(word.isdigit() for word in pools):
         sys.stderr.write("zpool: sunlab: list -v, -T and an interval: not modelled in this lab\n")
         return 1
-    columns = (",".join(opts["o"]) if "o" in opts else words.DEFAULT_COLUMNS[here.name]).lower().split(",")
+    columns = (",".join(opts["o"]) if "o" in opts else zpool_output.DEFAULT_COLUMNS[here.name]).lower().split(",")
     invalid = [
         column
         for column in columns
-        if column not in words.HEADERS or (not here.multihost and words.property_of(column) in newer_properties())
+        if column not in zpool_output.HEADERS
+        or (not here.multihost and zpool_output.property_of(column) in newer_properties())
     ]
     if invalid:
         return usage("list", f"bad property list: invalid property '{invalid[0]}'")
     requested = [
         "name",
-        *dict.fromkeys(name for name in map(words.property_of, columns) if name in words.ZFS_FUSE_PROPERTIES),
+        *dict.fromkeys(
+            name for name in map(zpool_output.property_of, columns) if name in zpool_output.ZFS_FUSE_PROPERTIES
+        ),
     ]
     result = run("list", "-H", "-o", ",".join(requested), *pools)
     if not result.out and not result.err and not pools:
@@ -290,25 +293,25 @@ def run_list(argv: list[str]) -> int:
         return 0
     pool_values = [dict(zip(requested, line.split("\t"))) for line in result.out.splitlines()]
     if here.tells_suspended and "health" in requested:
-        waiting = words.suspended_pools(run("status", "-x").out)
+        waiting = zpool_output.suspended_pools(run("status", "-x").out)
         pool_values = [{**pool, "health": "SUSPENDED"} if pool["name"] in waiting else pool for pool in pool_values]
     rows = [row_values(pool, columns, "p" in opts) for pool in pool_values]
-    result.out = words.format_table(columns, rows, "H" in opts) if rows else ""
+    result.out = zpool_output.format_table(columns, rows, "H" in opts) if rows else ""
     return result.print_output()
 
 
 def newer_properties() -> set[str]:
     """Return the properties that illumos has and zfs-fuse does not."""
-    return {*words.NEWER_PROPERTIES, "multihost"}
+    return {*zpool_output.NEWER_PROPERTIES, "multihost"}
 
 
 def row_values(known: dict[str, str], columns: list[str], exact: bool) -> list[str]:
     row = []
-    for prop in map(words.property_of, columns):
-        value = known.get(prop) or words.NEWER_PROPERTIES.get(prop)
+    for prop in map(zpool_output.property_of, columns):
+        value = known.get(prop) or zpool_output.NEWER_PROPERTIES.get(prop)
         if prop == "multihost":
             value = multihost.find_record(known["name"]).get("multihost", "off")
-        row.append(words.format_exact(prop, value or "-") if exact else value or "-")
+        row.append(zpool_output.format_exact(prop, value or "-") if exact else value or "-")
     return row
 
 
@@ -321,9 +324,11 @@ def run_get(argv: list[str]) -> int:
         return usage("get", "missing property argument")
     here = platform.here()
     fields = (opts["o"][0] if "o" in opts else "name,property,value,source").split(",")
-    all_properties = [*words.ZFS_FUSE_PROPERTIES, *(sorted(newer_properties()) if here.multihost else [])]
+    all_properties = [*zpool_output.ZFS_FUSE_PROPERTIES, *(sorted(newer_properties()) if here.multihost else [])]
     wanted = (
-        all_properties if operands[0] == "all" else [words.property_of(name) for name in operands[0].lower().split(",")]
+        all_properties
+        if operands[0] == "all"
+        else [zpool_output.property_of(name) for name in operands[0].lower().split(",")]
     )
     invalid = [name for name in wanted if name not in all_properties]
     if invalid:
@@ -333,7 +338,7 @@ def run_get(argv: list[str]) -> int:
     status = 0
     for pool in pools:
         result = run(
-            "get", ",".join([name for name in wanted if name in words.ZFS_FUSE_PROPERTIES] or ["health"]), pool
+            "get", ",".join([name for name in wanted if name in zpool_output.ZFS_FUSE_PROPERTIES] or ["health"]), pool
         )
         sys.stderr.write(result.err)
         status = result.status or status
@@ -348,15 +353,15 @@ def property_row(pool: str, prop: str, reported: dict[str, list[str]], exact: bo
     if prop == "multihost":
         value = multihost.find_record(pool).get("multihost", "off")
         source = "local" if value == "on" else "default"
-    elif prop in words.ZFS_FUSE_PROPERTIES:
+    elif prop in zpool_output.ZFS_FUSE_PROPERTIES:
         value, source = (reported[prop] + ["-"])[:2]
     else:
-        value = words.NEWER_PROPERTIES[prop]
+        value = zpool_output.NEWER_PROPERTIES[prop]
         source = "-"
     return {
         "name": pool,
         "property": prop,
-        "value": words.format_exact(prop, value) if exact else value,
+        "value": zpool_output.format_exact(prop, value) if exact else value,
         "source": source,
     }
 
@@ -374,7 +379,7 @@ def show_properties(fields: list[str], rows: list[dict[str, str]], scripted: boo
 def run_status(argv: list[str]) -> int:
     result = run("status", *argv)
     here = platform.here()
-    result.out = words.convert_status(result.out, here.messages, here.tells_suspended)
+    result.out = zpool_output.convert_status(result.out, here.messages, here.tells_suspended)
     return result.print_output()
 
 
