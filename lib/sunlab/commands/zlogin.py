@@ -75,7 +75,7 @@ def main(argv: list[str]) -> int:
 def enter_zone(zone: str, init: int, opts: dict[str, str], command: list[str]) -> int:
     """Run a command or a login session in the zone whose init has the pid `init`. Return the exit status."""
     from sunlab.zones import zoneadmd
-    from sunlab.zones.boot import birth
+    from sunlab.zones.boot import processes
     from sunlab.zones.login import Login
 
     login = Login(
@@ -86,13 +86,13 @@ def enter_zone(zone: str, init: int, opts: dict[str, str], command: list[str]) -
         if "n" in opts:
             os.dup2(os.open("/dev/null", os.O_RDONLY), 0)
         # zlogin.c applies WEXITSTATUS in every case, so a command that was killed by a signal gives status 0.
-        return birth.run_in_zone(init, group, login) >> 8 & 0xFF
+        return processes.run_in_zone(init, group, login) >> 8 & 0xFF
     from sunlab.zones import terminal
 
-    master, slave, name = birth.open_terminal(init)  # both stay open until the session has ended
+    master, slave, name = processes.open_terminal(init)  # both stay open until the session has ended
     write_unless_quiet(opts, f"[Connected to zone '{zone}' {name.removeprefix('/dev/')}]\n")
     with terminal.RawMode(0, master):
-        child = birth.start_in_zone(init, group, login, name)
+        child = processes.start_in_zone(init, group, login, name)
         terminal.relay(0, 1, master, escape_character(opts), os.pidfd_open(child))
     os.close(slave)
     os.close(master)  # hangs up the remaining processes of the session
@@ -113,12 +113,12 @@ def connect_console(zone: str, opts: dict[str, str]) -> int:
     """Connect the terminal to the zone's console. Return the exit status."""
     import _socket
 
-    from sunlab.zones import calls, terminal
+    from sunlab.zones import terminal, zoneadmd_door
     from sunlab.zones.boot import console
 
     if not os.isatty(0):
         return fail("failed to get user terminal settings: Inappropriate ioctl for device")
-    calls.ensure_daemon(zone)
+    zoneadmd_door.ensure_daemon(zone)
     connection = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
     try:
         connection.connect(console.socket_path(zone))

@@ -88,18 +88,18 @@ def main(argv: list[str]) -> int:
 
 
 def run_subcommand(zone: IndexEntry, verb: str, args: list[str]) -> int:
-    """Run a subcommand, which is the function of that name in zones/changes.py. Return the exit status."""
-    from sunlab.zones import changes
-    from sunlab.zones.changes import ZoneadmUsageError
-    from sunlab.zones.install.brandhooks import ZoneadmError
-    from sunlab.zones.install.environment import RootDatasetError
+    """Run a subcommand, which is the function of that name in zones/zoneadm_commands.py. Return the exit status."""
+    from sunlab.zones import zoneadm_commands
+    from sunlab.zones.install.boot_environment import RootDatasetError
+    from sunlab.zones.install.brand_hooks import ZoneadmError
+    from sunlab.zones.zoneadm_commands import ZoneadmUsageError
 
     if verb == "apply":
         sys.stderr.write(f"sunlab: zoneadm {verb}: not modelled in this lab\n")
         return 1
     os.umask(0o022)
     try:
-        getattr(changes, verb)(zone, args)
+        getattr(zoneadm_commands, verb)(zone, args)
     except ZoneadmUsageError:
         return usage(verb if verb in SYNOPSES else "")
     except ZoneadmError as refused:

@@ -11,7 +11,7 @@ import sys
 from sunlab.net.command_line import NetUsageError, parse_options
 from sunlab.zones import registry
 from sunlab.zones.editor.editing import ZonecfgAbort, ZonecfgError
-from sunlab.zones.editor.language import VERBS, ZonecfgSyntaxError, parse_statement, tokenize
+from sunlab.zones.editor.parser import VERBS, ZonecfgSyntaxError, parse_statement, tokenize
 from sunlab.zones.editor.session import ZonecfgSession
 
 USAGE = (

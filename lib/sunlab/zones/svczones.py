@@ -1,7 +1,8 @@
 """svc.zones: the restarter of the zones' instances on Solaris 11.4, svc:/system/zones:default (svc.zones(8)).
 
-The daemon runs zoneadm(8) for the actions that zones/keeper.py decides. zoneadmd and zoneadm notify it of zone state
-changes (`registry.notify_restarter`), and each zone's svc.startd reports the state of its goals. A zone's log is
+The daemon runs zoneadm(8) for the actions that zones/instance_state_machine.py decides. zoneadmd and zoneadm notify it
+of zone state changes (`registry.notify_restarter`), and each zone's svc.startd reports the state of its goals. A zone's
+log is
 /var/log/zones/NAME.messages.
 """
 
@@ -16,10 +17,10 @@ import socket
 import time
 
 from sunlab.smf import client
-from sunlab.zones import config, instance, registry
+from sunlab.zones import config, registry, smf_instance
 from sunlab.zones.goals import RETRY_DELAY_S, GoalsWatch
-from sunlab.zones.install import environment
-from sunlab.zones.keeper import RestarterAction, ZoneInstanceState
+from sunlab.zones.install import boot_environment
+from sunlab.zones.instance_state_machine import RestarterAction, ZoneInstanceState
 
 LOGS = "/var/log/zones"
 SHUTDOWN_S = 75  # three quarters of the timeout of the service's stop method
@@ -33,7 +34,7 @@ class NotBound(Exception):
 
 def bind() -> socket.socket:
     """Connect to svc.startd as the restarter (restarter_bind_handle). Raises NotBound."""
-    request = {"command": "restarter", "args": [instance.RESTARTER], "folder": "/", "terminal": False, "input": ""}
+    request = {"command": "restarter", "args": [smf_instance.RESTARTER], "folder": "/", "terminal": False, "input": ""}
     startd = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
     try:
         startd.connect(client.DOOR)
@@ -68,7 +69,7 @@ class SvcZones:
         self.max_concurrent = int(self.read_property("config/concurrent-boot-shutdown") or 0)
 
     def read_property(self, name: str) -> str:
-        reply = client.call("svcprop", ["-p", name, instance.RESTARTER]) or []
+        reply = client.call("svcprop", ["-p", name, smf_instance.RESTARTER]) or []
         return "".join(text for key, text in reply if key == "out").strip()
 
     def listen(self) -> socket.socket:
@@ -93,16 +94,16 @@ class SvcZones:
             if (
                 zone.state == "installed"
                 and registry.running(zone.name) is None
-                and not environment.is_reachable(zone.path)
+                and not boot_environment.is_reachable(zone.path)
             ):
                 registry.set_state(zone.name, "unavailable")
                 zone.state = "unavailable"
         wanted = {name for name, zone in zones.items() if zone.state in ("installed", "unavailable")}
-        existing = set(instance.zones_with_instance())
+        existing = set(smf_instance.zones_with_instance())
         for name in sorted(existing - wanted):
-            instance.remove(name)
+            smf_instance.remove(name)
         for name in sorted(wanted - existing):
-            instance.add(name)
+            smf_instance.add(name)
         self.autoboot = {
             name
             for name in wanted
@@ -184,7 +185,7 @@ class SvcZones:
         if zone in self.autoboot:
             self.autoboot.discard(zone)
             if not keeper.enabled and keeper.zone == "installed":
-                instance.set_temporarily(zone, "enable")
+                smf_instance.set_temporarily(zone, "enable")
                 keeper.enabled = True
         keeper.add(state)
 
@@ -200,7 +201,7 @@ class SvcZones:
     def refresh_state(self, zone: str, keeper: ZoneInstanceState) -> None:
         entry = registry.index().get(zone)
         keeper.zone = registry.current_state(entry) if entry is not None else "configured"
-        keeper.enabled = instance.is_enabled(zone)
+        keeper.enabled = smf_instance.is_enabled(zone)
         keeper.acting = any(name == zone for _, name in self.acting.values())
         self.update_goals_watch(zone)
 
@@ -282,10 +283,10 @@ class SvcZones:
     def run_action(self, zone: str, order: RestarterAction) -> None:
         if order.what == "report":
             state, next_state, aux = order.words
-            line = {"fmri": instance.fmri(zone), "state": state, "next": next_state, "aux": aux}
+            line = {"fmri": smf_instance.fmri(zone), "state": state, "next": next_state, "aux": aux}
             self.startd.sendall(json.dumps(line).encode() + b"\n")
         elif order.what == "disable":
-            instance.set_temporarily(zone, "disable")
+            smf_instance.set_temporarily(zone, "disable")
         elif order.what == "log":
             self.log(zone, order.words[0])
         elif order.words[0] in ("halt", "attach") or zone in self.busy:

@@ -16,11 +16,11 @@ import sys
 
 from sunlab.net import exclusive_links, zone_isolation
 from sunlab.zones import config, registry
-from sunlab.zones.boot import bootargs, console, links, ondemand, scratch
+from sunlab.zones.boot import bootargs, console, links, on_demand_vnics, scratch
 from sunlab.zones.boot.bootargs import BootArguments
-from sunlab.zones.calls import ZoneadmdDoor
-from sunlab.zones.install import environment, root
+from sunlab.zones.install import boot_environment, root
 from sunlab.zones.registry import RunningZone
+from sunlab.zones.zoneadmd_door import ZoneadmdDoor
 
 CONTRACTS = "/system/contract"
 DAEMON_CGROUP = f"{CONTRACTS}/zoneadmd"  # the daemons' control group, outside the contract of zoneadm's caller
@@ -49,12 +49,12 @@ def zone_cgroup(zone: str, part: str = "") -> str:
 
 def start(zone: str) -> None:
     """Start the zone's daemon, and wait until its door is open. Raises ZoneadmdError."""
-    from sunlab.zones.boot import birth
+    from sunlab.zones.boot import processes
 
     for directory in (DAEMON_CGROUP, zone_cgroup(zone, "init"), zone_cgroup(zone, "contracts"), registry.RUN):
         os.makedirs(directory, exist_ok=True)
     read_end, write_end = os.pipe()
-    if birth.fork_into(DAEMON_CGROUP) == 0:
+    if processes.fork_into(DAEMON_CGROUP) == 0:
         status = 1
         try:
             _become_daemon(write_end)
@@ -100,13 +100,13 @@ def is_invalid_in_state(verb: str, state: str) -> bool:
 
 def exec_alternative_init(program: str, root: str) -> None:
     """Execute, in the zone, the first process that the boot argument -i names. Raises OSError or ZoneadmdError."""
-    from sunlab.zones.boot import birth
+    from sunlab.zones.boot import processes
 
     if not os.path.exists(program):
         raise ZoneadmdError(f"could not stat {root}{program}: No such file or directory")
     if not os.access(program, os.X_OK):
         raise ZoneadmdError(f"{root}{program} is not executable")
-    os.execve(program, [program], birth.ENVIRONMENT)
+    os.execve(program, [program], processes.ENVIRONMENT)
 
 
 class ZoneDaemon:
@@ -233,13 +233,13 @@ class ZoneDaemon:
         """Make the zone ready: allocate its ID and bring up its addresses, without starting a process."""
         self.zone_config = config.load(self.zone) or config.blank()
         path = registry.index()[self.zone].path
-        environment.mount(path)
+        boot_environment.mount(path)
         if not root.is_present(path):
             raise ZoneadmdError(f"cannot stat {path}/root: No such file or directory")
-        ondemand.create(self.zone, self.zone_config)
+        on_demand_vnics.create(self.zone, self.zone_config)
         unusable = links.link_error(self.zone_config)
         if unusable:
-            ondemand.delete(self.zone_config)
+            on_demand_vnics.delete(self.zone_config)
             messages.append(unusable)
             raise ZoneadmdError("failed to add network device")
         for directory in ("init", "contracts"):
@@ -251,7 +251,7 @@ class ZoneDaemon:
     def mount(self) -> None:
         zone_config = config.load(self.zone) or config.blank()
         path = registry.index()[self.zone].path
-        environment.mount(path)
+        boot_environment.mount(path)
         try:
             scratch.mount(path, zone_config)
         except OSError:
@@ -284,13 +284,15 @@ class ZoneDaemon:
 
     def start_init(self, messages: list[str], arguments: BootArguments) -> None:
         """Start the zone's init, and wait until it has executed its program. Raises ZoneadmdError."""
-        from sunlab.zones.boot import birth
+        from sunlab.zones.boot import processes
 
         read_end, write_end = os.pipe()  # Closed on exec, so end of file means success.
         wait, go = os.pipe()
-        namespaces = birth.NEWNS | birth.NEWUTS | birth.NEWIPC | birth.NEWPID
+        namespaces = processes.NEWNS | processes.NEWUTS | processes.NEWIPC | processes.NEWPID
         exclusive_ip = links.is_exclusive_ip(self.zone_config)
-        init = birth.fork_into(zone_cgroup(self.zone, "init"), namespaces | (birth.NEWNET if exclusive_ip else 0))
+        init = processes.fork_into(
+            zone_cgroup(self.zone, "init"), namespaces | (processes.NEWNET if exclusive_ip else 0)
+        )
         if init == 0:
             os.close(go)
             self.become_init(wait, write_end, arguments)
@@ -319,7 +321,7 @@ class ZoneDaemon:
 
     def become_init(self, wait: int, write_end: int, arguments: BootArguments) -> None:
         """Set up the zone and execute its init. This runs in the child, and never returns."""
-        from sunlab.zones.boot import assembly, birth
+        from sunlab.zones.boot import processes, root_mounts
 
         try:
             with os.fdopen(wait, "rb") as pipe:
@@ -327,7 +329,7 @@ class ZoneDaemon:
             if links.is_exclusive_ip(self.zone_config):
                 links.configure_links([links.ZoneLink(line[0], "", line[1:]) for line in lines])
             path, run_state = registry.index()[self.zone].path, registry.running(self.zone)
-            assembly.enter_root(
+            root_mounts.enter_root(
                 path,
                 zone_cgroup(self.zone, "contracts"),
                 self.zone,
@@ -341,9 +343,11 @@ class ZoneDaemon:
             if arguments.init:
                 exec_alternative_init(arguments.init, f"{path}/root")
             if brand in GUESTS:
-                os.execve("/usr/bin/python3", [GUESTS[brand], "-IS", "-c", GUEST, self.zone], birth.ENVIRONMENT)
+                os.execve("/usr/bin/python3", [GUESTS[brand], "-IS", "-c", GUEST, self.zone], processes.ENVIRONMENT)
             os.execve(
-                "/usr/bin/python3", ["svc.startd", "-IS", "-c", BOOT, self.zone, arguments.milestone], birth.ENVIRONMENT
+                "/usr/bin/python3",
+                ["svc.startd", "-IS", "-c", BOOT, self.zone, arguments.milestone],
+                processes.ENVIRONMENT,
             )
         except Exception as error:  # noqa: BLE001 - a forked child must not return into its parent's code
             os.write(write_end, str(error).encode())
@@ -407,7 +411,7 @@ class ZoneDaemon:
             self.network = -1
             self.zone_links = []
         exclusive_links.clear_assignments(self.zone)
-        ondemand.delete(self.zone_config)
+        on_demand_vnics.delete(self.zone_config)
         zone_isolation.release_addresses(self.zone)
         links.remove_shared_addresses(self.zone_config)
         for directory, _, _ in sorted(os.walk(zone_cgroup(self.zone)), key=lambda entry: len(entry[0]), reverse=True):

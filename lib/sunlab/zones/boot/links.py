@@ -13,7 +13,7 @@ import os
 from _struct import pack
 
 from sunlab.net import address_objects, exclusive_links, interfaces, netlink
-from sunlab.zones.boot import birth
+from sunlab.zones.boot import processes
 from sunlab.zones.config import ZoneConfig, ZoneResource
 
 IFLA_NET_NS_FD = 28
@@ -211,7 +211,7 @@ def release_links(zone_links: list[ZoneLink], namespace: int) -> None:
     if child == 0:
         status = 1
         try:
-            birth.join_namespaces(namespace, birth.NEWNET)
+            processes.join_namespaces(namespace, processes.NEWNET)
             present = address_objects.links()
             for link in zone_links:
                 if link.inside in present and link.outside:

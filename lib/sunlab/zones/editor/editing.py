@@ -11,7 +11,7 @@ from sunlab.platform import here
 from sunlab.zones import registry, schema
 from sunlab.zones.config import ZoneConfig, ZoneResource
 from sunlab.zones.editor import checks
-from sunlab.zones.editor.language import Statement, ZonecfgSyntaxError
+from sunlab.zones.editor.parser import Statement, ZonecfgSyntaxError
 
 NO_ZONE = "No such zone configured"
 

@@ -9,11 +9,11 @@ import os
 import sys
 
 from sunlab.platform import here
-from sunlab.zones import config, instance, registry, schema
+from sunlab.zones import config, registry, schema, smf_instance
 from sunlab.zones.config import ZoneConfig
 from sunlab.zones.editor import checks, show
 from sunlab.zones.editor.editing import NO_ZONE, ConfigEditor, ZonecfgAbort, ZonecfgError
-from sunlab.zones.editor.language import VERBS, Statement, ZonecfgSyntaxError
+from sunlab.zones.editor.parser import VERBS, Statement, ZonecfgSyntaxError
 from sunlab.zones.registry import IndexEntry
 
 READ_ONLY_VERBS = ("info", "export", "verify", "help", "exit")  # allowed without write access to the file
@@ -106,7 +106,7 @@ class ZonecfgSession(ConfigEditor):
             zones.pop(self.zone, None)
         if os.path.exists(config.config_path(self.zone)):
             os.unlink(config.config_path(self.zone))
-        instance.remove(self.zone)
+        smf_instance.remove(self.zone)
         self.config = None
         self.changed = False
         self.scope = None
@@ -141,7 +141,7 @@ class ZonecfgSession(ConfigEditor):
                 self.zone, old.state if old else "configured", zone_config.path(self.zone), old.uuid if old else ""
             )
         if old is not None and old.state in ("installed", "unavailable"):
-            instance.add(self.zone)
+            smf_instance.add(self.zone)
         self.changed, self.saved_as = False, self.zone
 
     def do_revert(self, statement: Statement) -> None:

@@ -6,7 +6,7 @@ import os
 import sys
 
 from sunlab.spawn import run
-from sunlab.zones.install import environment, root
+from sunlab.zones.install import boot_environment, root
 from sunlab.zones.registry import IndexEntry
 
 ZFS = "/usr/sbin/zfs"
@@ -55,8 +55,8 @@ def clone(source: str, zone: IndexEntry, copy: bool, snapshot: str = "") -> None
     RootDatasetError.
     """
     zonepath = zone.path
-    parent_dataset = environment.roots_dataset(source)
-    dataset = environment.active_root(parent_dataset) if parent_dataset else root.dataset_at(source)
+    parent_dataset = boot_environment.roots_dataset(source)
+    dataset = boot_environment.active_root(parent_dataset) if parent_dataset else root.dataset_at(source)
     if snapshot:
         run_checked(ZFS, "list", "-H", "-t", "snapshot", snapshot)
     if snapshot or dataset and not copy:
@@ -65,7 +65,7 @@ def clone(source: str, zone: IndexEntry, copy: bool, snapshot: str = "") -> None
         print_line(f"Cloning snapshot {snapshot}")
         if parent_dataset:
             root.make_dataset(zonepath)
-            environment.create(zone.name, zonepath, snapshot)
+            boot_environment.create(zone.name, zonepath, snapshot)
         else:
             if os.path.isdir(zonepath):
                 os.rmdir(zonepath)
@@ -77,7 +77,7 @@ def clone(source: str, zone: IndexEntry, copy: bool, snapshot: str = "") -> None
         print_line("A ZFS file system has been created for this zone.")
     print_line(f"Copying {source}...")
     os.makedirs(f"{zonepath}/root", exist_ok=True)
-    environment.create(zone.name, zonepath)
+    boot_environment.create(zone.name, zonepath)
     run_checked("/usr/bin/cp", "-a", f"{source}/root/.", f"{zonepath}/root")
 
 
@@ -88,7 +88,7 @@ def move(old: str, new: str) -> None:
         if root.dataset_at(f"{old}/root"):
             run_checked("/usr/sbin/umount", f"{old}/root")
         run_checked(ZFS, "set", f"mountpoint={new}", dataset)
-        environment.mount(new)
+        boot_environment.mount(new)
     elif os.stat(old).st_dev == os.stat(new).st_dev:
         os.rmdir(new)
         os.rename(old, new)

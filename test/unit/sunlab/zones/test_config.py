@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from sundog.solaris.parsable_output import split_fields
 from sunlab import platform
 from sunlab.commands import zonecfg
-from sunlab.zones import config, instance, listing, registry, schema
+from sunlab.zones import config, listing, registry, schema, smf_instance
 from sunlab.zones.config import ZoneConfig, ZoneResource
 from sunlab.zones.editor import checks, editing, session, show
 from sunlab.zones.install import root
@@ -51,7 +51,7 @@ def node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.fixture
 def solaris(node: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    for module in (schema, config, checks, show, listing, root, session, editing, instance):
+    for module in (schema, config, checks, show, listing, root, session, editing, smf_instance):
         monkeypatch.setattr(module, "here", lambda: platform.SOLARIS)
     return node
 

@@ -1,6 +1,6 @@
 """The state machine of a zone's SMF instance on Solaris 11.4 (svc.zones(8))."""
 
-from sunlab.zones.keeper import ZoneInstanceState
+from sunlab.zones.instance_state_machine import ZoneInstanceState
 
 
 def take_actions(keeper: ZoneInstanceState) -> list[str]:

@@ -11,7 +11,7 @@ import sys
 from sunlab.platform import here
 from sunlab.spawn import run
 from sunlab.zones import config, registry
-from sunlab.zones.install import environment, hostdata, publishers, root, zbe
+from sunlab.zones.install import boot_environment, hostdata, publishers, root, zbe
 from sunlab.zones.registry import IndexEntry
 
 OUT_OF_SYNC = """                Global zone version: {host}
@@ -55,7 +55,7 @@ def needs_datasets(zone: IndexEntry) -> bool:
     zone_config = config.load(zone.name) or config.blank()
     return (
         not here().zone_unavailable
-        and zone_config.get("brand") in environment.BRANDS
+        and zone_config.get("brand") in boot_environment.BRANDS
         and not root.is_on_node_root(zone.path)
     )
 
@@ -78,8 +78,8 @@ def attach(zone: IndexEntry, update: bool, options: list[str]) -> None:
     if needs_datasets(zone) and not root.dataset_at(os.path.dirname(zone.path)):
         raise report_error(zone, NO_DATASET)
     try:
-        undo = environment.attach(zone.path, options)
-    except environment.RootDatasetError as error:
+        undo = boot_environment.attach(zone.path, options)
+    except boot_environment.RootDatasetError as error:
         raise report_error(zone, f"{error}\n") from error
     try:
         sync_packages(zone, update)
@@ -149,7 +149,7 @@ def report_error(zone: IndexEntry, text: str) -> ZoneadmError:
 def sysboot(zone: IndexEntry) -> None:
     """Log a missing pool in the zonepath, which is then on the host's own file system (ipkg/prestate)."""
     zone_config = config.load(zone.name) or config.blank()
-    if here().zone_unavailable or zone_config.get("brand") not in environment.BRANDS or root.dataset_at(zone.path):
+    if here().zone_unavailable or zone_config.get("brand") not in boot_environment.BRANDS or root.dataset_at(zone.path):
         return
     os.makedirs(f"{zone.path}/log", exist_ok=True)
     with open(f"{zone.path}/log/zone.log", "a") as file:
@@ -165,9 +165,9 @@ def detach(zone: IndexEntry, last_script: bool) -> None:
     if zone_config.get("brand") == hostdata.BRAND:
         hostdata.write(zone_config, "-")
         return
-    parent_dataset = environment.roots_dataset(zone.path)
+    parent_dataset = boot_environment.roots_dataset(zone.path)
     if last_script and parent_dataset:
         sys.stderr.write(f"ERROR: Failed to configure dataset {parent_dataset}: could not set zoned=off.\n")
         raise ZoneadmError("")
-    environment.detach(zone.path)
+    boot_environment.detach(zone.path)
     root.unlink_image(zone.path)

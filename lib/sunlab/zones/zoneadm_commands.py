@@ -9,11 +9,11 @@ import os
 import sys
 
 from sunlab.platform import here
-from sunlab.zones import calls, config, instance, registry
+from sunlab.zones import config, registry, smf_instance, zoneadmd_door
 from sunlab.zones import verify as check
 from sunlab.zones.boot import bootargs
-from sunlab.zones.install import brandhooks, copying, environment, hostdata, root
-from sunlab.zones.install.brandhooks import ZoneadmError
+from sunlab.zones.install import boot_environment, brand_hooks, copying, hostdata, root
+from sunlab.zones.install.brand_hooks import ZoneadmError
 from sunlab.zones.registry import IndexEntry
 
 DETACHED = "SUNWdetached.xml"
@@ -109,16 +109,16 @@ def install(zone: IndexEntry, args: list[str]) -> None:
         if dataset and root.make_dataset(zone.path):
             sys.stdout.write("A ZFS file system has been created for this zone.\n")
             sys.stdout.flush()
-        brandhooks.install(zone)
+        brand_hooks.install(zone)
         registry.set_state(zone.name, "incomplete")
-        environment.create(zone.name, zone.path)
+        boot_environment.create(zone.name, zone.path)
         root.create_root(zone.path, zone.name)
         if (config.load(zone.name) or config.blank()).get("brand") in root.LINKED_BRANDS:
             root.link_image(zone.path)
         if (config.load(zone.name) or config.blank()).get("brand") == hostdata.BRAND:
             hostdata.write(config.load(zone.name) or config.blank(), os.uname().nodename)
         registry.set_state(zone.name, "installed")
-        instance.add(zone.name)
+        smf_instance.add(zone.name)
 
 
 def uninstall(zone: IndexEntry, args: list[str]) -> None:
@@ -131,12 +131,12 @@ def uninstall(zone: IndexEntry, args: list[str]) -> None:
         if below:
             raise ZoneadmError(mounted_message(zone, f"{zone.path}/root", below))
         registry.set_state(zone.name, "incomplete")
-        environment.destroy(zone.path)
+        boot_environment.destroy(zone.path)
         warning = root.clean_up(zone.path)
         if warning:
             sys.stderr.write(f"{warning}\n")
         registry.set_state(zone.name, "configured")
-        instance.remove(zone.name)
+        smf_instance.remove(zone.name)
 
 
 def confirm(question: str) -> bool:
@@ -165,13 +165,13 @@ def attach(zone: IndexEntry, args: list[str]) -> None:
     if "-n" in args:
         dry_run(args)
         return
-    extended = brandhooks.extended_options(args)
-    require_modelled_options("attach", args, "-F", "-u", "-U", *brandhooks.accepted_extended_args(zone, extended))
+    extended = brand_hooks.extended_options(args)
+    require_modelled_options("attach", args, "-F", "-u", "-U", *brand_hooks.accepted_extended_args(zone, extended))
     sanity_check(zone, "attach", unsafe=True, force="-U" in args)
     require_verified(zone, "attach")
     with registry.ZoneLock(zone.name):
         if "-F" not in args:
-            brandhooks.attach(zone, "-u" in args or "-U" in args, extended)
+            brand_hooks.attach(zone, "-u" in args or "-U" in args, extended)
         if not check.verify_zonepath(zone, zone.path, "attach"):
             sys.stderr.write(f"could not verify zonepath {zone.path} because of the above errors.\n")
             raise ZoneadmError("")
@@ -182,7 +182,7 @@ def attach(zone: IndexEntry, args: list[str]) -> None:
             else:
                 os.unlink(detached)
         registry.set_state(zone.name, "installed")
-        instance.add(zone.name)
+        smf_instance.add(zone.name)
 
 
 def dry_run(args: list[str]) -> None:
@@ -229,10 +229,10 @@ def detach(zone: IndexEntry, args: list[str]) -> None:
                 + "".join(f"zoneadm: zone '{zone.name}':   {mount_point}\n\n" for mount_point in below)
             )
             raise ZoneadmError("")
-        brandhooks.detach(zone, registry.is_poststate_running(zone.name))
+        brand_hooks.detach(zone, registry.is_poststate_running(zone.name))
         registry.write_atomically(f"{zone.path}/{DETACHED}", config.to_xml(zone.name, zone_config))
         registry.set_state(zone.name, "configured")
-        instance.remove(zone.name)
+        smf_instance.remove(zone.name)
 
 
 def mark(zone: IndexEntry, args: list[str]) -> None:
@@ -275,7 +275,7 @@ def clone(zone: IndexEntry, args: list[str]) -> None:
         registry.set_state(zone.name, "incomplete")
         copying.clone(other.path, zone, method == "copy", snapshot)
         registry.set_state(zone.name, "installed")
-        instance.add(zone.name)
+        smf_instance.add(zone.name)
 
 
 def move(zone: IndexEntry, args: list[str]) -> None:
@@ -311,7 +311,7 @@ def call_zoneadmd(zone: IndexEntry, verb: str, fails: bool, *args: str) -> None:
         sys.stderr.write(f"zone '{zone.name}': cannot manage a zone which is in state '{zone.state}'\n")
         raise ZoneadmError("could not start zoneadmd")
     try:
-        status, text = calls.call(zone.name, verb, *args)
+        status, text = zoneadmd_door.call(zone.name, verb, *args)
     except ZoneadmdError as error:
         raise ZoneadmError(str(error)) from error
     sys.stderr.write(text)
@@ -340,14 +340,14 @@ def parse_boot_arguments(args: list[str], own: str) -> str:
 
 def require_storage(zone: IndexEntry) -> None:
     """Mark an installed zone unavailable if its storage is missing (Solaris 11.4). Raises Refused in that case."""
-    if here().zone_unavailable and registry.running(zone.name) is None and not environment.is_reachable(zone.path):
+    if here().zone_unavailable and registry.running(zone.name) is None and not boot_environment.is_reachable(zone.path):
         registry.set_state(zone.name, "unavailable")
         raise ZoneadmError(f"{zone.path}/root cannot be reached; the zone is unavailable.")
     zone_config = config.load(zone.name) or config.blank()
     error = hostdata.ownership_error(zone.name, zone_config) if zone_config.get("brand") == hostdata.BRAND else ""
     if error and registry.running(zone.name) is None:
         registry.set_state(zone.name, "unavailable")
-        raise brandhooks.report_error(zone, error)
+        raise brand_hooks.report_error(zone, error)
 
 
 def boot(zone: IndexEntry, args: list[str]) -> None:
@@ -355,7 +355,7 @@ def boot(zone: IndexEntry, args: list[str]) -> None:
     sanity_check(zone, "boot")
     require_storage(zone)
     require_verified(zone, "boot")
-    with instance.ZoneadmInProgress(zone.name):
+    with smf_instance.ZoneadmInProgress(zone.name):
         call_zoneadmd(zone, "boot", True, arguments)
 
 
@@ -364,14 +364,14 @@ def ready(zone: IndexEntry, args: list[str]) -> None:
     sanity_check(zone, "ready")
     require_storage(zone)
     require_verified(zone, "ready")
-    with instance.ZoneadmInProgress(zone.name):
+    with smf_instance.ZoneadmInProgress(zone.name):
         call_zoneadmd(zone, "ready", True)
 
 
 def halt(zone: IndexEntry, args: list[str]) -> None:
     require_no_args(args)
     sanity_check(zone, "halt")
-    with instance.ZoneadmInProgress(zone.name):
+    with smf_instance.ZoneadmInProgress(zone.name):
         call_zoneadmd(zone, "halt", False)
 
 
@@ -380,7 +380,7 @@ def reboot(zone: IndexEntry, args: list[str]) -> None:
     arguments = parse_boot_arguments(args, "")
     sanity_check(zone, "reboot", running=True)
     require_verified(zone, "reboot")
-    with instance.ZoneadmInProgress(zone.name):
+    with smf_instance.ZoneadmInProgress(zone.name):
         call_zoneadmd(zone, "reboot", False, arguments)
 
 
@@ -395,7 +395,7 @@ def shutdown(zone: IndexEntry, args: list[str]) -> None:
     if run_state is not None and run_state.state in ("ready", "mounted"):
         sys.stderr.write(f"zone '{zone.name}': shutdown operation is invalid for zones in state '{run_state.state}'\n")
         raise ZoneadmError("")
-    with instance.ZoneadmInProgress(zone.name), registry.ShutdownLock(zone.name) as first:
+    with smf_instance.ZoneadmInProgress(zone.name), registry.ShutdownLock(zone.name) as first:
         if not first:
             sys.stderr.write(f"zone '{zone.name}': shutdown already in progress\n")
             raise ZoneadmError("")
@@ -415,9 +415,9 @@ def shutdown_timeout() -> float:
 
 
 def shut_down_gracefully(zone: IndexEntry) -> None:
-    from sunlab.zones import ending
+    from sunlab.zones import graceful_shutdown
 
-    if not ending.shut_down_zone(
+    if not graceful_shutdown.shut_down_zone(
         zone.name, DEFAULT_SHUTDOWN_TIMEOUT_S if here().zone_instances else shutdown_timeout()
     ):
         sys.stderr.write(f"zone '{zone.name}': unable to shutdown zone\n")
@@ -429,7 +429,7 @@ def shut_down_gracefully(zone: IndexEntry) -> None:
 def sysboot(zone: IndexEntry, args: list[str]) -> None:
     """Run the brand's boot-time hook. The zones service calls this for each zone that it does not boot."""
     sanity_check(zone, "sysboot", unsafe=True)
-    brandhooks.sysboot(zone)
+    brand_hooks.sysboot(zone)
 
 
 # --- private: for programs that update a zone's software
