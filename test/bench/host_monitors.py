@@ -14,8 +14,8 @@ from pathlib import Path
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
+from lab.serving_site import ServingSite, write_lab_files  # noqa: E402
 from lab.single_host import single_host  # noqa: E402
-from lab.watching import ServingSite, write_lab_files  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
 
 SECONDS = 70

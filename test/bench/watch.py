@@ -17,7 +17,7 @@ from typing import Callable, Mapping, NamedTuple, Optional
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
-from lab.watching import ServingSite, groups, write_lab_files  # noqa: E402
+from lab.serving_site import ServingSite, groups, write_lab_files  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
 
 NET = 91

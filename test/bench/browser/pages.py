@@ -17,7 +17,7 @@ from pathlib import Path
 from playwright.sync_api import expect
 
 from lab.console import shop_site
-from lab.console.stand_in import fake_coordinator_at, healthy_status
+from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE, chromium, open_window
 from sundog.health.problem import Problem
 from sundog.incident.correlate import parse_timestamp

@@ -8,8 +8,8 @@ from contextlib import contextmanager, suppress
 import pytest
 
 from lab.exhaustion import command_line, processes
+from lab.health_observer import observing
 from lab.site import RESTARTS_WITHIN_S, Site, layout
-from lab.verdict import observing
 from lab.witness_site import NODES, WitnessProcess
 from sunlab.lab import Lab
 

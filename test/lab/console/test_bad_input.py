@@ -5,7 +5,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from lab.console.stand_in import fake_coordinator_at, healthy_status
+from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import open_window
 from sundog.health.problem import Problem, overall_health
 from sunlab.demo.shop import PARTS

@@ -6,7 +6,7 @@ from typing import Iterator
 
 import pytest
 
-from lab.kept import LabCache, ReusableSite
+from lab.reusable_site import LabCache, ReusableSite
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]

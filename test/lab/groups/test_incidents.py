@@ -6,8 +6,8 @@ import time
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from lab.health_observer import observing
 from lab.site import Site, layout
-from lab.verdict import observing
 from sundog.errors import SundogError
 from sunlab.lab import Lab, LabError
 

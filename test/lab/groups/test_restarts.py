@@ -6,8 +6,8 @@ from typing import Iterator
 
 import pytest
 
+from lab.serving_site import ServingSite, write_lab_files
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S
-from lab.watching import ServingSite, write_lab_files
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("restarts")]

@@ -5,8 +5,8 @@ from typing import Iterator
 
 import pytest
 
+from lab.serving_site import ServingSite, write_lab_files
 from lab.site import RESTARTS_WITHIN_S
-from lab.watching import ServingSite, write_lab_files
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240), pytest.mark.xdist_group("stop-order")]

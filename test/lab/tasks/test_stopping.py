@@ -7,7 +7,7 @@ from typing import Iterator
 import pytest
 
 from lab.site import COORDINATOR, FAILFAST, RESTARTS_WITHIN_S, Site, layout
-from lab.tasks.served import NET, NoResetSite, boot_site
+from lab.tasks.no_reset_site import NET, NoResetSite, boot_site
 from unit.daemon.test_upkeep import documented_commands as task
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("stopping")]

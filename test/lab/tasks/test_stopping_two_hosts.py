@@ -7,7 +7,7 @@ from typing import Iterator
 import pytest
 
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S
-from lab.tasks.served import NET, NoResetSite, boot_site
+from lab.tasks.no_reset_site import NET, NoResetSite, boot_site
 from lab.witness_site import WitnessProcess, third_site
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("stopping-two")]

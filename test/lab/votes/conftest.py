@@ -5,7 +5,7 @@ from typing import Iterator
 
 import pytest
 
-from lab.kept import LabCache
+from lab.reusable_site import LabCache
 
 
 @pytest.fixture(scope="module")

@@ -11,7 +11,7 @@ from typing import Callable, Optional
 import pytest
 import yaml
 
-from lab.kept import LabCache, ReusableSite
+from lab.reusable_site import LabCache, ReusableSite
 from lab.site import layout
 from sunlab.lab import Lab
 

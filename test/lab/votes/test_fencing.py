@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 import yaml
 
-from lab.kept import PATIENCE_S, LabCache, ReusableSite
 from lab.manual import commands
+from lab.reusable_site import PATIENCE_S, LabCache, ReusableSite
 from lab.site import COORDINATOR, FAILFAST, layout
 from sundog.fence.parts.device import Device
 

@@ -7,7 +7,7 @@ from typing import Iterator
 
 import pytest
 
-from lab.kept import QueriedSite
+from lab.reusable_site import QueriedSite
 from lab.site import Site, layout
 from sunlab import network
 from sunlab.lab import Lab

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.kept import PATIENCE_S, LabCache, ReusableSite
+from lab.reusable_site import PATIENCE_S, LabCache, ReusableSite
 from lab.site import COORDINATOR, layout
 from lab.terminal import Step, Terminal
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from lab.exhaustion import command_line, processes
-from lab.kept import LabCache, ReusableSite
+from lab.reusable_site import LabCache, ReusableSite
 from lab.site import RESTARTS_WITHIN_S, layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300), pytest.mark.xdist_group("paused-disk")]

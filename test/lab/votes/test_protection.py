@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from lab.exhaustion import ResourceLimit, child_of, command_line, processes
-from lab.kept import LabCache, ReusableSite
+from lab.reusable_site import LabCache, ReusableSite
 from lab.site import COORDINATOR, FAILFAST, RESTARTS_WITHIN_S, layout
 from sunlab.lab import LabError
 

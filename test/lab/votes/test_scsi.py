@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 
-from lab.kept import PATIENCE_S, LabCache, ReusableSite
+from lab.reusable_site import PATIENCE_S, LabCache, ReusableSite
 from lab.site import COORDINATOR, FAILFAST, Site, layout
 from lab.two_hosts import FSYNCED, write_fsynced
 from lab.votes.test_fencing import PASSWORD

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from lab.kept import LabCache, ReusableSite
 from lab.manual import commands
+from lab.reusable_site import LabCache, ReusableSite
 from lab.site import COORDINATOR, layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(360)]

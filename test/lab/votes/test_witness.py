@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from lab.kept import LabCache, ReusableSite
 from lab.manual import commands
+from lab.reusable_site import LabCache, ReusableSite
 from lab.witness_site import NODES, THIRD_SITE_TIMEOUT_S, WitnessProcess, third_site
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]

@@ -4,7 +4,7 @@ import base64
 
 import pytest
 
-from lab.console.stand_in import fake_coordinator_at, healthy_status
+from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from sunlab.demo.shop import PARTS
 from unit.console.served import serve
 

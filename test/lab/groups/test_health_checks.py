@@ -11,7 +11,7 @@ from typing import Iterator
 import pytest
 
 from lab.manual import commands
-from lab.watching import ORDERS, ServingSite, groups, write_lab_files
+from lab.serving_site import ORDERS, ServingSite, groups, write_lab_files
 from sundog.monitord.health_state import UNKNOWN_LIMIT
 from sunlab.lab import Lab
 

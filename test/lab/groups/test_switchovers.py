@@ -8,7 +8,7 @@ from typing import Iterator
 
 import pytest
 
-from lab.watching import ORDERS, ServingSite, groups, write_lab_files
+from lab.serving_site import ORDERS, ServingSite, groups, write_lab_files
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("watching-stops")]

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.kept import LabCache, ReusableSite
+from lab.reusable_site import LabCache, ReusableSite
 from lab.site import COORDINATOR, layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]

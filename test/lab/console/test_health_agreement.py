@@ -11,8 +11,8 @@ from contextlib import suppress
 import pytest
 
 from lab.exhaustion import command_line, processes
+from lab.health_observer import observing
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
-from lab.verdict import observing
 from lab.witness_site import WitnessProcess
 from sunlab.lab import Lab
 from unit.console.typed import type_errors

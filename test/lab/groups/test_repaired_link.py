@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from lab.watching import NODES, ServingSite, groups, write_lab_files
+from lab.serving_site import NODES, ServingSite, groups, write_lab_files
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
