@@ -15,7 +15,7 @@ TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
 from lab.shapes import run_faults  # noqa: E402
-from simulation.drawn.shapes import FAULTS, SHAPES  # noqa: E402
+from simulation.cluster_shapes import FAULTS, SHAPES  # noqa: E402
 
 
 def main():

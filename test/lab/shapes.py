@@ -1,4 +1,4 @@
-"""Builds a cluster shape of simulation/drawn/shapes.py as a lab, and injects its four faults in turn.
+"""Builds a cluster shape of simulation/cluster_shapes.py as a lab, and injects its four faults in turn.
 
 Each group has an address, and either a process or a zone on its own pool. The addresses on the hosts' interfaces show
 where each group runs.
@@ -12,7 +12,7 @@ from pathlib import Path
 import yaml
 
 from lab.site import Site, layout
-from simulation.drawn.shapes import FAULTS
+from simulation.cluster_shapes import FAULTS
 from sunlab.lab import Lab
 
 NET = 125

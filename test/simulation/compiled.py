@@ -55,7 +55,7 @@ setup(name="sundog", packages=[], py_modules=[], script_args=["-q", "build_ext",
       ext_modules=mypycify(["--config-file", "mypy.ini", *{files!r}], opt_level="2", debug_level="0"))
 """
 _MYPY = "[mypy]\nexplicit_package_bases = True\nnamespace_packages = True\nignore_missing_imports = True\n"
-_TRAIN = "from simulation.trial import run_seed as trial\nfor seed in range(100, 106): trial(seed, 600.0)"
+_TRAIN = "from simulation.seed_run import run_seed as trial\nfor seed in range(100, 106): trial(seed, 600.0)"
 
 
 def rewrite_for_mypyc(text: str) -> str:

@@ -18,10 +18,10 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
-from simulation import verdicts
+from simulation import mutation_report
+from simulation.mutation_report import MutantResult
 from simulation.mutations import MUTATIONS
 from simulation.mutations.mutation import Mutation
-from simulation.verdicts import MutantResult
 
 TOP = Path(__file__).resolve().parents[2]
 #: Core module -> the test file that is most likely to kill its mutants.
@@ -61,7 +61,7 @@ def run_mutant(mutation: Mutation, cpu_s: float, first: str) -> MutantResult:
     with tempfile.TemporaryDirectory(prefix="mutant-") as directory:
         lib = write_mutant(mutation, Path(directory))
         process = subprocess.run(
-            [sys.executable, "-m", "simulation.hunt", str(cpu_s), *([first] if first else [])],
+            [sys.executable, "-m", "simulation.failure_search", str(cpu_s), *([first] if first else [])],
             capture_output=True,
             text=True,
             cwd=directory,
@@ -100,7 +100,7 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> int:
     arguments = parse_arguments()
-    known = verdicts.read_report(arguments.page)
+    known = mutation_report.read_report(arguments.page)
     mutations = [
         mutation
         for mutation in MUTATIONS
@@ -119,13 +119,13 @@ def main() -> int:
             verdict = run.result()
             if not verdict.rule and not mutation.survives:
                 unexplained.append(mutation.name)
-            print_line(verdicts.format_line(mutation, verdict))
+            print_line(mutation_report.format_line(mutation, verdict))
             if arguments.write:
                 # Write after every mutant, so that an interrupted run keeps its results.
-                known = {**verdicts.read_report(arguments.page), mutation.name: verdict}
-                arguments.page.write_text(verdicts.format_report(known))
+                known = {**mutation_report.read_report(arguments.page), mutation.name: verdict}
+                arguments.page.write_text(mutation_report.format_report(known))
     if arguments.write:
-        arguments.page.write_text(verdicts.format_report(verdicts.read_report(arguments.page)))
+        arguments.page.write_text(mutation_report.format_report(mutation_report.read_report(arguments.page)))
     print_line(f"{len(mutations)} mutants, {len(unexplained)} survive without an explanation")
     return 1 if unexplained else 0
 

@@ -19,12 +19,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Iterator, Optional, Sequence
 
-from simulation.drawn import profiles
-from simulation.hardware.lanes import format_lanes
-from simulation.invariants import InvariantViolation
-from simulation.script import Script
+from simulation.checks.invariants import InvariantViolation
+from simulation.event_trace import format_lanes
+from simulation.fault_script import Script
+from simulation.faults import profiles
+from simulation.seed_run import Result, replay, run_seed
 from simulation.shrink import shortest
-from simulation.trial import Result, replay, run_seed
 
 _TRACE_LEAD_S = 2.0  # the trace begins this long before the first fault
 _MAX_TRACE_LINES = 400

@@ -1,14 +1,14 @@
 """Directed scenarios, each for one safety rule: the real core passes them, and a core without the rule fails.
 
-test_mutants.py runs them with a rule removed, and hunt.py with a guard removed. A scenario raises AssertionError, or
-its subclass `Broken`, on failure.
+test_mutants.py runs them with a rule removed, and failure_search.py with a guard removed. A scenario raises
+AssertionError, or its subclass `Broken`, on failure.
 """
 
 from functools import partial
 from typing import Callable, Optional
 
-from simulation.drawn.faults import Storm
-from simulation.trial import await_recovery, random_world, run_seed
+from simulation.faults.storm import Storm
+from simulation.seed_run import await_recovery, random_world, run_seed
 from simulation.world import World
 
 Scenario = Callable[[], object]

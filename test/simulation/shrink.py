@@ -8,9 +8,9 @@ import time
 from dataclasses import replace
 from typing import Callable, Optional
 
-from simulation.invariants import InvariantViolation
-from simulation.script import Fault, Script
-from simulation.trial import replay
+from simulation.checks.invariants import InvariantViolation
+from simulation.fault_script import Fault, Script
+from simulation.seed_run import replay
 
 _QUIET_S = 0.5
 

@@ -1,24 +1,24 @@
 """A simulated cluster that runs the real core in virtual time. The seed determines everything.
 
-A test builds a `World`, injects faults, runs it and inspects it. The invariants (invariants.py) are checked at every
-step, and a violation raises `InvariantViolation` with the seed and the recent trace.
+A test builds a `World`, injects faults, runs it and inspects it. The invariants (checks/invariants.py) are checked at
+every step, and a violation raises `InvariantViolation` with the seed and the recent trace.
 """
 
 from collections import deque
 from dataclasses import replace
 from typing import Callable, Optional
 
-from simulation.cures import RecoveryChecker
-from simulation.hardware.health import LivenessChecker
-from simulation.hardware.ills import ActiveFaults
-from simulation.hardware.lanes import TraceLine, trace_line
-from simulation.hardware.looking import WorldView
+from simulation.checks.host_repairs import RepairChecker
+from simulation.checks.invariants import InvariantViolation
+from simulation.checks.liveness import LivenessChecker
+from simulation.checks.recovery_limits import RecoveryChecker
+from simulation.event_trace import TraceLine, trace_line
+from simulation.hardware.health_checks import ActiveFaults
 from simulation.hardware.machine import Machine
 from simulation.hardware.mirrors import Mirrors
+from simulation.hardware.network import Frame
 from simulation.hardware.strays import Strays
-from simulation.hardware.wire import Frame
-from simulation.invariants import InvariantViolation
-from simulation.repairs import RepairChecker
+from simulation.world_view import WorldView
 from sundog.config.diff import diff, resources_to_stop
 from sundog.config.model import Cluster
 from sundog.core.group import exclusive_resources

@@ -3,7 +3,7 @@
 import pytest
 
 from lab.shapes import run_faults
-from simulation.drawn.shapes import SHAPES
+from simulation.cluster_shapes import SHAPES
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(280)]
 

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from simulation.layout import with_group
 from simulation.world import World
+from simulation.world_builder import with_group
 from sundog.config.fields import PoolName
 from sundog.config.model import Cluster, DiskHolder, Group, PingArbiter, Resource
 from sundog.core.messages.events import PreflightChecked

@@ -2,8 +2,8 @@
 
 import pytest
 
-from simulation.groups.test_ill import has_moved, make_unhealthy, three_nodes
-from simulation.invariants import InvariantViolation
+from simulation.checks.invariants import InvariantViolation
+from simulation.groups.test_resource_failures import has_moved, make_unhealthy, three_nodes
 from simulation.world import World
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance

@@ -4,10 +4,10 @@ from typing import Callable
 
 import pytest
 
-from simulation.hardware.ills import ResourceFault
-from simulation.invariants import InvariantViolation
-from simulation.trial import run_seed
-from simulation.truthful import HealthChecker, problems_of
+from simulation.checks.invariants import InvariantViolation
+from simulation.checks.reported_health import HealthChecker, problems_of
+from simulation.hardware.health_checks import ResourceFault
+from simulation.seed_run import run_seed
 from simulation.world import World
 from sundog.config.model import Steps
 from sundog.core.ledger.maintenance import MaintenanceRecord

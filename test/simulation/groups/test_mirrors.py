@@ -1,6 +1,6 @@
 """A pool that is mirrored over two arrays is not served from a stale half without an operator's consent (D1)."""
 
-from simulation.trial import run_seed
+from simulation.seed_run import run_seed
 from simulation.world import World
 from sundog.core.messages.events import PreflightChecked
 

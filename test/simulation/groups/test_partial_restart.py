@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
+from simulation.groups.test_added_resources import site
 from simulation.groups.test_configurations import take_offline
-from simulation.groups.test_extension import site
-from simulation.layout import with_address
+from simulation.world_builder import with_address
 from sundog.config.fields import Cidr
 from sundog.core.lead import probation
 from sundog.core.ledger import formats

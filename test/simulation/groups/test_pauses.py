@@ -2,7 +2,7 @@
 
 import pytest
 
-from simulation.hardware.health import is_leading
+from simulation.checks.liveness import is_leading
 from simulation.world import World
 
 

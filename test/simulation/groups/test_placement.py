@@ -2,9 +2,9 @@
 
 import pytest
 
-from simulation.drawn.placed import with_rules
-from simulation.invariants import InvariantViolation
-from simulation.trial import run_seed
+from simulation.checks.invariants import InvariantViolation
+from simulation.group_rules import with_rules
+from simulation.seed_run import run_seed
 from simulation.world import World
 from sundog.core.cause import codes
 from sundog.core.ledger.maintenance import MaintenanceRecord

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from simulation.trial import run_seed
+from simulation.seed_run import run_seed
 
 #: Set SUNDOG_SIM_SEEDS to run more seeds. Each takes about three minutes of virtual time. test/run also simulates 30
 #: hours of the same profile.

@@ -2,7 +2,7 @@
 
 import pytest
 
-from simulation.trial import await_recovery
+from simulation.seed_run import await_recovery
 from simulation.world import World
 
 

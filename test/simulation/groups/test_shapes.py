@@ -4,8 +4,8 @@ from collections import Counter
 
 import pytest
 
-from simulation.drawn.placed import with_rules
-from simulation.drawn.shapes import FAULTS, SHAPES
+from simulation.cluster_shapes import FAULTS, SHAPES
+from simulation.group_rules import with_rules
 from simulation.world import World
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages.requests import BeginMaintenance

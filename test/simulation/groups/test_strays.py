@@ -1,6 +1,6 @@
 """Rule 14: resources that an operator has started by hand block a start elsewhere, or are adopted."""
 
-from simulation.hardware.health import LivenessChecker
+from simulation.checks.liveness import LivenessChecker
 from simulation.world import World
 
 

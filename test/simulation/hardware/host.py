@@ -2,7 +2,7 @@
 
 from typing import TYPE_CHECKING, Any, Callable, Optional
 
-from simulation.hardware.ills import SimulatedMonitord
+from simulation.hardware.health_checks import SimulatedMonitord
 from simulation.hardware.smf import SimulatedSmf
 from simulation.timeline import Clock
 from sundog.config.model import Cluster, DiskHolder

@@ -9,8 +9,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Callable, Optional
 
 from simulation.hardware.host import Call, SimulatedHost
+from simulation.hardware.network import Frame
 from simulation.hardware.rechecks import Rechecker
-from simulation.hardware.wire import Frame
 from simulation.timeline import Clock
 from sundog.config.model import Timing
 from sundog.core.ledger import incarnation

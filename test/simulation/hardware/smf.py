@@ -14,7 +14,7 @@ coordinator orders it.
 
 from typing import TYPE_CHECKING, Collection, Optional
 
-from simulation.hardware.instance import (
+from simulation.hardware.smf_group import (
     BROKEN,
     DEAD,
     DOWN,

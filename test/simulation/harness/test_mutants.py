@@ -13,13 +13,13 @@ from typing import Any, Callable
 
 import pytest
 
+from simulation.checks.invariants import InvariantViolation
 from simulation.groups import test_configurations as configurations
 from simulation.groups import test_mirrors as mirrors
 from simulation.groups import test_partial_restart as partial_restart
 from simulation.groups import test_pauses as pauses
-from simulation.groups import test_repairs as repairs
+from simulation.groups import test_repaired_hosts
 from simulation.groups import test_strays as strays
-from simulation.invariants import InvariantViolation
 from simulation.scenarios import (
     Scenario,
     coordinator_restarts,
@@ -52,9 +52,7 @@ from simulation.scenarios import (
     voter_loses_vote_file,
     voter_storms,
 )
-from simulation.votes import test_forced as forced
-from simulation.votes import test_stretch as stretch
-from simulation.votes import test_timeouts as timeouts
+from simulation.votes import test_forced_quorum, test_timeout_mismatch, test_timeout_multiplier
 from sundog.core.lead.timeout_change import next_timeouts
 
 
@@ -92,7 +90,7 @@ MUTANTS = [
         2,
         "authority.extra_lease_s",
         lambda *_: 0.0,
-        (lambda: timeouts.test_quorum_disk_reveals_a_longer_timeout_that_a_node_has_missed(0),),
+        (lambda: test_timeout_mismatch.test_quorum_disk_reveals_a_longer_timeout_that_a_node_has_missed(0),),
     ),
     Mutant(
         3,
@@ -126,14 +124,19 @@ MUTANTS = [
         5,
         "timeout_change.next_timeouts",
         lambda old, timeout_s, times, age_s: next_timeouts(old, timeout_s, times, float("inf")),
-        (lambda: stretch.test_failover_waits_for_a_long_lease_after_the_multiplier_has_ended(False),),
+        (lambda: test_timeout_multiplier.test_failover_waits_for_a_long_lease_after_the_multiplier_has_ended(False),),
     ),
-    Mutant(5, "fencing.runs_detached", lambda *_: False, (lambda: stretch.detached(stretch.site(), "n1"),)),
+    Mutant(
+        5,
+        "fencing.runs_detached",
+        lambda *_: False,
+        (lambda: test_timeout_multiplier.detached(test_timeout_multiplier.site(), "n1"),),
+    ),
     Mutant(
         9,
         "timeout_change.is_known_to_both",
         lambda *_: True,
-        (stretch.test_node_running_alone_gives_itself_no_longer_lease,),
+        (test_timeout_multiplier.test_node_running_alone_gives_itself_no_longer_lease,),
     ),
     Mutant(6, "moves.is_stop_confirmed", confirmed_by_epoch, (slow_switchover,)),
     Mutant(
@@ -157,7 +160,7 @@ MUTANTS = [
         9,
         "arbiter.is_timeout_shared",
         lambda *_: True,
-        (lambda: timeouts.test_with_a_ping_arbiter_only_the_node_with_the_old_timeout_continues_alone(2),),
+        (lambda: test_timeout_mismatch.test_with_a_ping_arbiter_only_the_node_with_the_old_timeout_continues_alone(2),),
     ),
     Mutant(9, "arbiter.acknowledgement_time", lambda now, reached_at: now, (lone_node_loses_ping_targets,)),
     Mutant(9, "arbiter.mark_alone", lambda ledger, me: ledger, (split_brain_heals, nodes_run_alone_in_turn)),
@@ -169,9 +172,12 @@ MUTANTS = [
     Mutant(12, "clock_jumps.measure_jump", lambda *_: 0.0, (owner_is_suspended, *storms())),
     Mutant(13, "failures.failure_objection", lambda *_: None, (group_fails_on_preferred_node,)),
     Mutant(
-        13, "failure_clearing.find_evidence", lambda *_: None, (repairs.link_drops_on_one_node_and_later_on_the_other,)
+        13,
+        "failure_clearing.find_evidence",
+        lambda *_: None,
+        (test_repaired_hosts.link_drops_on_one_node_and_later_on_the_other,),
     ),
-    Mutant(13, "failure_clearing.required_evidence_s", lambda _: 0.0, (repairs.check_errs_on_every_node,)),
+    Mutant(13, "failure_clearing.required_evidence_s", lambda _: 0.0, (test_repaired_hosts.check_errs_on_every_node,)),
     Mutant(14, "constraints.stray_objection", lambda *_: None, (strays.blocked,)),
     Mutant(14, "strays.is_kept", lambda *_: False, (strays.test_a_report_outlasts_its_coordinator_and_the_leader,)),
     Mutant(14, "strays.has_expired", lambda *_: False, (strays.test_the_report_of_a_dead_node_expires,)),
@@ -182,28 +188,28 @@ MUTANTS = [
         "generations.is_outdated",
         lambda *_: False,
         (
-            forced.test_a_majority_with_higher_ballots_and_versions_returns_and_joins,
-            forced.test_former_leader_rejoins_through_a_quorum_disk_that_the_survivors_use,
-            forced.test_a_lost_side_that_still_runs_is_reset_when_the_two_sides_meet,
+            test_forced_quorum.test_a_majority_with_higher_ballots_and_versions_returns_and_joins,
+            test_forced_quorum.test_former_leader_rejoins_through_a_quorum_disk_that_the_survivors_use,
+            test_forced_quorum.test_a_lost_side_that_still_runs_is_reset_when_the_two_sides_meet,
         ),
     ),
     Mutant(
         16,
         "generations.supersedes",
         lambda *_: False,
-        (forced.test_a_majority_with_higher_ballots_and_versions_returns_and_joins,),
+        (test_forced_quorum.test_a_majority_with_higher_ballots_and_versions_returns_and_joins,),
     ),
     Mutant(
         16,
         "forced_quorum.newest_ledger",
         lambda survivors: min(((one.ledger, one.node) for one in survivors), key=lambda pair: pair[0].version),
-        (forced.test_newest_ledger_of_any_survivor_is_used_with_its_operator_settings,),
+        (test_forced_quorum.test_newest_ledger_of_any_survivor_is_used_with_its_operator_settings,),
     ),
     Mutant(
         16,
         "forced_quorum.listens_until",
         lambda started_at, _: started_at,
-        (forced.test_a_returning_majority_listens_for_the_survivor_before_it_starts_a_group,),
+        (test_forced_quorum.test_a_returning_majority_listens_for_the_survivor_before_it_starts_a_group,),
     ),
 ]
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from simulation import verdicts
+from simulation import mutation_report
 from simulation.mutations import MUTATIONS
 
 TOP = Path(__file__).parents[3]
@@ -25,10 +25,10 @@ def test_no_two_mutants_have_one_name() -> None:
 
 def test_the_page_has_a_row_for_every_mutant_and_says_nothing_else() -> None:
     """A guard that is new, or is explained in other words, is on it when `test/simulation/mutants --write` has run."""
-    assert PAGE.read_text() == verdicts.format_report(verdicts.read_report(PAGE))
+    assert PAGE.read_text() == mutation_report.format_report(mutation_report.read_report(PAGE))
 
 
 def test_every_mutant_is_found_out_or_explained_and_none_is_both() -> None:
-    known = verdicts.read_report(PAGE)
+    known = mutation_report.read_report(PAGE)
     found = {one.name for one in MUTATIONS if one.name in known and known[one.name].rule}
     assert {one.name for one in MUTATIONS if not one.survives} == found

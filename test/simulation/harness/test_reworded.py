@@ -9,7 +9,7 @@ import sys
 from itertools import count
 from pathlib import Path
 
-from simulation.trial import run_seed
+from simulation.seed_run import run_seed
 
 TOP = Path(__file__).parents[3]
 TRIALS = [

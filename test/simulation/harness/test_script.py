@@ -6,10 +6,10 @@ from random import Random
 
 import pytest
 
-from simulation.invariants import InvariantViolation
-from simulation.script import FaultNotApplicable, RecordingRandom, Script
+from simulation.checks.invariants import InvariantViolation
+from simulation.fault_script import FaultNotApplicable, RecordingRandom, Script
+from simulation.seed_run import replay, run_seed
 from simulation.shrink import shortest
-from simulation.trial import replay, run_seed
 from sundog.core.member import lease_expiry
 
 

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 import pytest
 
+from simulation.fault_script import Fault, Script
 from simulation.scenarios import two_nodes_with_ping_targets
-from simulation.script import Fault, Script
-from simulation.trial import replay, run_seed
+from simulation.seed_run import replay, run_seed
 from simulation.world import World
 from sundog.config.model import DiskHolder
 from sundog.config.sections.fencing import HEAD_START_S

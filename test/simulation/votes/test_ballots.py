@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from simulation.ballots import LedgerChain, LedgerDiverged
+from simulation.checks.chosen_ledgers import LedgerChain, LedgerDiverged
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
 

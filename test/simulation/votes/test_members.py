@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from simulation.drawn.memberfaults import with_node_vacated
+from simulation.faults.member_faults import with_node_vacated
 from simulation.world import World
 from sundog.config.model import Cluster, DiskHolder, NodeSpec
 

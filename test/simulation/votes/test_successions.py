@@ -2,7 +2,7 @@
 
 import pytest
 
-from simulation.successions import kill_leader
+from simulation.leader_deaths import kill_leader
 
 
 @pytest.mark.parametrize("first", range(250, 330, 20))

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from random import Random
 
-from simulation.drawn.placed import with_rules
+from simulation.group_rules import with_rules
 from sundog.config.fields import Cidr, PoolName, ZoneName
 from sundog.config.model import Cluster, NodeSpec, Resource
 from sundog.core.cause.codes import NODE_SILENT, Cause

@@ -5,8 +5,8 @@ from dataclasses import replace
 from hypothesis import HealthCheck, assume, given, settings
 from hypothesis import strategies as st
 
-from simulation.drawn import rules
-from simulation.drawn.placed import with_rules
+from simulation.checks import placement_rules
+from simulation.group_rules import with_rules
 from sundog.config.model import Cluster, NodeSpec
 from sundog.core.cause.codes import NODE_SILENT, Cause
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, Ledger
@@ -61,7 +61,7 @@ def breaches(cluster, ledger):
     return [
         name
         for name, node in hosts(ledger).items()
-        if node not in cluster.groups[name].nodes or rules.violated_rule(cluster, ledger, name, node)
+        if node not in cluster.groups[name].nodes or placement_rules.violated_rule(cluster, ledger, name, node)
     ]
 
 
@@ -70,7 +70,7 @@ def breaches(cluster, ledger):
 def test_no_node_is_over_capacity_and_no_constraint_is_violated(failure):
     cluster, dead, ledger = failure
     first = {name: one.entry for name, one in scheduler.place_groups(cluster, NodeConditions(dead), ledger, {}).items()}
-    assert not rules.placement_violations(cluster, ledger, ledger.with_groups(first))
+    assert not placement_rules.placement_violations(cluster, ledger, ledger.with_groups(first))
     after = forecast.stable_ledger(cluster, ledger, dead)
     assert not breaches(cluster, after) and not dead.keys() & hosts(after).values()
 
@@ -124,7 +124,7 @@ def test_group_is_unplaced_only_if_displacing_all_lower_priorities_would_not_hel
                 if cluster.groups[name].rules.priority >= group.rules.priority
             },
         )
-        assert set(rules.allowed_nodes(cluster, equals, group.name)) <= dead.keys()
+        assert set(placement_rules.allowed_nodes(cluster, equals, group.name)) <= dead.keys()
 
 
 @law

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from simulation.drawn.placed import with_rules
+from simulation.group_rules import with_rules
 from sundog.control.rights import Denied, Rights, check_affected_groups
 from sundog.core.cause import codes
 from sundog.core.messages import effects, events

@@ -1,0 +1,321 @@
+"""Checks liveness during faults, from hosts, links and disks alone and never from a node's beliefs.
+
+The stable partition consists of the hosts that, for the last 10 L, have run without interruption and reached each other
+in both directions over a good link. Together with the disks that all of them reached, they must have a majority of the
+votes.
+
+There is no stable partition while a host outside it leads, or for L afterwards. A node that this leader cannot reach in
+both directions is cut off even if others reach it, and an isolated leader keeps writing to the disks until it notices.
+A node counts as a leader once a voter has accepted its ballot, because that voter waits for it even if it dies before
+it has a majority. A leader that has lost its path to a disk that it needs is outside too. There is also no stable
+partition while hosts across a cut, too recently disturbed to be stable, have a majority with the same disks.
+
+* L1: While there is a stable partition, no group that it could run stays offline for 10 L.
+* R1: The same holds for a group that a stable host could start, although the group has failed or is unhealthy there
+  (cures.py).
+* L2: No stable host is reset, except for a failed stop, or if within L another host was disturbed that it could not
+  reach, that knew only old voters, that has booted, or that had just been elected. L2 is not checked until L after
+  every stable host has the configuration, and so knows the voters.
+"""
+
+from collections import Counter
+from itertools import combinations
+from typing import TYPE_CHECKING, Sequence
+
+from simulation.checks.placement_rules import allowed_nodes
+from sundog.config.sections.quorum_devices import ENSEMBLE
+from sundog.core.cause import codes
+from sundog.core.ledger.ledger import ONLINE, STOP_FAILED
+from sundog.core.ledger.maintenance import find_drain, find_failover_block
+from sundog.core.vote import voters
+
+if TYPE_CHECKING:
+    from simulation.hardware.machine import Machine
+    from simulation.world import World
+
+_LIMIT_TIMEOUTS = 10  # in L
+_MAX_DELAY = 0.05  # in L: a link with longer delays is not good
+NEVER = float("-inf")
+
+
+class LivenessChecker:
+    """Checks L1, L2 and R1, polling four times in each L.
+
+    Hosts and disks record the exact time of their faults. A storm reports its link faults, which may end before the
+    next poll.
+    """
+
+    def __init__(self, world: "World") -> None:
+        self.world = world
+        timeout_s = world.cluster.timing.timeout_s
+        self.long_s = _LIMIT_TIMEOUTS * timeout_s
+        self._every_s = timeout_s / 4
+        self._max_delay_s = _MAX_DELAY * timeout_s
+        self._disconnected_at: dict[
+            frozenset[str], float
+        ] = {}  # two hosts -> when a frame between them was last lost or late
+        self._no_path: dict[tuple[str, str], float] = {}  # disk, host -> when the host last failed to reach the disk
+        self._outsider_at = NEVER  # when a host outside the stable partition last led
+        self._elected: dict[str, float] = {}  # node -> when a voter last accepted its ballot
+        self._lagged: dict[str, float] = {}  # host -> when it last lacked the active configuration
+        self._labels: dict[str, int] = {}  # disk -> its label count at the last poll
+        self._online_at: dict[str, float] = {}  # group -> when it was last online or excused
+        self._served_at: dict[str, float] = {}  # the same, but the only failures that excuse are failed starts
+        world.liveness = self
+        world.timeline.at(world.now, self._poll)
+
+    def _poll(self) -> None:
+        world = self.world
+        self.record_link_faults()
+        self._record_disk_faults()
+        self._lagged.update(
+            {
+                key: world.now
+                for key, machine in world.machines.items()
+                if world.known_cluster(machine) is not world.cluster
+            }
+        )
+        stable = self.stable_hosts()
+        # A group that is removed and added again gets a new time limit.
+        for well in (self._online_at, self._served_at):
+            for group in well.keys() - world.cluster.groups.keys():
+                del well[group]
+        for group in world.cluster.groups:
+            if (
+                not stable
+                or world.online(group)
+                or self._is_excused(group, stable)
+                or world.strays.may_block(group, stable)
+            ):
+                self._online_at[group] = self._served_at[group] = world.now
+                continue
+            if not self._eligible_hosts(group, stable):
+                self._online_at[group] = world.now
+            if not self._startable_hosts(group, stable):
+                self._served_at[group] = world.now
+            for rule, well in (("L1", self._online_at), ("R1", self._served_at)):
+                if world.now > well.setdefault(group, world.now) + self.long_s:
+                    entry = world.entry(group)
+                    world.invariants.fail(
+                        rule,
+                        f"{group} is {entry.state} at {entry.owner} ({entry.reason}), though "
+                        f"{', '.join(sorted(stable))} are stable",
+                    )
+        world.recovery_checker.check_aborted_stops(stable)
+        world.repair_checker.check_stranded_groups(stable)
+        world.timeline.at(world.now + self._every_s, self._poll)
+
+    # ---- the stable partition
+
+    def record_link_faults(self) -> None:
+        """Record the pairs of hosts without a good link.
+
+        The fault lasts until delayed frames have arrived, because a leader's old frame still counts.
+        """
+        wire = self.world.wire
+        bad = {
+            link for link, quality in wire.qualities.items() if quality.loss or quality.longest_s > self._max_delay_s
+        }
+        machines = self.world.machines
+        mistimed = {key for key, machine in machines.items() if machine.timing != self.world.cluster.timing}
+        if not (wire.cuts or wire.ways or bad or mistimed):
+            return
+        good = [link for link in wire.qualities if link not in bad]
+        last_s = max(quality.longest_s for quality in (*wire.qualities.values(), *wire.ways.values()))
+        for one, other in combinations(machines, 2):
+            if one in mistimed or other in mistimed or not any(self._is_link_good(link, one, other) for link in good):
+                pair = frozenset((one, other))
+                self._disconnected_at[pair] = max(self.world.now + last_s, self._disconnected_at.get(pair, NEVER))
+
+    def _is_link_good(self, link: str, one: str, other: str) -> bool:
+        wire = self.world.wire
+        return all(way not in wire.cuts and way not in wire.ways for way in ((link, one, other), (link, other, one)))
+
+    def _record_disk_faults(self) -> None:
+        for name, disk in self.world.partitions.items():
+            relabelled = self._labels.setdefault(name, disk.labels) != disk.labels
+            self._labels[name] = disk.labels
+            disk.late_s = 2 * self._max_delay_s  # a write and a read
+            bad = relabelled or disk.hung or disk.failing or disk.slowest_s > self._max_delay_s
+            for key in self.world.machines if bad else disk.unreachable:
+                self._no_path[name, key] = self.world.now
+            for key, until in disk.delayed_until.items():
+                self._no_path[name, key] = max(until, self._no_path.get((name, key), NEVER))
+
+    def stable_hosts(self, elected: str = "") -> set[str]:
+        """Return the hosts of the stable partition, if there is one.
+
+        `elected` is a node whose ballot a voter has just accepted.
+        """
+        world = self.world
+        since = self.world.now - self.long_s
+        if elected:
+            self._elected[elected] = world.now
+        hosts = {
+            key
+            for key, machine in world.machines.items()
+            if world.is_up(key)
+            and machine.disturbed_at < since
+            and machine.timing == world.cluster.timing
+            and machine.name in world.cluster.nodes
+            and not world.invariants.generations.is_stale(machine)
+        }
+        apart = [pair for pair, at in self._disconnected_at.items() if at >= since and pair <= hosts]
+        while apart:
+            # Remove all the hosts with the most broken connections. Of two hosts that cannot reach each other, neither
+            # is stable.
+            missing = Counter(key for pair in apart for key in pair)
+            hosts -= {key for key, count in missing.items() if count == max(missing.values())}
+            apart = [pair for pair in apart if pair <= hosts]
+        nodes = {
+            world.machines[key].name: world.machines[key].stored.store_id
+            for key in hosts
+            if not world.machines[key].distrusted
+        }
+        disks = {
+            name: disk.store_id
+            for name, disk in world.partitions.items()
+            if all(self._no_path.get((name, key), NEVER) < since for key in hosts)
+        }
+        # A voter change that can no longer be undone needs both sets, whether it has been chosen or not.
+        before = voters.configured_set(world.first)
+        sets = [
+            voter_set
+            for ledger in world.invariants.ballots.possible_ledgers()
+            for voter_set in voters.active_sets(ledger, before)
+        ]
+        # Disks alone may be a majority, but a host has to lead.
+        able = nodes and since >= 0 and voters.has_quorum(sets, {**nodes, **disks})
+        outside = [
+            one
+            for key, one in world.machines.items()
+            if (not able or key not in hosts) and not world.invariants.generations.is_stale(one)
+        ]
+        if any(is_leading(host) or host.name == elected for host in outside):
+            self._outsider_at = world.now
+        ruled = world.now < self._outsider_at + world.cluster.timing.timeout_s
+        return hosts if able and not ruled and not self._has_rival_partition(hosts, sets) else set()
+
+    def _has_rival_partition(self, hosts: set[str], sets: Sequence[voters.VoterSet]) -> bool:
+        """Return whether recently disturbed hosts that are cut off from `hosts` could elect a leader with the same
+        disks.
+        """
+        world = self.world
+        lately = self.world.now - self.world.cluster.timing.timeout_s
+        others = [
+            machine
+            for key, machine in world.machines.items()
+            if key not in hosts
+            and world.is_up(key)
+            and all(self._disconnected_at.get(frozenset((key, host)), NEVER) > lately for host in hosts)
+        ]
+        store_ids = {host.name: host.stored.store_id for host in others if not host.distrusted}
+        return bool(store_ids) and voters.has_quorum(
+            sets, {**store_ids, **{name: disk.store_id for name, disk in world.partitions.items()}}
+        )
+
+    # ---- requirements on the stable partition
+
+    def _is_excused(self, group: str, stable: set[str]) -> bool:
+        world = self.world
+        entry = self.world.entry(group)
+        if find_failover_block(world.invariants.latest.maintenance, group) is not None:
+            return True
+        latest = world.invariants.latest
+        if entry.owner in latest.detached or latest.wait_s(world.cluster.timing) > world.first.timing.timeout_s:
+            return True
+        if entry.wanted != ONLINE or world.slowness != 1 or any(what[1] == group for what in world.failing):
+            return True
+        if entry.state == STOP_FAILED and world.cluster.recovery.on_stop_failed == "block":
+            return True
+        if entry.cause.code == codes.WAITS_FOR_FENCE or world.mirrors.is_degraded(group):
+            return True
+        return self._is_any_lagging(stable)
+
+    def _is_any_lagging(self, stable: set[str]) -> bool:
+        """Return whether a stable host lacked the active configuration within the last L."""
+        return any(
+            self._lagged.get(key, NEVER) > self.world.now - self.world.cluster.timing.timeout_s for key in stable
+        )
+
+    def _eligible_hosts(self, group: str, stable: set[str]) -> list[str]:
+        """Return the stable hosts that could run the group.
+
+        A host that is fenced from its disks cannot until it reboots.
+        """
+        failed = {failure.node for failure in self.world.entry(group).failures}
+        nodes = allowed_nodes(self.world.cluster, self.world.invariants.latest, group)
+        machines = [self.world.machines[key] for key in stable]
+        return [
+            machine.key
+            for machine in machines
+            if machine.name in nodes
+            and machine.name not in failed
+            and group not in machine.unfit
+            and not machine.is_disk_fenced
+            and find_drain(self.world.invariants.latest.maintenance, machine.name) is None
+        ]
+
+    def _startable_hosts(self, group: str, stable: set[str]) -> list[str]:
+        """Return the stable hosts without a failed start of the group on record.
+
+        Being unhealthy there is no obstacle.
+        """
+        world = self.world
+        nodes = allowed_nodes(self.world.cluster, self.world.invariants.latest, group)
+        failed = {failure.node for failure in world.entry(group).failures}
+        return [
+            machine.key
+            for machine in map(world.machines.__getitem__, stable)
+            if machine.name in nodes
+            and not machine.is_disk_fenced
+            and group not in machine.unfit
+            and find_drain(world.invariants.latest.maintenance, machine.name) is None
+            and not (
+                machine.name in failed and machine.start_failed_at.get(group, NEVER) > world.started(machine.key, group)
+            )
+        ]
+
+    def check_reset(self, machine: "Machine", reason: str) -> None:
+        """Check L2 for a host that is about to be reset."""
+        world = self.world
+        stuck = any(
+            (entry.state == STOP_FAILED or entry.stops_by_reset) and entry.owner == machine.name
+            for entry in world.invariants.latest.groups.values()
+        )
+        # If an ensemble is the only voter, its polling delay, the authority period A and two exchanges leave an owner
+        # no time for a rival candidate.
+        slow = world.invariants.latest.voters.keys() == {ENSEMBLE}
+        stable = self.stable_hosts()
+        if (
+            machine.key in stable
+            and not stuck
+            and not slow
+            and not self._is_any_lagging(stable)
+            and not self._had_to_wait(machine.key)
+        ):
+            world.invariants.fail("L2", f"{machine.key} is reset ({reason}), though it is stable")
+
+    def _had_to_wait(self, key: str) -> bool:
+        """Return whether, within L, another host had a fault that may have delayed the election.
+
+        A host that this one could not reach may have been the leader or a candidate. A host that knew other voters
+        asked for a vote and then had too few. A newly elected host was the second leader to die within L, and each is
+        waited for. A host that has just booted may stand at once, because it may be the last leader.
+        """
+        since = self.world.now - self.world.cluster.timing.timeout_s
+        in_force = self.world.invariants.latest.voters
+        return any(
+            other.disturbed_at > since
+            and (
+                self._disconnected_at.get(frozenset((key, other.key)), NEVER) > since
+                or other.stored.ledger.voters != in_force
+                or self._elected.get(other.name, NEVER) > since
+                or other.booted_at > since
+            )
+            for other in self.world.machines.values()
+        )
+
+
+def is_leading(machine: "Machine") -> bool:
+    return machine.node is not None and machine.clock.read() < machine.node.leads_until

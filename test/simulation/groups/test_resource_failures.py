@@ -1,0 +1,200 @@
+"""Recovery of unhealthy resources: when a group is restarted, fails over, or stays."""
+
+import pytest
+
+from simulation.hardware.health_checks import ResourceFault
+from simulation.world import World
+from sundog.config.model import Steps
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.events import PreflightChecked
+from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
+from sundog.kinds import MOVE, RESET, RESTART
+
+NEVER = float("-inf")
+
+
+def three_nodes(seed: int = 1) -> World:
+    return World(seed).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n2").settle().run(5)
+
+
+@pytest.fixture
+def world() -> World:
+    return three_nodes()
+
+
+def make_unhealthy(
+    world: World,
+    cure: str = RESTART,
+    host: str = "",
+    resource: str = "ip",
+    group: str = "web",
+    until_restart: bool = False,
+    lies: bool = False,
+) -> World:
+    world.resource_faults.begin(ResourceFault(cure, group, resource, host, until_restart, lies))
+    return world
+
+
+def has_moved(world: World, group: str = "web") -> bool:
+    """Return whether the group has ever stopped on its preferred node."""
+    return world.stopped(world.cluster.groups[group].nodes[0], group) != NEVER
+
+
+def test_transient_failure_is_restarted_locally(world: World) -> None:
+    make_unhealthy(world, until_restart=True).run(until=lambda: not world.resource_faults.active, within_s=5).run(10)
+    assert world.codes["RESTARTING"] == 1 and not has_moved(world)
+
+
+def test_failure_on_one_host_fails_over_after_the_restart_limit(world: World) -> None:
+    make_unhealthy(world, host="n1").run(until=lambda: world.online("web") == "n2", within_s=15).run(60)
+    assert world.online("web") == "n2" and world.codes["RESTARTING"] == 2
+
+
+def test_failure_on_every_host_fails_over_only_once(world: World) -> None:
+    make_unhealthy(world).run(until=lambda: world.online("web") == "n2", within_s=15).run(120)
+    assert world.online("web") == "n2" and world.stopped("n2", "web") == NEVER
+
+
+def test_pulled_cable_moves_only_the_affected_group(world: World) -> None:
+    make_unhealthy(world, MOVE, "n1", group="").run(until=lambda: world.online("web") == "n2", within_s=5).run(20)
+    assert "RESTARTING" not in world.codes and not has_moved(world, "db")
+
+
+def test_outage_on_all_hosts_moves_no_group_twice_and_stops_none(world: World) -> None:
+    make_unhealthy(world, MOVE, group="").run(120)
+    assert world.online("web") and world.online("db")
+    assert not [host for host in world.machines if world.stopped(host, "web") != NEVER and host != "n1"]
+
+
+def test_host_that_alone_lost_its_disks_is_reset(world: World) -> None:
+    world.failing |= {("n1", "web", "start"), ("n1", "web", "stop")}
+    make_unhealthy(world, RESET, "n1", "data").run(until=lambda: world.online("web") == "n2", within_s=10)
+    assert world.resets == 1
+
+
+def test_host_is_not_reset_if_no_other_could_take_its_group(world: World) -> None:
+    for host in ("n2", "n3"):
+        world.machines[host].unfit = {"web": "a device of the pool is not visible"}
+        world.machines[host].handle_event(PreflightChecked(dict(world.machines[host].unfit)))
+    make_unhealthy(world.run(2), RESET, "n1", "data").run(30)
+    assert world.online("web") == "n1" and world.resets == 0
+
+
+def test_host_is_not_reset_if_another_of_its_groups_has_no_standby() -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n1").group("db", nodes=("n1",)).settle().run(5)
+    make_unhealthy(world, RESET, "n1", "data").run(30)
+    assert (world.online("web"), world.online("db"), world.resets) == ("n1", "n1", 0)
+
+
+def test_false_alarm_stays_within_the_restart_and_failover_limits(world: World) -> None:
+    make_unhealthy(world, lies=True).run(25)
+    assert world.codes["RESTARTING"] <= 4 and world.online("web") == "n2"
+
+
+def test_hung_check_starts_no_recovery(world: World) -> None:
+    world.machines["n1"].monitor.slow_s = 60.0
+    make_unhealthy(world, host="n1").run(55)
+    assert "RESTARTING" not in world.codes and not has_moved(world)
+
+
+def test_check_result_from_an_earlier_epoch_is_ignored(world: World) -> None:
+    world.machines["n1"].monitor.slow_s = 12.0
+    make_unhealthy(world, host="n1").run(3).resource_faults.end(*world.resource_faults.active)
+    for node in ("n2", "n1"):
+        world.ask("move", "web", node)
+        world.run(until=lambda at=node: world.online("web") == at, within_s=5)
+    assert "RESOURCE-ILL" not in world.run(20).codes
+
+
+def test_group_that_starts_nowhere_else_returns_to_the_node_where_it_was_unhealthy(world: World) -> None:
+    world.failing |= {(host, "web", "start") for host in ("n2", "n3")}
+    make_unhealthy(world, host="n1").run(
+        until=lambda: world.entry("web").epoch == 4 and bool(world.online("web")), within_s=20
+    )
+    assert world.run(30).online("web") == "n1"
+
+
+def test_resource_in_smf_maintenance_fails_over(world: World) -> None:
+    world.smf("n1").fail("web")
+    world.run(until=lambda: world.online("web") == "n2")
+
+
+def test_resource_in_smf_maintenance_is_restarted_if_there_is_no_standby() -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("web", nodes=("n1",)).settle().run(5)
+    world.smf("n1").fail("web")
+    world.run(until=lambda: set(world.smf("n1").groups["web"].states.values()) == {"on"}, within_s=10)
+    assert not has_moved(world)
+
+
+def test_blocked_switchover_keeps_the_group_online_and_names_the_process(world: World) -> None:
+    world.blocked_stops.add(("n1", "web"))
+    for _ in range(4):  # the process is found either before the stop or when the stop fails
+        world.await_reply(world.ask("move", "web", "n2"))
+        world.run(until=lambda: world.online("web") == "n1", within_s=10)
+        assert "process 312 (sh) of ann" in world.entry("web").reason
+    assert world.resets == 0 and world.entry("web").epoch == 1
+
+
+def test_repeated_switchover_is_not_aborted_by_the_earlier_report(world: World) -> None:
+    leader = world.lead_elsewhere("n1").leader() or ""
+    world.blocked_stops.add(("n1", "web"))
+    world.ask("move", "web", "n2")
+    world.run(until=lambda: "process" in world.entry("web").reason).blocked_stops.clear()
+    world.cut("n1", leader, one_way=True).ask("move", "web", "n2", at=leader)
+    world.run(0.5).heal().run(until=lambda: world.online("web") == "n2", within_s=5)
+    assert not world.entry("web").failures
+
+
+def test_failure_before_an_aborted_stop_is_recorded_is_still_recovered() -> None:
+    world = three_nodes(5)
+    leader = world.lead_elsewhere("n1").leader() or ""
+    world.blocked_stops.add(("n1", "web"))
+    world.ask("move", "web")
+    world.run(until=lambda: "GROUP-KEPT" in world.codes).power_off(leader)
+    make_unhealthy(world, until_restart=True).run(until=lambda: not world.resource_faults.active, within_s=15)
+
+
+def test_forced_switchover_resets_a_blocked_host(world: World) -> None:
+    world.blocked_stops.add(("n1", "web"))
+    world.ask("move-anyway", "web", "n2")
+    world.run(until=lambda: world.online("web") == "n2", within_s=20)
+    assert world.resets == 1
+
+
+def test_group_is_wanted_online_again_after_an_aborted_offline(world: World) -> None:
+    world.blocked_stops.add(("n1", "web"))
+    world.ask("offline", "web")
+    world.run(3).run(until=lambda: world.online("web") == "n1", within_s=5)
+    assert world.entry("web").wanted == "online"
+
+
+@pytest.mark.parametrize("step", range(8))
+def test_group_recovers_if_the_coordinator_dies_during_a_blocked_stop(step: int) -> None:
+    world = three_nodes(step)
+    world.blocked_stops.add(("n1", "web"))
+    world.ask("move", "web", "n2")
+    world.run(0.1 + 0.1 * step).kill_daemon("n1").run(2).blocked_stops.clear()
+    world.run(until=lambda: bool(world.online("web")), within_s=20)
+
+
+def test_failovers_count_only_within_the_recovery_window() -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n1").recovery(window_s=60.0).settle().run(5)
+    make_unhealthy(world, host="n1").run(until=lambda: world.online("web") == "n2", within_s=15)
+    world.resource_faults.end(*world.resource_faults.active)
+    make_unhealthy(world, host="n2", resource="data").run(40)
+    assert world.online("web") == "n2"
+    world.run(until=lambda: world.online("web") not in (None, "n2"), within_s=40)
+
+
+def test_group_that_failed_on_two_hosts_does_not_try_a_third_despite_its_limit() -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n1", steps=Steps(moves=5)).settle().run(5)
+    make_unhealthy(world, MOVE).run(30)
+    assert world.online("web") == "n2"
+
+
+def test_a_suspended_resource_is_left_alone_until_it_is_resumed(world: World) -> None:
+    world.submit(BeginMaintenance(MaintenanceRecord("rewiring", "ann", 0), "web.ip"), at="n3")
+    make_unhealthy(world.run(2), host="n1").run(20)
+    assert "RESTARTING" not in world.codes and not has_moved(world)
+    world.submit(EndMaintenance("web.ip"), at="n3")
+    world.run(until=lambda: world.online("web") == "n2", within_s=20)
