@@ -41,8 +41,8 @@ from sundog.core.placement.constraints import NodeConditions  # noqa: E402
 from sundog.daemon import main as daemon_main  # noqa: E402
 from sundog.net.codec import pack  # noqa: E402
 from sunlab.demo.shop import write_key  # noqa: E402
-from unit.core import large  # noqa: E402
-from unit.daemon.test_three import Machine  # noqa: E402
+from unit.core import large_cluster  # noqa: E402
+from unit.daemon.test_three_nodes import Machine  # noqa: E402
 
 PLACEMENT_MS = 50
 STATUS_MS = 200
@@ -74,8 +74,8 @@ def cpu_ms(work):
 
 
 def placement_ms(cluster, ledger, lost=0):
-    down = dict.fromkeys(large.HOSTS[:lost], "it is not in the cluster now")
-    ledger = large.without(ledger, down)
+    down = dict.fromkeys(large_cluster.HOSTS[:lost], "it is not in the cluster now")
+    ledger = large_cluster.without(ledger, down)
     peers = Membership(cluster.nodes, 2.0)
     return cpu_ms(
         lambda: group_starts.start_due_groups(
@@ -99,10 +99,10 @@ def configuration(folder):
             "nodes:",
             *(
                 f"  {name}: {{addresses: [127.0.249.{number}], votes: {int(number == 1)}, capacity: {{cpu: 256}}}}"
-                for number, name in enumerate(large.HOSTS, 1)
+                for number, name in enumerate(large_cluster.HOSTS, 1)
             ),
             "groups:",
-            *(f"  g{number}: {_GROUP}" for number in range(large.GROUPS)),
+            *(f"  g{number}: {_GROUP}" for number in range(large_cluster.GROUPS)),
         ]
     )
 
@@ -141,7 +141,7 @@ async def inject_heartbeats(daemon):
                             ballot=daemon.node.voting.writer.ballot,
                         ),
                     )
-                    for number, name in enumerate(large.HOSTS[1:], 2)
+                    for number, name in enumerate(large_cluster.HOSTS[1:], 2)
                 )
             )
         await asyncio.sleep(0.2)
@@ -173,7 +173,7 @@ async def status_ms(folder):
     daemon_main.reset_host = lambda _: sys.exit(
         "a lease has run out: this machine is too busy"
     )  # never reset this host
-    machine = Machine(str(folder), large.HOSTS[0], configuration(folder))
+    machine = Machine(str(folder), large_cluster.HOSTS[0], configuration(folder))
     machine.boot()
     await asyncio.sleep(0)
     await machine.run.begun.wait()
@@ -181,7 +181,7 @@ async def status_ms(folder):
     until = time.monotonic() + _STARTS_WITHIN_S
     others = asyncio.ensure_future(inject_heartbeats(daemon))
     try:
-        while sum(hosts := spread(daemon.status())) < large.GROUPS or len(hosts) < len(large.HOSTS):
+        while sum(hosts := spread(daemon.status())) < large_cluster.GROUPS or len(hosts) < len(large_cluster.HOSTS):
             if time.monotonic() > until:
                 sys.exit(f"only {sum(hosts)} groups have come online, on {len(hosts)} hosts")
             await asyncio.sleep(1)
@@ -207,9 +207,9 @@ async def status_ms(folder):
 
 def main():
     compileall.compile_dir(TOP / "lib" / "sundog", quiet=2)  # as in an installed package
-    cluster = large.cluster()
-    running = large.running(cluster)
-    first = placement_ms(cluster, large.empty(cluster))
+    cluster = large_cluster.cluster()
+    running = large_cluster.running(cluster)
+    first = placement_ms(cluster, large_cluster.empty(cluster))
     print(f"load average {os.getloadavg()[0]:.1f}\nledger: {len(pack(running))} bytes\nplacing all: {first:.0f} ms")
     for lost in (1, 15):
         print(f"placing after the loss of {lost}: {placement_ms(cluster, running, lost):.0f} ms", flush=True)

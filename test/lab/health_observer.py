@@ -16,7 +16,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from sundog.console.endpoints import LocalEndpoint
 from sunlab.lab import LabError
-from unit.console.served import serve
+from unit.console.console_server import serve
 
 #: The exit status of `sundog health` that goes with each health.
 EXIT_STATUSES = {"ok": 0, "degraded": 1, "stopped": 1, "critical": 2}

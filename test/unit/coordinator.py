@@ -155,7 +155,7 @@ class RequestHandler(socketserver.StreamRequestHandler):
         self.on_request(request)
 
     def on_diff(self, request: Entry) -> None:
-        """Reply like a coordinator of the first release. The current reply is tested in daemon/changes."""
+        """Reply like a coordinator of the first release. The current reply is tested in daemon/config_changes."""
         self.say({"ok": False, "error": "unknown op 'diff'"})
 
     def on_apply(self, request: Entry) -> None:

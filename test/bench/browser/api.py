@@ -23,7 +23,7 @@ TOP = Path(__file__).parents[3]
 sys.path[:1] = [str(TOP / "lib"), str(TOP / "test")]
 
 from sunlab.measure.process_usage import cpu_s  # noqa: E402
-from unit.console.served import Browser, serve  # noqa: E402
+from unit.console.console_server import Browser, serve  # noqa: E402
 
 ROUNDS = 20
 
@@ -160,7 +160,7 @@ def drain(client):
 
 
 def measure(options, folder, stack):
-    from unit.control.desk import coordinator
+    from unit.control.fake_daemon import coordinator
 
     shops = [stack.enter_context(coordinator(folder, f"cluster{number}")) for number in range(options.clusters)]
     for shop in shops:

@@ -21,7 +21,7 @@ from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE, chromium, open_window
 from sundog.health.problem import Problem
 from sundog.incident.correlate import parse_timestamp
-from unit.console.served import serve
+from unit.console.console_server import serve
 
 #: `shown(selector)` resolves to the wall-clock time, in seconds, after the first frame that has such an element.
 SHOWN = """window.shown = (selector) => new Promise((resolve) => {

@@ -9,7 +9,7 @@ from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import open_window
 from sundog.health.problem import Problem, overall_health
 from sunlab.demo.shop import PARTS
-from unit.console.served import serve, until
+from unit.console.console_server import serve, until
 
 MARKUP = "<img src=x>"
 STATUS = healthy_status("annex", ["n1", "n2"], [MARKUP, "constructor"])

@@ -15,7 +15,7 @@ from lab.health_observer import observing
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
 from lab.witness_site import WitnessProcess
 from sunlab.lab import Lab
-from unit.console.typed import type_errors
+from unit.console.reply_validation import type_errors
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600), pytest.mark.xdist_group("verdicts")]
 

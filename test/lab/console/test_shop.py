@@ -11,8 +11,8 @@ from lab.console.shop_site import wait_for_owner
 from lab.console.window import PHONE, open_window
 from sundog.cli.main import sundog
 from sunlab.demo.shop import NODES, wait_for
-from unit.console.served import serve, until
-from unit.console.typed import type_errors
+from unit.console.console_server import serve, until
+from unit.console.reply_validation import type_errors
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
 MONITOR = shop_site.MONITOR.replace("every: 1s", "every: 5s")

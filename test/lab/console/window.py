@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect, sync_playwright
 
-from unit.console.served import PASSWORD, USER
+from unit.console.console_server import PASSWORD, USER
 
 TIMEOUT_MS = 60_000
 DESKTOP = {"width": 1360, "height": 860}

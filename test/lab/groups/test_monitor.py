@@ -7,7 +7,7 @@ import pytest
 
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
 from sunlab.lab import Lab
-from unit.daemon.linked.test_links import task
+from unit.daemon.remote_events.test_remote_events import task
 
 pytestmark = pytest.mark.lab
 MONITOR = "svc:/system/sundog/monitor:default"

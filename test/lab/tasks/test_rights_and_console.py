@@ -12,7 +12,7 @@ from lab.site import Site, layout
 from sundog.console.metrics import METRICS
 from sunlab.demo import console
 from sunlab.lab import Lab
-from unit.console.served import Browser
+from unit.console.console_server import Browser
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 NODES = ("n1", "n2", "n3")

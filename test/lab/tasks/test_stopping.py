@@ -8,7 +8,7 @@ import pytest
 
 from lab.site import COORDINATOR, FAILFAST, RESTARTS_WITHIN_S, Site, layout
 from lab.tasks.no_reset_site import NET, NoResetSite, boot_site
-from unit.daemon.test_upkeep import documented_commands as task
+from unit.daemon.test_live_changes import documented_commands as task
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("stopping")]
 

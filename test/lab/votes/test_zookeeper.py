@@ -9,7 +9,7 @@ import pytest
 from lab.site import Site
 from lab.witness_site import NODES, THIRD_SITE_TIMEOUT_S, third_site
 from sunlab.lab import Lab
-from unit.link.zookeeper_servers import Servers, installed
+from unit.quorum.zookeeper_servers import Servers, installed
 
 pytestmark = [
     pytest.mark.lab,

@@ -13,11 +13,11 @@ from sundog.errors import SundogError
 from sundog.incident.correlate import build_incidents
 from sundog.incident.history_files import FILE
 from sundog.incident.timestamps import ClusterClockReading
-from unit.alert.mailserver import MailServer
-from unit.alert.tellers import BACK, FALLS, SERVES, Site, away, fails, serves
+from unit.alert.alertd_cluster import BACK, FALLS, SERVES, Site, away, fails, serves
+from unit.alert.mail_server import MailServer
 from unit.alert.test_incident import BEGAN, db, lost
+from unit.fake_servers import fake_server
 from unit.ports import free_port
-from unit.talkers import fake_server
 
 HOURS = 3 * 3600.0
 

@@ -9,10 +9,10 @@ import pytest
 
 from sundog.alert import Refused
 from sundog.alertd.testing import build_test_message
-from unit.alert.tellers import BACK, FALLS, SERVES, Site
+from unit.alert.alertd_cluster import BACK, FALLS, SERVES, Site
 from unit.alert.test_types import DOWN, Hook, tell
+from unit.fake_servers import fake_server
 from unit.ports import free_port
-from unit.talkers import fake_server
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.alertd.testing import build_test_message
 from unit.alert.test_types import DOWN, Hook, secret, tell
-from unit.talkers import fake_server
+from unit.fake_servers import fake_server
 
 MARKUP = "<!channel> <@U1> <users/all> <at>Ann</at> @all <http://x|y> [y](http://x) ``` {{DATE(2026)}} a & b"
 MARKED_UP = DOWN._replace(headline=MARKUP, text=f"first\n\n{MARKUP}\n")

@@ -11,10 +11,10 @@ import pytest
 from sundog import alert
 from sundog.alert import Refused, mail
 from sundog.errors import SundogError
-from unit.alert.mailserver import MailServer
+from unit.alert.mail_server import MailServer
 from unit.alert.test_types import DOWN, secret, tell
+from unit.fake_servers import fake_server, sends_lines
 from unit.ports import free_port
-from unit.talkers import fake_server, sends_lines
 
 
 def deliver(mails, *messages, **keys):

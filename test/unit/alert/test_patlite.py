@@ -8,9 +8,9 @@ import pytest
 from sundog.alertd import testing
 from sundog.alertd.periodic import LIGHT_REFRESH_S
 from sundog.errors import SundogError
-from unit.alert.tellers import BACK, FALLS, SERVES, Site
+from unit.alert.alertd_cluster import BACK, FALLS, SERVES, Site
 from unit.alert.test_types import tell
-from unit.talkers import fake_server, http_response
+from unit.fake_servers import fake_server, http_response
 from unit.two_nodes import TWO
 
 RED, AMBER, GREEN = (f"58 58 53 00 00 06 {lamps} 09 09 09" for lamps in ("02 00 00", "00 01 00", "00 00 01"))

@@ -12,7 +12,7 @@ from sundog.alertd.status_report import FIRST_REPORT_S, SILENT_S, LatestReport
 from sundog.alertd.testing import with_senders
 from sundog.errors import ConfigProblem
 from sundog.monitord.alertd_supervisor import FIRST_RESTART_DELAY, HANGS_AFTER, AlertdSupervisor
-from unit.alert.tellers import OPS
+from unit.alert.alertd_cluster import OPS
 from unit.two_nodes import TWO
 
 

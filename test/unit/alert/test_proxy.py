@@ -9,8 +9,8 @@ import pytest
 from sundog.errors import SundogError
 from sundog.net.tcp.certificate import create_certificate
 from unit.alert.test_types import Hook, secret, tell
+from unit.fake_servers import fake_server
 from unit.ports import free_port
-from unit.talkers import fake_server
 
 pytestmark = pytest.mark.slow
 

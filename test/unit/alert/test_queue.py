@@ -9,7 +9,7 @@ from sundog.alertd import queue
 from sundog.alertd.queue import MAX_MESSAGES, AlertQueue, summarize_queue
 from sundog.incident import render
 from sundog.incident.correlate import build_incidents
-from unit.alert.tellers import FALLS, SERVES, Site, away, fails, serves
+from unit.alert.alertd_cluster import FALLS, SERVES, Site, away, fails, serves
 from unit.alert.test_incident import BEGAN
 from unit.alert.test_types import DOWN
 

@@ -16,9 +16,9 @@ from sundog.errors import SundogError
 from sundog.kinds import ALERTS
 from sundog.method_args import build_params
 from sundog.net.tcp.certificate import create_certificate
-from unit.alert.mailserver import MailServer
+from unit.alert.mail_server import MailServer
+from unit.fake_servers import fake_server, http_response, sends_lines
 from unit.ports import free_port
-from unit.talkers import fake_server, http_response, sends_lines
 
 DOWN = Message(
     "shop",

@@ -11,7 +11,7 @@ from sundog.config.load import validate
 from sundog.resource import parameters
 from sundog.support.host.prerequisites import check_resources_and_monitors
 from sundog.terminal import formatting
-from unit.talkers import fake_server, http_response, sends_http_response
+from unit.fake_servers import fake_server, http_response, sends_http_response
 from unit.two_nodes import TWO
 
 TEXT = (

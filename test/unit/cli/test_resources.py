@@ -12,8 +12,8 @@ from sundog.daemon.groups.actions import InstanceStatus
 from sundog.daemon.operations import resources
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.coordinator import group, status
-from unit.daemon import test_three
-from unit.daemon.changes.test_commands import play  # noqa: F401  (fixture)
+from unit.daemon import test_three_nodes
+from unit.daemon.config_changes.test_commands import play  # noqa: F401  (fixture)
 
 MORE = """      cache: {{type: task, start: cache, needs: [app]}}
       other: {{type: task, start: other}}
@@ -24,7 +24,7 @@ MORE = """      cache: {{type: task, start: cache, needs: [app]}}
 @pytest.fixture
 def shop(play, monkeypatch):  # noqa: F811
     """Three coordinators. In the group web on n1, cache needs app."""
-    monkeypatch.setattr(test_three, "SOURCE", test_three.SOURCE.replace("  web2:\n", MORE))
+    monkeypatch.setattr(test_three_nodes, "SOURCE", test_three_nodes.SOURCE.replace("  web2:\n", MORE))
     return play
 
 

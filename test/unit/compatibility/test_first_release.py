@@ -11,8 +11,8 @@ import pytest
 from sundog.control import client
 from sundog.control.rights import Denied, Rights, check_permission
 from sundog.daemon import control_server, rate_limits
-from unit.control.desk import UIDS, coordinator, install_users
-from unit.daemon.test_three import run_on_three_nodes
+from unit.control.fake_daemon import UIDS, coordinator, install_users
+from unit.daemon.test_three_nodes import run_on_three_nodes
 
 TOP = Path(__file__).parents[3]
 LAUNCHERS = ("sundogd", "sundog-failfast")

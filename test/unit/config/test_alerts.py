@@ -17,9 +17,9 @@ from sundog.daemon.config.compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
 from sundog.incident.render import KINDS
 from sundog.resource import parameters
-from unit.alert.mailserver import MailServer
+from unit.alert.mail_server import MailServer
+from unit.fake_servers import fake_server
 from unit.ports import free_port
-from unit.talkers import fake_server
 from unit.two_nodes import TWO
 
 GROUP = "groups: {db: {nodes: [n1, n2], resources: {db: {type: exec, start: /opt/db}}}}\n"

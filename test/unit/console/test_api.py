@@ -17,8 +17,8 @@ from sundog.console.login.sessions import Sessions
 from sundog.console.settings import ApiToken
 from sundog.control.operations import COMMAND, OPERATIONS, READ, Operation, RequestField
 from sunlab.demo.shop import PARTS
-from unit.console.served import PASSWORD, serve, until
-from unit.control.desk import coordinator, install_users
+from unit.console.console_server import PASSWORD, serve, until
+from unit.control.fake_daemon import coordinator, install_users
 from unit.coordinator import group
 
 TOKENS = (

@@ -15,9 +15,9 @@ from sundog.console.settings import ApiToken
 from sundog.daemon.operations import history
 from sundog.incident.correlate import SERVES, GroupOutcome, format_timestamp
 from sundog.incident.outages import read_outages, sum_outages
+from unit.console.console_server import serve
 from unit.console.scrapes import make_replies, problem, values
-from unit.console.served import serve
-from unit.control.desk import coordinator
+from unit.control.fake_daemon import coordinator
 from unit.coordinator import group, status
 
 

@@ -15,8 +15,8 @@ from sundog.console.login.oidc import OidcClient
 from sundog.console.login.rate_limit import LoginRateLimiter
 from sundog.console.main import listen
 from sundog.console.settings import OidcProvider
-from unit.console.served import serve
-from unit.control.desk import coordinator, install_users
+from unit.console.console_server import serve
+from unit.control.fake_daemon import coordinator, install_users
 
 
 def encoded(raw):

@@ -4,7 +4,7 @@ import jsonschema
 
 from sundog.console.openapi import api_operations, build_description
 from sundog.console.operation_summaries import SUMMARIES
-from unit.console.typed import type_errors
+from unit.console.reply_validation import type_errors
 from unit.coordinator import group, status
 
 

@@ -19,7 +19,7 @@ from sundog.incident.correlate import format_timestamp
 from sundog.incident.timeline import STARTED, GroupMove, TimelinePhase, with_steps
 from sundog.journal import writer as journal
 from sundog.support import journals, peer_queries
-from unit.daemon.test_three import run_on_three_nodes
+from unit.daemon.test_three_nodes import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 

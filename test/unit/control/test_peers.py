@@ -5,7 +5,7 @@ import pytest
 from sundog import peer_requests
 from sundog.config.sections.heartbeat_links import lan_endpoints
 from sundog.control.client import Refused
-from unit.daemon.test_three import run_on_three_nodes
+from unit.daemon.test_three_nodes import run_on_three_nodes
 
 STATUS = {"op": "status"}
 

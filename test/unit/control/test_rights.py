@@ -17,7 +17,7 @@ from sundog.control.rights import Denied, Rights, check_permission, derive_right
 from sundog.daemon import control_server
 from sundog.solaris import rbac
 from sundog.system.run import CommandResult
-from unit.control.desk import UIDS, coordinator, install_users
+from unit.control.fake_daemon import UIDS, coordinator, install_users
 
 ZONES = {"web": ["web1"], "web2": [], "pair": ["a", "b"]}
 ANN = Rights(groups=frozenset({"web"}))

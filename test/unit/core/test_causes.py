@@ -21,8 +21,8 @@ from sundog.core.messages.requests import BeginMaintenance
 from sundog.core.recovery import failures
 from sundog.kinds import MOVE
 from sundog.net.codec import pack, unpack
-from unit.core import test_upkeep
-from unit.core.core_cell import effects_of
+from unit.core import test_maintenance
+from unit.core.instant_cluster import effects_of
 
 TOP = Path(__file__).parents[3]
 #: The codes of causes. Those after NO_CAUSE belong to refusals, which are not stored.
@@ -46,14 +46,14 @@ def ledger_format(request, monkeypatch):
 
 @pytest.fixture
 def cell(ledger_format):
-    cell = test_upkeep.site()
+    cell = test_maintenance.site()
     assert cell.nodes["n2"].ledger.format == ledger_format
     return cell
 
 
 @pytest.mark.parametrize("reason", LOOKALIKES)
 def test_the_reason_of_a_drain_does_not_make_a_group_unhealthy(cell, ledger_format, reason):
-    cell.ask(BeginMaintenance(replace(test_upkeep.PATCHING, reason=reason), node="n1"))
+    cell.ask(BeginMaintenance(replace(test_maintenance.PATCHING, reason=reason), node="n1"))
     cell.run(3.0)
     assert cell.owners == ["big online n2", "mid online n2", "web online n2"]
     assert not {"GROUP-ILL", "GROUP-WELL"}.intersection(cell.codes())
@@ -81,10 +81,10 @@ def test_the_output_of_a_probe_does_not_follow_a_group_to_its_next_node(cell, ou
 def test_monitor_settings_apply_only_to_failures_that_the_monitor_detects(
     ledger_format, monkeypatch, monitor, output, owner
 ):
-    cluster = test_upkeep.Site.cluster
+    cluster = test_maintenance.Site.cluster
     web = replace(cluster.groups["web"], monitors=(Monitor("page", "http", (), "ip0", steps=Steps(moves=0)),))
-    monkeypatch.setattr(test_upkeep.Site, "cluster", replace(cluster, groups={**cluster.groups, "web": web}))
-    cell = test_upkeep.site()
+    monkeypatch.setattr(test_maintenance.Site, "cluster", replace(cluster, groups={**cluster.groups, "web": web}))
+    cell = test_maintenance.site()
     cell.submit("n1", events.ResourceUnhealthy("web", "ip0", failed_check(output, MOVE), monitor))
     cell.run(3.0)
     entry = cell.entry()

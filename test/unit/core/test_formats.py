@@ -15,7 +15,7 @@ from sundog.core.messages.effects import Effect, VoteState
 from sundog.core.messages.frames import Block, Blocks, GroupReport, Heartbeat, LedgerIs
 from sundog.core.messages.request_codec import parse_command
 from sundog.net.codec import FrameError, pack, pack_body, unpack, unpack_body
-from unit.core.core_cell import NODES, InstantCluster, effects_of
+from unit.core.instant_cluster import NODES, InstantCluster, effects_of
 
 BALLOT = (4, "n1/a")
 LEDGER = Ledger(

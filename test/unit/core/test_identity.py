@@ -10,7 +10,7 @@ from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.messages.effects import Activate, AnswerRequest, Deactivate, JournalMessage
 from sundog.core.messages.events import Activated, Deactivated, IdentitiesFound, Requested
 from sundog.core.messages.request_codec import parse_command
-from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
+from unit.core.instant_cluster import CLUSTER, NODES, InstantCluster, effects_of
 
 TANK = {"pool tank": "1111"}
 WEB = Group("web", NODES, (Resource("data", "zpool", (), (PoolName("tank"),)),))

@@ -14,7 +14,7 @@ from sundog.core.messages.events import Boot, FrameReceived
 from sundog.core.messages.frames import Heartbeat
 from sundog.core.messages.request_codec import parse_command
 from sundog.core.node import Node
-from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
+from unit.core.instant_cluster import CLUSTER, NODES, InstantCluster, effects_of
 
 
 def test_one_node_of_three_leads_and_all_know_it() -> None:

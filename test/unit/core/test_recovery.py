@@ -17,7 +17,7 @@ from sundog.core.recovery import failures
 from sundog.core.recovery.local import WAIT, LocalRecovery, RecoveryDecision
 from sundog.kinds import MOVE, RESET, RESTART
 from sundog.resource import exec as exec_
-from unit.core.core_cell import CLUSTER, NODES, InstantCluster, effects_of
+from unit.core.instant_cluster import CLUSTER, NODES, InstantCluster, effects_of
 
 POOL = Resource("pool", "zpool", (), ())
 IP = Resource("ip", "floating-ip", (), ())

@@ -12,7 +12,7 @@ from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import Ask, Told
 from sundog.core.messages.requests import RequestEnvelope
 from sundog.net.codec import pack_body, unpack_body
-from unit.core.core_cell import CLUSTER, InstantCluster, effects_of
+from unit.core.instant_cluster import CLUSTER, InstantCluster, effects_of
 
 RECORD = MaintenanceRecord("patch", "ann", 10, 70, True)
 #: Recorded from the code before requests had classes. Nodes of different versions exchange these: never change one.

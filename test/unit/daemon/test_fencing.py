@@ -16,7 +16,7 @@ from sundog.errors import SundogError
 from sundog.fence import agent
 from sundog.fence.manual import Params as Manual
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device
-from unit.fence.fence_world import FenceEnvironment, level
+from unit.fence.fake_devices import FenceEnvironment, level
 from unit.pauses import run_without_pauses
 
 

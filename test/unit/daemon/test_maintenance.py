@@ -10,8 +10,8 @@ import pytest
 from sundog.core.messages.frames import LedgerIs
 from sundog.daemon.handover import group_handover
 from sundog.net.heartbeat_links import HeartbeatLinks
-from unit.daemon.test_leave import wait_until_online
-from unit.daemon.test_three import ThreeNodes, run_on_three_nodes
+from unit.daemon.test_graceful_shutdown import wait_until_online
+from unit.daemon.test_three_nodes import ThreeNodes, run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 

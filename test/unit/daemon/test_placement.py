@@ -13,8 +13,8 @@ from sundog.cli.main import run
 from sundog.core.lead import failback
 from sundog.daemon import failback_windows
 from unit.config.test_docs import TOP
-from unit.daemon.test_leave import wait_until_online
-from unit.daemon.test_three import run_on_three_nodes
+from unit.daemon.test_graceful_shutdown import wait_until_online
+from unit.daemon.test_three_nodes import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from unit.daemon.test_three import run_on_three_nodes
+from unit.daemon.test_three_nodes import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 

@@ -13,7 +13,7 @@ from sundog.daemon import fencing
 from sundog.daemon.fencing import FIRST_TEST_DELAY_S, TEST_INTERVAL_S
 from sundog.fence.manual import Params as Manual
 from sundog.fence.parts.device import OFF, ON
-from unit.fence.fence_world import FenceEnvironment, level
+from unit.fence.fake_devices import FenceEnvironment, level
 
 SOON, LATE = FIRST_TEST_DELAY_S
 

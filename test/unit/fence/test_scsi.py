@@ -29,7 +29,7 @@ from sundog.solaris import sg_persist
 from sundog.solaris.sg_persist import Reservation, ReservationsNotSupported, ScsiDisk
 from sundog.system import stuck_processes
 from sundog.system.run import CommandNotRun, CommandResult
-from unit.fence.array import FakeDiskArray
+from unit.fence.fake_disk_array import FakeDiskArray
 
 A = "/dev/rdsk/c0t3d0s2"
 B = "/dev/rdsk/c0t4d0s2"

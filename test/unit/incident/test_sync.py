@@ -7,7 +7,7 @@ import pytest
 
 from sundog.incident import queries
 from unit.control.test_history import wait_until_settled
-from unit.daemon.test_three import run_on_three_nodes
+from unit.daemon.test_three_nodes import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 

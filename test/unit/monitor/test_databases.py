@@ -9,8 +9,8 @@ import pytest
 from sundog.kinds import MONITORS, Condition, State
 from sundog.method_args import build_params
 from sundog.monitor import ask
+from unit.fake_servers import Handler, fake_server, sends_forever, sends_lines, stays_silent
 from unit.ports import free_port
-from unit.talkers import Handler, fake_server, sends_forever, sends_lines, stays_silent
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED

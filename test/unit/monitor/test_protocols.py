@@ -14,8 +14,8 @@ from sundog.method_args import build_params
 from sundog.monitor import ask
 from sundog.monitor.parts.certificate_expiry import read_expiry
 from sundog.net.tcp.certificate import create_certificate
+from unit.fake_servers import Handler, closes_connection, fake_server, sends_forever, sends_lines, stays_silent
 from unit.ports import free_port
-from unit.talkers import Handler, closes_connection, fake_server, sends_forever, sends_lines, stays_silent
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED

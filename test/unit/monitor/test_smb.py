@@ -10,8 +10,8 @@ import pytest
 from sundog.kinds import Condition, State
 from sundog.method_args import build_params
 from sundog.monitor import ask, smb
+from unit.fake_servers import closes_connection, fake_server
 from unit.monitor.real_servers import SERVERS, smbd
-from unit.talkers import closes_connection, fake_server
 
 pytestmark = pytest.mark.slow
 GOOD = Condition.ONLINE

@@ -11,8 +11,8 @@ from sundog.kinds import MONITORS, Condition, State
 from sundog.method_args import build_params
 from sundog.monitor import ask
 from sundog.monitor.parts import zone_shell
+from unit.fake_servers import Handler, closes_connection, fake_server, http_response, sends_http_response, stays_silent
 from unit.ports import free_port
-from unit.talkers import Handler, closes_connection, fake_server, http_response, sends_http_response, stays_silent
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED

@@ -3,7 +3,7 @@
 from sundog.monitor import command
 from sundog.monitord.health_state import BAD, LONGEST_TEXT, UNKNOWN, ProbeResult
 from sundog.monitord.single_check import check_once
-from unit.monitord.test_watch import WELL, World, resource
+from unit.monitord.test_scheduler import WELL, World, resource
 
 
 def page(**more):

@@ -13,8 +13,8 @@ from sundog.monitord.health_state import BAD, SECONDARY, UNKNOWN, ProbeResult
 from sundog.monitord.probe import run_check
 from sundog.monitord.scheduler import CheckOrder, CheckSpec
 from sundog.net.tcp.certificate import create_certificate
-from unit.monitord.test_watch import WELL, World, resource
-from unit.talkers import fake_server, stays_silent
+from unit.fake_servers import fake_server, stays_silent
+from unit.monitord.test_scheduler import WELL, World, resource
 
 STALLS = ProbeResult(UNKNOWN, "it has not answered to the end")
 

@@ -18,7 +18,7 @@ import sys
 sys.path[:0] = sys.argv[1:]
 import kazoo.client, pexpect, pg8000.native, pymysql, pysnmp.hlapi.v3arch.asyncio, rich.style, smb.SMBConnection
 import serial, sundog.dns_messages, sundog.monitor.parts.certificate_expiry
-from unit.console.served import serve
+from unit.console.console_server import serve
 with serve({}, ".") as served:
     print(served.stranger().get("/").status)
 """

@@ -6,7 +6,7 @@ import pytest
 
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from sunlab.demo.shop import PARTS
-from unit.console.served import serve
+from unit.console.console_server import serve
 
 MAIN = "cluster.yaml"
 SHOP = {name: (PARTS / name).read_text() for name in (MAIN, "zones/web1.cfg")}

@@ -10,7 +10,7 @@ from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import ONLINE, STOPPING, Failure, GroupEntry, Ledger
 from sundog.daemon.groups import rechecks as daemon
 from sundog.errors import SundogError
-from unit.core.core_cell import CLUSTER
+from unit.core.instant_cluster import CLUSTER
 
 WEB = Group(
     "web",

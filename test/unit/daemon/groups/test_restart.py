@@ -8,7 +8,7 @@ from sundog.core.messages.events import Activated, Deactivated, GroupFailed, Ope
 from sundog.daemon.groups.actions import DirectStop, Disable, Enable
 from sundog.daemon.groups.layered_stop import MAX_REPEATED_ORDERS, STUCK_S
 from sundog.daemon.groups.state_machine import ACTIVE, HELD, GroupStateMachine
-from unit.daemon.groups.test_track import (
+from unit.daemon.groups.test_state_machine import (
     COMMAND,
     DATA,
     DOWN,

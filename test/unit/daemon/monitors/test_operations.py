@@ -7,7 +7,7 @@ import pytest
 
 from sundog.control.client import Control
 from sundog.monitord.result_history import HistoryWriter, Sample
-from unit.daemon import test_three
+from unit.daemon import test_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -16,7 +16,9 @@ SQL = {"group": "web", "monitor": "sql"}
 
 
 def test_any_node_answers_for_the_cluster_and_a_suspension_expires(tmp_path, monkeypatch):
-    monkeypatch.setattr(test_three, "SOURCE", test_three.SOURCE.replace("timeout: 2s", "timeout: 5s") + MONITORS)
+    monkeypatch.setattr(
+        test_three_nodes, "SOURCE", test_three_nodes.SOURCE.replace("timeout: 2s", "timeout: 5s") + MONITORS
+    )
     now = time.time()
     for node, samples in {
         "n1": [Sample(now - 10 * n, "good", 0.5) for n in range(1900, 0, -1)],
@@ -63,4 +65,4 @@ def test_any_node_answers_for_the_cluster_and_a_suspension_expires(tmp_path, mon
             30,
         )
 
-    test_three.run_on_three_nodes(tmp_path, 210, scene)
+    test_three_nodes.run_on_three_nodes(tmp_path, 210, scene)

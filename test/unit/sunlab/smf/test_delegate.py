@@ -10,7 +10,7 @@ from sunlab.smf.restarter.messages import (
     RestarterUnbound,
     StateReported,
 )
-from unit.sunlab.smf.smf_world import StartdHarness, fmri, needs
+from unit.sunlab.smf.startd_harness import StartdHarness, fmri, needs
 
 OURS = fmri("inetd")
 

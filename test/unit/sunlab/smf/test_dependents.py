@@ -6,7 +6,7 @@ import pytest
 
 from sunlab.smf.restarter.instance_spec import InstanceSpec
 from sunlab.smf.restarter.messages import Abandon, Enabled, Removed, Run
-from unit.sunlab.smf.smf_world import StartdHarness, fmri, needs
+from unit.sunlab.smf.startd_harness import StartdHarness, fmri, needs
 
 # --- restart_on
 

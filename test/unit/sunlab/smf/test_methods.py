@@ -8,7 +8,7 @@ from sunlab import platform
 from sunlab.smf.restarter.instance_spec import InstanceSpec
 from sunlab.smf.restarter.messages import Abandon, DisableTemporarily, InstanceBroken
 from sunlab.smf.restarter.methods import parse_kill_signal, signal_name
-from unit.sunlab.smf.smf_world import StartdHarness, fmri, needs
+from unit.sunlab.smf.startd_harness import StartdHarness, fmri, needs
 
 # --- method results
 

@@ -2,7 +2,7 @@
 
 from sunlab.smf.milestone import find_leaves
 from sunlab.smf.restarter.instance_spec import InstanceSpec
-from unit.sunlab.smf.smf_world import StartdHarness, fmri, needs
+from unit.sunlab.smf.startd_harness import StartdHarness, fmri, needs
 
 
 def disable_in_order(world: StartdHarness) -> list[str]:

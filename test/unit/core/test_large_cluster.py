@@ -1,0 +1,93 @@
+"""The ledger of 500 groups on 32 nodes fits into frames, and into the slot of a quorum disk."""
+
+from dataclasses import replace
+
+import pytest
+
+from sundog.core.cause.codes import RESOURCE_FAILED, Cause
+from sundog.core.lead import failure_clearing
+from sundog.core.ledger import failure_causes
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.messages.frames import Block, LedgerIs, Write
+from sundog.core.placement import forecast
+from sundog.core.recovery import failures as recovery_failures
+from sundog.net import fragments
+from sundog.net.codec import BodyPacker, pack_body, unpack_body
+from sundog.quorum.disk.client import SLOT_BYTES, QuorumDiskClient
+from unit.core import large_cluster
+
+
+@pytest.fixture(scope="module")
+def after_loss():
+    cluster = large_cluster.cluster()
+    lost = dict.fromkeys(large_cluster.HOSTS[:15], "it is not in the cluster now")
+    ledger = large_cluster.running(cluster)
+    assert {entry.state for entry in ledger.groups.values()} == {"online"}
+    return cluster, forecast.stable_ledger(cluster, large_cluster.without(ledger, lost), lost)
+
+
+@pytest.mark.parametrize(
+    "detail",
+    [
+        "cannot import '{0}': one or more devices is unavailable",
+        "/{0}, where pool {0} is to be mounted, is not empty on this host: it has notes, old; "
+        "look at it and move it away: ls -la /{0}",
+    ],
+)
+def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(after_loss, detail, tmp_path):
+    cluster, ledger = after_loss
+    ledger = replace(
+        ledger,
+        groups={
+            name: recovery_failures.add_failure(
+                entry, entry.owner, Cause(RESOURCE_FAILED, resource="data", detail=detail.format(name))
+            )
+            for name, entry in ledger.groups.items()
+        },
+    )
+    ledger = replace(
+        ledger,
+        groups={
+            name: replace(
+                entry,
+                repairs={entry.owner: 1},
+                failures=(
+                    replace(
+                        entry.failures[0],
+                        cause=failure_causes.PREFLIGHT,
+                        config_version=12,
+                        definition=failure_clearing.definition_checksum(cluster, cluster.groups[name], "data"),
+                    ),
+                ),
+            )
+            for name, entry in ledger.groups.items()
+        },
+    )
+    ledger = recovery_failures.trim_details(ledger)
+    failures = [entry.failures[0] for entry in ledger.groups.values()]
+    assert {one.resource for one in failures} == {"data"}
+    assert sum(one.finding.detail != "…" for one in failures) > 100
+    block = Block("n1", (9, "n1"), (9, "n1"), ledger, 9, 1)
+    (tmp_path / "disk").write_bytes(bytes(80 * SLOT_BYTES))
+    disk = QuorumDiskClient(str(tmp_path / "disk"), "large", large_cluster.HOSTS, "n1", bytes(32))
+    try:
+        assert disk.exchange(block) == (block,)
+    finally:
+        disk.close()
+    received = fragments.Reassembler()
+    whole = [received.join(seq, part) for seq, part in enumerate(fragments.split_body(pack_body(Write(1, block))))][-1]
+    assert unpack_body(whole).block == block
+
+
+def test_a_ledger_is_packed_once_for_all_nodes_and_anew_when_anything_differs():
+    packer = BodyPacker()
+    one = Ledger(1)
+    two = Ledger(2)
+    assert packer.pack(LedgerIs(one, (1, "n1"))) is packer.pack(LedgerIs(one, (1, "n1")))
+    for body in (
+        LedgerIs(two, (1, "n1")),
+        LedgerIs(two, (2, "n1")),
+        Write(1, Block("n1", ledger=one)),
+        Write(2, Block("n1", ledger=one)),
+    ):
+        assert unpack_body(packer.pack(body)) == body

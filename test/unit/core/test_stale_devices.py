@@ -1,0 +1,196 @@
+"""Determining the current devices of a pool, judging an import, and recording the devices in the ledger."""
+
+from dataclasses import replace
+
+import pytest
+
+from sundog.core.group import device_records, exclusive_resources, stale_devices
+from sundog.core.group.stale_devices import DeviceLabel, DeviceState, Vdev
+from sundog.core.lead import data_loss
+from sundog.core.ledger import formats, pool_devices
+from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.ledger.pool_devices import PoolDevices
+from sundog.core.member.membership import LastHeartbeat
+from sundog.core.messages.frames import GroupReport
+from sundog.core.messages.requests import AcceptDataLoss
+from sundog.core.placement.constraints import NodeConditions
+from sundog.net.codec import pack, unpack
+from unit.core import large_cluster
+
+A, B, C, D = (10**18 + number for number in (1, 2, 3, 4))
+MIRROR = Vdev(9, (Vdev(A), Vdev(B)))
+THREE_WAY = Vdev(9, (Vdev(A), Vdev(B), Vdev(C)))
+RAIDZ2 = Vdev(9, tuple(map(Vdev, (A, B, C, D))), 2)
+WITH_SPARE = Vdev(9, (Vdev(A), Vdev(8, (Vdev(B), Vdev(C)))))
+SECOND = Vdev(7, (Vdev(C), Vdev(D)))
+
+
+def label(guid, tree=MIRROR, txg=10, vdev=0, history=0):
+    return DeviceLabel(
+        f"disk{guid % 10}",
+        "tank",
+        "1",
+        guid,
+        vdev,
+        tree,
+        frozenset((one, history) for one in range(txg - 5, txg + 1)),
+        txg,
+    )
+
+
+def tags(*vdevs):
+    return tuple(map(pool_devices.join_tags, vdevs))
+
+
+def guids(labels):
+    return [one.guid for one in labels]
+
+
+@pytest.mark.parametrize(
+    "tree, current, visible, stale",
+    [
+        (MIRROR, [A], [B], [B]),
+        (MIRROR, [A], [A], []),
+        (MIRROR, [A], [A, B], []),
+        (MIRROR, [A, B], [B], []),
+        (THREE_WAY, [A], [B, C], [B, C]),
+        (THREE_WAY, [A, C], [B, C], []),
+        (RAIDZ2, [A, B], [C, D], [C, D]),
+        (RAIDZ2, [A, B], [A, C, D], [C, D]),
+        (RAIDZ2, [A, B, C], [B, C, D], []),
+        (WITH_SPARE, [A, C], [C], []),
+        (WITH_SPARE, [A], [B, C], [B, C]),
+        (WITH_SPARE, [A, C], [B], [B]),
+    ],
+)
+def test_current_devices_must_cover_the_vdev(tree, current, visible, stale):
+    assert guids(stale_devices.judge_import(tags(current), [label(guid, tree) for guid in visible]).stale) == stale
+
+
+def test_each_top_level_vdev_is_judged_and_one_without_a_record_is_left_to_zfs():
+    visible = [label(A), label(D, SECOND, vdev=1)]
+    verdict = stale_devices.judge_import(tags([A], [C]), visible)
+    assert guids(verdict.stale) == [D] and stale_devices.abandoned_guids(verdict) == [C]
+    assert stale_devices.tags_after_accepting(tags([A], [C]), verdict) == tags([A], [D])
+    assert stale_devices.judge_import(tags([A]), visible) == (tuple(visible), (), ())
+
+
+def test_the_last_device_of_a_mirror_is_current_under_its_new_guid_and_the_detached_one_is_kept_out():
+    alone = label(9, Vdev(9))
+    detached = label(B, txg=500, history=1)
+    assert stale_devices.judge_import(tags([A]), [alone, detached]) == ((alone,), (), ())
+    assert guids(stale_devices.judge_import(tags([9]), [detached]).stale) == [B]
+
+
+def test_a_member_that_zfs_would_prefer_is_refused_only_if_it_has_another_history():
+    assert guids(stale_devices.judge_import(tags([A]), [label(A), label(B, txg=12, history=1)]).diverged) == [B]
+    assert not stale_devices.judge_import(tags([A]), [label(A), label(B, txg=12)]).diverged
+    assert not stale_devices.judge_import(tags([A]), [label(A), label(B, txg=8, history=1)]).diverged
+
+
+@pytest.mark.parametrize(
+    "previous, states, current",
+    [
+        ([A, B], {A: {}}, [A]),
+        ([A, B], {A: {}, B: {"has_errors": True}}, [A]),
+        ([A], {A: {}, B: {"is_settled": False}}, [A]),
+        ([A], {A: {}, B: {}}, [A, B]),
+        ([A], {B: {"is_settled": False}}, [B]),
+        ([A], {A: {"has_errors": True}, B: {"is_settled": False}}, [A]),
+        ([B], {A: {"has_errors": True}, B: {"has_errors": True, "is_failing": True}}, [A]),
+        ([A, B], {guid: {"has_errors": True, "is_failing": True} for guid in (A, B)}, [A, B]),
+        ([A], {}, [A]),
+    ],
+)
+def test_owner_records_the_devices_that_hold_its_writes(previous, states, current):
+    found = [DeviceState(label(guid), **state) for guid, state in states.items()]
+    assert stale_devices.current_devices(tags(previous), found) == tags(current)
+
+
+RECORD = PoolDevices(tags([A]), 1700000000)
+ENTRY = GroupEntry("online", "n1", 3, exclusive_resources=("pool tank",), devices={"pool tank": RECORD})
+
+
+def test_only_the_owner_of_this_epoch_is_believed_and_only_about_its_own_pools():
+    new = {"pool tank": PoolDevices(tags([A, B])), "pool other": RECORD}
+    assert device_records.record_devices(ENTRY, GroupReport("db", 2, "online", devices=new), Ledger()) == ENTRY
+    assert device_records.record_devices(ENTRY, GroupReport("db", 3, "stopped", devices=new), Ledger()).devices == {
+        "pool tank": new["pool tank"]
+    }
+
+
+def test_a_full_ledger_takes_no_further_pool_but_keeps_its_records_up_to_date():
+    room = device_records.max_devices(Ledger(groups={"big": GroupEntry()}))
+    full = Ledger(groups={"big": GroupEntry(devices={"pool big": PoolDevices(tags(range(room)))})})
+    report = GroupReport("db", 3, "online", devices={"pool tank": PoolDevices(tags([B, C]))})
+    assert not device_records.record_devices(replace(ENTRY, devices={}), report, full).devices
+    assert device_records.record_devices(ENTRY, report, full).devices == report.devices
+
+
+def test_a_report_leaves_out_what_is_recorded_only_while_the_group_is_online():
+    ledger = Ledger(groups={"db": ENTRY})
+    report = GroupReport("db", 3, "online", devices=ENTRY.devices)
+    assert not device_records.without_recorded(report, ledger).devices
+    assert device_records.without_recorded(replace(report, state="stopped"), ledger).devices == ENTRY.devices
+
+
+def test_the_record_travels_in_format_3_only():
+    assert unpack(GroupEntry, pack(ENTRY)) == ENTRY
+    assert not Ledger(groups={"db": ENTRY}, format=formats.SECOND).reduced_to_format().groups["db"].devices
+
+
+def test_the_record_follows_a_pool_to_another_group():
+    cluster = large_cluster.cluster()
+    name = next(iter(cluster.groups))
+    thing = f"pool {name}"
+    ledger = Ledger(
+        config_digest=cluster.digest,
+        groups={
+            "old": GroupEntry(epoch=1, exclusive_resources=(thing,), devices={thing: RECORD}),
+            name: GroupEntry(changed=True),
+        },
+    )
+    groups = exclusive_resources.follow_configuration(cluster, ledger, True).groups
+    assert (groups["old"].devices, groups[name].devices) == ({}, {thing: RECORD})
+
+
+@pytest.mark.parametrize("copied", [{}, {"devices": PoolDevices(tags([A, B, C]))}])
+def test_the_last_record_and_the_guid_follow_a_pool_out_of_a_group_that_runs_on(copied):
+    cluster = large_cluster.cluster()
+    giver, taker = list(cluster.groups.values())[:2]
+    thing = f"pool {taker.name}"
+    running = GroupEntry(
+        state="online",
+        owner="n1",
+        epoch=1,
+        exclusive_resources=(*giver.exclusive_resources, thing),
+        identities={thing: "42"},
+        devices={thing: RECORD},
+    )
+    waiting = GroupEntry(changed=True, **{name: {thing: value} for name, value in copied.items()})
+    ledger = Ledger(config_digest=cluster.digest, groups={giver.name: running, taker.name: waiting})
+    beat = LastHeartbeat("boot", 1, 1, ledger.version, "", {}, {}, cluster.digest, "", {})
+    ledger = ledger.with_group(giver.name, exclusive_resources.without_released(giver.name, beat, cluster, ledger))
+    groups = exclusive_resources.follow_configuration(cluster, ledger, True).groups
+    assert (groups[giver.name].exclusive_resources, groups[giver.name].identities, groups[giver.name].devices) == (
+        giver.exclusive_resources,
+        {},
+        {},
+    )
+    assert (groups[taker.name].identities, groups[taker.name].devices) == ({thing: "42"}, {thing: RECORD})
+
+
+def test_accepted_loss_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is_taken_offline():
+    group = next(iter(large_cluster.cluster().groups.values()))
+    ledger = Ledger(groups={group.name: replace(ENTRY, state="offline")})
+    ask = AcceptDataLoss(group.name, "n2", 3, {"pool tank": tags([B])})
+    for refused in (
+        data_loss.accept_data_loss(replace(ask, epoch=2), ledger, group, NodeConditions()),
+        data_loss.accept_data_loss(ask, ledger, group, NodeConditions({"n2": "it is drained"})),
+    ):
+        assert not refused.ok and refused.ledger is ledger
+    entry = data_loss.accept_data_loss(ask, ledger, group, NodeConditions()).ledger.groups[group.name]
+    assert pool_devices.from_identities(device_records.identities_with_devices(entry), "pool tank") == PoolDevices(
+        tags([A]), 0, tags([B])
+    )
+    assert ledger.with_group(group.name, replace(entry, wanted="offline")).groups[group.name].devices == ENTRY.devices

@@ -1,0 +1,137 @@
+"""The automatic rollback and partial restarts, run against three complete daemons."""
+
+import asyncio
+
+import pytest
+
+from sundog.core.ledger import formats
+from sundog.daemon.config_changes import verification
+from sundog.daemon.groups.actions import InstanceStatus
+from sundog.errors import SundogError
+from unit.daemon.config_changes.test_commands import play  # noqa: F401
+
+pytestmark = pytest.mark.slow
+
+SIDE = "      side: {type: task, start: one}\n  web2:"
+
+
+def fail_to_start(cluster, attempts):
+    """Make every start fail while the configuration contains "broken"."""
+
+    def install(machine):
+        enable = machine.smf.enable
+
+        def enable_unless_broken(fmris):
+            if "broken" not in machine.run.daemon.rollout.cluster.source:
+                return enable(fmris)
+            attempts.append(machine.name)
+            raise SundogError("it does not start")
+
+        machine.smf.enable = enable_unless_broken
+        machine.smf.stop_directly = lambda *_: None
+
+    for machine in cluster.machines:
+        install(machine)
+
+
+async def wait_for_format(cluster, number):
+    await cluster.until(lambda: all(one.run.node.ledger.format == number for one in cluster.machines), 60)
+
+
+@pytest.mark.parametrize("format", [formats.SECOND, formats.THIRD])
+def test_failed_interactive_change_is_rolled_back_and_can_be_corrected(play, monkeypatch, format):  # noqa: F811
+    monkeypatch.setattr(formats, "NEWEST", format)
+    monkeypatch.setattr(verification, "STEADY_S", 0.0)
+
+    async def scene(cluster, ann):
+        await wait_for_format(cluster, format)
+        assert (await ann.run_command("group", "move", "web", "--node", "n2"))[0] == 0
+        attempts = []
+        file = cluster.tmp_path / "new" / "cluster.yaml"
+        fail_to_start(cluster, attempts)
+        assert (await ann.run_command("export", file.parent))[0] == 0
+        file.write_text(file.read_text().replace("start: second", "start: broken"))
+        monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
+        status, text = await ann.run_command("apply", file, "--yes")
+        assert status == 1 and "configuration 2 was rolled back: group web2: failed on n2" in " ".join(text.split())
+        entry = cluster["n3"].run.node.ledger.groups["web2"]
+        assert (entry.state, entry.owner, entry.failures, entry.probation) == ("online", "n2", (), "")
+        assert attempts == ["n2"] or format == formats.SECOND
+        # An operator who now rolls back by habit must not get the broken configuration again.
+        await ann.wait_for_version(3)
+        assert "2, has failed" in (await ann.run_json("rollback", "--yes", on="n1")).get("error", "")
+        assert (await ann.run_command("rollback", 2, "--dry-run"))[0] == 0
+        file.write_text(file.read_text().replace("start: broken", "start: third"))
+        assert (await ann.run_command("apply", file, "--yes"))[0] == 0
+        await ann.wait_for_version(4)
+
+    play(240 + 2 * (format - formats.SECOND), scene)
+
+
+def test_later_change_by_another_operator_is_not_rolled_back(play, monkeypatch):  # noqa: F811
+    async def scene(cluster, ann):
+        await wait_for_format(cluster, formats.THIRD)
+        owner = cluster["n1"].smf
+        text = cluster.text("/bin/other")
+        app = next(fmri for fmri in owner.now if fmri.endswith("web,app"))
+        monkeypatch.setattr(verification, "STEADY_S", 600.0)
+        first = asyncio.ensure_future(ann.run_json("apply", ann.file(text), "--yes", "--rollback"))
+        await ann.wait_for_version(2)
+        assert (await cluster["n2"].ask(op="apply", source=f"{text}# theirs\n"))["version"] == 3
+        await ann.wait_for_version(3)
+        owner.now[app] = InstanceStatus("maintenance", False)
+        told = await first
+        assert not told["ok"] and told["not_rolled_back"] == "configuration 3 was applied meanwhile"
+        assert cluster["n3"].run.node.ledger.config_version == 3
+
+    play(244, scene)
+
+
+def test_blocked_or_unstoppable_resource_leaves_configuration_unchanged(play):  # noqa: F811
+    async def scene(cluster, ann):
+        await wait_for_format(cluster, formats.THIRD)
+        owner = cluster["n1"].smf
+        before = cluster.text().replace("  web2:", SIDE)
+        assert (await ann.run_json("apply", ann.file(before)))["ok"]
+        await ann.wait_for_version(2)
+        epoch = cluster.entry("n3").epoch
+        file = ann.file(before.replace("start: one", "start: two"))
+        owner.holders = lambda group, name: ["process 312 (sh)"] * (name == "side")
+        assert "process 312" in (await ann.run_json("apply", file, "--yes"))["error"]
+        del owner.holders
+        side = next(fmri for fmri in owner.now if fmri.endswith("web,side"))
+
+        def refuse(fmris, lasting):
+            del owner.disable
+            owner._ask({"op": "outcome", "fmri": side, "group": "web", "method": "stop", "ok": False, "error": "busy"})
+            owner.now[side] = InstanceStatus("maintenance", False)
+
+        owner.disable = refuse
+        told = await ann.run_json("apply", file, "--yes", on="n1")
+        assert told["rolled_back"] == {"version": 3, "restored": 2, "failed": {}} and "busy" in told["failed"]["web"]
+        await ann.wait_for_version(4)
+        assert owner.now[side].state == "online" and cluster.entry("n3").epoch == epoch
+
+    play(246, scene)
+
+
+def test_without_rollback_a_resource_that_does_not_start_again_fails_the_command(play):  # noqa: F811
+    async def scene(cluster, ann):
+        await wait_for_format(cluster, formats.THIRD)
+        before = cluster.text().replace("  web2:", SIDE)
+        assert (await ann.run_json("apply", ann.file(before)))["ok"]
+        await ann.wait_for_version(2)
+        for machine in cluster.machines:
+
+            def enable(fmris, smf=machine.smf, enable=machine.smf.enable):
+                enable(tuple(fmri for fmri in fmris if not fmri.endswith(("web,side", "group:web"))))
+                smf.now.update(
+                    {fmri: InstanceStatus("maintenance", False) for fmri in fmris if fmri.endswith("web,side")}
+                )
+
+            machine.smf.enable = enable
+            machine.smf.stop_directly = lambda *_: None
+        told = await ann.run_json("apply", ann.file(before.replace("start: one", "start: two")), "--yes")
+        assert not told["ok"] and told["version"] == 3 and "side" in told["failed"]["web"]
+
+    play(250, scene)

@@ -1,0 +1,112 @@
+"""The warnings and errors that nodes report before a change is applied."""
+
+import asyncio
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Mapping
+from unittest.mock import AsyncMock
+
+import pytest
+
+from sundog.config.model import ZooKeeperHolder
+from sundog.daemon.config_changes import node_checks
+from sundog.kinds import Activity
+from sundog.resource import zpool
+from sundog.resource.parts import config_change_checks
+from unit.daemon.config_changes.test_impact import OLD, cluster
+from unit.daemon.config_changes.test_previews import mock_daemon_on_n2
+from unit.scripted import host
+
+WITH_DATASET = OLD.replace("pool: tank}", "pool: tank}, orders: {type: dataset, dataset: tank/orders, needs: [data]}")
+NO_DATASET = (1, "", "cannot open 'tank/none': dataset does not exist\n")
+
+
+def check_results(
+    old: str, new: str, running: Mapping[str, dict[str, str]] = {"web": {}}, preflight: Mapping[str, list[str]] = {}
+) -> dict[str, node_checks.NodeCheckResult]:
+    async def asked() -> dict[str, node_checks.NodeCheckResult]:
+        daemon = mock_daemon_on_n2(cluster(old))
+        daemon.rollout.parse_config = AsyncMock(return_value=cluster(new))
+        daemon.rollout.save_to_history = AsyncMock()
+        daemon.execution.active.return_value = tuple(running)
+        daemon.execution.smf.dry_start.return_value = preflight
+        daemon.execution.smf.precheck = partial(config_change_checks.check_planned_resources, host(zfs=NO_DATASET)[0])
+        daemon.execution.states = running.__getitem__
+        daemon.peers.up.return_value = ["n1"]
+        daemon.peers.ask_all = AsyncMock(
+            return_value={"n1": {"check": {"checked": True, "errors": [], "warnings": []}}}
+        )
+        return await node_checks.check_all_nodes(daemon, cluster(new))
+
+    return asyncio.run(asked())
+
+
+def test_node_warns_of_missing_alert_file(tmp_path: Path) -> None:
+    token = tmp_path / "token"
+    new = OLD + f"alerts:\n  chat: {{type: webhook, url: 'https://chat.example.com/', token_file: {token}}}\n"
+    found = check_results(OLD, new)
+    (warning,) = found["n2"]["warnings"]
+    assert warning.startswith(f"alert chat: password file {token}: No such file") and not node_checks.format_errors(
+        found
+    )
+    token.write_text("secret\n")
+    token.chmod(0o600)
+    assert check_results(OLD, new)["n2"]["warnings"] == []
+
+
+def test_removed_dataset_is_warned_of_once_with_remount_command() -> None:
+    found = check_results(WITH_DATASET, OLD)
+    (warning,) = (text for verdict in found.values() for text in verdict["warnings"])
+    assert "zfs set canmount=on tank/orders" in warning and not node_checks.format_errors(found)
+
+
+@pytest.mark.parametrize(
+    "new",
+    [WITH_DATASET.replace("orders: {", "sales: {"), WITH_DATASET.replace("tank/orders", "tank/orders, quota: 1G")],
+    ids=["name", "quota"],
+)
+def test_a_dataset_that_a_resource_still_names_is_not_warned_of(new: str) -> None:
+    assert not any(verdict["warnings"] for verdict in check_results(WITH_DATASET, new).values())
+
+
+def test_new_group_is_refused_only_if_no_node_could_start_it(tmp_path: Path) -> None:
+    group = f"  new: {{nodes: [n2], resources: {{app: {{type: exec, start: {tmp_path}/app}}}}}}\n"
+    assert "none of its nodes: app: this host has no" in node_checks.format_errors(check_results(OLD, OLD + group))
+    assert not node_checks.format_errors(check_results(OLD, OLD + group.replace("[n2]", "[n2, n1]")))
+    (tmp_path / "app").write_text("#!/bin/sh\n")
+    assert "is not executable" in node_checks.format_errors(check_results(OLD, OLD + group))
+    (tmp_path / "app").chmod(0o755)
+    assert not node_checks.format_errors(check_results(OLD, OLD + group))
+
+
+@pytest.mark.parametrize(
+    "resource, said",
+    [
+        ("type: nfs-share, path: /tank/none", "no directory /tank/none"),
+        ("type: smb-share, path: /tank/none, name: none", "no directory /tank/none"),
+        ("type: dataset, dataset: tank/none", "no file system tank/none"),
+        ("type: iscsi-target, target: 'iqn.2026-01.com.example:a', volumes: [tank/none]", "no volume tank/none"),
+        ("type: exec, start: /tank/none", "no /tank/none"),
+    ],
+)
+def test_resource_on_pool_is_checked_where_pool_is_imported(resource: str, said: str) -> None:
+    new = OLD.replace("pool: tank}", f"pool: tank}}, more: {{{resource}, needs: [data]}}")
+    assert said in node_checks.format_errors(check_results(OLD, new, {"db": {"data": "online"}}))
+    assert not check_results(OLD, new)["n2"]["warnings"]
+
+
+def test_quorum_device_that_would_prevent_coordinator_start_is_refused(tmp_path: Path) -> None:
+    holder = ZooKeeperHolder("zookeeper", ("10.0.0.5:2181",), user="ann", password_file=str(tmp_path / "none"))
+    new = replace(cluster(OLD), holders={holder.name: holder})
+    assert "would not start again" in node_checks._coordinator_start_errors(cluster(OLD), new)[0]
+    assert node_checks._coordinator_start_errors(new, new) == []
+
+
+def test_a_new_group_whose_pool_was_imported_by_hand_is_not_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+    new = OLD + "  new: {nodes: [n2], resources: {data: {type: zpool, pool: made}}}\n"
+    assert node_checks.format_errors(check_results(OLD, new, preflight={"new": ["data: pool made is on no device"]}))
+    monkeypatch.setattr(zpool, "activity", lambda *_: Activity("pool made is imported", "", adoptable=True))
+    assert not node_checks.format_errors(
+        check_results(OLD, new, preflight={"new": ["data: pool made is imported here"]})
+    )

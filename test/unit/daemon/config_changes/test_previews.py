@@ -1,0 +1,116 @@
+"""Previews, refusals and the preflight, on a stable ledger."""
+
+import asyncio
+from dataclasses import replace
+from types import SimpleNamespace
+from unittest.mock import AsyncMock, Mock
+
+import pytest
+
+from sundog.cli.parts.dry_run import format_preview
+from sundog.config.diff import diff
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.placement.forecast import stable_ledger
+from sundog.daemon.config_changes import preflight, preview
+from sundog.daemon.config_changes.impact import forecast_impacts
+from sundog.daemon.config_changes.plan import make_plan
+from sundog.errors import ConfigProblem
+from unit.daemon.config_changes.test_impact import OLD, cluster
+
+TOGETHER = OLD.replace("[n2, n1], after", "[n1, n2], together")
+
+
+def in_maintenance(configured, *keys):
+    return replace(stable_ledger(configured), maintenance=dict.fromkeys(keys, MaintenanceRecord("patching", "ann", 0)))
+
+
+def mock_daemon_on_n2(configured):
+    daemon = Mock(loop=asyncio.get_running_loop(), forecasting=asyncio.Lock(), identity="")
+    daemon.name = "n2"
+    daemon.health.unready_reason = ""
+    daemon.journal.path = "journal"
+    daemon.settlement.cluster = configured
+    daemon.node.ledger = stable_ledger(configured)
+    daemon.settlement.layout_errors = {}
+    daemon.children.call = AsyncMock(return_value={})
+    daemon.explain = AsyncMock(return_value={"candidates": []})
+    daemon.peers.ask = AsyncMock(side_effect=lambda node, asked, _: {"obstacles": [f"a shell in {asked['group']}"]})
+    daemon.execution.active.return_value = ()
+    return daemon
+
+
+@pytest.mark.parametrize(
+    "text, asked, said",
+    [
+        (TOGETHER, "move", "with it, web would move from n1 to n2"),
+        (OLD.replace("[n2, n1]", "[n1]"), "offline", "with it, web would go offline"),
+    ],
+    ids=["together", "after"],
+)
+def test_preview_names_related_groups_and_their_blocking_processes(text, asked, said):
+    async def shown():
+        configured = cluster(text)
+        return "\n".join(
+            format_preview(
+                await preview.preview_request(mock_daemon_on_n2(configured), configured.groups["db"], asked, "")
+            )
+        )
+
+    found = asyncio.run(shown())
+    assert said in found and "blocked: a shell in web" in found
+
+
+@pytest.mark.parametrize(
+    "old, new, drained, expected",
+    [
+        (TOGETHER, TOGETHER.replace("db: {nodes: [n1, n2]", "db: {nodes: [n2]"), (), "db move n2, web move n2"),
+        (TOGETHER, TOGETHER, (), "db restart n1"),
+        (OLD.replace("after: [db], ", ""), OLD.replace("after", "together"), (), "db move n2, web keep n2"),
+        (OLD, OLD, ("node n1",), "web restart n2, db move n2"),
+        (OLD, OLD, ("node n1", "node n2"), "db stop None, web stop None"),
+    ],
+    ids=range(5),
+)
+def test_diff_shows_target_of_restart_and_groups_that_follow(old, new, drained, expected):
+    before = cluster(old)
+    after = cluster(new.replace("tank", "other"))
+    found = forecast_impacts(before, after, diff(before, after), in_maintenance(before, *drained), (), {})
+    assert ", ".join(f"{one.group} {one.action} {one.to}" for one in found) == expected
+
+
+def test_no_change_stops_a_suspended_group_that_runs_after_the_changed_one():
+    before = cluster(OLD)
+    after = cluster(OLD.replace("tank", "other"))
+    settlement = Mock(cluster=before, difference=diff)
+    settlement.ledger.return_value = in_maintenance(before, "group web")
+    settlement.extensible.return_value = {}
+    refusal = make_plan(settlement, before, after, None).refusal
+    assert isinstance(refusal, ConfigProblem) and "group web is suspended" in refusal.what
+
+
+@pytest.mark.parametrize(
+    "node, errors, ready",
+    [
+        ("n1", {"unknown": "no answer"}, False),
+        ("n1", {"unknown": "no answer", "operator": ""}, False),
+        ("n1", {"unknown": "no answer", "on": ""}, True),
+        ("n1", {"operator": ""}, True),
+        ("n2", {"unknown": "no answer"}, True),
+    ],
+)
+def test_standby_is_not_ready_if_no_fence_device_of_owner_is_reachable(node, errors, ready):
+    async def rows():
+        daemon = mock_daemon_on_n2(cluster(OLD))
+        db = daemon.rollout.cluster.groups["db"]
+        daemon.execution.smf.dry_start.return_value = {}
+        daemon.strays.register.problems.return_value = []
+        daemon.execution.smf.states.return_value = dict.fromkeys(
+            (db.instance, db.resources[0].instance("db")), SimpleNamespace(state="disabled")
+        )
+        daemon.fencer.test = AsyncMock(
+            return_value={node: [{"state": state, "error": error} for state, error in errors.items()]}
+        )
+        return await preflight.run_local_preflight(daemon, ["db"])
+
+    verdict = ("ready",) if ready else ("unfit", ["no fence device of n1 is reachable from this node: no answer"])
+    assert asyncio.run(rows()) == [preflight.make_row("db", "n2", *verdict)]

@@ -1,0 +1,59 @@
+"""Which starts are SMF's own restarts, and which resources a restart of others leaves stopped."""
+
+from dataclasses import replace
+
+import pytest
+
+from sundog.config.model import Resource
+from sundog.core.messages.events import Restarted
+from sundog.daemon.groups.state_machine import Disable, Enable, GroupStateMachine, InstanceStatus
+from unit.daemon.groups.test_state_machine import DATA, GROUP, IP, UP, WEB, EmptyParams, states
+
+LATE = "svc:/system/sundog/resource/vnic:web,late"
+
+
+@pytest.fixture
+def track() -> GroupStateMachine:
+    online = GroupStateMachine(WEB)
+    assert online.adopt(UP) == "online"
+    return online
+
+
+def test_dependent_that_follows_a_restart_is_not_an_smf_restart(track: GroupStateMachine) -> None:
+    assert track.starts.is_smf_restart("ip")
+    track.record_permit("data")
+    assert not track.starts.is_smf_restart("ip")
+    track.record_permit("ip")
+    assert track.starts.is_smf_restart("ip")
+
+
+def test_start_ordered_by_the_coordinator_is_not_an_smf_restart(track: GroupStateMachine) -> None:
+    track.restart(1, "ip")
+    assert track.handle_poll(0, states("online", "disabled", "offline")) == [Enable((DATA, IP))]
+    assert not track.starts.is_smf_restart("ip") and track.starts.is_smf_restart("data")
+
+
+def test_a_refused_restart_that_ends_in_maintenance_is_disabled_and_no_failure(track: GroupStateMachine) -> None:
+    assert track.withhold("ip", "it has stopped")
+    assert track.handle_poll(0, states("online", "maintenance", "offline")) == [Disable((IP,), "")]
+
+
+@pytest.mark.parametrize(("suspended", "found"), [({"data"}, "online"), ({"ip"}, "partial"), (set(), "partial")])
+def test_new_coordinator_leaves_suspended_resources_stopped(suspended: set, found: str) -> None:
+    track = GroupStateMachine(WEB)
+    track.starts.suspended = suspended
+    assert track.adopt(states("disabled", "offline", "offline"), "partial") == found
+    assert list(track.starts.withheld) == (["data"] if found == "online" else [])
+
+
+def test_an_added_resource_that_failed_is_no_part_of_another_restart(track: GroupStateMachine) -> None:
+    failed = {LATE: InstanceStatus("maintenance", False)}
+    track.reconfigure(replace(WEB, resources=(*WEB.resources, Resource("late", "vnic", (), EmptyParams()))))
+    track.handle_poll(0, {**states("online", "online", "offline"), **failed})
+    assert track.restart(1, "ip") == (IP,)
+    assert track.handle_poll(1, {**states("online", "disabled", "offline"), **failed}) == [Enable((DATA, IP))]
+    assert track.handle_poll(2, {**states("online", "online", "offline"), **failed}) == [
+        Restarted("web", 1, "ip", True)
+    ]
+    assert track.handle_poll(3, {**states("online", "online", "offline"), **failed}) == []
+    assert track.states[GROUP].state == "offline"

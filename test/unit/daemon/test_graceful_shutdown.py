@@ -1,0 +1,356 @@
+"""The shutdown of a coordinator at SMF's request, and the deadlines that failfast has afterwards."""
+
+import asyncio
+import os
+import time
+from types import SimpleNamespace
+from typing import Any, Optional
+
+import pytest
+
+from sundog.config.model import Protection, Timing
+from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.messages.effects import SetDeadline
+from sundog.daemon.effects import EffectRunner
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.groups.state_machine import InstanceStatus
+from sundog.daemon.handover import group_handover
+from sundog.errors import SundogError
+from unit.core.earlier_leader import forget_requests
+from unit.daemon import test_three_nodes
+from unit.daemon.test_three_nodes import Machine, ThreeNodes, run_on_three_nodes
+
+pytestmark = pytest.mark.slow
+
+
+class FakeComponents:
+    """Stands in for the components that the daemon stops and disarms: group execution and failfast."""
+
+    def __init__(self) -> None:
+        self.leases: list[Optional[float]] = []
+        self.stops: list[Optional[float]] = []
+        self.set, self.stop_by = self.leases.append, self.stops.append
+
+    def active(self) -> tuple[str, ...]:
+        return ()
+
+    async def stop_all(self) -> None:
+        """Do nothing: no group runs, and the ledger shows that."""
+
+    boot_id = "b"
+    ledger = Ledger()
+    timing = Timing()
+    protection = Protection()
+    voting = SimpleNamespace(electorate=lambda: ())
+    nodes = ("n1",)
+    answered = None
+
+    @staticmethod
+    def time() -> float:
+        return 0.0
+
+    async def confirmed(self, within_s: float) -> None:
+        """Return at once."""
+
+
+def shut_down_with_late_lease(unsure: bool) -> FakeComponents:
+    """Shut down a daemon whose lease ends at 5, grant it another lease, and return what failfast has received."""
+    parts: Any = FakeComponents()
+    daemon = Daemon.__new__(Daemon)
+    daemon.execution = daemon.deadline = daemon.failfast_settings = parts
+    daemon.is_shutting_down, daemon._effects = False, EffectRunner(daemon, parts, parts)
+    daemon._may_have_unknown_groups = unsure
+    daemon.node = daemon.boot = daemon.loop = daemon.cluster = parts  # type: ignore[assignment]
+    daemon.name = "n1"
+    daemon._effects._set_deadline(SetDeadline(5.0))
+    asyncio.run(daemon.shut_down_gracefully())
+    daemon._effects._set_deadline(SetDeadline(9.0))
+    return parts
+
+
+def test_lease_after_all_groups_have_stopped_does_not_arm_failfast() -> None:
+    parts = shut_down_with_late_lease(unsure=False)
+    assert (parts.leases, parts.stops) == ([5.0, None], [None])
+
+
+def test_failfast_stays_armed_while_unknown_groups_may_be_active() -> None:
+    """The vote file was lost, so a pool may be imported although all instances are disabled."""
+    parts = shut_down_with_late_lease(unsure=True)
+    assert (parts.leases, parts.stops) == ([5.0], [None])
+
+
+async def wait_until_online(cluster: ThreeNodes, name: str) -> Machine:
+    """Wait until the group runs on n1 and the node `name` knows it. Return that node."""
+    await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry(name).state == "online")
+    return cluster[name]
+
+
+def test_node_with_a_lost_vote_file_keeps_its_lease_deadline_at_shutdown(tmp_path: Any) -> None:
+    """A failed start has left its pool imported, and there is no leader from which the node could learn that."""
+
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
+        for machine in cluster.machines:
+            await machine.kill()
+        node.smf.now = dict.fromkeys(node.smf.now, InstanceStatus("disabled", False))
+        os.unlink(os.path.join(node.paths.var, "ledger"))
+        await asyncio.sleep(0.05)  # the last message of the daemon that was killed
+        standing = node.deadline.lease.at
+        node.smf.disabled = [True]
+        node.start()
+        await cluster.until(lambda: hasattr(node.run, "begun") and node.run.begun.is_set())
+        node.run._handle_signal()
+        await cluster.until(lambda: node.task is not None and node.task.done())
+        assert standing is not None and node.deadline.lease.at == standing
+
+    run_on_three_nodes(tmp_path, 150, scene)
+
+
+def test_daemon_that_fails_to_start_leaves_no_shutdown_deadline(tmp_path: Any) -> None:
+    """SMF starts no other daemon that would clear the deadline, so the host would be reset although nothing
+    runs on it.
+    """
+
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n3")
+        await node.kill()
+        go = asyncio.Event()
+        loop = asyncio.get_running_loop()
+
+        def fails() -> Any:
+            asyncio.run_coroutine_threadsafe(go.wait(), loop).result(5)
+            raise SundogError("'svcs' failed with status 1")
+
+        node.smf.disabled = [True]
+        node.start()
+        node.smf.states = fails  # type: ignore[method-assign]
+        await cluster.until(lambda: hasattr(node.run, "daemon"))
+        node.run._handle_signal()
+        await cluster.until(lambda: node.deadline.stop.at is not None)
+        go.set()
+        await cluster.until(lambda: node.task is not None and node.task.done())
+        assert node.task is not None and isinstance(node.task.exception(), SundogError)
+        assert node.deadline.lease.at is None and node.deadline.stop.at is None
+
+    run_on_three_nodes(tmp_path, 160, scene)
+
+
+def test_restart_clears_its_deadline_although_failfast_was_briefly_unavailable(tmp_path: Any) -> None:
+    """pkg update restarts both daemons. If the next coordinator cannot start, nothing else clears the deadline."""
+
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n3")
+        lost = []
+
+        def answer() -> None:
+            datagram, sender = node.failfast.recvfrom(256)
+            if datagram.startswith(b"stop") and datagram.endswith(b"none") and not lost:
+                lost.append(datagram)
+            else:
+                node.reply(datagram, sender)
+
+        asyncio.get_running_loop().add_reader(node.failfast.fileno(), answer)
+        node.run._handle_signal()
+        await cluster.until(lambda: node.task is not None and node.task.done())
+        assert lost and node.deadline.stop.at is None
+
+    run_on_three_nodes(tmp_path, 170, scene)
+
+
+_FENCE = "fence:\n" + "".join(f"  n{number}: [{{{{type: manual}}}}]\n" for number in (1, 2, 3))
+_GROUPS = ("web", "db", "mail", "files")
+_MORE = "".join(
+    f'  {name}:\n    nodes: [n1, n2, n3]\n    resources:\n      app: {{{{type: task, start: "{{start}}"}}}}\n'
+    for name in _GROUPS[1:]
+)
+
+
+async def disable_coordinator(cluster: ThreeNodes, node: Machine, by: str = "") -> None:
+    """Run `svcadm disable coordinator`, and check that the node leaves nothing for which it would have to be fenced."""
+    node.smf.disabled = [True]
+    node.run._handle_signal()
+    await cluster.until(lambda: node.task is not None and node.task.done(), 10)
+    assert not any(map(node.runs, _GROUPS)) and node.deadline.lease.at is None
+    other = next(machine for machine in cluster.machines if machine.name == by or not by and machine is not node).run
+    await cluster.until(lambda: not other.node.ledger.members[node.name].joined)
+    assert not other.node.ledger.groups_assigned_to(node.name, node.run.boot.boot_id)
+
+
+def test_group_without_a_standby_is_stopped_and_recorded_at_shutdown(
+    tmp_path: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(
+        test_three_nodes, "SOURCE", test_three_nodes.SOURCE.replace("nodes: [n1, n2, n3]", "nodes: [n1]") + _FENCE
+    )
+
+    async def scene(cluster: ThreeNodes) -> None:
+        await disable_coordinator(cluster, await wait_until_online(cluster, "n1"))
+
+    run_on_three_nodes(tmp_path, 200, scene)
+
+
+@pytest.mark.parametrize("net", [210, 220])
+def test_leader_ends_once_the_ledger_shows_all_its_groups_stopped(
+    tmp_path: Any, net: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(test_three_nodes, "SOURCE", test_three_nodes.SOURCE + _MORE + _FENCE)
+
+    async def scene(cluster: ThreeNodes) -> None:
+        await wait_until_online(cluster, "n1")
+        leader = cluster["n1"].run.node.leader or ""
+        node = cluster[leader]
+        for name in _GROUPS:
+            await cluster.until(lambda name=name: cluster.owner(name) != "")  # type: ignore[misc]
+            await cluster.until(
+                lambda name=name: all(  # type: ignore[misc]
+                    machine.run.node.ledger.groups.get(name, GroupEntry()).state == "online"
+                    for machine in cluster.machines
+                )
+            )
+            await node.ask(op="request", request="move", group=name, node=node.name)
+            await cluster.until(
+                lambda name=name: (
+                    cluster.owner(name) == node.name  # type: ignore[misc]
+                    and node.run.node.ledger.groups[name].state == "online"
+                )
+            )
+        await disable_coordinator(cluster, node)
+
+    run_on_three_nodes(tmp_path, net, scene)
+
+
+def test_idle_nodes_keep_voting_until_the_last_owner_has_stopped_its_groups(tmp_path: Any) -> None:
+    """All hosts are shut down, and one needs longer than its lease to stop its group."""
+
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
+        stop = node.smf.disable
+        slow = 3 * cluster["n1"].run.cluster.timing.timeout_s
+
+        def disable(fmris: Any, lasting: bool) -> None:
+            time.sleep(slow)
+            stop(fmris, lasting)
+
+        node.smf.disable = disable  # type: ignore[method-assign]
+        resets: list[str] = []
+        for machine in cluster.machines:
+            machine.run.daemon.deadline.expire = lambda name=machine.name: resets.append(name)
+            machine.smf.disabled = [True]
+            machine.run._handle_signal()
+        await cluster.until(
+            lambda: all(machine.task is not None and machine.task.done() for machine in cluster.machines), slow + 15
+        )
+        assert not resets and not cluster.owner()
+
+    run_on_three_nodes(tmp_path, 230, scene)
+
+
+def test_node_can_shut_down_under_a_leader_of_an_earlier_version(
+    tmp_path: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    forget_requests(monkeypatch, "leave-gently", "retire")
+
+    async def scene(cluster: ThreeNodes) -> None:
+        await disable_coordinator(cluster, await wait_until_online(cluster, "n1"))
+        await cluster.until(lambda: cluster.owner() == "n2")
+
+    run_on_three_nodes(tmp_path, 252, scene)
+
+
+def test_last_node_keeps_its_group_when_the_others_are_disabled_in_turn(
+    tmp_path: Any,
+) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
+        resets: list[str] = []
+        for machine in cluster.machines:
+            machine.run.daemon.deadline.expire = lambda name=machine.name: resets.append(name)
+        for name in ("n2", "n3"):
+            await disable_coordinator(cluster, cluster[name], "n1")
+        await asyncio.sleep(2.5)  # longer than a lease
+        assert cluster.owner() == "n1" and node.deadline.lease.at is not None and node.run.node.leader == "n1"
+        node.smf.disabled = [True]
+        node.run._handle_signal()
+        await cluster.until(lambda: node.task is not None and node.task.done())
+        assert not cluster.owner() and node.deadline.lease.at is None and not resets
+
+    run_on_three_nodes(tmp_path, 240, scene)
+
+
+def test_shutdown_waits_for_a_group_with_blocking_processes(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(group_handover, "_FIRST_RETRY_S", 0.3)
+
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
+        users = ["process 312 (sh) of ann sits in /tank"]
+        node.smf.holders = lambda group, name: users  # type: ignore[method-assign]
+        await cluster.until(lambda: node.run.node.ledger.format > 1)
+        node.smf.disabled = [True]
+        node.run._handle_signal()
+        await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in node.run.journal.last(100)})
+        assert users[0] in (await node.ask(op="status"))["status"]["host"]["coordinator"] and cluster.owner() == "n1"
+        first = node.deadline.stop.at
+        await cluster.until(lambda: node.deadline.stop.at != first)  # nothing hangs, so the deadline is extended
+        users.clear()
+        await cluster.until(lambda: node.task is not None and node.task.done())
+        await cluster.until(lambda: cluster.owner() == "n2")
+        assert node.deadline.stop.at is None and node.deadline.lease.at is None
+
+    run_on_three_nodes(tmp_path, 246, scene)
+
+
+def test_svcadm_enable_cancels_a_shutdown_that_waits_for_blocking_processes(tmp_path: Any) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
+        node.smf.holders = lambda group, name: ["process 312 (sh) of ann sits in /tank"]  # type: ignore[method-assign]
+        await cluster.until(lambda: node.run.node.ledger.format > 1)
+        node.smf.disabled = [True]
+        node.run._handle_signal()
+        await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in node.run.journal.last(100)})
+        node.smf.disabled = [False]
+        await cluster.until(lambda: node.task is not None and node.task.done())
+        assert node.runs("web") and node.deadline.lease.at is not None and node.deadline.stop.at is None
+        node.start()  # as SMF does with an enabled service
+        await cluster.until(lambda: cluster.entry("n1").state == "online" and cluster["n2"].run.node.leader is not None)
+        assert cluster.owner() == "n1" and "END-CALLED-OFF" in {entry["code"] for entry in node.run.journal.last(100)}
+
+    run_on_three_nodes(tmp_path, 248, scene)
+
+
+async def begin_host_shutdown(node: Machine) -> None:
+    """Stop the group as svc.startd does at a host shutdown: dependents stop first, while the coordinator still runs."""
+    group = "svc:/system/sundog/group:web"
+    node.smf.disabled = [True]
+    node.smf.now[group] = InstanceStatus("disabled", False)
+    await node.ask(op="outcome", fmri=group, group="web", resource="", method="stop", ok=True)
+
+
+def test_host_shutdown_switches_groups_over_before_the_coordinator_gets_sigterm(tmp_path: Any) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
+        await begin_host_shutdown(node)
+        await cluster.until(lambda: node.deadline.stop.at is not None)
+        await cluster.until(lambda: cluster.owner() == "n2")
+        assert node.task is not None and not node.task.done()
+        await cluster.until(lambda: cluster.entry("n2").state == "online" and node.deadline.lease.at is None)
+        await cluster["n2"].power_off()
+        await cluster.until(lambda: cluster.owner() == "n3")  # not on its preferred node
+        node.run._handle_signal()
+        await cluster.until(lambda: "VOTE-NEEDED" in {entry["code"] for entry in node.run.journal.last(100)})
+        cluster["n2"].boot()  # without n2, n3 needs the vote of n1
+        await cluster.until(lambda: node.task is not None and node.task.done())
+        assert node.deadline.stop.at is None
+
+    run_on_three_nodes(tmp_path, 180, scene)
+
+
+def test_aborted_host_shutdown_restarts_the_coordinator(tmp_path: Any) -> None:
+    async def scene(cluster: ThreeNodes) -> None:
+        node = await wait_until_online(cluster, "n1")
+        await begin_host_shutdown(node)
+        await cluster.until(lambda: cluster.owner() == "n2")
+        node.smf.disabled = [False]
+        await cluster.until(lambda: node.task is not None and node.task.done())
+        assert node.task is not None and node.task.result() == 0
+
+    run_on_three_nodes(tmp_path, 190, scene)
