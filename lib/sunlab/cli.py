@@ -143,7 +143,7 @@ def run(options: argparse.Namespace) -> int:
 
     plan = scenario.load(Path(options.file))
 
-    def print_outcome(outcome: "scenario_runner.Outcome") -> None:
+    def print_outcome(outcome: "scenario_runner.StepOutcome") -> None:
         print(f"{'FAILED' if outcome.error else 'ok':<7}{outcome.seconds:7.2f} s  {outcome.step.name}", flush=True)
         if outcome.error:
             print(f"{options.file}:{outcome.step.line}: {outcome.error}", file=sys.stderr)

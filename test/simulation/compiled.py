@@ -23,24 +23,10 @@ _HOT = (
     "sundog/config/model",
     "sundog/core/*",
     "sundog/core/*/*",
-    *(f"simulation/{name}" for name in ("timeline", "world", "invariants", "ballots", "layout", "cures")),
-    *(
-        f"simulation/hardware/{name}"
-        for name in (
-            "wire",
-            "machine",
-            "host",
-            "storage",
-            "smf",
-            "instance",
-            "health",
-            "pings",
-            "memory",
-            "devices",
-            "looking",
-            "ills",
-        )
-    ),
+    *(f"simulation/{name}" for name in ("timeline", "world", "world_builder", "world_view", "faults/voter_faults")),
+    *(f"simulation/checks/{name}" for name in ("invariants", "chosen_ledgers", "recovery_limits", "liveness")),
+    *(f"simulation/hardware/{name}" for name in ("network", "machine", "host", "storage", "smf", "smf_group")),
+    *(f"simulation/hardware/{name}" for name in ("ping_targets", "fence_devices", "health_checks")),
 )
 _HEAD = """
 from typing import Any, ClassVar, Dict, Final, Optional
@@ -55,7 +41,7 @@ setup(name="sundog", packages=[], py_modules=[], script_args=["-q", "build_ext",
       ext_modules=mypycify(["--config-file", "mypy.ini", *{files!r}], opt_level="2", debug_level="0"))
 """
 _MYPY = "[mypy]\nexplicit_package_bases = True\nnamespace_packages = True\nignore_missing_imports = True\n"
-_TRAIN = "from simulation.seed_run import run_seed as trial\nfor seed in range(100, 106): trial(seed, 600.0)"
+_TRAIN = "from simulation.seed_run import run_seed\nfor seed in range(100, 106): run_seed(seed, 600.0)"
 
 
 def rewrite_for_mypyc(text: str) -> str:

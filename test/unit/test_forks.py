@@ -15,7 +15,7 @@ FORKS = re.compile(
     r"(os|posix)\.(fork|forkpty|system|popen|spawn\w+|wait|wait3|wait4|waitid|waitpid)$"
     r"|.*\.(posix_spawnp?|vfork|create_subprocess_\w+|subprocess_(exec|shell)|ProcessPoolExecutor)$"
     r"|(subprocess|multiprocessing|pty|ptyprocess|webbrowser|ctypes\.util|asyncio\.subprocess)(\.|$)"
-    r"|pexpect\.(spawn|run|popen_spawn|pxssh|replwrap)|sundog\.solaris\.unlocked"
+    r"|pexpect\.(spawn|run|popen_spawn|pxssh|replwrap)|sundog\.system\.spawn$|sundog\.system\.spawn\."
 )
 #: The files that may start processes, each with the reason why that is safe.
 MAY_FORK = {
@@ -54,7 +54,7 @@ def forking_names(text: str) -> set[str]:
         "pexpect.spawn(a)",
         "asyncio.create_subprocess_exec(a)",
         "from ctypes.util import find_library",
-        "from sundog.system import spawn as unlocked",
+        "from sundog.system import spawn",
         "from concurrent.futures import ProcessPoolExecutor",
     ],
 )
@@ -85,7 +85,7 @@ def test_daemons_without_a_spawner_run_no_commands(part: str) -> None:
         if path == SUNDOG / "console/tls.py":
             continue
         assert path.name == "main.py" or not re.search(r"listening_addresses|self_signed", text), path
-        assert not re.search(r"sundog\.solaris(\.| import .*)(run|process|host|user)\b", text), path
+        assert not re.search(r"sundog\.(solaris|system)(\.| import .*)(run|process|host|run_as_user)\b", text), path
 
 
 @pytest.mark.parametrize("main", ["daemon/main.py", "monitord/loop.py", "alertd/main.py"])

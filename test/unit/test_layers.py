@@ -19,38 +19,40 @@ LIB = TOP / "lib"
 SUNDOG = LIB / "sundog"
 
 #: The modules that every layer may import.
-SHARED = "errors fmris folders json_types kinds text version words"
+SHARED = "directories errors fmris json_types kinds method_args text version"
 #: The layers that import no other layer, except those in SHARED.
-INDEPENDENT = "aliases bytecode codes config control dns_messages failfast language launch"
+INDEPENDENT = "aliases bytecode codes config control dns_messages failfast language launch system"
 #: Each remaining layer, and the layers that it may import. An indented line continues the line above.
 DEPENDENCIES = """
-core:      config
-secret:    config
-health:    config core
-solaris:   config failfast
-incident:  codes config core
-journal:   incident
-terminal:  core health language solaris
-link:      config core secret solaris
-witness:   config core link solaris
-fence:     config core link solaris
-resource:  config control core dns_messages solaris
-monitor:   config dns_messages link solaris
-alert:     config link monitor solaris
-method:    config control resource solaris
-peers:     config control link resource
-trial:     config resource solaris
-rehearsal: config core incident resource
-joining:   config control link resource secret solaris
-alertd:    alert config control incident resource solaris
-monitord:  config control core incident monitor resource solaris
-console:   alert codes config control core journal language link monitor resource solaris
-support:   alert config control core fence incident joining link monitor peers resource solaris terminal trial
-daemon:    alert alertd config control core failfast fence health incident journal link monitor monitord peers resource
-           secret solaris witness
-backup:    config control core daemon journal link peers resource secret solaris
-cli:       alert alertd backup codes config control core fence health incident joining language link monitor monitord
-           peers rehearsal resource secret solaris support terminal trial
+core:          config
+secret:        config
+solaris:       config failfast system
+health:        config core
+incident:      codes config core
+net:           config core secret system
+resource:      config control core dns_messages solaris system
+terminal:      core health language system
+journal:       incident
+alert:         config net system
+fence:         config net solaris system
+quorum:        config core net
+monitor:       config dns_messages net system
+method:        control resource solaris system
+peer_requests: config control net resource
+rehearsal:     config core incident resource
+trial:         config resource solaris system
+console:       config control core journal language net resource solaris system
+alertd:        alert config control incident resource system
+joining:       config control net quorum resource secret solaris system
+witness:       config net quorum system
+monitord:      config control core monitor resource solaris system
+support:       alert config control core fence incident joining monitor net peer_requests quorum resource
+               solaris system terminal trial
+daemon:        alert alertd config control core failfast fence health incident journal monitor monitord net
+               peer_requests quorum resource secret solaris system witness
+backup:        config control core daemon journal net peer_requests quorum resource secret solaris system
+cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
+               rehearsal resource secret solaris support system terminal trial
 """
 LAYERS = {layer: [] for layer in f"{SHARED} {INDEPENDENT}".split()} | {
     layer: imported.split() for layer, imported in re.findall(r"(?m)^(\w+):(.*(?:\n .*)*)", DEPENDENCIES)
@@ -130,7 +132,7 @@ def layer_of(path: Path) -> str:
 def test_layer_imports_only_the_layers_listed_for_it(layer: str) -> None:
     allowed = {layer, *SHARED.split(), *LAYERS[layer]}
     if layer == "kinds":
-        allowed.remove("words")
+        allowed.remove("method_args")
     for path in (path for path in sources(SUNDOG) if layer_of(path) == layer):
         for line, _, name in read_source(path).imports:
             parts = name.split(".")

@@ -83,7 +83,9 @@ def format_plan(planned: Mapping[str, Any]) -> str:
     nodes = [
         (name, format_load(usage), format_load(planned["after"][name])) for name, usage in planned["before"].items()
     ]
-    return f"{formatting.table(('GROUP', 'FROM', 'TO', 'WHY'), moves)}\n\n{formatting.table(('NODE', 'NOW', 'AFTER'), nodes)}"
+    move_table = formatting.table(("GROUP", "FROM", "TO", "WHY"), moves)
+    node_table = formatting.table(("NODE", "NOW", "AFTER"), nodes)
+    return f"{move_table}\n\n{node_table}"
 
 
 def run_switchover(session: Session, move: Mapping[str, Any], timeout: float) -> float:

@@ -1,0 +1,1 @@
+"""The coordinator, sundogd: feeds events to the core and carries out its effects."""

@@ -1,0 +1,1 @@
+"""Communication between nodes: frames, their encoding and authentication, heartbeat links and TCP."""

@@ -1,0 +1,1 @@
+"""Clients of the quorum devices: quorum disks, witnesses and ZooKeeper ensembles."""

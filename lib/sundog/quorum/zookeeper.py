@@ -109,6 +109,11 @@ class ZooKeeperClient(QuorumDeviceClient):
                 self._ensemble.switch_server()
             raise self._exchange_error(error) from None
 
+    @property
+    def life(self) -> str:
+        """The store ID, under the name that a running coordinator of release 0.1.0 reads (pkg/forward.py)."""
+        return self.store_id
+
     def clear(self) -> None:
         """Delete the blocks, unless they were written since the last exchange. Raises `QuorumDeviceFailed`.
 

@@ -1,0 +1,1 @@
+"""Processes, file locks and log output: operating system services that are not specific to Solaris."""

@@ -1,0 +1,1 @@
+"""The lab's imitation of SMF: the repository, the restarter and their commands."""

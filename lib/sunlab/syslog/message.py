@@ -56,7 +56,8 @@ class Message:
 
         The sender's format is unknown, so the ID is that of "%s" unless the text begins with an ID.
         """
-        name = f"{_NAMES.get(self.facility, str(self.facility))}.{LONG_LEVEL_NAMES.get(LEVELS[self.level], LEVELS[self.level])}"
+        level = LEVELS[self.level]
+        name = f"{_NAMES.get(self.facility, str(self.facility))}.{LONG_LEVEL_NAMES.get(level, level)}"
         marked = self.text if self.text.startswith("[ID ") else f"[ID {compute_message_id('%s')} {name}] {self.text}"
         return f"{stamp} {host} {self.tag + ': ' if self.tag else ''}{marked}"
 

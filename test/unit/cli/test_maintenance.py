@@ -42,8 +42,11 @@ def test_suspension_has_an_expiry_a_reason_and_an_author(coordinator: Coordinato
     ],
 )
 def test_missing_or_invalid_option_is_named(
-    coordinator: Coordinator, sundog: Sundog, words: list[str], said: str
-) -> None:  # noqa: F811
+    coordinator: Coordinator,  # noqa: F811
+    sundog: Sundog,  # noqa: F811
+    words: list[str],
+    said: str,
+) -> None:
     code, _, err = sundog(*words)
     assert code == 2 and said in err and not coordinator.asked
 

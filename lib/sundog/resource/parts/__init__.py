@@ -1,0 +1,1 @@
+"""Code that resource types share, or load only when they need it."""

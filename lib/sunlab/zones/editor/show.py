@@ -164,9 +164,8 @@ def _export_resource(resource: ZoneResource) -> list[str]:
     for name in schema.kinds()[resource.kind].properties:
         value = resource.get(name)
         if value:
-            lines.append(
-                f"set {name}={schema.format_size(int(value)) if resource.kind == 'capped-memory' else quote_for_export(value)}"
-            )
+            text = schema.format_size(int(value)) if resource.kind == "capped-memory" else quote_for_export(value)
+            lines.append(f"set {name}={text}")
     many = schema.kinds()[resource.kind].many
     for value in resource.values:
         lines.append(f"add {many} {value if many == 'value' else quote_for_export(value)}")
