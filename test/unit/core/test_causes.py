@@ -167,7 +167,7 @@ def test_long_details_are_cut_at_a_word_and_each_keeps_its_remedy():
 
 # ---- nothing else searches a reason
 
-TEXTS = {"why", "reason", "reasons", "detail", "said", "text", "objection", "refusal", "remedy", "because"}
+TEXTS = {"why", "reason", "reasons", "detail", "said", "message", "text", "objection", "refusal", "remedy", "because"}
 SEARCHES = {
     "startswith",
     "endswith",

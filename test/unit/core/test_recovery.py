@@ -274,7 +274,7 @@ def test_unhealthy_group_stays_until_another_node_is_ready() -> None:
     site = Site()
     for name in ("n2", "n3"):
         site.submit(name, PreflightChecked({"web": "the pool's disks are not there"}))
-    site.run(0.5).falls_ill("ip", MOVE)
+    site.run(0.5).fail_resource("ip", MOVE)
     assert (site.web.state, site.web.owner) == (
         "online",
         "n1",
@@ -332,7 +332,7 @@ def test_host_is_reset_if_all_its_groups_can_fail_over() -> None:
 def test_host_is_not_reset_if_another_group_would_stay_down_or_the_policy_is_block(policy: str, why: str) -> None:
     site = Site(on_stop_failed=policy)
     site.submit("n3", PreflightChecked({"mail": "no such zone"}))
-    site.run(0.5).falls_ill("pool", RESET)
+    site.run(0.5).fail_resource("pool", RESET)
     assert (site.web.state, site.web.owner) == ("online", "n1") and why in site.web.reason
 
 

@@ -128,11 +128,11 @@ class Programs:
         uadmin.write_text(f"#!/bin/sh\necho $1 $2 >> {self.called}\n[ $2 = 7 ] || kill -9 $PPID\n")
         uadmin.chmod(0o755)
         self.code = (
-            f"import sys\nfrom sundog.failfast import server as f, ending as e, main as m\n"
-            f"e.UADMIN={str(uadmin)!r}\n"
-            f"f.listen.__defaults__=({str(self.run / 'failfast')!r},)\n"
-            f"f.Keeper.__init__.__defaults__=({str(self.run / 'kept')!r},)\n"
-            f"m.only_one.__defaults__=({str(self.run / 'lock')!r},)\nsys.exit(m.main())\n"
+            f"import sys\nfrom sundog.failfast import host_reset, main, server\n"
+            f"host_reset.UADMIN={str(uadmin)!r}\n"
+            f"server.listen.__defaults__=({str(self.run / 'failfast')!r},)\n"
+            f"server.FailfastState.__init__.__defaults__=({str(self.run / 'kept')!r},)\n"
+            f"main.acquire_instance_lock.__defaults__=({str(self.run / 'lock')!r},)\nsys.exit(main.main())\n"
         )
         self.asker = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.asker.bind(str(folder / "asker"))
@@ -260,12 +260,12 @@ def test_failfast_imports_only_the_standard_library_and_a_few_modules(tmp_path):
     assert done.stdout.split() == [
         "sundog",
         "sundog.aliases",
+        "sundog.directories",
         "sundog.failfast",
         "sundog.failfast.host_reset",
         "sundog.failfast.main",
         "sundog.failfast.server",
         "sundog.failfast.sockets",
-        "sundog.directories",
     ]
 
 
@@ -322,9 +322,9 @@ def test_sigterm_during_a_reboot_that_bypasses_smf_resets_the_host(kept, tmp_pat
 
 GROUPS = """
 import os, time
-from sundog.failfast import ending, server
-watchdog, ready = server.Watchdog(), ending.Ready()
-watchdog.follow(20.0, 0, ["sh", "-c", "exec sleep 5"])
+from sundog.failfast import host_reset, server
+watchdog, ready = server.BmcWatchdog(), host_reset.ResetChild()
+watchdog.configure(20.0, 0, ["sh", "-c", "exec sleep 5"])
 watchdog.step(100.0, True)
 until = time.monotonic() + 5
 groups = lambda: {os.getpgid(pid) for pid in (os.getpid(), ready.pid, watchdog._pid)}

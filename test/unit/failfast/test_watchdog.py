@@ -139,13 +139,13 @@ def test_host_is_reset_in_time_while_ipmitool_hangs(tmp_path, kept):
 
 CLASS = """
 import os, time
-from sundog.failfast.server import BmcWatchdog as Watchdog
+from sundog.failfast.server import BmcWatchdog
 try:
     os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
 except OSError:
     pass
-watchdog = Watchdog()
-watchdog.follow(20.0, 0, ["sh", "-c", "exec sleep 5"])
+watchdog = BmcWatchdog()
+watchdog.configure(20.0, 0, ["sh", "-c", "exec sleep 5"])
 watchdog.step(100.0, True)
 until = time.monotonic() + 5
 while os.sched_getscheduler(watchdog._pid) == os.SCHED_RR and time.monotonic() < until:

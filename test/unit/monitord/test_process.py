@@ -17,12 +17,12 @@ import pytest
 LIB = str(Path(__file__).parents[3] / "lib")
 MONITOR = """
 import functools, sys
-from sundog.monitord import main, rounds
+from sundog.monitord import loop, main
 from sundog.resource import exec as exec_
-exec_.SHELL, main.AGAIN_S = "/bin/sh", 0.1
-rounds.installed = lambda: open(sys.argv[3]).read()
-rounds.Rounds = functools.partial(rounds.Rounds, control=sys.argv[1], route=sys.argv[2])
-main.keep()
+exec_.SHELL, main.RESTART_DELAY_S = "/bin/sh", 0.1
+loop.read_installed_version = lambda: open(sys.argv[3]).read()
+loop.CheckLoop = functools.partial(loop.CheckLoop, control=sys.argv[1], route=sys.argv[2])
+main.supervise()
 """
 ROUTE = """#!/bin/sh
 echo "got message of size 152"

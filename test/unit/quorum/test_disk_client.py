@@ -181,7 +181,7 @@ def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, mo
         partition.write_bytes(bytes(SIZE))
         two.exchange(block("n2", 1))
 
-    before_next_call(monkeypatch, "_newest", anew)
+    before_next_call(monkeypatch, "_read_newest", anew)
     with pytest.raises(DiskFailed, match="relabelled during the exchange"):
         one.exchange(block("n1", 2))
     one.exchange(block("n1", 3))
@@ -276,7 +276,7 @@ def test_a_partition_with_only_the_last_labels_of_a_pool_left_is_refused_and_lef
 def test_label_written_during_the_blank_check_is_not_taken_for_foreign_data(partition, monkeypatch):
     one = disk(partition)
     two = disk(partition, "n2")
-    before_next_call(monkeypatch, "_must_be_blank", lambda: one.exchange(block("n1", 1)))
+    before_next_call(monkeypatch, "_require_blank", lambda: one.exchange(block("n1", 1)))
     with pytest.raises(DiskFailed, match="several nodes are labelling it at the same time"):
         two.exchange(block("n2", 1))
     assert two.exchange(block("n2", 1)) == (block("n1", 1), block("n2", 1))

@@ -64,7 +64,7 @@ class Owner:
 
 @pytest.fixture
 def owner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Owner:
-    for name in ("CARRIED", "LOCKS"):
+    for name in ("CARRIED", "LOCK_DIR"):
         monkeypatch.setattr(zone, name, str(tmp_path))
     monkeypatch.setattr(zone, "CONFIG_COPIES_DIR", str(tmp_path / "configured"))
     monkeypatch.setattr(zones, "CONFIGURATIONS", str(tmp_path))

@@ -12,13 +12,13 @@ TELL = "import os; print(os.sched_getscheduler(0))"
 RUN = f"""
 import os, sys
 from sundog.system.run import run
-from sundog.system.realtime import enter_realtime_class as be_urgent, restore_child_class as calm
-refused = be_urgent()
+from sundog.system.realtime import enter_realtime_class, restore_child_class
+refused = enter_realtime_class()
 print(refused or os.sched_getscheduler(0) == os.SCHED_RR)
 print(run([sys.executable, "-c", {TELL!r}], timeout_s=30).out, end="")
 import subprocess
 with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as other:
-    calm(other.pid)
+    restore_child_class(other.pid)
     print(os.sched_getscheduler(other.pid))
 """
 

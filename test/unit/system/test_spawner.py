@@ -118,7 +118,7 @@ def test_many_threads_get_their_own_results_and_nothing_is_left_behind(helper: S
 def test_a_program_that_cannot_be_read_delays_no_other_and_times_out(
     helper: Spawner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("unit.solaris.test_exec_waits.HANGS_S", 4)
+    monkeypatch.setattr("unit.system.test_blocked_exec.HANGS_S", 4)
     monkeypatch.setattr(spawner, "EXEC_TIMEOUT_S", 0.1)
     with hanging(tmp_path) as program, ThreadPoolExecutor(1) as pool:
         late = pool.submit(run, [program], timeout_s=LIMIT_S)
@@ -131,7 +131,7 @@ def test_a_program_whose_exec_fails_late_exits_with_127(
     helper: Spawner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(spawner, "EXEC_TIMEOUT_S", 0.1)
-    monkeypatch.setattr("unit.solaris.test_exec_waits.HANGS_S", 4)
+    monkeypatch.setattr("unit.system.test_blocked_exec.HANGS_S", 4)
     with hanging(tmp_path, source="/etc/passwd") as program:
         assert run([program], timeout_s=LIMIT_S).rc == 127
 
@@ -190,11 +190,11 @@ def test_a_spawner_without_descriptors_refuses_and_recovers(helper: Spawner) -> 
 
 DAEMON = """
 import os, sys
-from sundog.solaris import process, spawner
+from sundog.system import process, spawner
 from sundog.system.run import run
-from sundog.system.realtime import enter_realtime_class as be_urgent
+from sundog.system.realtime import enter_realtime_class
 before = os.sched_getscheduler(0)
-be_urgent()
+enter_realtime_class()
 spawner.enable()
 command = run([sys.executable, "-IS", "-c", "import os; print(os.sched_getscheduler(0))"], timeout_s=60)
 print(process.spawner.pid, os.sched_getscheduler(process.spawner.pid) == os.sched_getscheduler(0),

@@ -316,8 +316,17 @@ class Connection:
     def __init__(self, one: TrialActions) -> None:
         theirs, self.to = os.pipe()
         self.answers, back = os.pipe()
-        self.thread = threading.Thread(target=TrialServer(one.run, one).serve, args=(theirs, back))
+        self.thread = threading.Thread(target=TrialServer(one.run, one).serve, args=(theirs, back), daemon=True)
         self.thread.start()
+
+    def __enter__(self) -> "Connection":
+        return self
+
+    def __exit__(self, *_: Any) -> None:
+        """Disconnect, also after a failed assertion, and wait until the server has cleaned up."""
+        os.close(self.to)
+        self.thread.join(10)
+        assert not self.thread.is_alive()
 
     def ask(self, *requests: Any) -> None:
         os.write(self.to, b"".join(json.dumps(one).encode() + b"\n" for one in requests))
@@ -336,27 +345,23 @@ def test_remote_host_runs_actions_and_cleans_up_on_disconnect(folder: str) -> No
     )
     one.begun = True
     one.made.note("pool", "9")
-    line = Connection(one)
-    line.ask({"do": "known", "given": {}})
-    told = line.answer()
-    assert told["answer"] == {} and told["commands"][0][0] == ["/usr/sbin/zoneadm", "list", "-cp"]
-    line.ask({"do": "fit", "given": {"known": {}}})
-    assert "zone.cfg does not exist" in line.answer()["error"]
-    line.ask({"do": "end"}, {"do": "known", "given": {}})
-    assert line.answer() == {"ended": True, "commands": []}
-    os.close(line.to)
-    line.thread.join(10)
+    with Connection(one) as line:
+        line.ask({"do": "known", "given": {}})
+        told = line.answer()
+        assert told["answer"] == {} and told["commands"][0][0] == ["/usr/sbin/zoneadm", "list", "-cp"]
+        line.ask({"do": "fit", "given": {"known": {}}})
+        assert "zone.cfg does not exist" in line.answer()["error"]
+        line.ask({"do": "end"}, {"do": "known", "given": {}})
+        assert line.answer() == {"ended": True, "commands": []}
     assert "zpool destroy -f sundog-trial" in script.asked and not os.path.exists(folder)
 
 
 def test_remote_leftovers_of_an_earlier_trial_stay_until_cleaned(folder: str) -> None:
     one, script = player(folder, "pool")
     one.made.close()
-    line = Connection(one)
-    line.ask({"do": "open", "given": {}})
-    assert line.answer()["remedy"] == "remove them with: sundog trial --clean"
-    os.close(line.to)
-    line.thread.join(10)
+    with Connection(one) as line:
+        line.ask({"do": "open", "given": {}})
+        assert line.answer()["remedy"] == "remove them with: sundog trial --clean"
     assert script.asked == [] and Path(folder, "made").exists()
 
 
