@@ -173,6 +173,9 @@ def copy_sources(folder: Path) -> list[str]:
     """Copy the sources to `folder` and rewrite the modules in `_HOT`. Return the paths of those modules."""
     for part in ("lib/sundog", "test/simulation"):
         shutil.copytree(TOP / part, folder / Path(part).name, ignore=shutil.ignore_patterns("__pycache__"))
+    missing = [name for name in _HOT if not any(folder.glob(f"{name}.py"))]
+    if missing:
+        raise FileNotFoundError(f"no module matches {', '.join(missing)}")
     hot = sorted(path for name in _HOT for path in folder.glob(f"{name}.py"))
     for path in hot:
         path.write_text(rewrite_for_mypyc(path.read_text(encoding="utf-8")), encoding="utf-8")

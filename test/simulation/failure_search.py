@@ -38,28 +38,29 @@ _STORM_S = 60.0
 _STORMS_FIRST = 10
 #: Test files that exercise the core, without those that test the invariant checkers.
 _TESTS = (
-    "scenarios",
-    "leaving",
+    "single_faults",
+    "shutdown",
     "configurations",
-    "namesakes",
-    "late",
-    "stale",
-    "returns",
-    "life",
+    "duplicate_hosts",
+    "delays",
+    "stale_frames",
+    "rejoin",
+    "group_lifecycle",
     "fencing",
     "voters",
-    "timeouts",
-    "passive_holders",
+    "timeout_mismatch",
+    "quorum_devices",
     "links",
     "arbiter",
-    "leaderless",
+    "elections",
     "reservations",
-    "elected",
-    "ordinary",
+    "new_leader",
+    "routine_events",
     "pauses",
-    "ill",
-    "repairs",
+    "resource_failures",
+    "repaired_hosts",
     "members",
+    "host_monitors",
 )
 _EXCLUDED = ("storms", "thirty_two")
 
@@ -93,7 +94,7 @@ def run_scenarios(only: str = "") -> Iterator[SearchResult]:
 
 
 class FirstFailurePlugin:
-    """A pytest plugin that keeps the first failure, and stops at the CPU limit. `only` selects one test by name."""
+    """A pytest plugin that keeps the first failure, and stops at the CPU limit. `only` selects a test by name, with or without its parameters."""
 
     def __init__(self, cpu_s: float, only: str = "") -> None:
         self.cpu_s = cpu_s
@@ -104,7 +105,7 @@ class FirstFailurePlugin:
         items[:] = [
             item
             for item in items
-            if (not self.only or item.name == self.only) and not any(part in item.name for part in _EXCLUDED)
+            if self.only in ("", item.name, item.originalname) and not any(part in item.name for part in _EXCLUDED)
         ]
 
     def pytest_runtest_logfinish(self) -> None:

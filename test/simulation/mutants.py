@@ -26,23 +26,24 @@ from simulation.mutations.mutation import Mutation
 TOP = Path(__file__).resolve().parents[2]
 #: Core module -> the test file that is most likely to kill its mutants.
 _LIKELY = {
-    "fencing": "fencing",
-    "fence_requests": "fencing",
-    "voters": "voters",
-    "electorate": "voters",
-    "arbiter": "arbiter",
-    "alone": "arbiter",
-    "double": "arbiter",
-    "jumps": "scenarios",
-    "join": "namesakes",
-    "paxos": "pauses",
-    "ills": "ill",
-    "relief": "ill",
-    "recovery": "ill",
-    "agent": "ill",
-    "moves": "ill",
-    "permits": "ill",
-    "repairs": "repairs",
+    "lead/fencing": "fencing",
+    "lead/fence_requests": "fencing",
+    "vote/voters": "voters",
+    "vote/reconfiguration": "voters",
+    "vote/arbiter": "arbiter",
+    "vote/arbiter_vote": "arbiter",
+    "lead/split_brain": "arbiter",
+    "member/clock_jumps": "single_faults",
+    "member/join": "duplicate_hosts",
+    "vote/paxos": "pauses",
+    "recovery/local": "resource_failures",
+    "recovery/budget": "resource_failures",
+    "recovery/failures": "resource_failures",
+    "lead/failover": "resource_failures",
+    "group/group_agent": "resource_failures",
+    "placement/moves": "resource_failures",
+    "group/permits": "resource_failures",
+    "recovery/host": "host_monitors",
 }
 _PR_SET_PDEATHSIG = 1  # prctl(2) of Linux
 
@@ -86,7 +87,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="test/simulation/mutants",
         description=__doc__,
-        epilog="example: test/simulation/mutants --only takeover --cpu 60",
+        epilog="example: test/simulation/mutants --only lease_expiry --cpu 60",
     )
     parser.add_argument("--only", default="", metavar="TEXT", help="only mutants whose name contains TEXT")
     parser.add_argument("--left", action="store_true", help="only mutants without a result in the report")

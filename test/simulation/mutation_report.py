@@ -10,7 +10,7 @@ from simulation.mutations.mutation import Mutation, short
 _HEAD = """# The mutation check
 
 Written by `test/simulation/mutants --write`, which removes each guard of the core in turn and searches for a storm or
-scenario that fails ([simulation.md](simulation.md), Mutation check).
+scenario that fails ([simulation.md](../../../docs/developer/simulation.md), Mutation check).
 
 {summary}
 
@@ -18,7 +18,7 @@ scenario that fails ([simulation.md](simulation.md), Mutation check).
 faults), `scenario` (an assertion of a directed test), `crash` (the core raised an exception) or `loop` (a run did not
 terminate). *After* is the CPU time until the failure or, for a surviving mutant, the length of the search.
 
-| core/ | taken out | becomes | found by | after | where, or why not |
+| core/ | original | replacement | found by | after | where, or why it survives |
 | --- | --- | --- | --- | --- | --- |
 """
 _NOTHING = "–"

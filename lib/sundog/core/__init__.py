@@ -37,6 +37,7 @@ Rule 5, failover after a node failure:
 Rule 6, switchover:
 * `moves.is_stop_confirmed`: an orderly start follows a confirmed stop.
 * `moves.resource_conflict`: an exclusive resource of one group is not started with another.
+* `exclusive_resources.has_released`: a group retains a resource that a change has taken from it until it is stopped.
 
 Rule 7, permits:
 * `permits.permit_refusal`: no resource starts without a permit.

@@ -9,6 +9,7 @@ import re
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
+from types import ModuleType
 from typing import Any, Callable
 
 import pytest
@@ -53,6 +54,7 @@ from simulation.scenarios import (
     voter_storms,
 )
 from simulation.votes import test_forced_quorum, test_timeout_mismatch, test_timeout_multiplier
+from sundog import core
 from sundog.core.lead.timeout_change import next_timeouts
 
 
@@ -214,9 +216,10 @@ MUTANTS = [
 ]
 
 
-PACKAGE_OF_MODULE = {
-    path.stem: path.parent.name for path in (Path(__file__).parents[3] / "lib/sundog/core").glob("*/*.py")
-}
+def find_module(name: str) -> ModuleType:
+    """Import the module of the core with this file name, which must be unique."""
+    [path] = (Path(__file__).parents[3] / "lib/sundog/core").glob(f"*/{name}.py")
+    return importlib.import_module(f"sundog.core.{path.parent.name}.{name}")
 
 
 @pytest.mark.timeout(600)
@@ -224,9 +227,7 @@ PACKAGE_OF_MODULE = {
 def test_core_without_the_rule_fails_a_scenario(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
     module, function = mutant.function.split(".")
     with monkeypatch.context() as patch:
-        patch.setattr(
-            importlib.import_module(f"sundog.core.{PACKAGE_OF_MODULE[module]}.{module}"), function, mutant.broken
-        )
+        patch.setattr(find_module(module), function, mutant.broken)
         found = next((scenario for scenario in mutant.scenarios if fails(scenario)), None)
     assert found is not None, f"no scenario fails without {mutant.function}"
     assert_passes(found)
@@ -236,6 +237,12 @@ def test_safety_page_names_every_mutated_function() -> None:
     page = (Path(__file__).parents[3] / "docs/safety.md").read_text(encoding="utf-8")
     last = re.findall(r"^\| \d+ .*\| (.+) \|$", page, re.MULTILINE)
     assert {name for names in last for name in names.split(", ")} == {mutant.function for mutant in MUTANTS}
+
+
+def test_rule_list_of_the_core_names_every_mutated_function_and_only_existing_ones() -> None:
+    listed = re.findall(r"^\* `(\w+)\.(\w+)`", core.__doc__ or "", re.MULTILINE)
+    assert {mutant.function for mutant in MUTANTS} <= {".".join(name) for name in listed}
+    assert [name for name in listed if not hasattr(find_module(name[0]), name[1])] == []
 
 
 @lru_cache(maxsize=None)

@@ -57,6 +57,7 @@ class Nonsense(ast.NodeTransformer):
 
 
 def reword(core):
+    assert all(any(core.rglob(name)) for name in (*FROZEN, "sentences.py"))
     nonsense = Nonsense()
     for path in sorted(core.rglob("*.py")):
         if path.name not in FROZEN:

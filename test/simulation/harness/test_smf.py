@@ -17,18 +17,18 @@ def world() -> World:
 
 
 @pytest.fixture
-def told(monkeypatch: pytest.MonkeyPatch) -> list[Event]:
+def results(monkeypatch: pytest.MonkeyPatch) -> list[Event]:
     """Collect the results of orders, and keep them from the core."""
     events: list[Event] = []
-    happen = Machine.handle_event
+    handle_event = Machine.handle_event
 
-    def heard(machine: Machine, event: Event) -> None:
+    def intercept(machine: Machine, event: Event) -> None:
         if isinstance(event, (Activated, Restarted, Deactivated, GroupFailed)):
             events.append(event)
         else:
-            happen(machine, event)
+            handle_event(machine, event)
 
-    monkeypatch.setattr(Machine, "handle_event", heard)
+    monkeypatch.setattr(Machine, "handle_event", intercept)
     return events
 
 
@@ -46,7 +46,7 @@ def states(world: World) -> dict[str, str]:
     return dict(world.smf("n1").groups["web"].states)
 
 
-def record_states(world: World, told: list[Event]) -> list[dict[str, str]]:
+def record_states(world: World, results: list[Event]) -> list[dict[str, str]]:
     """Return the successive states of the group's resources until a result arrives. The group must stay active."""
     seen = [states(world)]
 
@@ -54,42 +54,42 @@ def record_states(world: World, told: list[Event]) -> list[dict[str, str]]:
         assert world.online("web") == "n1"
         if states(world) != seen[-1]:
             seen.append(states(world))
-        return bool(told)
+        return bool(results)
 
     world.run(until=step)
     return seen
 
 
-def test_restart_includes_dependents_and_the_group_stays_active(world: World, told: list[Event]) -> None:
-    assert record_states(restart(world, "data"), told) == [
+def test_restart_includes_dependents_and_the_group_stays_active(world: World, results: list[Event]) -> None:
+    assert record_states(restart(world, "data"), results) == [
         {"data": "on", "ip": "stopping"},
         {"data": "stopping", "ip": "off"},
         {"data": "starting", "ip": "off"},
         {"data": "on", "ip": "starting"},
         UP,
     ]
-    assert told == [Restarted("web", 1, "data", True)]
+    assert results == [Restarted("web", 1, "data", True)]
 
 
-def test_restart_leaves_the_dependencies_of_the_resource_running(world: World, told: list[Event]) -> None:
-    assert {one["data"] for one in record_states(restart(world, "ip"), told)} == {"on"}
+def test_restart_leaves_the_dependencies_of_the_resource_running(world: World, results: list[Event]) -> None:
+    assert {one["data"] for one in record_states(restart(world, "ip"), results)} == {"on"}
 
 
-def test_failed_restart_is_reported_and_the_next_one_succeeds(world: World, told: list[Event]) -> None:
+def test_failed_restart_is_reported_and_the_next_one_succeeds(world: World, results: list[Event]) -> None:
     world.failing.add(("n1", "web", "start"))
-    restart(world, "ip").run(until=lambda: bool(told))
+    restart(world, "ip").run(until=lambda: bool(results))
     world.failing.clear()
-    restart(world, "ip").run(until=lambda: len(told) == 2)
-    assert [one.ok for one in told if isinstance(one, Restarted)] == [False, True] and states(world) == UP
+    restart(world, "ip").run(until=lambda: len(results) == 2)
+    assert [one.ok for one in results if isinstance(one, Restarted)] == [False, True] and states(world) == UP
 
 
-def test_blocked_restart_leaves_the_whole_group_running(world: World, told: list[Event]) -> None:
+def test_blocked_restart_leaves_the_whole_group_running(world: World, results: list[Event]) -> None:
     world.blocked_stops.add(("n1", "web"))
-    restart(world, "data").run(until=lambda: bool(told))
-    assert [one.ok for one in told if isinstance(one, Restarted)] == [False] and states(world) == UP
+    restart(world, "data").run(until=lambda: bool(results))
+    assert [one.ok for one in results if isinstance(one, Restarted)] == [False] and states(world) == UP
 
 
-def test_restart_halts_when_the_coordinator_dies_until_the_next_order(world: World, told: list[Event]) -> None:
+def test_restart_halts_when_the_coordinator_dies_until_the_next_order(world: World, results: list[Event]) -> None:
     restart(world, "data").kill_daemon("n1", back_in_s=None)
     world.run(1)
     assert states(world) == {"data": "on", "ip": "off"}
@@ -101,23 +101,23 @@ def test_restart_halts_when_the_coordinator_dies_until_the_next_order(world: Wor
 
 @pytest.mark.parametrize("seen", [0.0, 1.0], ids=["found when it stops", "found before"])
 def test_blocked_graceful_stop_leaves_the_whole_group_running(
-    seen: float, world: World, told: list[Event], monkeypatch: pytest.MonkeyPatch
+    seen: float, world: World, results: list[Event], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(smf, "_SEEN", seen)
     world.blocked_stops.add(("n1", "web"))
-    passed = record_states(stop(world), told)
-    assert told == [Deactivated("web", 1, False, "process 312 (sh) of ann sits in it", aborted=True)]
+    passed = record_states(stop(world), results)
+    assert results == [Deactivated("web", 1, False, "process 312 (sh) of ann sits in it", aborted=True)]
     assert states(world) == UP and (len(passed) == 1) == bool(seen)
 
 
-def test_blocked_forced_stop_fails(world: World, told: list[Event]) -> None:
+def test_blocked_forced_stop_fails(world: World, results: list[Event]) -> None:
     world.blocked_stops.add(("n1", "web"))
-    stop(world, gentle=False).run(until=lambda: bool(told))
-    assert told == [Deactivated("web", 1, False, "a resource does not stop")]
+    stop(world, gentle=False).run(until=lambda: bool(results))
+    assert results == [Deactivated("web", 1, False, "a resource does not stop")]
 
 
 def test_graceful_stop_leaves_the_lower_layers_running_if_the_coordinator_dies(
-    world: World, told: list[Event], monkeypatch: pytest.MonkeyPatch
+    world: World, results: list[Event], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(smf, "_SEEN", 0.0)
     world.blocked_stops.add(("n1", "web"))

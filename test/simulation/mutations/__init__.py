@@ -1,13 +1,13 @@
-"""Guards of the core, each taken out by one small change of its source. The simulator must miss every one of them."""
+"""The table of mutations. Each removes one guard of the core; the simulator must notice, or the entry explains why not."""
 
-from simulation.mutations import cures, groups, parts, rights, two, voting
+from simulation.mutations import groups, leases, node, ping_arbiter, recovery, voting
 from simulation.mutations.mutation import Mutation
 
 MUTATIONS: tuple[Mutation, ...] = (
     *voting.MUTATIONS,
-    *rights.MUTATIONS,
+    *leases.MUTATIONS,
     *groups.MUTATIONS,
-    *cures.MUTATIONS,
-    *two.MUTATIONS,
-    *parts.MUTATIONS,
+    *recovery.MUTATIONS,
+    *ping_arbiter.MUTATIONS,
+    *node.MUTATIONS,
 )
