@@ -94,7 +94,9 @@ def run_scenarios(only: str = "") -> Iterator[SearchResult]:
 
 
 class FirstFailurePlugin:
-    """A pytest plugin that keeps the first failure, and stops at the CPU limit. `only` selects a test by name, with or without its parameters."""
+    """A pytest plugin that keeps the first failure, and stops at the CPU limit. `only` selects a test by name, with or
+    without its parameters.
+    """
 
     def __init__(self, cpu_s: float, only: str = "") -> None:
         self.cpu_s = cpu_s

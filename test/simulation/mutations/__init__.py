@@ -1,4 +1,6 @@
-"""The table of mutations. Each removes one guard of the core; the simulator must notice, or the entry explains why not."""
+"""The table of mutations. Each removes one guard of the core; the simulator must notice, or the entry explains
+why not.
+"""
 
 from simulation.mutations import groups, leases, node, ping_arbiter, recovery, voting
 from simulation.mutations.mutation import Mutation
