@@ -132,12 +132,12 @@ class _Finder:
         spec = next(filter(None, specs), None)
         # A directory without `__init__.py` has no origin. It may be all that is left of a package that has moved.
         if spec is None or spec.origin is None:
-            return self._find_old_path(name) or spec
+            return self._find_old_path(name, spec)
         if spec.origin.endswith(".py"):
             vars(spec.loader)["create_module"] = _create_module
         return spec
 
-    def _find_old_path(self, name: str) -> "Optional[ModuleSpec]":
+    def _find_old_path(self, name: str, directory: "Optional[ModuleSpec]") -> "Optional[ModuleSpec]":
         from importlib.machinery import ModuleSpec
 
         table = read_table()
@@ -145,8 +145,10 @@ class _Finder:
             origin = f"{_TABLE.rpartition('/')[0]}/{table[name].partition('.')[2].replace('.', '/')}.py"
             return ModuleSpec(name, _OldPathLoader(table[name]), origin=origin)  # type: ignore[arg-type]
         if not any(old.startswith((f"{name}.", f"{name}:")) for old in table):
-            return None
-        return ModuleSpec(name, _OldPathLoader(""), is_package=True)  # type: ignore[arg-type]
+            return directory
+        package = ModuleSpec(name, _OldPathLoader(""))  # type: ignore[arg-type]
+        package.submodule_search_locations = list(directory.submodule_search_locations or ()) if directory else []
+        return package
 
 
 def _is_other_finder(finder: object) -> bool:

@@ -9,14 +9,19 @@ import io
 import json
 import re
 from contextlib import redirect_stderr, redirect_stdout
-from importlib import import_module
 from pathlib import Path
 from typing import Any, Callable, Iterator
 from unittest.mock import patch
 
+from sundog.cli.main import run
+from sundog.daemon.main import DaemonRun
+from sundog.resource import parameters
+from unit.daemon import test_three_nodes as harness
+
 NET = 156
 SETTLE_WITHIN_S = 20.0
 
+#: The monitor and the alert never run, because the harness starts no monitord and no alertd.
 CONFIGURATION = """
 cluster: shop
 key_file: {key}
@@ -35,9 +40,6 @@ groups:
     nodes: [n1, n2, n3]
     resources:
       app: {{type: exec, start: "{start}", stop: /bin/true}}
-"""
-#: The first release has neither. They never run here, because the harness starts no monitord and no alertd.
-MONITORS_AND_ALERTS = """\
     monitors:
       port: {{type: tcp, host: 127.0.{net}.1, port: {port}}}
 alerts:
@@ -103,17 +105,12 @@ MAINTENANCE = (
 Lists = dict[str, set[str]]
 
 
-def collect(tree: Path, folder: Path, is_complete: Callable[[Lists], bool]) -> Lists:
+def collect(folder: Path, is_complete: Callable[[Lists], bool]) -> Lists:
     """Run the scenario in `folder`. The final queries repeat until `is_complete`, for SETTLE_WITHIN_S at most.
 
     Some fields appear only when a report from another node has arrived, so one round of queries may be too early.
     """
-    from sundog.daemon.main import DaemonRun
-    from sundog.resource import parameters
 
-    is_first_release = (tree / "test/unit/test_daemon_three.py").exists()
-    harness = import_module("unit.test_daemon_three" if is_first_release else "unit.daemon.test_three")
-    source = CONFIGURATION if is_first_release else CONFIGURATION + MONITORS_AND_ALERTS
     lists: Lists = {"json": set(), "columns": set()}
 
     def run_with_real_types(paths: Any, host: Any, types: Any, name: str) -> DaemonRun:
@@ -130,8 +127,11 @@ def collect(tree: Path, folder: Path, is_complete: Callable[[Lists], bool]) -> L
             await query_cluster(client)
 
     # A coordinator in this process must never reset the machine that runs it.
-    with patch("sundog.daemon.main.reset_host"), patch.multiple(harness, SOURCE=source, Run=run_with_real_types):
-        harness.play(folder, NET, scene)
+    with (
+        patch("sundog.daemon.main.reset_host"),
+        patch.multiple(harness, SOURCE=CONFIGURATION, DaemonRun=run_with_real_types),
+    ):
+        harness.run_on_three_nodes(folder, NET, scene)
     return lists
 
 
@@ -182,7 +182,6 @@ class Client:
         await self.cluster.until(has_arrived)
 
     def _run(self, line: str) -> tuple[int, str]:
-        from sundog.cli.main import run
 
         words = [word.format(**self.files) for word in line.split()]
         with redirect_stdout(io.StringIO()) as output, redirect_stderr(io.StringIO()):
@@ -221,7 +220,7 @@ async def query_cluster(client: Client) -> None:
         await client.table(line)
     for line in QUERY_REQUESTS:
         await client.request(line)
-    # This configuration is in force already, so nothing changes.
+    # This configuration is active already, so nothing changes.
     await client.request("apply", source=client.cluster.text())
     # The second release lists a switchover as an incident, and ignores `planned`. Later ones list it only on request.
     await client.request("incidents", planned=True)

@@ -1,33 +1,31 @@
-"""The public names that a Sundog source tree declares, one line for each.
+"""The public names that a Sundog source tree declares, one line for each."""
 
-The recorder runs this module against the code of a release, and the test runs it against today's code. Sundog is
-therefore imported inside the functions: the first release has no console and no table of operations.
-"""
-
-import ast
-import re
-from importlib import import_module
 from pathlib import Path
 from typing import Any, Iterator
 from xml.etree import ElementTree
 
 import click
 
+from sundog.cli.main import sundog
+from sundog.config import schema
+from sundog.config import shape as shapes
+from sundog.console import main as console_main
+from sundog.console.app import create_application
+from sundog.console.metrics import METRICS
+from sundog.control.operations import OPERATIONS, REQUIRED
+from sundog.resource import parameters
+from sundog.witness import main as witness_main
+
 
 def collect(tree: Path) -> dict[str, set[str]]:
     """Return the lines of each list. `tree` is the source tree whose lib/ is being imported."""
-    from sundog.cli.main import sundog
-    from sundog.config import schema
-    from sundog.resource import parameters
 
-    has_console = (tree / "lib/sundog/console").is_dir()
-    has_operation_table = (tree / "lib/sundog/control").is_dir()
     return {
-        "commands": {*programs(tree), *commands(sundog, "sundog"), *daemon_options(has_console)},
+        "commands": {*programs(tree), *commands(sundog, "sundog"), *daemon_options()},
         "schema": set(schema_keys(schema.cluster_shape(parameters()), "")),
-        "operations": set(operations() if has_operation_table else first_release_operations(tree)),
-        "routes": set(routes() if has_console else ()),
-        "metrics": set(metrics() if has_console else ()),
+        "operations": set(operations()),
+        "routes": set(routes()),
+        "metrics": set(metrics()),
         "services": set(services(tree)),
     }
 
@@ -55,12 +53,9 @@ def commands(command: Any, path: str) -> Iterator[str]:
             yield from commands(command.get_command(context, name), f"{path} {name}")
 
 
-def daemon_options(has_console: bool) -> Iterator[str]:
-    modules = {"sundogd": "sundog.daemon.witness_main"}
-    if has_console:
-        modules = {"sundogd": "sundog.witness.main", "sundog-console": "sundog.console.main"}
-    for program, module in modules.items():
-        for action in import_module(module).parser()._actions:
+def daemon_options() -> Iterator[str]:
+    for program, module in (("sundogd", witness_main), ("sundog-console", console_main)):
+        for action in module.build_parser()._actions:
             for spelling in action.option_strings:
                 yield f"{program} {spelling}" if action.nargs == 0 else f"{program} {spelling} VALUE"
 
@@ -70,15 +65,12 @@ def schema_keys(shape: Any, path: str) -> Iterator[str]:
 
     `*` stands for a name that the operator chooses, `[]` for the items of a list, and `<zpool>` for `type: zpool`.
     """
-    from sundog.config import shape as shapes
 
     if isinstance(shape, shapes.Section):
         for name, key in shape.keys.items():
-            # The first release knew keys of the shape Later only in order to refuse them.
-            if type(key.shape).__name__ != "Later":
-                child = f"{path}.{name}" if path else name
-                yield child if key.required else f"{child} (optional)"
-                yield from schema_keys(key.shape, child)
+            child = f"{path}.{name}" if path else name
+            yield child if key.required else f"{child} (optional)"
+            yield from schema_keys(key.shape, child)
     elif isinstance(shape, shapes.Typed):
         for name, section in shape.kinds.items():
             yield from schema_keys(section, f"{path}<{name}>")
@@ -94,7 +86,6 @@ def schema_keys(shape: Any, path: str) -> Iterator[str]:
 
 def operations() -> Iterator[str]:
     """Yield the operations of the control socket, their parameters, and the fixed values of those."""
-    from sundog.control.operations import OPERATIONS, REQUIRED
 
     for name, operation in OPERATIONS.items():
         yield name
@@ -103,27 +94,8 @@ def operations() -> Iterator[str]:
             yield from (f"{name} {key} = {value}" for value in parameter.allowed)
 
 
-def first_release_operations(tree: Path) -> Iterator[str]:
-    """The first release has no table. Read its dispatch dictionary, and the keys that each handler looks up."""
-    nodes = list(ast.walk(ast.parse((tree / "lib/sundog/daemon/control_server.py").read_text())))
-    handlers = {node.name: node for node in nodes if isinstance(node, ast.AsyncFunctionDef)}
-    dispatch: Any = next(
-        node.value for node in nodes if isinstance(node, ast.AnnAssign) and ast.unparse(node.target) == "self._ops"
-    )
-    for name, handler in zip(dispatch.keys, dispatch.values):
-        yield name.value
-        for call in (node for node in ast.walk(handlers[handler.attr]) if isinstance(node, ast.Call)):
-            if ast.unparse(call.func) in ("_text", "request.get"):
-                key, *default = (one for one in call.args if not isinstance(one, ast.Name))
-                yield f"{name.value} {ast.literal_eval(key)}" + (" (optional)" if default else "")
-    # The operation `request` passed any value on to the leader.
-    leader = (tree / "lib/sundog/core/requests.py").read_text()
-    yield from (f"request request = {value}" for value in re.findall(r'ask\.op == "([a-z]+)"', leader))
-
-
 def routes() -> Iterator[str]:
     """Yield the console's routes, without the static files that only its own page loads."""
-    from sundog.console.app import create_application
 
     for route in create_application(None).routes:
         if not route.path.startswith("/static/"):
@@ -131,7 +103,6 @@ def routes() -> Iterator[str]:
 
 
 def metrics() -> Iterator[str]:
-    from sundog.console.metrics import METRICS
 
     for name, (labels, _) in METRICS.items():
         yield f"sundog_{name}"

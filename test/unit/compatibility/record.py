@@ -3,6 +3,7 @@
     .venv/bin/python test/unit/compatibility/record.py COMMIT NAME
 
 The commit is unpacked into a temporary folder, and its own code produces the lists. Never edit a list by hand.
+The two builds of 0.1.0 have no collectors. Their lists were recorded by an earlier form of this script.
 """
 
 import argparse
@@ -18,17 +19,17 @@ RUNS = 5
 
 
 def collect(tree: Path) -> dict[str, set[str]]:
-    """Import Sundog and its test harness from `tree`, and the two collectors from the folder of this script."""
+    """Import Sundog, its test harness and the two collectors from `tree`."""
     sys.path[:0] = [str(tree / "lib"), str(tree / "test")]
     imported = Path(str(import_module("sundog").__file__))
     if tree not in imported.parents:
         sys.exit(f"sundog was imported from {imported}, not from the release; unset PYTHONPATH")
-    lists = import_module("declared").collect(tree)
+    lists = import_module("unit.compatibility.declared").collect(tree)
     runs = []
     for number in range(RUNS):
         folder = tree / f"run{number}"
         folder.mkdir()
-        runs.append(import_module("answers").collect(tree, folder, lambda found: True))
+        runs.append(import_module("unit.compatibility.answers").collect(folder, lambda found: True))
     for name in runs[0]:
         lists[name] = set.intersection(*(run[name] for run in runs))
     return lists

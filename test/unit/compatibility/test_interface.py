@@ -84,7 +84,7 @@ def test_every_released_field_and_column_is_still_answered(tmp_path):
     def losses(today):
         return [f"{label(path)}: {line}" for path in recorded_files(ANSWERED) for line in lost(path, today)]
 
-    gone = losses(answers.collect(TOP, tmp_path, lambda today: not losses(today)))
+    gone = losses(answers.collect(tmp_path, lambda today: not losses(today)))
     assert not gone, "\n".join(gone)
 
 
