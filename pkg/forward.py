@@ -5,4 +5,4 @@ The package delivers this file at each path in `FORWARDED` of pkg/generate. All 
 
 from sundog import aliases
 
-aliases.forward(__name__)
+aliases.forward(__name__, outdated=("sundog.resource.parts.zonefile",))

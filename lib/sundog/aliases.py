@@ -43,26 +43,27 @@ def install() -> None:
         sys.meta_path.insert(0, _FINDER)
 
 
-def forward(old_path: str) -> None:
+def forward(old_path: str, outdated: "Sequence[str]" = ()) -> None:
     """Load the successor of a module into a process that still runs an earlier release.
 
     A daemon imports a few modules only when it needs them, which can be after pkg(1) has replaced its files.
-    The package has pkg/forward.py at those paths.
+    The package has pkg/forward.py at those paths. `outdated` has the old paths of modules that must be loaded again,
+    because they lack functions that the successor needs.
     """
     if _FINDER not in sys.meta_path:
-        _add_present_names(old_path)
+        _add_present_names((old_path, *outdated))
         install()
     sys.modules[old_path] = _import(read_table()[old_path])
 
 
-def _add_present_names(forwarder: str) -> None:
+def _add_present_names(excluded: "Sequence[str]") -> None:
     """Make the loaded modules of the earlier release available under their present paths and names.
 
     Newly loaded code then shares their classes, so that both sides catch the same exceptions.
     """
     table = read_table()
     for old_path, new_path in table.items():
-        if old_path in sys.modules and old_path != forwarder:
+        if old_path in sys.modules and old_path not in excluded:
             sys.modules.setdefault(new_path, sys.modules[old_path])
     for old, new_name in table.items():
         path, _, old_name = old.partition(":")

@@ -15,6 +15,8 @@ from types import ModuleType
 RESOURCE_TYPES = ("exec", "floating_ip", "vnic", "zone", "zpool")
 #: Names that the release imports only while it reads a configuration or starts, not while it runs.
 AT_START = ("sundog.config.load", "sundog.resource")
+#: Functions that the released daemons never call. SMF methods and commands do, but those are new processes.
+NOT_IN_DAEMONS = ("mount_missing", "running_groups")
 
 
 def loaded_modules():
@@ -24,6 +26,7 @@ def loaded_modules():
 def run_imports(module):
     """Run all imports of sundog in a module's source, and check the attributes that it uses of imported modules."""
     tree = ast.parse(Path(module.__file__).read_text(encoding="utf-8"))
+    tree.body = [node for node in tree.body if getattr(node, "name", None) not in NOT_IN_DAEMONS]
     for function in [tree, *(node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef))]:
         nodes = list(ast.walk(function))
         namespace = {}
