@@ -155,7 +155,7 @@ def test_another_node_is_followed_when_one_is_partitioned_or_hangs(shop, tmp_pat
         until(lambda: shown() == "n2")
         shop.becomes(leader="n1")
         for one in (shop, two):
-            one.tell = lambda *entry, one=one: hung.append(one.now["node"]) or thawed.wait()
+            one.log = lambda *entry, one=one: hung.append(one.now["node"]) or thawed.wait()
         try:
             assert "may have been carried out" in root.ask("request", **MOVE).json["error"]
             until(lambda: hung and shown() != hung[0])

@@ -124,7 +124,7 @@ def test_a_group_without_an_incident_has_zeros():
 def test_only_an_unplanned_change_of_node_is_a_failover():
     def incident(age_s, asked, *nodes):
         return SimpleNamespace(
-            log_request=asked,
+            asked=asked,
             groups=[GroupOutcome("web", SERVES, "n1", "", format_timestamp(1e9 - age_s), 2, "", "")],
             entries=[{"code": "GROUP-ONLINE", "group": "web", "node": one} for one in nodes],
         )

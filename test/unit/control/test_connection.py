@@ -33,11 +33,10 @@ def test_line_that_is_not_an_object_is_rejected(line):
 
 def test_lines_are_rejected_without_the_json_module_imported():
     code = (
-        f"from sundog.control.connection import {MalformedReply.__name__} as Malformed, {decode_line.__name__} as "
-        "decode\n"
+        "from sundog.control.connection import MalformedReply, decode_line\n"
         f"for line in {NO_OBJECTS}:\n"
-        "    try: decode(line)\n"
-        "    except Malformed: print('refused')\n"
+        "    try: decode_line(line)\n"
+        "    except MalformedReply: print('refused')\n"
     )
     done = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, check=True)
     assert done.stdout.split() == ["refused"] * len(NO_OBJECTS)

@@ -34,7 +34,7 @@ class RecordingDaemon:
     async def permit(self, group: str, resource: str) -> dict[str, Any]:
         raise NotPermitted(f"group {group} belongs to n2", "sundog explain web")
 
-    def outcome(self, *what: Any) -> bool:
+    def record_outcome(self, *what: Any) -> bool:
         self.outcomes.append(what)
         return self.again
 

@@ -19,10 +19,10 @@ from sundog.net.tcp.connection_limits import (
 
 RAISED = """
 import resource, sys
-from sundog.net.tcp.connection_limits import raise_descriptor_limit as raise_limit
+from sundog.net.tcp.connection_limits import raise_descriptor_limit
 resource.setrlimit(resource.RLIMIT_NOFILE, (64, int(sys.argv[1])))
-raise_limit()
-raise_limit()
+raise_descriptor_limit()
+raise_descriptor_limit()
 print(*resource.getrlimit(resource.RLIMIT_NOFILE))
 """
 

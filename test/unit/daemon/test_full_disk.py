@@ -17,10 +17,10 @@ from sundog.journal.writer import JournalWriter
 
 LIBRARY = str(Path(server.__file__).parents[2])
 LOG_IMPORTS = [
-    "from sundog.daemon.main import log_line as say",
-    "from sundog.witness.main import log_line as say",
-    "from sundog.method import log_line as say",
-    "from sundog.failfast.server import log_line as say",
+    "from sundog.daemon.main import log_line",
+    "from sundog.witness.main import log_line",
+    "from sundog.method import log_line",
+    "from sundog.failfast.server import log_line",
 ]
 
 
@@ -32,14 +32,14 @@ def run_with_full_log(program: str) -> "subprocess.Popen[bytes]":
 
 @pytest.mark.parametrize("imported", LOG_IMPORTS)
 def test_daemon_that_cannot_log_continues_and_keeps_its_exit_status(imported):
-    with run_with_full_log(f"{imported}\nsay('x' * 9000)\nsay('y')\nraise SystemExit(96)") as process:
+    with run_with_full_log(f"{imported}\nlog_line('x' * 9000)\nlog_line('y')\nraise SystemExit(96)") as process:
         assert process.wait(30) == 96
 
 
 @pytest.mark.parametrize("imported", LOG_IMPORTS)
 def test_log_message_is_one_line_on_standard_error(imported):
     done = subprocess.run(
-        [sys.executable, "-c", f"{imported}\nsay('disk \\xe9 \\udcff')"],
+        [sys.executable, "-c", f"{imported}\nlog_line('disk \\xe9 \\udcff')"],
         stderr=subprocess.PIPE,
         env={**os.environ, "PYTHONPATH": LIBRARY},
         check=True,
@@ -54,11 +54,11 @@ def test_failfast_that_cannot_log_still_enforces_its_deadline(tmp_path):
     uadmin.chmod(0o755)
     MappedDeadline(str(tmp_path / "kept")).set(now() + 0.5)
     with run_with_full_log(
-        f"from sundog.failfast import server as f, ending, main\n"
+        f"from sundog.failfast import server, ending, main\n"
         f"ending.UADMIN={str(uadmin)!r}\n"
-        f"f.listen.__defaults__=({str(tmp_path / 'failfast')!r},)\n"
-        f"f.Keeper.__init__.__defaults__=({str(tmp_path / 'kept')!r},)\n"
-        "f.complain('a warning')\nmain.hold()\n"
+        f"server.listen.__defaults__=({str(tmp_path / 'failfast')!r},)\n"
+        f"server.FailfastState.__init__.__defaults__=({str(tmp_path / 'kept')!r},)\n"
+        "server.log_line('a warning')\nmain.run_failfast()\n"
     ) as process:
         process.wait(30)
     until = time.monotonic() + 5

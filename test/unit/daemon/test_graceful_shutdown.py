@@ -29,7 +29,7 @@ class FakeComponents:
     def __init__(self) -> None:
         self.leases: list[Optional[float]] = []
         self.stops: list[Optional[float]] = []
-        self.set, self.stop_by = self.leases.append, self.stops.append
+        self.set, self.set_shutdown_deadline = self.leases.append, self.stops.append
 
     def active(self) -> tuple[str, ...]:
         return ()
@@ -49,7 +49,7 @@ class FakeComponents:
     def time() -> float:
         return 0.0
 
-    async def confirmed(self, within_s: float) -> None:
+    async def wait_for_acknowledgement(self, within_s: float) -> None:
         """Return at once."""
 
 

@@ -66,7 +66,7 @@ RESTARTS = """
 import sys
 from sundog.daemon import start
 start.STARTED_BEFORE = sys.executable
-start.be_urgent = lambda: print("asyncio" in sys.modules)
+start.enter_realtime_class = lambda: print("asyncio" in sys.modules)
 start.main(["refused"])
 """
 

@@ -25,14 +25,14 @@ def in_maintenance(configured, *keys):
 
 
 def mock_daemon_on_n2(configured):
-    daemon = Mock(loop=asyncio.get_running_loop(), forecasting=asyncio.Lock(), identity="")
+    daemon = Mock(loop=asyncio.get_running_loop(), forecast_lock=asyncio.Lock(), identity_problem="")
     daemon.name = "n2"
-    daemon.health.unready_reason = ""
+    daemon.host_health.unready_reason = ""
     daemon.journal.path = "journal"
-    daemon.settlement.cluster = configured
+    daemon.rollout.cluster = configured
     daemon.node.ledger = stable_ledger(configured)
-    daemon.settlement.layout_errors = {}
-    daemon.children.call = AsyncMock(return_value={})
+    daemon.rollout.layout_errors = {}
+    daemon.child_runner.call = AsyncMock(return_value={})
     daemon.explain = AsyncMock(return_value={"candidates": []})
     daemon.peers.ask = AsyncMock(side_effect=lambda node, asked, _: {"obstacles": [f"a shell in {asked['group']}"]})
     daemon.execution.active.return_value = ()
@@ -81,10 +81,10 @@ def test_diff_shows_target_of_restart_and_groups_that_follow(old, new, drained, 
 def test_no_change_stops_a_suspended_group_that_runs_after_the_changed_one():
     before = cluster(OLD)
     after = cluster(OLD.replace("tank", "other"))
-    settlement = Mock(cluster=before, difference=diff)
-    settlement.ledger.return_value = in_maintenance(before, "group web")
-    settlement.extensible.return_value = {}
-    refusal = make_plan(settlement, before, after, None).refusal
+    rollout = Mock(cluster=before, difference=diff)
+    rollout.ledger.return_value = in_maintenance(before, "group web")
+    rollout.live_groups.return_value = {}
+    refusal = make_plan(rollout, before, after, None).refusal
     assert isinstance(refusal, ConfigProblem) and "group web is suspended" in refusal.what
 
 

@@ -20,7 +20,7 @@ class FakeWorker:
         self.disk = holder
         self.orders: list[WriteDisk] = []
         self.closed = False
-        self.ended = True
+        self.has_ended = True
 
     def write(self, order: WriteDisk) -> None:
         self.orders.append(order)

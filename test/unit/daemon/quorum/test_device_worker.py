@@ -167,19 +167,19 @@ def test_unexpected_exception_reaches_event_loop() -> None:
 HANGS = """
 import asyncio, threading
 from sundog.core.messages.effects import WriteDisk
-from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard as Aliases
-from sundog.daemon.quorum.device_worker import QuorumDeviceWorker as HolderWorker
-from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry as Racks
-from sundog.quorum.device import QuorumDeviceClient as Passive
+from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
+from sundog.daemon.quorum.device_worker import QuorumDeviceWorker
+from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
+from sundog.quorum.device import QuorumDeviceClient
 
-class Hangs(Passive):
+class Hangs(QuorumDeviceClient):
     def exchange(self, block):
         started.set()
         threading.Event().wait()
 
 async def main():
-    worker = HolderWorker(asyncio.get_running_loop(), "n1", "w1", "witness", Hangs(), 60.0,
-                          Aliases(Racks("/nonexistent")), print, print)
+    worker = QuorumDeviceWorker(asyncio.get_running_loop(), "n1", "w1", "witness", Hangs(), 60.0,
+                                DuplicateDeviceGuard(QuorumDeviceRegistry("/nonexistent")), print, print)
     worker.write(WriteDisk("w1", 1, None))
     await asyncio.get_running_loop().run_in_executor(None, started.wait)
     worker.close()

@@ -35,8 +35,8 @@ def write_with_short_timeout(holders: QuorumDevices, name: str, number: int) -> 
     worker.timeout_s = WITHIN_S
 
 
-class Racks:
-    known: dict[str, DiskHolder] = {}
+class FakeRegistry:
+    devices: dict[str, DiskHolder] = {}
 
 
 @pytest.mark.parametrize("name", ["d", "e"])
@@ -69,15 +69,15 @@ def test_hung_write_never_overwrites_acknowledged_write(tmp_path: Path, name: st
             holders.write(WriteDisk("d", number, block(number)))
             return (await answers.get()).blocks is not None
 
-        racks = Racks()
-        aliases = DuplicateDeviceGuard(racks)  # type: ignore[arg-type]
-        holders = QuorumDevices(racks, make)  # type: ignore[arg-type]
-        racks.known = {"d": DiskHolder("d", str(tmp_path / "old"))}
+        registry = FakeRegistry()
+        aliases = DuplicateDeviceGuard(registry)  # type: ignore[arg-type]
+        holders = QuorumDevices(registry, make)  # type: ignore[arg-type]
+        registry.devices = {"d": DiskHolder("d", str(tmp_path / "old"))}
         assert await acknowledged(1) and await acknowledged(2)
         hangs.set()
         write_with_short_timeout(holders, "d", 3)
         assert (await answers.get()).blocks is None
-        racks.known = {name: DiskHolder(name, path)}
+        registry.devices = {name: DiskHolder(name, path)}
         holders.retain([name])
         holders.write(WriteDisk(name, 4, block(4)))
         await asyncio.sleep(0.1)
@@ -116,11 +116,11 @@ def test_partition_with_two_names_has_one_vote_and_keeps_acknowledged_writes(tmp
         answers: "asyncio.Queue[DiskReplied]" = asyncio.Queue()
         told: list[str] = []
         loop = asyncio.get_running_loop()
-        racks = Racks()
-        racks.known = {name: DiskHolder(name, str(tmp_path / name)) for name in ("c2", "c3")}
-        aliases = DuplicateDeviceGuard(racks)  # type: ignore[arg-type]
+        registry = FakeRegistry()
+        registry.devices = {name: DiskHolder(name, str(tmp_path / name)) for name in ("c2", "c3")}
+        aliases = DuplicateDeviceGuard(registry)  # type: ignore[arg-type]
         holders = QuorumDevices(
-            racks,
+            registry,
             lambda holder: QuorumDeviceWorker(  # type: ignore[arg-type]
                 loop,
                 "n1",

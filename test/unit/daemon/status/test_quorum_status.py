@@ -43,7 +43,7 @@ def quorum_reply(
         loop=SimpleNamespace(time=lambda: 100.0),
         rollout=SimpleNamespace(exclusion_reason=outside),
         cluster=Cluster("shop", "", nodes, {}, {}, holders={"disk1": DEVICES["disk1"]}),
-        quorum_devices=SimpleNamespace(racks=SimpleNamespace(devices=DEVICES)),
+        quorum_devices=SimpleNamespace(registry=SimpleNamespace(devices=DEVICES)),
         pinger=SimpleNamespace(state=lambda: {"reached": True}, describe_targets=lambda: "10.0.0.254 answers"),
     )
     daemon.node.voting.store_ids.by_voter.pop(silent, None)
