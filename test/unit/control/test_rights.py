@@ -125,7 +125,7 @@ def test_group_administrator_sees_only_that_group(shop):
         ],
     )
     for group in ("web", "payroll", ""):
-        shop.tell("NOTE", "notice", f"about {group or 'payroll'}", group)
+        shop.log("NOTE", "notice", f"about {group or 'payroll'}", group)
     ann = shop.called_by("ann")
     status = ann.status()
     watched = next(ann.changes())

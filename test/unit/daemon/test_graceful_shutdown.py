@@ -43,7 +43,7 @@ class FakeComponents:
     protection = Protection()
     voting = SimpleNamespace(electorate=lambda: ())
     nodes = ("n1",)
-    answered = None
+    handle_answer = None
 
     @staticmethod
     def time() -> float:

@@ -125,8 +125,8 @@ def test_monitord_is_notified_only_of_changes(world: World) -> None:
 def test_failure_and_recovery_are_each_reported_to_the_core_once(world: World) -> None:
     world.phase(ACTIVE)
     world.found("db", "good")
-    world.found("db", "bad", "refused", cure="move")
-    world.found("db", "bad", "refused", cure="move", warning="late")
+    world.found("db", "bad", "refused", action="move")
+    world.found("db", "bad", "refused", action="move", warning="late")
     world.found("db", "unknown", "slow")
     world.found("db", "good")
     assert world.happened == [
@@ -140,7 +140,7 @@ def test_a_changed_warning_is_not_a_new_failure(world: World) -> None:
     world.found("db", "bad", "refused")
     world.found("db", "bad", "refused", warning="slow")
     world.found("db", "bad", "no process")
-    assert [event.result.said for event in world.happened] == ["refused", "no process"]
+    assert [event.result.message for event in world.happened] == ["refused", "no process"]
 
 
 def set_method_running(world: World, resource: str, running: bool) -> None:
@@ -279,7 +279,7 @@ def test_result_of_an_earlier_run_is_ignored(world: World) -> None:
 def test_identities_go_to_the_core_and_warnings_to_the_journal_once(world: World) -> None:
     world.phase(ACTIVE)
     for percent in (96, 97, 96):
-        world.found("data", "good", known={"pool tank": "17"}, warning=f"pool tank is {percent} % full")
+        world.found("data", "good", identities={"pool tank": "17"}, warning=f"pool tank is {percent} % full")
     assert world.happened == [IdentitiesFound("web", {"pool tank": "17"})]
     assert world.journal == [("RESOURCE-WARNING", "data: pool tank is 96 % full")]
 
