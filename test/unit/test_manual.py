@@ -75,6 +75,19 @@ def test_the_readme_names_every_page():
     assert sorted(map(named, set(PAGES[1:]) - {file for file, _ in links(PAGES[0])})) == []
 
 
+def test_the_readme_gives_the_measured_failover_time():
+    measured = re.findall(
+        r"(?m)^\| Sundog \| ([\d.]+) \(([\d.]+) to ([\d.]+)\), (\d+) cuts \|",
+        prose(TOP / "docs/developer/measurements.md"),
+    )
+    headline = re.findall(
+        r"Failover takes ([\d.]+) s\b.*? median of (\d+) power cuts\b.*? from ([\d.]+) to ([\d.]+) s\b",
+        prose(TOP / "README.md"),
+    )
+    assert len(measured) == 1
+    assert [(median, least, most, cuts) for median, cuts, least, most in headline] == measured
+
+
 def test_pages_that_messages_and_comments_name_are_there():
     cited = {
         name
