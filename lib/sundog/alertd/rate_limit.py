@@ -1,7 +1,7 @@
 """The rate limit of one alert. It holds back only messages that change nothing for the receiver.
 
 Such a message is the first one about an incident that is already resolved, when the last message about the same groups
-and nodes said the same, for example "db recovered on n1". A message that opens or closes an alert is never held.
+and nodes reported the same, for example "db recovered on n1". A message that opens or closes an alert is never held.
 """
 
 import os

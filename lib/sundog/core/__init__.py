@@ -54,7 +54,7 @@ Rule 9, the ping arbiter and split brain:
 * `timeout_change.is_known_to_both`: timeouts change only with the votes of both nodes.
 * `split_brain.is_split_brain`: a split brain is detected.
 * `split_brain.must_yield`: exactly one of the two nodes yields.
-* `split_brain.doubly_owned_groups`: a group that had two owners is stopped on both.
+* `split_brain.doubly_owned_groups`: a group that was active on both nodes is stopped on both.
 * `split_brain.held_groups`: a group that the other node may still run is not started.
 
 Rule 10, failed stops:

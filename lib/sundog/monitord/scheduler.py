@@ -127,7 +127,7 @@ class ScheduledCheck:
             False  # a monitor added during this run, which may itself be wrong until its first good result
         )
         self.restart_run = 0  # the run number of its last restart by SMF
-        self.renewals = 0  # preceding restarts after which it was never good
+        self.renewals = 0  # preceding restarts that no good result followed
         self.timeouts = 0  # consecutive secondary checks that timed out
         self.unknown_warning = ""  # the warning about a lasting unknown result
         self.reported: Optional[CheckResult] = None  # the result that the coordinator has
@@ -318,7 +318,7 @@ class CheckScheduler:
         if key in self._running:
             return
         item.checked_at = now
-        # A monitor that was never good on this host may be running a query that never finishes.
+        # A monitor that is unverified on this host may be running a query that never finishes.
         overdue = item.timeouts >= OVERDUE_AFTER and (item.group, item.resource) in self._startup_times
         order = CheckOrder(
             item.group,

@@ -105,10 +105,16 @@ def render_section(head: str, items: Sequence[str], page: TerminalSize, colour: 
     return ["", coloured(localise(head), f"bold {colour}") if page.width else localise(head), *lines] if lines else []
 
 
+def _describe_maintenance(entry: Mapping[str, Any]) -> str:
+    if "factor" in entry:
+        return f"is multiplied by {entry['factor']:g}"
+    return f"is {entry['done']}"
+
+
 def maintenance_lines(status: Status) -> list[str]:
     """Return a line for each maintenance record, with its reason, author and expiry."""
     return [
-        f"{entry['what']} is {entry['done']} "
+        f"{entry['what']} {_describe_maintenance(entry)} "
         f"{'until ' + format_time(entry['until']) if entry['until'] else 'until it is resumed'}"
         f", since {format_time(entry['since'])}: {entry['reason']} ({entry['by']})"
         for entry in status.get("maintenance") or ()

@@ -44,4 +44,4 @@ def parse_fault(text: str) -> Fault:
         return NAMED[words[0]]
     if len(words) == 2 and words[0] == "slow" and words[1].isdigit() and int(words[1]) > 0:
         return Fault(int(words[1]) / 1000)
-    raise ValueError(f"{text!r} is no fault of a disk; say {FORM}")
+    raise ValueError(f"{text!r} is not a disk fault; use {FORM}")

@@ -49,7 +49,7 @@ def test_alert_has_recipient_type_and_conditions() -> None:
         ('{type: mail, to: ["a@b.c\\r\\nBcc: d@e.f"]}', "it has"),
         ("{type: mail, to: [a@b.c], when: [dwon]}", "write moved or down or well or host-lost or no-host"),
         ("{type: mail, to: [a@b.c], groups: [bd]}", "alert ops is for group 'bd', which does not exist; groups are db"),
-        ("{type: webhook, url: 'http://u:p@example.com/'}", "it holds a user"),
+        ("{type: webhook, url: 'http://u:p@example.com/'}", "it contains a user name"),
         ("{type: webhook, url: 'http://example.com/', format: slak}", "write slack or teams or google-chat"),
         ("{type: webhook, url: 'http://example.com/', format: pagerduty}", "needs token_file"),
         ("{type: webhook, url: 'http://example.com/', proxy: 'proxy:3128'}", "it is not http://HOST:PORT"),

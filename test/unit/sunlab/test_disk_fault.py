@@ -21,7 +21,7 @@ def test_fault_is_parsed(text: str, delay_s: float, fails: bool) -> None:
 
 @pytest.mark.parametrize("text", ["", "slow", "slow 0", "slow -1", "slow 1 2", "hang 3", "burn"])
 def test_invalid_fault_is_rejected(text: str) -> None:
-    with pytest.raises(ValueError, match="say slow MILLISECONDS, hang, fail, volatile, lose or ok"):
+    with pytest.raises(ValueError, match="use slow MILLISECONDS, hang, fail, volatile, lose or ok"):
         parse_fault(text)
 
 
@@ -81,8 +81,8 @@ def test_hung_request_fails_when_the_disk_fails(asked: FakeKernel) -> None:
 
 def test_command_that_cannot_be_run_gets_a_reply(asked: FakeKernel) -> None:
     assert asked.server.execute_message(["fault", "c9t9d9s9", "ok"], []) == "this node has no disk 'c9t9d9s9'"
-    assert "is no fault of a disk" in asked.server.execute_message(["fault", "c0t1d0s0", "purple"], [])
-    assert "is no fault of a disk" in asked.server.execute_message(["fault", "c0t1d0s0"], [])
+    assert "is not a disk fault" in asked.server.execute_message(["fault", "c0t1d0s0", "purple"], [])
+    assert "is not a disk fault" in asked.server.execute_message(["fault", "c0t1d0s0"], [])
 
 
 def test_reply_to_the_kernel_stays_within_its_offer() -> None:

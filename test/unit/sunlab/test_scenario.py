@@ -30,7 +30,7 @@ LAB = (
         ),
         (
             "  - up:\n  - disk: {node: n1, disk: c0t1d0s0, fault: slow}\n",
-            "4:45: error: 'slow' is no fault of a disk; say",
+            "4:45: error: 'slow' is not a disk fault; use",
         ),
         ("  - up:\n  - disk: {node: n1, fault: ok}\n", "4:11: error: 'disk' is missing"),
         ("  - up:\n  - heal: n1\n", "4:11: error: 'heal' takes no arguments"),

@@ -20,7 +20,7 @@ from sundog.alert.parts.sanitize import json_size, truncate_to_fit
 PATH = "/api/v2/alerts"
 #: An alert whose end is never sent expires after this time.
 FIRING_S = 30 * 86400.0
-#: Alertmanager notifies nobody of an alert that arrives resolved. So an incident that was over before its first
+#: Alertmanager sends no notification for an alert that arrives resolved. So an incident that was over before its first
 #: message fires for this time, which is longer than the default group_wait.
 BRIEF_S = 120.0
 #: A ping's alert fires until this many further pings are overdue.

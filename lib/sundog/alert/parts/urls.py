@@ -22,7 +22,7 @@ class SecretUrl(Url):
     @classmethod
     def objection(cls, text: str) -> str:
         if re.match(r"\w+://[^/?#]*@", text):
-            return f"it holds a user: {cls._instead_of_login}"
+            return f"it contains a user name: {cls._instead_of_login}"
         from urllib.parse import urlsplit
 
         try:

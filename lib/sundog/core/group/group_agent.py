@@ -341,7 +341,7 @@ class GroupAgent:
 
     @property
     def needs_recovery(self) -> bool:
-        """Whether a resource is unhealthy, or was at the last call of `tend`."""
+        """Whether a resource is unhealthy, or was at the last call of `recover`."""
         return self._recovery.has_failures or bool(self._explained)
 
     def recover(self, now: float, ledger: Ledger, may_start: bool) -> list[Effect]:

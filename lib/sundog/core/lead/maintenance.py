@@ -1,6 +1,6 @@
 """The leader's side of maintenance: it leaves suspended groups as they are, and moves groups off drained nodes.
 
-A suspension does not weaken the protection against two owners, because owners are evicted and fenced as usual. It only
+A suspension does not weaken the protection against split brain, because owners are evicted and fenced as usual. It only
 keeps the leader from stopping or placing a group. So no suspension, however long, can make a group run twice.
 """
 

@@ -1,7 +1,7 @@
 """The ping arbiter, a tie-breaker for two nodes without a quorum device (rule 9).
 
-The arbiter is a third vote without storage. A node casts that vote for itself while it reaches the ping targets and the
-other node is silent. Since the arbiter cannot pass a ledger on, every ledger chosen with its vote is marked as made
+The arbiter is an extra vote without storage. A node casts that vote for itself while it reaches the ping targets and
+the other node is silent. Since the arbiter cannot pass a ledger on, every ledger chosen with its vote is marked as made
 alone.
 
 This is weaker than a real majority, and rests on an assumption. Of two nodes that have not heard each other for

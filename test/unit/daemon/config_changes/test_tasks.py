@@ -63,7 +63,7 @@ async def suspend_groups(cluster, ann):
         await run_and_sync(ann, "node", "resume", "n2")
         await run_and_sync(ann, *resume)
     await run_and_sync(ann, "timeouts", "stretch", 2, "--for", "1h", "web")
-    assert "of group web is stretched" in await run_and_sync(ann, "timeouts", "reset")
+    assert "of group web is multiplied by 2" in await run_and_sync(ann, "timeouts", "reset")
     assert "note" not in await run_and_sync(ann, "timeouts", "reset", "web")
 
 

@@ -9,9 +9,13 @@ import { incidentTable } from "./incidents.js";
 import { picture } from "./picture.js";
 import { problemCard } from "./problems.js";
 
+function describeMaintenance(item) {
+  return item.factor ? t("multiplied by {n}", { n: item.factor }) : translate(item.done);
+}
+
 export function maintenanceBanners(cluster, wanted = () => true) {
   return (cluster.status.maintenance ?? []).filter(wanted).map((item) => banner("held",
-    h("div", h("strong", `${translate(item.what)}: ${translate(item.done)}`), " ", item.reason,
+    h("div", h("strong", `${translate(item.what)}: ${describeMaintenance(item)}`), " ", item.reason,
       h("p.muted", item.by, " · ", item.until ? t("until {text}", { text: formatTime(item.until) }) : t("until it is resumed"))),
     resumeButton(cluster, item)));
 }
