@@ -15,7 +15,7 @@ def task_commands(heading):
 
 async def run_and_sync(operator, *words, status=0):
     """Run a command, wait until every node has the resulting ledger, and return the output."""
-    code, text = await operator.types(*words)
+    code, text = await operator.run_command(*words)
     assert code == status, (words, text)
     nodes = [one.run.node for one in operator.cluster.machines]
     version = max(node.ledger.version for node in nodes)
