@@ -190,10 +190,17 @@ def render_option(option: click.Option) -> str:
     cells = (
         f"`{' '.join([', '.join([*option.opts, *option.secondary_opts]), value]).strip()}`",
         (option.help or "")
-        + (f" Default: {option.default}." if option.show_default else "")
+        + (f" Default: {render_default(option)}." if option.show_default else "")
         + " Required." * option.required,
     )
     return "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |\n"
+
+
+def render_default(option: click.Option) -> str:
+    """Return an option's default. For a pair of flags, such as --wait and --no-wait, that is one of the flags."""
+    if option.secondary_opts:
+        return f"`{option.opts[0] if option.default else option.secondary_opts[0]}`"
+    return str(option.default)
 
 
 def render_type_table(family: Family) -> Iterator[str]:

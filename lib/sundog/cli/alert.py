@@ -35,7 +35,8 @@ def command() -> None:
 def list_alerts(session: Session) -> None:
     """List the alerts, their queued messages and delivery errors.
 
-    WAITING counts the queued messages of all nodes. TROUBLE shows why they could not be sent.
+    TELLS OF shows the kinds of message and the groups that the alert is limited to. WAITING counts the queued messages
+    of all nodes. TROUBLE shows why they could not be sent.
 
     \b
     Examples:
@@ -90,7 +91,7 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
     """Send a test message through ALERT, or through all alerts.
 
     The message is sent from this node, and is marked as a test. The command fails if a receiver rejects the message, or
-    if no node has a working alertd to send real alerts.
+    if the alert daemon (alertd) is not working on any node.
 
     \b
     Examples:

@@ -22,7 +22,7 @@ Groups = Mapping[str, Entry]
 def command() -> None:
     """Stop or start all groups of the cluster.
 
-    You can run these commands on any node.
+    You can run these commands on any node. To see the state of the cluster, use 'sundog status'.
 
     \b
     Examples:

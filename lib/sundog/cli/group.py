@@ -37,6 +37,8 @@ PROPAGATION_S = 3.0  # within this time, an accepted request shows on every node
 def command() -> None:
     """Start, stop, switch over or suspend failover groups.
 
+    To keep a group off a node (a ban in Pacemaker), remove the node from the group's 'nodes' list in cluster.yaml.
+
     \b
     Examples:
       sundog group list
@@ -55,7 +57,7 @@ def wait_options(handler: Callable[..., Any]) -> Callable[..., Any]:
             metavar="DURATION",
             callback=parse_seconds,
             show_default=True,
-            help="How long to wait. The default is extended by the timeouts of the resources.",
+            help="How long to wait. Without this option, the resources' own timeouts are added to the default.",
         ),
         click.option(
             "--wait/--no-wait",
@@ -74,7 +76,7 @@ def group_arguments(handler: Callable[..., Any]) -> Callable[..., Any]:
         "-n",
         "--dry-run",
         is_flag=True,
-        help="Only show what would stop and start, how long that took before, and what could block it.",
+        help="Only show the planned stops and starts, their past duration, and any blocking processes.",
     )(handler)
     return click.argument(
         "groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=completion.complete_groups
@@ -127,7 +129,7 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
 @click.option(
     "--accept-loss",
     is_flag=True,
-    help="Start one group although only stale devices of its pool are left. All newer data is lost.",
+    help="Start one group on the stale half of a mirror. All newer data is lost.",
 )
 @wait_options
 def online(
@@ -137,8 +139,8 @@ def online(
 
     GROUP is a name or a shell pattern.
 
-    A group does not start on a stale half of a mirror, which has missed writes. --accept-loss allows that for one
-    start, and detaches the missing half. Together with --dry-run, it only shows the stale devices and their age.
+    If only an outdated (stale) half of a mirrored pool is available, the group does not start. --accept-loss starts it
+    once on that half, and detaches the missing half. Add --dry-run to see the stale devices and their age first.
 
     \b
     Examples:
@@ -217,6 +219,8 @@ def move(
     in use, for example by a shell in its pool, stays where it is, and the command lists the blocking processes. Use
     --force to move it regardless.
 
+    Unlike 'pcs resource ban', the command leaves no location constraint behind.
+
     \b
     Examples:
       sundog group move web --node n2
@@ -240,7 +244,8 @@ def move(
 def clear(session: Session, groups: Sequence[str], node: str) -> None:
     """Clear the failures (fail counts) of each GROUP.
 
-    The group may then run again on the nodes where it failed. GROUP is a name or a shell pattern.
+    This is like 'pcs resource cleanup'. The group may then run again on the nodes where it failed. GROUP is a name or a
+    shell pattern.
 
     \b
     Examples:
@@ -316,8 +321,8 @@ def accept(session: Session, group: str) -> None:
 def restart(session: Session, group: str, wait: bool, timeout: float) -> None:
     """Restart GROUP, on the same node if possible.
 
-    Groups that are ordered after GROUP restart too. A group that could not start again, such as a suspended one, is not
-    stopped.
+    Groups that are ordered after GROUP restart too. If GROUP would be unable to start again, for example because it is
+    suspended, the command leaves it running.
 
     \b
     Example:

@@ -111,8 +111,8 @@ def accept_joiners(
         join_command = f"sundog join {addresses[0]}" + (f" --port {port}" if port != PORT else "")
         session.record_change(False)
         session.print_result(
-            f"On {describe_joiners(hosts)} to join cluster {cluster.name}, type within {CODE_LIFETIME_S / 60:.0f} "
-            "minutes:\n\n"
+            f"On {describe_joiners(hosts)} to join cluster {cluster.name}, run this command within "
+            f"{CODE_LIFETIME_S / 60:.0f} minutes:\n\n"
             f"    {join_command}\n\nand enter this code when it asks:\n\n    {join_code}\n\n"
             f"Waiting on TCP port {port} of {', '.join(addresses)}; Ctrl-C cancels.",
             {

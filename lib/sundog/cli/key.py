@@ -54,7 +54,7 @@ def command() -> None:
 @json_option
 @pass_session
 def change(session: Session, file: str, away: tuple[str, ...]) -> None:
-    """Do this node's next step of a rotation to the key in FILE.
+    """Rotate the cluster key to the one in FILE, one step at a time.
 
     FILE must be the same on every node. Run the command on each node in turn, for three rounds. In the first round the
     node accepts the new key, in the second it sends with the new key, and in the third it drops the old key. A step

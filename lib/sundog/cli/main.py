@@ -114,7 +114,8 @@ def print_version(context: click.Context, _: click.Parameter, value: bool) -> No
 def sundog(context: click.Context, control: str) -> None:
     """Operate a Sundog cluster from any of its nodes.
 
-    Run 'sundog COMMAND --help' for the details of a command.
+    The command talks to the coordinator, the cluster daemon that runs on every node. Run 'sundog COMMAND --help' for
+    the details of a command.
 
     \b
     Examples:

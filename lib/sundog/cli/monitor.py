@@ -243,9 +243,15 @@ def _parse_check_timeout(context: click.Context, option: click.Parameter, value:
 @command.command(epilog=EXITS)
 @click.argument("monitor", shell_complete=completion.complete_monitors)
 @click.option(
-    "--within", "within_s", metavar="DURATION", callback=_parse_check_timeout, help="The timeout of one check to try."
+    "--within",
+    "within_s",
+    metavar="DURATION",
+    callback=_parse_check_timeout,
+    help="Assume this timeout for each check.",
 )
-@click.option("--tries", type=click.IntRange(1, 20), help="The number of consecutive failed checks to try.")
+@click.option(
+    "--tries", type=click.IntRange(1, 20), help="Assume that this many consecutive failed checks trigger recovery."
+)
 @click.option(
     "--since",
     "since_s",
@@ -261,8 +267,8 @@ def replay(session: Session, monitor: str, within_s: Optional[float], tries: Opt
     """Show what other monitor settings would have triggered.
 
     The stored check results of all nodes are evaluated again, to show the restarts and failovers that they would have
-    caused. Nothing is changed. 'undecided' means that the real recovery came first, so the following results are
-    unknown.
+    caused. Nothing is changed. The outcome is 'undecided' if a real restart happened before the new settings would have
+    acted.
 
     \b
     Example:

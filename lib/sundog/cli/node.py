@@ -20,6 +20,8 @@ _REPLACE_TIMEOUT_S = 60.0
 def command() -> None:
     """List, add, remove or replace nodes; drain one for maintenance.
 
+    'drain' and 'resume' correspond to Pacemaker's standby and unstandby.
+
     \b
     Examples:
       sundog node list --json
@@ -217,8 +219,8 @@ def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, w
 
     The node runs no groups until 'sundog node resume', even after a reboot. Pacemaker calls this standby.
 
-    The groups switch over one at a time, the largest last. A group stays on the node if it is in use, or if no other
-    node can run it. The command reports such groups.
+    The groups switch over one at a time. The group with the most resources moves last. A group stays on the node if it
+    is in use, or if no other node can run it. The command reports such groups.
 
     \b
     Examples:

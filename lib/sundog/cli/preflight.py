@@ -23,9 +23,9 @@ from sundog.terminal.status_overview import move_blocking_maintenance_lines
 def command(session: Session, groups: Sequence[str], node: str) -> int:
     """Check that every standby node is ready for a failover.
 
-    Each standby queries the fence devices of the group's owner. It also checks the group's SMF instances and the
-    prerequisites of its resources and monitors. Nothing is imported, mounted or started. Every node runs the same check
-    each night, shortly after 03:00.
+    A standby is a node that may run a group, but does not run it now. Each standby tests whether it could fence the
+    node that runs the group. It also checks the group's SMF instances and the prerequisites of its resources and
+    monitors. Nothing is imported, mounted or started. Every node runs the same check each night, shortly after 03:00.
 
     The exit status is 1 if a standby is not ready or does not respond.
 

@@ -41,8 +41,8 @@ def status(session: Session) -> None:
     The table lists each voter (HOLDER), and when it last answered. A change of voters that is in progress is shown
     below it.
 
-    LIFE is the store ID: the random ID that a node's vote file, a quorum disk's label or a witness's directory got when
-    it was created. An ID that ends in '+' replaced one that was lost.
+    LIFE is a random ID of the voter's storage (the store ID). It changes when that storage is lost or initialised
+    again. A '+' marks an ID that has replaced a lost one.
 
     \b
     Examples:
@@ -213,9 +213,9 @@ def change_quorum_devices(
 def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
     """Force quorum after a majority of the votes is lost.
 
-    Run this once, on any surviving node. All reachable nodes continue from the newest ledger that one of them has. They
-    start the groups of the lost nodes without fencing, and import their pools by force. A lost node or quorum disk that
-    returns rejoins automatically, and gets its vote back.
+    Run this once, on any surviving node. The reachable nodes continue with the newest copy of the cluster state that
+    they can find. They start the groups of the lost nodes without fencing, and import their pools by force. A lost node
+    or quorum disk that returns rejoins automatically, and gets its vote back.
 
     Power the lost nodes off first. If they are only cut off and still running, the result is a split brain: groups run
     twice, and their pools can be destroyed. The command is refused while the cluster has quorum, or while a lost node
@@ -262,8 +262,9 @@ def init_disk(session: Session, device: str, force: str) -> None:
 
     The partition is labelled for the cluster in this node's configuration, and all votes stored on it are erased.
 
-    The command refuses to overwrite existing contents unless you name them with --force. It never overwrites votes that
-    another cluster, or this cluster with another key, is still writing: disable those coordinators first.
+    If the partition is not blank, the command refuses and names what it found. Pass that name to --force to overwrite
+    it. Even --force is refused while the disk is in use by another cluster, or by nodes that have another cluster key.
+    Disable the coordinators of those nodes first.
 
     \b
     Examples:

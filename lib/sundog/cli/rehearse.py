@@ -60,7 +60,7 @@ def command(
     status is 1 if a single fault leaves a group down, if a group never runs, or if a group runs on two nodes at once
     (split brain).
 
-    If you give no FILE and cannot read the configuration, the coordinator runs the simulation, for at most 50 s.
+    If you lack permission to read the active configuration, the coordinator simulates it for you, for at most 50 s.
 
     \b
     Examples:

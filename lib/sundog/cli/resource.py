@@ -19,6 +19,9 @@ from sundog.control.user_label import current_user_label
 def command() -> None:
     """List resources, restart one, or suspend its recovery.
 
+    A resource starts, stops and moves with its group. For those operations, and to clear failures (cleanup), see
+    'sundog group --help'.
+
     \b
     Examples:
       sundog resource list

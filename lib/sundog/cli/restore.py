@@ -23,15 +23,16 @@ if TYPE_CHECKING:
 @click.option(
     "--keep-votes",
     is_flag=True,
-    help="Restore only files, because nodes that are down still have the cluster's state. This is the default on a "
-    "node that still has its own votes.",
+    help="Restore only the files, and keep the existing cluster state (the votes). Use this if the other nodes are "
+    "intact, but down. It is the default if this node's own state is intact.",
 )
 @click.option("--reset-votes", is_flag=True, help="Also discard this node's own votes, and start as a new cluster.")
 @click.option(
     "--force",
     multiple=True,
     metavar="WHAT",
-    help="Override a refusal, named as in its message: 'addresses', or the contents of the quorum disk.",
+    help="Override one safety check. The error message gives the value to pass: 'addresses', or the type of data found "
+    "on the quorum disk.",
 )
 @click.option(
     "--yes", is_flag=True, help="Replace this node's existing files and votes without asking for confirmation."

@@ -14,8 +14,8 @@ def command(session: Session) -> None:
 
     This undoes 'sundog suspend'. Recovery of groups that are down or unhealthy starts immediately.
 
-    Every node first checks for resources that were started by hand. Their group is adopted on that node, or waits until
-    they are stopped.
+    Every node first checks for resources that were started by hand. If Sundog can take over such a resource, its group
+    starts on that node. Otherwise the group stays offline until you stop the resource.
 
     Groups that were suspended individually stay suspended, and drained nodes stay drained.
 

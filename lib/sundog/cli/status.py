@@ -38,8 +38,8 @@ STANDBYS_TIMEOUT_S = 2.0
 def command(session: Session, groups: Sequence[str], watch: bool, every: bool, node: str, local: bool) -> int:
     """Show the cluster's health, problems, nodes and groups.
 
-    GROUP is a name or a shell pattern. It hides the other groups, and adds a table of the resources unless --watch,
-    --from, --local or --json is given.
+    With GROUP, a name or a shell pattern, only the matching groups are shown. Their resources are listed too, except
+    with --watch, --from, --local or --json.
 
     The leader is marked with '*'. The group state 'off' means that an operator took the group offline.
 

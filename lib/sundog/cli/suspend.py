@@ -15,8 +15,8 @@ def command(session: Session, reason: str, for_s: int, fail_over: bool) -> None:
     their results. If a node fails, its groups stay down until 'sundog resume', and the journal logs an error. With
     --fail-over they fail over as usual.
 
-    You can restart, upgrade and reconfigure coordinators while the groups keep running. Without --fail-over you can
-    also disable them.
+    During maintenance you can restart, upgrade and reconfigure the coordinators, and the groups keep running. You can
+    also disable the coordinators, unless you passed --fail-over.
 
     To suspend a single group, use 'sundog group suspend'. To empty a node, use 'sundog node drain'.
 

@@ -63,7 +63,7 @@ def stretch(session: Session, factor: float, group: str, for_s: int, reason: str
 def reset(session: Session, group: str) -> None:
     """Remove the timeout multiplier of the cluster, or of GROUP.
 
-    Failovers still wait for the longer timeout until the last long lease has expired.
+    The longer heartbeat timeout can remain in effect for a while afterwards. 'sundog timeouts show' reports this.
 
     \b
     Examples:

@@ -67,7 +67,8 @@ def _parse_via_option(context: click.Context, option: click.Parameter, value: st
     default=5,
     show_default=True,
     metavar="FACTOR",
-    help="The timeout multiplier for the whole upgrade. With 1, each node lengthens timeouts only for its own restart.",
+    help="Multiply the cluster's timeouts by FACTOR during the upgrade. With a FACTOR of 1, they are lengthened only "
+    "while a coordinator restarts.",
 )
 @click.option(
     "--timeout",

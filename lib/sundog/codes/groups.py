@@ -199,6 +199,6 @@ GROUPS: dict[str, JournalCode] = {
         ERROR,
         "leader",
         "the node of a suspended group is down, and the group does not fail over",
-        "to allow the failover, run `sundog resume`",
+        "to allow the failover, run `sundog resume`, or `sundog group resume GROUP` if the group itself is suspended",
     ),
 }

@@ -57,7 +57,7 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
             name,
             None,
             f"no quorum: {detail}",
-            "bring back the missing nodes or quorum devices; see 'sundog quorum status', and ask the other nodes, too",
+            "bring back the missing nodes or quorum devices; see 'sundog quorum status' on each node",
             planned=is_stopped,
         )
     elif evidence.leader is None:
@@ -81,7 +81,8 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 node,
                 node,
                 f"{node} runs its groups without a coordinator, so they have no health checks and no failover",
-                f"run 'svcadm enable -r sundog' on {node}; if it is off, 'sundog fence confirm {node}'",
+                f"run 'svcadm enable -r sundog' on {node}; if you have verified that {node} is powered off, run "
+                f"'sundog fence confirm {node}'",
                 planned=True,
             )
         elif not evidence.is_up(node):
@@ -108,7 +109,7 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 node,
                 node,
                 f"there is no health report of {node}: the leader runs an "
-                "earlier version of Sundog, which passes none on",
+                "earlier version of Sundog, which does not forward reports",
                 f"upgrade {evidence.leader}",
                 planned=True,
             )

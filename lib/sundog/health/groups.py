@@ -186,7 +186,8 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
                 "stale-mirror",
                 pool,
                 None,
-                f"pool {pool} of group {name} has a stale device: the group starts only where a current one is visible",
+                f"pool {pool} of group {name} has a stale device: the group can start only on a node that sees an "
+                "up-to-date device",
                 remedy,
                 name,
             )

@@ -23,7 +23,7 @@ Reports = Mapping[str, NodeReport]
 _DISK = "disk:"  # the prefix of a shared partition in the names of links
 _VOTE_REASONS = {
     SILENT: "does not answer",
-    DISTRUSTED: "has lost data that it had acknowledged",
+    DISTRUSTED: "has lost part of its stored cluster state",
     REINITIALISED: "was re-initialised and is not admitted again yet",
     NOT_ADMITTED: "is not admitted as a voter yet",
 }

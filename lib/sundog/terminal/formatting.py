@@ -256,7 +256,7 @@ def unverified_monitor_warning(group: str, monitor: str, node: str, row: Mapping
 
 def stale_pool_lines(name: str, group: Mapping[str, Any]) -> list[str]:
     """Return a line for each pool of the group that has a stale device."""
-    rule = "the group starts only where a current one is visible"
+    rule = "the group can start only on a node that sees an up-to-date device"
     if group["state"] == "offline":
         rule += f", or by 'sundog group online {name} --accept-loss'"
     return [
