@@ -16,7 +16,10 @@ ASK = (
     "repeat the health check: 'sundog monitor test db.page --node n3'; "
     "see its earlier results: 'sundog monitor answers db.page'"
 )
-LOG = """on n3, read the resource's log file, which this command names: 'svcs -L "svc:/system/sundog/resource/*:db[,.]%s"'"""
+LOG = (
+    "on n3, read the resource's log file, which this command names: "
+    "'svcs -L \"svc:/system/sundog/resource/*:db[,.]%s\"'"
+)
 
 
 def moved(why):
