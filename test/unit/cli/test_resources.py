@@ -88,13 +88,13 @@ def test_restart_includes_dependents_and_counts_as_no_failure(shop):
             ("other", "n1", "online"),
             ("app", "n2", "online"),
         ]
-        text = (await operator.types("status", "web"))[1]
+        text = (await operator.run_command("status", "web"))[1]
         assert "web.cache" in text and "\nweb2" not in text
 
         may_stop = threading.Event()
         smf.disable = lambda fmris, lasting: (may_stop.wait(60), disable(fmris, lasting))
         try:
-            assert (await operator.types("resource", "restart", "other", "--timeout", "1s"))[0] == 4
+            assert (await operator.run_command("resource", "restart", "other", "--timeout", "1s"))[0] == 4
             assert "starting or stopping" in (await operator.run_json("resource", "restart", "cache"))["error"]
         finally:
             may_stop.set()
@@ -113,10 +113,10 @@ def test_impossible_restart_is_refused_and_a_failed_one_is_reported(shop):
         smf = cluster["n1"].smf
         assert "2 groups have a resource" in await refusal("app")
         for kind, name in (("group", "web"), ("resource", "web.cache")):
-            await operator.types(kind, "suspend", name, "--for", "1h", "--reason", "test")
+            await operator.run_command(kind, "suspend", name, "--for", "1h", "--reason", "test")
             assert "is suspended" in await refusal()
-            await operator.types(kind, "resume", name)
-        await operator.types("group", "offline", "web2")
+            await operator.run_command(kind, "resume", name)
+        await operator.run_command("group", "offline", "web2")
         assert "is offline" in await refusal("web2.app")
         smf.holders = lambda group, name: ["process 312 (sh)"] if name == "cache" else []
         assert "process 312" in await refusal()

@@ -18,7 +18,7 @@ def test_a_secret_is_set_listed_sent_to_a_node_that_lost_it_and_removed(play, tm
         files = [Path(machine.paths.etc, "bmc") for machine in cluster.machines]
         setting = ("secret", "set", "bmc", "--file", source)
         assert (await operator.run_json(*setting, "--dry-run"))["changed"] is False and not files[2].exists()
-        status, text = await operator.types("secret", "set", "bmc", "hunter2")
+        status, text = await operator.run_command("secret", "set", "bmc", "hunter2")
         assert status == 2 and "hunter2" not in text
 
         files[0].mkdir()
