@@ -36,7 +36,7 @@ class InstanceState(NamedTuple):
 
 
 class RestarterProperties(NamedTuple):
-    """The properties that svc.startd records for an instance, in the property group `read_restarter_properties`."""
+    """The properties that svc.startd records for an instance, in the property group `restarter`."""
 
     state: str = ""
     next_state: str = "none"
