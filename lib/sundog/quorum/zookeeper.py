@@ -68,6 +68,7 @@ class ZooKeeperClient(QuorumDeviceClient):
 
     def __init__(self, holder: ZooKeeperHolder, cluster: str, key: bytes, within_s: float, anew: bool = True) -> None:
         require_client(holder)
+        self.store_id = ""  # In a running coordinator of release 0.1.0, the base class lacks it (pkg/forward.py).
         self.anew = anew
         self.holder = holder
         self.cluster = cluster

@@ -124,7 +124,7 @@ def needs_reattach(host: Host, existing: zones.Zone) -> bool:
     rules = get_brand(existing.brand)
     return (
         rules.mark_args == get_brand("solaris").mark_args
-        or rules.has_root_datasets
+        or rules.roots
         and bool(root_datasets.list_roots(host.run, existing.path))
     )
 

@@ -34,7 +34,7 @@ def attach_zone(host: Host, name: str, permit: Permit) -> None:
     """
     zone = zones.list_zones(host.run)[name]
     rules = get_brand(zone.brand)
-    if rules.has_root_datasets:
+    if rules.roots:
         root_datasets.mount_last_root(host.run, zone.path)
     if rules.stale_path:
         remove_in_zone_root(zone.path, rules.stale_path)
@@ -48,7 +48,7 @@ def attach_zone(host: Host, name: str, permit: Permit) -> None:
             break
         except ZoneFailed as failed:
             failed.said = failed.said or zones.read_attach_log(name)
-            if failed.is_pool_full and rules.has_root_datasets:
+            if failed.is_pool_full and rules.roots:
                 # The pool is full. Either the zone root is as this host left it, or the boot finds none, because only
                 # the last root is active (see `root_datasets.record_mounted_root`).
                 zones.run_zoneadm(host.run, name, "mark", "-F", "installed", timeout_s=MARK_TIMEOUT_S)
@@ -61,7 +61,7 @@ def attach_zone(host: Host, name: str, permit: Permit) -> None:
             first_error = first_error or failed
             if options == variants[-1] or time.monotonic() > deadline:
                 raise first_error from None
-    if rules.has_root_datasets:
+    if rules.roots:
         root_datasets.record_mounted_root(host.run, zone.path)
 
 

@@ -17,7 +17,7 @@ REMEDY = "make the zonepath a dataset below the pool's own, as /POOL/ZONE"
 
 
 def is_checked_by(brand: str) -> bool:
-    return brand in BRANDS and BRANDS[brand].has_root_datasets
+    return brand in BRANDS and BRANDS[brand].roots
 
 
 def parent_directory(zonepath: str) -> str:

@@ -27,7 +27,9 @@ class Brand(NamedTuple):
     force_options: AttachOptions = ()  # used instead after a crash, when the last owner can no longer write
     stale_path: str = ""  # a path below the zone's root that is removed before an attach, as a detach does
     mark_args: AttachOptions = ("-F", "configured")  # arguments of `zoneadm mark` for a zone that is not detached
-    has_root_datasets: bool = False  # one root file system for each boot environment (solaris/zone/root_datasets.py)
+    # A running coordinator of release 0.1.0 shares its own class with newer code (pkg/forward.py), so `roots`, `files`
+    # and `packaged` must keep their names.
+    roots: bool = False  # one root file system for each boot environment (solaris/zone/root_datasets.py)
     files: bool = True  # the zone is installed at its zonepath
     packaged: bool = False  # the zone's packages must not be newer than the host's
     refreshes_catalogs: bool = False  # each attach fetches the catalogs of the host's publishers
@@ -54,10 +56,10 @@ BRANDS: dict[str, Brand] = {
         limitations=(_NO_SMF,),
     ),
     "solaris10": Brand(mark_args=("unavailable",), ipadm=False),
-    "ipkg": Brand(stale_path="var/pkg/linked", has_root_datasets=True, packaged=True, refreshes_catalogs=True),
-    "lipkg": Brand(stale_path="var/pkg/linked", has_root_datasets=True, packaged=True, refreshes_catalogs=True),
-    "sparse": Brand(has_root_datasets=True, packaged=True, refreshes_catalogs=True),
-    "pkgsrc": Brand(has_root_datasets=True, packaged=True, refreshes_catalogs=True),
+    "ipkg": Brand(stale_path="var/pkg/linked", roots=True, packaged=True, refreshes_catalogs=True),
+    "lipkg": Brand(stale_path="var/pkg/linked", roots=True, packaged=True, refreshes_catalogs=True),
+    "sparse": Brand(roots=True, packaged=True, refreshes_catalogs=True),
+    "pkgsrc": Brand(roots=True, packaged=True, refreshes_catalogs=True),
     "illumos": Brand((_NO_OPTIONS,)),
     "lx": Brand((_NO_OPTIONS,), smf=False, ipadm=False, limitations=(_NO_SMF,)),
     "bhyve": Brand(
@@ -66,7 +68,7 @@ BRANDS: dict[str, Brand] = {
     "kvm": Brand((_NO_OPTIONS,), stop_timeout_s=180.0, smf=False, ipadm=False, limitations=(_NO_SMF,)),
 }
 #: The settings for a brand that is not in the table.
-DEFAULT_BRAND = Brand(has_root_datasets=True, refreshes_catalogs=True)
+DEFAULT_BRAND = Brand(roots=True, refreshes_catalogs=True)
 
 
 def get_brand(name: str) -> Brand:
