@@ -91,6 +91,8 @@ def _create_module(spec: "ModuleSpec") -> "ModuleType":
     module = type(sys)(spec.name)
 
     def find_old_name(name: str) -> object:
+        if name == "__all__":
+            return _list_public_names(module)
         if not name.startswith("__") and sys._getframe(1).f_globals.get("__name__") not in _PROBING_MODULES:
             new = read_table().get(f"{spec.name}:{name}")
             if new:
@@ -100,6 +102,13 @@ def _create_module(spec: "ModuleSpec") -> "ModuleType":
 
     vars(module)["__getattr__"] = find_old_name
     return module
+
+
+def _list_public_names(module: "ModuleType") -> list[str]:
+    """Return the names that `from MODULE import *` binds: the present ones and the old ones."""
+    prefix = f"{module.__name__}:"
+    old_names = [old.removeprefix(prefix) for old in read_table() if old.startswith(prefix)]
+    return [name for name in (*vars(module), *old_names) if not name.startswith("_")]
 
 
 class _OldPathLoader:
@@ -113,7 +122,12 @@ class _OldPathLoader:
 
     def exec_module(self, module: "ModuleType") -> None:
         if self._new_path:
+            # Another thread that imports the old path in the meantime receives `module`, not its replacement.
+            vars(module)["__getattr__"] = self._get_from_successor
             sys.modules[module.__name__] = _import(self._new_path)
+
+    def _get_from_successor(self, name: str) -> object:
+        return getattr(_import(self._new_path), name)
 
     def get_code(self, name: str) -> object:
         """Return the code that `python -m OLD_PATH` runs."""
