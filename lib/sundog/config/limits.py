@@ -42,7 +42,7 @@ def all_texts(source: str, files: Mapping[str, str]) -> Mapping[str, str]:
 
 
 def require_total_fits(new: Mapping[str, str], old: Mapping[str, str]) -> None:
-    """Raise TooLarge if the `all_texts` grow past the total limit. An earlier version may have accepted more."""
+    """Raise TooLarge if the texts grow past the total limit. An earlier version may have accepted more."""
     new_size, old_size = (sum(transfer_size(*file) for file in contents.items()) for contents in (new, old))
     if new_size > max(MAX_TOTAL_BYTES, old_size):
         raise TooLarge(TOTAL_TOO_LARGE, SHRINK_REMEDY)

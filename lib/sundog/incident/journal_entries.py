@@ -181,7 +181,7 @@ def entry_identity(entry: Entry) -> tuple[str, ...]:
 
 
 def merge_node_replies(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) -> dict[str, Any]:
-    """Merge the replies of the nodes, each of which was asked for `iter_journal_file` entries, into one reply."""
+    """Merge the replies of the nodes, each of which was asked for `each` entries, into one reply."""
     reached = {node: answer for node, answer in answers.items() if answer["ok"]}
     # The most advanced clock serves as the common clock. The choice does not affect the order.
     now_s = max((answer.get("clock", 0.0) for answer in reached.values()), default=0.0)

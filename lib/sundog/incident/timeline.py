@@ -369,7 +369,7 @@ def entry_seconds(entry: Entry) -> float:
 def parse_steps(at: float, entry: Optional[Entry]) -> tuple[TimelineStep, ...]:
     """Return the steps of an entry, ordered by their start.
 
-    The field `parse_steps` maps a name such as "zpool data" to the seconds before the entry at which the step began and
+    The field `steps` maps a name such as "zpool data" to the seconds before the entry at which the step began and
     ended.
     """
     recorded = (entry or {}).get("steps")

@@ -9,7 +9,7 @@ ZONE = "zone pool"  # a zone depends on its pool
 
 
 class TrialOptions(NamedTuple):
-    """The operator's choices for a self-test. If `address_steps` is empty, a private network inside the host is
+    """The operator's choices for a self-test. If `address` is empty, a private network inside the host is
     used.
     """
 

@@ -21,7 +21,7 @@ mc_enable 0x20
 
 def lan_configuration(node: NodeSpec, bmc: BmcSpec, control: Path) -> str:
     """Return lan.conf: UDP port 623, RMCP+ (which requires a GUID), one administrator, and the chassis program
-    `chassis_script`.
+    `control`.
     """
     levels = "".join(f"  allowed_auths_{level} md5\n" for level in ("user", "operator", "admin"))
     return (

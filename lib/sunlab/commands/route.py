@@ -1,6 +1,6 @@
 """route(8): manages IPv4 routes through a gateway.
 
-The lab models `add|delete [-net|-host] DESTINATION GATEWAY`, `show_route`, `-p show` and `monitor`.
+The lab models `add|delete [-net|-host] DESTINATION GATEWAY`, `get`, `-p show` and `monitor`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The keys `build_check_settings` and `recovery`: the health checks of resources, and the recovery actions for
+"""The keys `watch` and `recovery`: the health checks of resources, and the recovery actions for
 unhealthy ones.
 
 A resource inherits the `recovery` settings that it does not set from its group, and the group from the cluster.
@@ -144,7 +144,7 @@ def build_recovery_policy(record: ParsedSection, inherited: Steps) -> Steps:
 
 
 def build_check_settings(resource: ParsedSection) -> Watch:
-    """Build a resource's health check settings from its key `build_check_settings`."""
+    """Build a resource's health check settings from its key `watch`."""
     setting = resource.value("watch")
     if setting == OFF:
         return Watch(on=False)

@@ -25,7 +25,9 @@ _CONFIGURATION_DIFFERS = (
 
 
 def mark_changed(groups: Iterable[str], ledger: Ledger) -> Ledger:
-    """Mark these groups as changed by a new configuration. Each must be offline or among the `live_groups` groups."""
+    """Mark these groups as changed by a new configuration. Each must be offline or among the groups of
+    `live_groups`.
+    """
     for name in groups:
         ledger = ledger.with_group(name, replace(ledger.groups.get(name, GroupEntry()), changed=True))
     return ledger

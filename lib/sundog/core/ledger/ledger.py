@@ -115,7 +115,7 @@ class GroupEntry:
     epoch: int = 0  # grows by one with every STARTING
     boot_id: str = ""  # the owner's boot that this epoch was given to
     force: bool = False  # zpool import -f is allowed, because the previous owner was fenced or its lease expired
-    reason: str = ""  # `causes` as a sentence, for people only. Set both with `because`
+    reason: str = ""  # `causes` as a sentence, for people only. Set both with `with_causes`
     wanted: WantedState = ONLINE  # the state that the operator wants
     target: Optional[str] = None  # the node to which the group is being moved
     failures: tuple[Failure, ...] = ()

@@ -44,7 +44,7 @@ StateCheck = Callable[[GroupEntry], Optional[str]]
 class GroupRestart:
     """Stops a set of groups, and starts them again.
 
-    `old` is the active configuration. For a rollback, `original_nodes` has the nodes on which the groups ran before the
+    `old` is the active configuration. For a rollback, `homes` has the nodes on which the groups ran before the
     failed change.
     """
 

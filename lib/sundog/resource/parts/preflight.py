@@ -76,7 +76,7 @@ def provided_by_group(host: Host, group: Group) -> dict[str, str]:
 
 
 def tidy_standby(host: Host, groups: Sequence[Group]) -> None:
-    """Call the `tidy_standby` hooks of groups that do not run here. A hook that fails is retried in the next round."""
+    """Call the `tidy` hooks of groups that do not run here. A hook that fails is retried in the next round."""
     for group in groups:
         for config in group.resources:
             try:

@@ -55,7 +55,7 @@ class PoolForeign(ConfigProblem):
 
 
 class ImportedPool(NamedTuple):
-    """A pool that is imported on this host. `read_health` is ONLINE, DEGRADED, FAULTED, UNAVAIL, SUSPENDED or
+    """A pool that is imported on this host. `health` is ONLINE, DEGRADED, FAULTED, UNAVAIL, SUSPENDED or
     similar.
     """
 

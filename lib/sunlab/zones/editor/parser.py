@@ -42,7 +42,7 @@ class Token:
 
 
 class ZonecfgSyntaxError(Exception):
-    """Parsing stopped at `token_text`. If `usage` names a subcommand, zonecfg prints its usage instead of the token."""
+    """Parsing stopped at `token`. If `usage` names a subcommand, zonecfg prints its usage instead of the token."""
 
     def __init__(self, token: str, usage: str = "") -> None:
         super().__init__(token)
