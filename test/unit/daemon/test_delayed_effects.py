@@ -22,6 +22,7 @@ def test_delayed_fence_is_dropped_if_the_node_is_no_longer_the_leader(leads_unti
         submit=happened.append,
         node=SimpleNamespace(leads_until=leads_until),
         handle_answer=None,
+        handle_reply=None,
         fencer=SimpleNamespace(fence=fenced.append),
     )
     EffectRunner(stub, stub, stub).handlers[effects.Fence](order)

@@ -44,6 +44,7 @@ class FakeComponents:
     voting = SimpleNamespace(electorate=lambda: ())
     nodes = ("n1",)
     handle_answer = None
+    handle_reply = None
 
     @staticmethod
     def time() -> float:

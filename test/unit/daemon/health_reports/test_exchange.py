@@ -262,11 +262,11 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
     async def scene(cluster):
         await wait_until_healthy(cluster)
         for where, name in (
-            (assessment, "assess"),
-            (local_report.LocalReportBuilder, "make"),
+            (assessment, "assess_health"),
+            (local_report.LocalReportBuilder, "build"),
             (core_evidence, "cluster_view"),
             (aggregator.HealthAggregator, "message"),
-            (aggregator.HealthAggregator, "take"),
+            (aggregator.HealthAggregator, "receive"),
             (exchange.HealthExchange, "_partners"),
         ):
             with monkeypatch.context() as patch:
