@@ -10,6 +10,7 @@ import importlib
 import sys
 from pathlib import Path
 from types import ModuleType
+from unittest import mock
 
 #: A daemon has loaded the types that its configuration names.
 RESOURCE_TYPES = ("exec", "floating_ip", "vnic", "zone", "zpool")
@@ -41,6 +42,18 @@ def run_imports(module):
                 getattr(namespace[name], node.attr)
 
 
+def use_shared_classes():
+    """Run late-loaded code that reads members of classes which the coordinator has loaded in their released form."""
+    from sundog.link.zookeeper import ZooKeeper
+
+    from sundog.resource.parts import zoneneeds
+
+    assert zoneneeds.zonepath_parent.is_checked_by("ipkg")
+    ensemble = mock.Mock(servers=["server:2181"], path="/sundog")
+    with mock.patch("sundog.quorum.zookeeper.require_client"), mock.patch("sundog.quorum.zookeeper.Ensemble"):
+        assert ZooKeeper(ensemble, "shop", b"key", 1).life == ""
+
+
 def main(old_library, new_library, daemon):
     sys.path.insert(0, old_library)
     for name in (daemon, *(f"sundog.resource.{name}" for name in RESOURCE_TYPES)):
@@ -55,6 +68,8 @@ def main(old_library, new_library, daemon):
     for name, module in late.items():
         if name != module.__name__:
             run_imports(module)
+    if daemon == "sundog.daemon.main":
+        use_shared_classes()
     sys.stdout.write(" ".join(late))
 
 

@@ -22,7 +22,7 @@ _NONE: Mapping[str, str] = {}
 class NodeConditions:
     """The state of the nodes, as placement sees it.
 
-    `groups_to_wait_for` means that a new cluster still waits for nodes to join.
+    `awaited` means that a new cluster still waits for nodes to join.
     """
 
     down: Mapping[str, str] = field(default_factory=dict)  # node -> the reason why it cannot run any group now
