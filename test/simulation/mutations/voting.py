@@ -189,8 +189,18 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("if above > self.writer.ballot or (sent.bal", "if (sent.bal"),
         ("or (sent.bal != sent.mbal and refused_for_s > 0):", ":"),
         ("refused_for_s = max(refused_for_s, self.disks.refusal_remaining_s(now, event.device))", "pass"),
-        ("elif disk not in writer.promises:", "elif False:"),
-        ("elif disk not in writer.promises:", "elif self.disks.by_name[disk].read_at is None:"),
+        (
+            "elif disk not in writer.promises:",
+            "elif False:",
+            "speed: a candidate would see that the counter of a dead leader has stopped only after it abandons its "
+            "ballot and polls the device again",
+        ),
+        (
+            "elif disk not in writer.promises:",
+            "elif self.disks.by_name[disk].read_at is None:",
+            "speed: a candidate would see that the counter of a dead leader has stopped only after it abandons its "
+            "ballot and polls the device again",
+        ),
         ("led_at = now - (body.leader_age_s or 0.0)", 'led_at = float("-inf")'),
         ("self.disks.led_at(now, event.device), event.store_id)", 'float("-inf"), event.store_id)'),
         ("self.led_at = writer.led_at()", "pass"),
