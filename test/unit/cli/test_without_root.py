@@ -21,7 +21,7 @@ FOUND = {
 @pytest.fixture(autouse=True)
 def unreadable(monkeypatch, tmp_path):
     for command in ("rehearse", "monitor"):
-        monkeypatch.setattr(f"sundog.cli.{command}.IN_FORCE", str(tmp_path / "out-of-reach.yaml"))
+        monkeypatch.setattr(f"sundog.cli.{command}.ACTIVE_CONFIG", str(tmp_path / "out-of-reach.yaml"))
 
 
 def test_the_coordinator_rehearses(coordinator, sundog):  # noqa: F811

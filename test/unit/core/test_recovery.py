@@ -265,7 +265,7 @@ def test_failovers_of_a_group_that_is_unhealthy_everywhere_back_off() -> None:
     moved = []
     for _ in range(170):
         before = len(site.nodes_with_effect(Activate))
-        moved += [site.now] * (len(site.run(1.0).made(Activate)) - before)
+        moved += [site.now] * (len(site.run(1.0).nodes_with_effect(Activate)) - before)
     assert [round((later - one) / 10) for one, later in zip(moved, moved[1:])] == [4, 8]
     assert "each failover waits longer" in site.web.reason
 
@@ -301,7 +301,7 @@ def test_group_that_failed_on_all_nodes_is_retried_before_its_failures_expire() 
     site.submit("n3", events.Requested("n3:1", parse_command("offline", "web", "")))
     site.run(1.0).submit("n3", events.Requested("n3:2", parse_command("online", "web", "")))
     assert site.run(50.0).web.state == "offline" and site.nodes_with_effect(Activate) == ["n1", "n1", "n2", "n3"]
-    assert site.run(15.0).made(Activate) == ["n1", "n1", "n1", "n2", "n3"]
+    assert site.run(15.0).nodes_with_effect(Activate) == ["n1", "n1", "n1", "n2", "n3"]
     site.bad.clear()
     assert site.run(100.0).web.state == "offline"
     assert (site.run(25.0).web.state, site.web.owner) == ("online", "n2") and "retried after" in site.web.reason

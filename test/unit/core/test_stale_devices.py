@@ -163,7 +163,7 @@ def test_the_last_record_and_the_guid_follow_a_pool_out_of_a_group_that_runs_on(
         state="online",
         owner="n1",
         epoch=1,
-        exclusive_resources=(*giver.exclusive_resources, thing),
+        exclusive_resources=(*giver.holds, thing),
         identities={thing: "42"},
         devices={thing: RECORD},
     )
@@ -173,7 +173,7 @@ def test_the_last_record_and_the_guid_follow_a_pool_out_of_a_group_that_runs_on(
     ledger = ledger.with_group(giver.name, exclusive_resources.without_released(giver.name, beat, cluster, ledger))
     groups = exclusive_resources.follow_configuration(cluster, ledger, True).groups
     assert (groups[giver.name].exclusive_resources, groups[giver.name].identities, groups[giver.name].devices) == (
-        giver.exclusive_resources,
+        giver.holds,
         {},
         {},
     )
