@@ -17,7 +17,7 @@ class Site(InstantCluster):
         for op in ops:
             name, _, node = op.partition(" ")
             self.submit("n3", Requested(f"n3:{self.now}", parse_command(name, "web", node)))
-            self.run(0.5).through()
+            self.run(0.5).complete_transitions()
         return self
 
     def complete_transitions(self) -> None:
@@ -59,7 +59,7 @@ def test_reason_for_not_starting_is_dropped_when_the_group_starts() -> None:
         site.submit(name, PreflightChecked({"web": "the pool's disks are not there"}))
     assert site.run(4.0).web.reason == "no node can run it: n1, n2, n3: the pool's disks are not there"
     site.submit("n2", PreflightChecked({}))
-    site.run(0.5).through()
+    site.run(0.5).complete_transitions()
     assert (site.web.state, site.web.reason) == ("online", "n2 can run it now")
 
 
@@ -78,7 +78,7 @@ def test_move_whose_target_becomes_not_ready_during_the_stop_keeps_the_cause(op,
     assert (site.run(0.5).web.state, site.web.target) == ("stopping", "n2")
     for name in unfit:
         site.submit(name, PreflightChecked({"web": "/tank is not empty"}))
-    site.run(0.5).through()
+    site.run(0.5).complete_transitions()
     assert (site.web.state, site.web.owner, site.web.reason) == ("online", owner, why)
     assert site.web.cause.code not in codes.OPERATOR_PLACED
 

@@ -98,12 +98,12 @@ def test_voter_with_a_new_store_id_is_readmitted_but_a_distrusted_one_is_not() -
 def test_last_node_does_not_depend_on_a_quorum_disk_until_another_node_returns() -> None:
     names = ("n1", "n2", "n3", "disk1")
     there = {"n1": "a", "n2": "b", "disk1": "d"}
-    kinds = {"passive": frozenset({"disk1"}), "leaving": frozenset({"n2"}), "parting": frozenset({"n2"})}
+    kinds = {"devices": frozenset({"disk1"}), "leaving": frozenset({"n2"}), "handing_over": frozenset({"n2"})}
     whole = Ledger(1, voters={**there, "n3": "c"})
     assert step(whole, names, answering=there, **kinds).ledger.next_voters == {"n1": "a"}
     alone = Ledger(1, voters={"n1": "a"})
     assert not step(alone, names, answering=there, **kinds).ledger.next_voters
-    assert step(alone, names, answering=there, passive=frozenset({"disk1"})).ledger.next_voters == there
+    assert step(alone, names, answering=there, devices=frozenset({"disk1"})).ledger.next_voters == there
 
 
 def test_configuration_with_silent_voters_is_refused_unless_they_are_new() -> None:

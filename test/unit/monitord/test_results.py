@@ -53,7 +53,7 @@ def test_escape_sequences_and_excess_text_are_removed_and_the_remedy_is_kept():
         warning="replica " * 200 + "is behind; see its log",
     )
     world.pass_s(20)
-    said = told(world, "db").said
+    said = told(world, "db").message
     warning = told(world, "db").warning
     assert said.startswith("refused again") and len(said) <= LONGEST_TEXT
     assert {word.rstrip(".") for word in said.split()} <= {"refused", "again", ""}
