@@ -33,7 +33,7 @@ Endpoints = Sequence[tuple[str, int]]
 
 @click.group(epilog=EXITS)
 def command() -> None:
-    """Rotate the cluster key, or create the key of a witness.
+    """Rotate the cluster key, or create a key for a quorum witness.
 
     \b
     Examples:
