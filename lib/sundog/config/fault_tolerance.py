@@ -33,7 +33,7 @@ class Voter(NamedTuple):
     kind: str  # node, disk, witness, zookeeper, ping
 
     def __str__(self) -> str:
-        return {"node": self.name, "ping": "ping arbiter"}.get(self.kind, f"{self.kind} {self.name}")
+        return {"node": self.name, "ping": "ping tie-breaker"}.get(self.kind, f"{self.kind} {self.name}")
 
 
 class FaultTolerance(NamedTuple):
@@ -174,7 +174,7 @@ def _describe_ping(all_voters: tuple[Voter, ...], ping: PingArbiter) -> Toleranc
     nodes = [voter.name for voter in all_voters if voter.kind == "node"]
     targets = f"{len(ping.targets)} target{'s' if len(ping.targets) > 1 else ''}"
     return (
-        f"{', '.join(nodes)} and the ping arbiter, for which {ping.threshold} of {targets} must answer; "
+        f"{', '.join(nodes)} and the ping tie-breaker, for which {ping.threshold} of {targets} must answer; "
         f"{len(all_voters) // 2 + 1} of {len(all_voters)} are a majority",
         (
             "the failure of either node, or its isolation (it resets itself), while the other reaches the targets",

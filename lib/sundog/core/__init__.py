@@ -45,7 +45,7 @@ Rule 7, permits:
 Rule 8, coordinator restart:
 * `group_agent.adopted_state`: groups that are already running are adopted.
 
-Rule 9, the ping arbiter and split brain:
+Rule 9, the ping tie-breaker and split brain:
 * `arbiter.is_entitled`: the ping targets vote in place of a node only after it has fallen silent.
 * `arbiter.is_timeout_shared`: they do not vote in place of a node that may have a different timeout.
 * `arbiter.acknowledgement_time`: their vote is as old as the pings.

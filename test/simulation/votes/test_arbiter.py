@@ -200,7 +200,7 @@ def report_preflight(world: World, **reasons: str) -> None:
 
 @pytest.mark.parametrize("leaves", [False, True])
 def test_arbiter_being_replaced_is_as_safe_as_one_that_stays(leaves: bool) -> None:
-    """A quorum disk that does not respond yet is to replace the arbiter, whose vote counts until then."""
+    """A quorum disk that does not respond yet is to replace the tie-breaker, whose vote counts until then."""
     world = World(seed=3).nodes("n1", "n2").arbiter(True, "stop-both").group("web", on="n1").settle().run(5)
     assert world.pings is not None
     world.await_reply(world.ask("offline", "web"))
@@ -305,7 +305,7 @@ def test_only_one_ledger_is_discarded_when_both_nodes_have_yielded() -> None:
 
 
 def test_group_assigned_alone_but_never_started_waits_for_the_peers_leases() -> None:
-    """n2 takes g0 with the arbiter's vote and dies in that step. n1 does the same, and runs g0 when n2 leads again."""
+    """n2 takes g0 with the tie-breaker's vote and dies in that step. n1 does the same, and runs g0 when n2 leads again."""
     faults = (
         Fault(88.276, "cut pair", [["n2", "n1"], 0.971, 1.5, 1.1547]),
         Fault(93.271, "cut off", ["n2", 0.0139, 8.0, 0.898]),

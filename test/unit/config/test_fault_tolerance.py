@@ -97,7 +97,7 @@ STOPS = "every group stops"
         (
             PING,
             [
-                "votes: n1, n2 and the ping arbiter, for which 1 of 2 targets must answer; 2 of 3 are a majority",
+                "votes: n1, n2 and the ping tie-breaker, for which 1 of 2 targets must answer; 2 of 3 are a majority",
                 "protects from: the failure of either node, or its isolation (it resets itself), while the other "
                 "reaches the targets; unreachable targets, while the nodes reach each other",
                 "does not protect from: both nodes reaching the targets but not each other: both continue, and a "

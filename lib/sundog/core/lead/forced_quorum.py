@@ -48,7 +48,7 @@ class Survivor:
     leaderless_s: float  # how long it has run without a leader
     lease_s: float  # the remaining time of its lease
     heard: Mapping[str, str]  # node -> a link on which that node was heard within the timeout
-    answering: Mapping[str, str]  # voter -> store ID, for itself, the quorum devices that it reads, and the arbiter
+    answering: Mapping[str, str]  # voter -> store ID, for itself, the quorum devices that it reads, and the tie-breaker
 
 
 @dataclass(frozen=True)

@@ -34,7 +34,7 @@ def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledge
             "repeat the command in a moment",
         )
     if voters.ARBITER not in ledger.voters:
-        # The ping arbiter needs both nodes among the voters. With it, the old store ID is revoked when the new host
+        # The ping tie-breaker needs both nodes among the voters. With it, the old store ID is revoked when the new host
         # joins.
         ledger = reconfiguration.with_distrusted(ledger, {node: ledger.voters.get(node, voters.NO_STORE)})
     ledger = ledger.with_groups(

@@ -1,4 +1,4 @@
-"""Detects and resolves a split brain of two nodes with a ping arbiter (rule 9).
+"""Detects and resolves a split brain of two nodes with a ping tie-breaker (rule 9).
 
 If both nodes reach the ping targets but not each other, each continues alone and changes its own copy of the ledger.
 Their heartbeats show this when they hear each other again, and both apply the same rule to decide which node yields.

@@ -92,7 +92,7 @@ def update_timeouts(view: LeaderView, draft: PlanDraft, chosen: Ledger, agreed: 
 def is_known_to_both(chosen: Ledger, coming: Ledger) -> bool:
     """Return whether neither ledger was made alone (rule 9).
 
-    With a ping arbiter, a node may be at most one step behind.
+    With a ping tie-breaker, a node may be at most one step behind.
     """
     return not (chosen.chosen_alone_by or coming.chosen_alone_by)
 

@@ -1,7 +1,7 @@
-"""The ping arbiter, a tie-breaker for two nodes without a quorum device (rule 9).
+"""The ping tie-breaker, for two nodes without a quorum device (rule 9).
 
-The arbiter is an extra vote without storage. A node casts that vote for itself while it reaches the ping targets and
-the other node is silent. Since the arbiter cannot pass a ledger on, every ledger chosen with its vote is marked as made
+The tie-breaker is an extra vote without storage. A node casts that vote for itself while it reaches the ping targets and
+the other node is silent. Since the tie-breaker cannot pass a ledger on, every ledger chosen with its vote is marked as made
 alone.
 
 This is weaker than a real majority, and rests on an assumption. Of two nodes that have not heard each other for
@@ -58,7 +58,7 @@ def is_fresh(now: float, reached_at: float, promise_s: float) -> bool:
 
 
 def acknowledgement_time(now: float, reached_at: float) -> float:
-    """Return the time from which the arbiter's vote counts for a write sent now.
+    """Return the time from which the tie-breaker's vote counts for a write sent now.
 
     The vote is as old as the pings (rule 9).
     """
@@ -66,10 +66,10 @@ def acknowledgement_time(now: float, reached_at: float) -> float:
 
 
 def may_choose(ledger: Optional[Ledger], me: str, committed: int) -> bool:
-    """Return whether the arbiter may help to choose this ledger (rule 9).
+    """Return whether the tie-breaker may help to choose this ledger (rule 9).
 
     The ledger must be marked as made alone, unless it was chosen before. The mark separates changes that only this node
-    knows from those that both nodes know. The arbiter never helps to choose a voter set without itself, because the
+    knows from those that both nodes know. The tie-breaker never helps to choose a voter set without itself, because the
     other node would still count on it when it returns.
     """
     removes_arbiter = ledger is not None and bool(ledger.next_voters) and ARBITER not in ledger.next_voters
@@ -130,7 +130,7 @@ class ArbiterTracker:
         return max(since, self._peers.last_heard(self.other), self._found_by) + SILENT_BEATS * self._timing.beat_s
 
     def try_promise(self, now: float, leads: bool, voteless: bool) -> Optional[float]:
-        """Decide whether the arbiter promises a new ballot.
+        """Decide whether the tie-breaker promises a new ballot.
 
         Return the latest time until which the other node may have led, or None if there is no promise. `voteless` means
         that the other node is present but currently has no vote.
@@ -145,7 +145,7 @@ class ArbiterTracker:
         return now if voteless or self.absent else None
 
     def try_acknowledge(self, now: float, voteless: bool) -> bool:
-        """Return whether the arbiter acknowledges a write sent now.
+        """Return whether the tie-breaker acknowledges a write sent now.
 
         The acknowledgement is as old as the last round of pings.
         """

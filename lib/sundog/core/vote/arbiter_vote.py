@@ -1,6 +1,6 @@
-"""Casts the ping arbiter's vote while the other node of a two-node cluster is silent (rule 9).
+"""Casts the ping tie-breaker's vote while the other node of a two-node cluster is silent (rule 9).
 
-The arbiter is not a process and stores nothing, so this node records the arbiter's promises and acknowledgements in its
+The tie-breaker is not a process and stores nothing, so this node records the tie-breaker's promises and acknowledgements in its
 own Paxos writer. core/vote/arbiter.py has the conditions under which it may do so.
 """
 
@@ -86,7 +86,7 @@ class ArbiterVote:
         return other in store_ids and not voters.has_vote(self._roll.voter_sets(), other, store_ids[other])
 
     def cast_vote(self, now: float, leading: bool) -> None:
-        """Record the arbiter's promise or acknowledgement for the current write, if this node is entitled to it."""
+        """Record the tie-breaker's promise or acknowledgement for the current write, if this node is entitled to it."""
         writer = self._writer
         if not self._roll.has_vote or not voters.has_vote(self._roll.voter_sets(), voters.ARBITER, voters.PING):
             return
@@ -104,7 +104,7 @@ class ArbiterVote:
             writer.record_acknowledgement(voters.ARBITER, voters.PING, SentWrite(at, own.mbal, own.bal, own.version))
 
     def mark_if_needed(self, ledger: Ledger) -> Ledger:
-        """Return the ledger that a new ballot inherits, marked as made alone if the election needed the arbiter's
+        """Return the ledger that a new ballot inherits, marked as made alone if the election needed the tie-breaker's
         promise.
         """
         writer = self._writer

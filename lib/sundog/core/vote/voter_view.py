@@ -106,7 +106,7 @@ class VoterView:
         )
 
     def responding_voters(self, now: float) -> Mapping[str, str]:
-        """Return the store ID of each voter that currently acknowledges us. The ping arbiter is always included."""
+        """Return the store ID of each voter that currently acknowledges us. The ping tie-breaker is always included."""
         responding = self._writer.responding_voters(now - _RESPONDING_FRACTION * self._cluster.timing.timeout_s)
         return responding if self._cluster.arbiter is None else {**responding, voters.ARBITER: voters.PING}
 

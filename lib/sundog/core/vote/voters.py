@@ -17,7 +17,7 @@ Value = TypeVar("Value")
 ANY_STORE = "*"
 #: The store ID of a voter that has not responded yet. It counts towards the size of the set, but cannot vote.
 NO_STORE = ""
-#: The name of the ping arbiter's vote, and its only store ID: it stores nothing that could be lost
+#: The name of the ping tie-breaker's vote, and its only store ID: it stores nothing that could be lost
 #: (core/vote/arbiter.py).
 ARBITER = "arbiter"
 PING = "ping"
@@ -27,7 +27,7 @@ AFTER_LOSS_SUFFIX = "+"
 
 def configured_names(cluster: Cluster) -> tuple[str, ...]:
     """Return the configuration's voters: the voting nodes by name, then the quorum devices by name, then
-    the arbiter.
+    the tie-breaker.
     """
     return (
         *sorted(node.name for node in cluster.nodes.values() if node.votes),

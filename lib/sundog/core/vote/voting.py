@@ -460,7 +460,7 @@ class Voting:
         if survives or self.alone.has_yielded:
             self.alone.restore_vote()  # any writes that this store has lost belonged to another generation
 
-    # ---- with a ping arbiter
+    # ---- with a ping tie-breaker
 
     def handle_ping_round(self, now: float, began_at: float) -> None:
         """Handle a round of pings that reached the targets."""
@@ -474,7 +474,7 @@ class Voting:
     def may_start(self, now: float) -> bool:
         """Return whether this node may start the groups that its ledger assigns to it (rule 9).
 
-        With a ping arbiter, a new leader first waits for the other node's leases to end, because that node may have
+        With a ping tie-breaker, a new leader first waits for the other node's leases to end, because that node may have
         taken a group without our knowledge.
         """
         return (
