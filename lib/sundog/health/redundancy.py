@@ -80,7 +80,7 @@ def _vote_lost(evidence: Evidence, name: str, reason: str) -> Problem:
         name,
         node,
         f"{_describe_voter(evidence, name)} has no vote: it {_VOTE_REASONS.get(reason, reason)}",
-        "the next failure may stop every group; see 'sundog quorum status'",
+        "see 'sundog quorum status'; the next failure may stop every group",
     )
 
 

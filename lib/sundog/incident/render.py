@@ -172,7 +172,8 @@ def render_report(incident_json: Mapping[str, Any], translate: Callable[[str], s
         else []
     )
     lines += [
-        f"{translate(f'{item.group} {_describe_outcome(item, planned)}')}, {translate(_describe_downtime(item))}"
+        f"{translate(f'{item.group} {_describe_outcome_before_reason(item, planned)}')}, "
+        f"{translate(_describe_downtime(item))}"
         + (f": {translate(item.why)}" if item.why and item.state != SERVES else "")
         for item in (GroupOutcome(**group) for group in incident_json["groups"])
     ]
@@ -283,6 +284,13 @@ def _describe_outcome(outcome: GroupOutcome, planned: bool) -> str:
     if outcome.node != outcome.was:
         return f"switched over to {outcome.node}" if planned else f"failed over to {outcome.node}"
     return f"is online again on {outcome.node}" if planned else f"recovered on {outcome.node}"
+
+
+def _describe_outcome_before_reason(outcome: GroupOutcome, planned: bool) -> str:
+    """Describe the outcome without the words that its reason repeats later in the same line."""
+    if outcome.why and outcome.state in (NOWHERE, WAITS):
+        return _STATE_PHRASES[DOWN]
+    return _describe_outcome(outcome, planned)
 
 
 def _describe_downtime(outcome: GroupOutcome) -> str:

@@ -305,7 +305,9 @@ def test_only_one_ledger_is_discarded_when_both_nodes_have_yielded() -> None:
 
 
 def test_group_assigned_alone_but_never_started_waits_for_the_peers_leases() -> None:
-    """n2 takes g0 with the tie-breaker's vote and dies in that step. n1 does the same, and runs g0 when n2 leads again."""
+    """n2 takes g0 with the tie-breaker's vote and dies in that step. n1 does the same, and runs g0 when n2
+    leads again.
+    """
     faults = (
         Fault(88.276, "cut pair", [["n2", "n1"], 0.971, 1.5, 1.1547]),
         Fault(93.271, "cut off", ["n2", 0.0139, 8.0, 0.898]),

@@ -77,6 +77,7 @@ def test_unplaceable_group_and_lost_quorum_are_reported_while_they_last() -> Non
 
     nowhere = until("OFFLINE")
     assert render.render_headline(nowhere) == "web is down: no node can run it; n1 is lost" and not nowhere.ended
+    assert render.render_text(nowhere).splitlines()[0].count("no node can run it") == 1
     assert render.incident_kinds(nowhere) == {"down", "no-host", "host-lost"}
     assert render.next_steps(nowhere)[0] == "run 'sundog explain web' to see why no node can run it"
     assert (nowhere.groups[0].away_s or 0) > 10

@@ -259,3 +259,10 @@ def test_nothing_else_in_the_core_searches_a_reason():
         if searches_text(node) or (sets_a_sentence(node) and path.name not in RENDERERS + WITHOUT_CAUSES)
     ]
     assert not found
+
+
+def test_the_journal_entry_of_an_unhealthy_group_gives_the_reason_after_a_colon():
+    online = GroupEntry("online", "n1", 1)
+    unhealthy = online.with_causes(Cause(codes.UNHEALTHY, "n1", resource="ip", detail="no link"))
+    (line,) = journal_entries.describe_changes(Ledger(1, groups={"web": online}), Ledger(2, groups={"web": unhealthy}))
+    assert (line.code, line.text) == ("GROUP-ILL", "group web is unhealthy: health check failed on n1: ip: no link")

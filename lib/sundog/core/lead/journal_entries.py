@@ -74,7 +74,7 @@ def _health_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[Jo
     if entry.state == ONLINE and before.state == STOPPING:
         return [_group_entry("STAYS", "warning", f"group {name} stays on {entry.owner}: {entry.reason}", name, entry)]
     if entry.is_unhealthy and entry.cause != before.cause:
-        return [_group_entry("GROUP-ILL", "error", f"group {name} is {entry.reason}", name, entry)]
+        return [_group_entry("GROUP-ILL", "error", f"group {name} is unhealthy: {entry.reason}", name, entry)]
     if (
         entry.state == ONLINE
         and before.is_unhealthy

@@ -145,7 +145,8 @@ def _placement_allowed_at(view: LeaderView, ledger: Ledger) -> float:
     if view.cluster.arbiter is not None or any(
         voters.ARBITER in voter_set for voter_set in voters.active_sets(ledger, {})
     ):
-        # Changes that another leader made with the tie-breaker's vote are unknown here, so its leases must expire first.
+        # Changes that another leader made with the tie-breaker's vote are unknown here, so its leases must expire
+        # first.
         settled_at = max(settled_at, view.led_at + ledger.wait_s(view.cluster.timing))
     own = view.peers.peers[view.me].beat
     if (

@@ -1,8 +1,8 @@
 """The ping tie-breaker, for two nodes without a quorum device (rule 9).
 
-The tie-breaker is an extra vote without storage. A node casts that vote for itself while it reaches the ping targets and
-the other node is silent. Since the tie-breaker cannot pass a ledger on, every ledger chosen with its vote is marked as made
-alone.
+The tie-breaker is an extra vote without storage. A node casts that vote for itself while it reaches the ping targets
+and the other node is silent. Since the tie-breaker cannot pass a ledger on, every ledger chosen with its vote is marked
+as made alone.
 
 This is weaker than a real majority, and rests on an assumption. Of two nodes that have not heard each other for
 SILENT_BEATS heartbeat intervals, at most one reaches the targets; and targets that change sides miss at least one round

@@ -1,7 +1,7 @@
 """Casts the ping tie-breaker's vote while the other node of a two-node cluster is silent (rule 9).
 
-The tie-breaker is not a process and stores nothing, so this node records the tie-breaker's promises and acknowledgements in its
-own Paxos writer. core/vote/arbiter.py has the conditions under which it may do so.
+The tie-breaker is not a process and stores nothing, so this node records the tie-breaker's promises and
+acknowledgements in its own Paxos writer. core/vote/arbiter.py has the conditions under which it may do so.
 """
 
 from typing import Callable, Mapping

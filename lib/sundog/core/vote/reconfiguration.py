@@ -82,7 +82,8 @@ def next_step(ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence) -
         }
         goal = drop_lone_device(goal, present.devices)
     if ledger.forced is not None and ARBITER not in ledger.voters and len(goal) < len(wanted):
-        goal = without_voters(goal, (ARBITER,))  # next to a single node, the tie-breaker would be a second required vote
+        # Next to a single node, the tie-breaker would be a second required vote.
+        goal = without_voters(goal, (ARBITER,))
     waits = f"not heard yet: {', '.join(awaited)}" if awaited else ""
     if goal == ledger.voters:
         return ReconfigurationStep(ledger, waits)
@@ -160,7 +161,8 @@ def _check_arbiter_change(old: VoterSet, goal: VoterSet, answering: VoterSet) ->
     """
     silent = [name for name, store_id in old.items() if name != ARBITER and answering.get(name) != store_id]
     return (
-        f"the ping tie-breaker can be added or removed only while all voters respond; silent: {', '.join(sorted(silent))}"
+        "the ping tie-breaker can be added or removed only while all voters respond; silent: "
+        f"{', '.join(sorted(silent))}"
         if silent and (ARBITER in old) != (ARBITER in goal)
         else None
     )
