@@ -57,7 +57,7 @@ def test_leader_that_missed_a_rename_does_not_start_the_old_group() -> None:
     world.power_off("n2").run(until=lambda: world.online("web") not in (None, "n2"), within_s=10).run(5)
     take_offline(world, "web")
     web = world.cluster.groups["web"]
-    world.agreed(replace(world.cluster, groups={"shop": replace(web, name="shop", nodes=("n3", "n1"))}), "n3")
+    world.apply_and_wait(replace(world.cluster, groups={"shop": replace(web, name="shop", nodes=("n3", "n1"))}), "n3")
     world.run(until=lambda: world.online("shop") == "n3", within_s=20)
     world.lagging = {"n2"}
     world.boot("n2").run(10).lead_elsewhere("n1").lead_elsewhere("n3").run(20)
@@ -71,7 +71,7 @@ def test_groups_under_a_lagging_leader_converge_to_the_new_configuration(back: b
     take_offline(world, "a", "b")
     world.lagging = {"n2"}
     groups = world.cluster.groups
-    world.agreed(
+    world.apply_and_wait(
         replace(
             world.cluster,
             groups={
@@ -100,7 +100,7 @@ def test_lagging_leader_starts_nothing_with_the_old_configuration() -> None:
     take_offline(world, "a", "b")
     world.lagging = {"n1"}
     groups = world.cluster.groups
-    world.agreed(
+    world.apply_and_wait(
         replace(
             world.cluster,
             groups={
@@ -356,7 +356,7 @@ def test_new_group_moves_on_if_its_node_never_gets_the_configuration() -> None:
     """The node's coordinator restarts meanwhile, and assumes that it runs the groups that the ledger assigns to it."""
     world = ConfigurableWorld(1).nodes("n1", "n2", "n3").group("a", on="n3").settle().run(5).lead_elsewhere("n1")
     world.lagging = {"n1"}
-    world.agreed(with_group(world.cluster, "new", ("n1", "n2"), False, "auto"), "n2")
+    world.apply_and_wait(with_group(world.cluster, "new", ("n1", "n2"), False, "auto"), "n2")
     assert world.entry("new").owner == "n1"
     world.kill_daemon("n1").run(until=lambda: world.online("new") == "n2", within_s=15)
 
@@ -366,7 +366,7 @@ def test_apply_on_a_node_without_the_active_configuration_is_refused() -> None:
     world = ConfigurableWorld(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5).lead_elsewhere("n1")
     before = world.cluster
     world.lagging = {"n1"}
-    world.agreed(with_group(before, "db", ("n2", "n3"), True, "manual"), "n2")
+    world.apply_and_wait(with_group(before, "db", ("n2", "n3"), True, "manual"), "n2")
     reply = world.await_reply(world.apply(replace(before, source="another"), "n1"))
     assert not reply.ok and "has become active" in reply.text and world.online("db") == "n2"
 

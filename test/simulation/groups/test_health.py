@@ -179,12 +179,15 @@ def nothing(*_: object) -> tuple[()]:
 @pytest.mark.parametrize(
     ("blinded", "fault"),
     [
-        ([(redundancy, "_votes")], witness_dies),
-        ([(redundancy, "_votes")], leader_loses_the_witness),
-        ([(redundancy, "_links")], followers_are_cut_apart),
-        ([(redundancy, "_fence_devices")], fence_device_fails),
-        ([(redundancy, "_standbys")], standby_is_not_ready),
-        ([(groups, "problems"), (checks, "of_group"), (redundancy, "_standbys")], group_fails_everywhere),
+        ([(redundancy, "_vote_problems")], witness_dies),
+        ([(redundancy, "_vote_problems")], leader_loses_the_witness),
+        ([(redundancy, "_link_problems")], followers_are_cut_apart),
+        ([(redundancy, "_fence_device_problems")], fence_device_fails),
+        ([(redundancy, "_standby_problems")], standby_is_not_ready),
+        (
+            [(groups, "find_group_problems"), (checks, "find_group_check_problems"), (redundancy, "_standby_problems")],
+            group_fails_everywhere,
+        ),
     ],
 )
 def test_a_model_that_misses_a_fault_breaks_the_invariant(blinded, fault, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -54,7 +54,7 @@ def link_drops_on_one_node_and_later_on_the_other(down_s: float = 18.0) -> None:
 def check_errs_on_every_node() -> None:
     """The health check reports a lost link on every node, while every preflight passes."""
     world = two()
-    fault(world, "", lies=True)
+    fault(world, "", is_false_alarm=True)
     assert world.run(120).entry("web").epoch <= 6
 
 
