@@ -98,7 +98,7 @@ def test_rolling_key_change_moves_no_group(tmp_path: Path) -> None:
         seats = [list(heartbeat_links.lan_endpoints(config, one.name).values()) for one in cluster.machines]
         assert [await key_rotation.query_key_state(one, THIRD, OLD) for one in seats] == [key_rotation.REFUSES] * 3
 
-    run_on_three_nodes(tmp_path, 190, scene)
+    run_on_three_nodes(tmp_path, 190, scene, timeout="4s")
 
 
 @pytest.fixture
