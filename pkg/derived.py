@@ -14,8 +14,8 @@ from replies_page import render_page, render_type  # noqa: E402
 from sundog.cli.main import sundog  # noqa: E402
 from sundog.codes import SECTIONS  # noqa: E402
 from sundog.config.schema import PluginSections  # noqa: E402
-from sundog.config.shape import Integer, ListOf, Named, Scalar  # noqa: E402
-from sundog.control.operations import OPERATIONS, REQUIRED, RequestField  # noqa: E402
+from sundog.config.schema_shapes import Integer, ListOf, Named, Scalar  # noqa: E402
+from sundog.control.operation_table import OPERATIONS, REQUIRED, RequestField  # noqa: E402
 from sundog.control.replies.table import REPLY_TYPES  # noqa: E402
 from sundog.kinds import ALERTS, FENCES, MONITORS, Family  # noqa: E402
 from sundog.resource import RESOURCES  # noqa: E402
@@ -31,7 +31,7 @@ PAGES = {
 BEGIN = "<!-- written by pkg/generate from the files of the types -->\n"
 END = "<!-- end -->\n"
 CONTROL = TOP / "docs/reference/control.md"
-BEGIN_OPERATIONS = "<!-- written by pkg/generate from lib/sundog/control/operations.py -->\n"
+BEGIN_OPERATIONS = "<!-- written by pkg/generate from lib/sundog/control/operation_table.py -->\n"
 EVENTS = TOP / "docs/reference/events.md"
 BEGIN_EVENTS = "<!-- written by pkg/generate from lib/sundog/codes -->\n"
 COMMANDS = "# Commands\n\n<!-- written by pkg/generate from the help of the commands -->\n"

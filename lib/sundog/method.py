@@ -157,7 +157,7 @@ class MethodCall:
             resource_type.stop(self.make_host(), params)
 
     def is_suspended(self) -> bool:
-        from sundog.solaris.hold_files import HoldFiles
+        from sundog.solaris.suspension_hold_files import HoldFiles
 
         return bool(self.request_fields["fmri"]) and HoldFiles(os.path.dirname(self.coordinator.path)).has(
             self.request_fields["fmri"]

@@ -10,9 +10,9 @@ import json
 import os
 from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, TypeVar
 
-from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
+from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.control.client import CLUSTER_FILE, Refused
 from sundog.errors import SundogError
 from sundog.json_types import Answer

@@ -32,7 +32,7 @@ TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
 from sundog.core.lead import group_starts  # noqa: E402
-from sundog.core.lead.draft import LeaderView, PlanDraft  # noqa: E402
+from sundog.core.lead.planning_types import LeaderView, PlanDraft  # noqa: E402
 from sundog.core.ledger import formats  # noqa: E402
 from sundog.core.member.membership import Membership  # noqa: E402
 from sundog.core.messages.events import FrameReceived  # noqa: E402

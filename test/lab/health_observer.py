@@ -14,7 +14,7 @@ from typing import NamedTuple, Optional
 
 from prometheus_client.parser import text_string_to_metric_families
 
-from sundog.console.endpoints import LocalEndpoint
+from sundog.console.coordinator_connections import LocalEndpoint
 from sunlab.lab import LabError
 from unit.console.console_server import serve
 

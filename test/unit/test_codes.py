@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Iterator
 
 from sundog.cli.main import run
-from sundog.cli.parts import session
+from sundog.cli.parts import command_context
 from sundog.codes import CODES, ERROR, NOTICE, SECTIONS, WARNING
 
 LIBRARY = Path(__file__).parents[2] / "lib/sundog"
@@ -51,7 +51,7 @@ def test_code_numbers_are_unique_and_stable() -> None:
 
 def test_the_log_gives_advice_where_there_is_any(monkeypatch, capsys) -> None:
     entries = [{"time": "t", "severity": "error", "code": code, "text": "x"} for code in ("BLOCKED", "JOINED", "LATER")]
-    monkeypatch.setattr(session.Session, "control", type("Control", (), {"log": lambda *_: entries})())
+    monkeypatch.setattr(command_context.Session, "control", type("Control", (), {"log": lambda *_: entries})())
     assert run(["log", "--local", "--advice"]) == 0
     lines = capsys.readouterr().out.splitlines()
     assert len(lines) == 4 and "sundog group clear GROUP" in lines[1] and "to do" not in "".join(lines[2:])

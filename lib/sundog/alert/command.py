@@ -16,7 +16,7 @@ class Params(NamedTuple):
 
 
 def send(params: Params, message: Message) -> None:
-    from sundog.alert.parts import commands, sanitize
+    from sundog.alert.parts import command_runner, sanitize
 
     message = sanitize.sanitized(message)
     variables = {
@@ -37,6 +37,10 @@ def send(params: Params, message: Message) -> None:
         "-c",
         params.run,
     ]
-    commands.run_to_success(
-        Command.told(params.run), argv, json.dumps(message.as_json()), _TIMEOUT_S, commands.possible_secrets(params.run)
+    command_runner.run_to_success(
+        Command.told(params.run),
+        argv,
+        json.dumps(message.as_json()),
+        _TIMEOUT_S,
+        command_runner.possible_secrets(params.run),
     )

@@ -121,9 +121,9 @@ def _sender(params: Params) -> str:
 
 
 def _send_by_command(params: Params, command: str, mail: bytes) -> None:
-    from sundog.alert.parts import commands
+    from sundog.alert.parts import command_runner
 
-    commands.run_to_success(
+    command_runner.run_to_success(
         command,
         [command, "-i", "-f", _sender(params), "--", *params.to],
         mail.decode().replace("\r\n", "\n"),
@@ -132,7 +132,7 @@ def _send_by_command(params: Params, command: str, mail: bytes) -> None:
 
 
 def _send_by_smtp(params: Params, message: Message, mail: bytes) -> None:
-    from sundog.alert.parts.quoting import quote_answer
+    from sundog.alert.parts.reply_quoting import quote_answer
     from sundog.alert.parts.smtp import Unconfirmed
 
     key = params, message.cluster, message.incident, message.number
@@ -223,7 +223,7 @@ def _explain(params: Params, error: Exception, secrets: list[str], is_partly_del
     import smtplib
     import ssl
 
-    from sundog.alert.parts.quoting import quote_answer
+    from sundog.alert.parts.reply_quoting import quote_answer
 
     where = f"{params.server} port {_port(params)}"
     if isinstance(error, smtplib.SMTPRecipientsRefused):

@@ -103,7 +103,7 @@ def _send_by_pns(params: Params, wanted: tuple[int, ...]) -> None:
 
 
 def _send_by_http(params: Params, wanted: tuple[int, ...]) -> None:
-    from sundog.alert.parts import http, quoting
+    from sundog.alert.parts import http, reply_quoting
 
     host = f"[{params.server}]" if ":" in params.server else params.server
     port = f":{params.port}" if params.port else ""
@@ -111,5 +111,5 @@ def _send_by_http(params: Params, wanted: tuple[int, ...]) -> None:
         "GET", f"http://{host}{port}/api/control?alert={''.join(map(str, wanted))}", wants_body=True
     )
     if response.status != 200 or b"success" not in response.body[:100].lower():
-        remedy = "; ".join(filter(None, (quoting.quote_answer(response.body), "enable HTTP commands on it")))
+        remedy = "; ".join(filter(None, (reply_quoting.quote_answer(response.body), "enable HTTP commands on it")))
         raise SundogError(f"the light at {params.server} refuses the command: status {response.status}", remedy)

@@ -177,13 +177,13 @@ def _safe_answer(params: Params, body: bytes) -> str:
     """Quote the answer only if the request had no secret: an error page may repeat one in any encoding."""
     from urllib.parse import urlsplit
 
-    from sundog.alert.parts import alertmanager, quoting
+    from sundog.alert.parts import alertmanager, reply_quoting
 
     url = urlsplit(params.url)
     has_secret = (
         url.path not in ("", "/", alertmanager.PATH) or url.query or params.token_file or params.proxy_password_file
     )
     if not has_secret:
-        return quoting.quote_answer(body)
+        return reply_quoting.quote_answer(body)
     known = _ERROR_CODES.search(body)
-    return quoting.quote_answer(known[0]) if known else ""
+    return reply_quoting.quote_answer(known[0]) if known else ""

@@ -8,15 +8,15 @@ import time
 from typing import Any, Callable, Mapping, Optional, Protocol, Union
 
 from sundog.alert import PING, Message
-from sundog.alertd.channel import AlertChannel
 from sundog.alertd.clock import SteadyClock
-from sundog.alertd.deliveries import Deliveries
+from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.incident_tracker import CurrentTime, IncidentTracker
 from sundog.alertd.legacy_receipts import Receipts
 from sundog.alertd.messages import DueMessage, is_queued, ping_message
-from sundog.alertd.periodic import PeriodicAlert
+from sundog.alertd.periodic_alerts import PeriodicAlert
 from sundog.alertd.problem_tracker import ProblemTracker
 from sundog.alertd.queue import QUEUE_DIRECTORY, AlertQueue
+from sundog.alertd.queue_delivery import AlertChannel
 from sundog.alertd.rate_limit import RepeatLimiter
 from sundog.alertd.sender_election import SenderElection
 from sundog.alertd.sender_thread import SenderThread, log_line

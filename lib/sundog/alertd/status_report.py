@@ -18,7 +18,7 @@ SILENT_S = 30.0
 FIRST_REPORT_S = 60.0
 
 #: `error` is the reason why alertd cannot work, or "". `channels` has, for each alert, the data for `summary` and
-#: sender_election.py. `deliveries` has the records of deliveries.py.
+#: sender_election.py. `deliveries` has the records of delivery_records.py.
 Report = Mapping[str, Any]
 
 

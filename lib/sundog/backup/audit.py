@@ -4,7 +4,7 @@ import os
 import syslog
 
 from sundog.directories import make_directory
-from sundog.journal.audited import AuditedJournal
+from sundog.journal.audit_journal import AuditedJournal
 from sundog.secret.store import VAR
 from sundog.system.log import log, sanitize
 

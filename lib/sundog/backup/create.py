@@ -9,7 +9,7 @@ import tempfile
 import time
 from typing import Optional
 
-from sundog.backup import envelope, paths, rights, state
+from sundog.backup import coordinator_state, envelope, included_files, user_rights
 from sundog.backup.contents import CONSOLE, CREDENTIAL, KEY, SCRIPT, BackupContents, HostFile
 from sundog.config.install import DIRECTORY, sync_directory, write_failure_hint
 from sundog.config.model import Cluster
@@ -59,7 +59,7 @@ def gather_contents(cluster: Cluster, author: str, host: Host) -> BackupContents
         files=dict(cluster.files),
         host_files=tuple(files),
         secrets=secrets,
-        rights=rights.read_rights(),
+        rights=user_rights.read_rights(),
         pools=pools,
         omitted=omitted,
     )
@@ -68,10 +68,14 @@ def gather_contents(cluster: Cluster, author: str, host: Host) -> BackupContents
 def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[HostFile]:
     console = ""
     with contextlib.suppress(Omitted):
-        console = _read(paths.CONSOLE_SETTINGS, CONSOLE).data.decode("utf-8-sig", "replace")
-    named = paths.referenced_files(cluster, console)
-    is_run = paths.command_paths(cluster)
-    optional = {paths.CONSOLE_SETTINGS, *paths.CONSOLE_CERTIFICATE, os.path.normpath(cluster.key_file)}
+        console = _read(included_files.CONSOLE_SETTINGS, CONSOLE).data.decode("utf-8-sig", "replace")
+    named = included_files.referenced_files(cluster, console)
+    is_run = included_files.command_paths(cluster)
+    optional = {
+        included_files.CONSOLE_SETTINGS,
+        *included_files.CONSOLE_CERTIFICATE,
+        os.path.normpath(cluster.key_file),
+    }
     # Check this before opening any file, because a file on a suspended pool or a dead server would block forever.
     local = set(zone_requirements.local_paths(host, list(named)))
     files = []
@@ -85,7 +89,7 @@ def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[H
                 continue
             # Skip the system's own programs silently. A script in a system directory may be the operator's, so it is
             # reported.
-            if kind == SCRIPT and paths.is_system(path) and not (_first_bytes(path) or b"").startswith(b"#!"):
+            if kind == SCRIPT and included_files.is_system(path) and not (_first_bytes(path) or b"").startswith(b"#!"):
                 continue
             file = _read(path, kind)
         except Omitted as reason:
@@ -98,7 +102,7 @@ def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[H
 
 
 def _read(path: str, kind: str) -> HostFile:
-    if paths.is_system(path) or paths.is_system(os.path.realpath(os.path.dirname(path))):
+    if included_files.is_system(path) or included_files.is_system(os.path.realpath(os.path.dirname(path))):
         raise Omitted("it is in a system directory; install it from a package")
     try:
         status = os.stat(path)
@@ -136,7 +140,7 @@ def _pools(cluster: Cluster, omitted: dict[str, str]) -> dict[str, str]:
     """Return the GUID of each configured pool, by name."""
     known: dict[str, str] = {}
     with contextlib.suppress(SundogError):
-        ledger = state.stored_ledger()
+        ledger = coordinator_state.stored_ledger()
         for entry in ledger.groups.values() if ledger is not None else ():
             known.update(entry.identities)
     pending = restored_pools.pending_pools()

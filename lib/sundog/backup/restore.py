@@ -6,11 +6,12 @@ import os
 from dataclasses import dataclass, field
 from typing import Callable, Collection, Optional
 
-from sundog.backup import paths, rights, state, verify, votes
+from sundog.backup import coordinator_state, included_files, old_votes, verify
 from sundog.backup import staging as backup_staging
+from sundog.backup import user_rights as backup_user_rights
 from sundog.backup.contents import CONSOLE, KEY, HostFile
+from sundog.backup.old_votes import StaleQuorumDevice
 from sundog.backup.verify import Backup
-from sundog.backup.votes import StaleQuorumDevice
 from sundog.config import install
 from sundog.config.load import parse
 from sundog.config.model import Cluster
@@ -81,22 +82,24 @@ def make_plan(
     _plan_files(plan, has_key)
     if plan.votes == RESET and backup.key is not None:
         step("checking that no cluster uses the quorum devices")
-        survey = votes.QuorumDeviceSurvey(cluster, plan.node, backup.key, backup.data_by_path(), options.force, cleanup)
+        survey = old_votes.QuorumDeviceSurvey(
+            cluster, plan.node, backup.key, backup.data_by_path(), options.force, cleanup
+        )
         survey.inspect_all()
         plan.holders = survey.stale
-        plan.holders_snapshot = votes.require_idle(survey.stale)
+        plan.holders_snapshot = old_votes.require_idle(survey.stale)
         plan.warnings += survey.warnings + _outdated_backup_warnings(plan)
     plan.warnings += [
-        rights.describe_missing(user_rights)
+        backup_user_rights.describe_missing(user_rights)
         for user_rights in backup.contents.rights
-        if not rights.has_account(user_rights.user)
+        if not backup_user_rights.has_account(user_rights.user)
     ]
     return plan
 
 
 def _decide_on_votes(plan: RestorePlan, wanted: str) -> None:
     try:
-        has_own_votes = state.stored_ledger() is not None
+        has_own_votes = coordinator_state.stored_ledger() is not None
     except SundogError:
         if wanted != RESET:
             raise SundogError(
@@ -149,9 +152,9 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
     files = [
         entry
         for entry in contents.host_files
-        if not (entry.kind == KEY and has_key) and (same_host or entry.path not in paths.CONSOLE_CERTIFICATE)
+        if not (entry.kind == KEY and has_key) and (same_host or entry.path not in included_files.CONSOLE_CERTIFICATE)
     ]
-    if not same_host and paths.CONSOLE_SETTINGS in contents.paths(CONSOLE):
+    if not same_host and included_files.CONSOLE_SETTINGS in contents.paths(CONSOLE):
         plan.warnings.append(
             f"the console's settings are those of {contents.host}; check them with 'sundog-console --check'"
         )
@@ -161,7 +164,7 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
             HostFile(path, "configuration", install.PRIVATE_MODE, str(os.geteuid()), str(os.getegid()), text.encode())
         )
     for file in files:
-        if paths.is_system(os.path.realpath(os.path.dirname(file.path))):
+        if included_files.is_system(os.path.realpath(os.path.dirname(file.path))):
             raise SundogError(f"{file.path} leads into a system directory on this host", "remove the symbolic link")
     plan.files = [entry for entry in files if not backup_staging.is_in_place(entry)]
     plan.replaced = [
@@ -176,7 +179,9 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
 
 def _outdated_backup_warnings(plan: RestorePlan) -> list[str]:
     """Return warnings about changes since the backup that the old ledger reveals."""
-    ledger = state.newest_ledger((), *(holder.ledger for holder in plan.holders if holder.ledger is not None))
+    ledger = coordinator_state.newest_ledger(
+        (), *(holder.ledger for holder in plan.holders if holder.ledger is not None)
+    )
     if ledger is None:
         return []
     signs = []
@@ -195,7 +200,7 @@ def execute_plan(plan: RestorePlan, run: Run, record_change: Callable[[bool], No
     contents = plan.backup.contents
     with backup_staging.Staging() as staging:
         staging.add(plan.files)
-        votes.require_unchanged(plan.holders, plan.holders_snapshot)
+        old_votes.require_unchanged(plan.holders, plan.holders_snapshot)
         for holder in plan.holders:
             holder.clear()
             record_change(True)
@@ -203,12 +208,12 @@ def execute_plan(plan: RestorePlan, run: Run, record_change: Callable[[bool], No
             record_change(restored_pools.pending_pools() != dict(contents.pools))
             restored_pools.mark_pending(contents.pools)
             if plan.votes == RESET:
-                record_change(state.move_votes_aside())
+                record_change(coordinator_state.move_votes_aside())
         except OSError as error:
             raise SundogError(f"{error.filename}: {error.strerror}", "correct that, then repeat the restore") from None
         record_change(bool(SecretStore().apply(contents.secrets)))
         record_change(bool(plan.files))
         staging.commit()
-    changed, failures = rights.grant(run, contents.rights)
+    changed, failures = backup_user_rights.grant(run, contents.rights)
     record_change(changed)
     plan.warnings += failures

@@ -5,7 +5,7 @@ import re
 import socket
 from typing import Collection, NamedTuple, Optional
 
-from sundog.backup import envelope, paths, rights
+from sundog.backup import envelope, included_files, user_rights
 from sundog.backup.contents import KEY, BackupContents, from_json
 from sundog.backup.envelope import BadBackup
 from sundog.config.install import DIRECTORY, FILE, path_inside
@@ -70,18 +70,18 @@ def open_backup(raw: bytes, passphrase: str, path: str) -> Backup:
 
 def _check_entries(contents: BackupContents, cluster: Cluster, path: str) -> None:
     """Check that the backup has only files that its own configuration references, and only Sundog's rights."""
-    console = next((file.data for file in contents.host_files if file.path == paths.CONSOLE_SETTINGS), b"")
-    allowed = paths.referenced_files(cluster, console.decode("utf-8-sig", "replace"))
+    console = next((file.data for file in contents.host_files if file.path == included_files.CONSOLE_SETTINGS), b"")
+    allowed = included_files.referenced_files(cluster, console.decode("utf-8-sig", "replace"))
     pools = {pool for group in cluster.groups.values() for pool in group.pools}
     strays = [
         file.path
         for file in contents.host_files
-        if allowed.pop(file.path, None) != file.kind or paths.is_system(file.path) or "\0" in file.path
+        if allowed.pop(file.path, None) != file.kind or included_files.is_system(file.path) or "\0" in file.path
     ]
     strays += sorted(contents.files.keys() - cluster.files.keys()) + sorted(contents.pools.keys() ^ pools)
     if strays:
         raise BadBackup(f"{path} has an entry outside the allowed places: {shorten(strays[0], 200)!r}", _GENUINE)
-    if not all(map(rights.is_valid, contents.rights)):
+    if not all(map(user_rights.is_valid, contents.rights)):
         raise BadBackup(f"{path} grants rights that are not Sundog's", _GENUINE)
 
 

@@ -7,7 +7,7 @@ import click
 
 from sundog.alertd import status_report
 from sundog.cli.parts import completion
-from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import FENCE_TEST_TIMEOUT_S, Control, NoDaemon
 from sundog.incident.history_files import DIRECTORY
 from sundog.terminal import formatting
@@ -101,7 +101,7 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
     if file == ACTIVE_CONFIG and os.geteuid() != 0:
         answer = Control(session.path, FENCE_TEST_TIMEOUT_S).ask(op="alert-test", alert=alert or "")
     else:
-        from sundog.alertd.testing import send_tests
+        from sundog.alertd.alert_tests import send_tests
 
         answer = send_tests(file, alert or "", DIRECTORY, session.path)
     results = answer["alerts"]

@@ -5,8 +5,8 @@ from typing import Any, Mapping
 import click
 
 from sundog.cli.parts import completion
-from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.control.user_label import current_user_label
+from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
+from sundog.control.audit_user_name import current_user_label
 
 
 @click.command(epilog=EXITS)

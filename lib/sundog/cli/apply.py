@@ -8,10 +8,10 @@ from typing import Optional
 
 import click
 
-from sundog.cli.parts import completion, config_change, version_stamp
+from sundog.cli.parts import completion, config_change, export_version_comment
 from sundog.cli.parts.cause_codes import is_unknown_operation
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
-from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.config.install import DIRECTORY, files_to_write, install
 from sundog.config.model import Cluster
 from sundog.control.client import START_COMMAND, NoDaemon, Refused
@@ -115,7 +115,7 @@ def command(
         click.echo("sundog: warning: the change was not verified: the coordinator runs an earlier version", err=True)
     if exported is not None and not answer.get("not_rolled_back"):
         try:
-            version_stamp.renew(file, answer["version"], cluster.name)
+            export_version_comment.renew(file, answer["version"], cluster.name)
         except OSError as error:
             click.echo(sanitize(f"sundog: warning: {file} still names version {exported}: {error.strerror}"), err=True)
     config_change.report_result(session, answer)

@@ -7,11 +7,11 @@ from typing import Any, Mapping
 import click
 
 from sundog.cli.group import continues_after_interrupt, wait_for
+from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds
+from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.cli.parts.node_load import format_load
-from sundog.cli.parts.request_outcome import GroupGoal
-from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import move_blocking_maintenance_lines
 

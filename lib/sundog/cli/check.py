@@ -6,12 +6,12 @@ from typing import Optional, Sized
 import click
 
 from sundog.cli.parts import completion
-from sundog.cli.parts.session import BAD, EXITS, Session, json_option, pass_session
+from sundog.cli.parts.command_context import BAD, EXITS, Session, json_option, pass_session
 from sundog.config.fault_tolerance import describe_fault_tolerance, voters
 from sundog.config.load import ValidationResult
 from sundog.config.model import Cluster, ZooKeeperHolder
-from sundog.config.problems import ERROR, RISK, WARNING
 from sundog.config.sections.fencing import describe_protection
+from sundog.config.validation_errors import ERROR, RISK, WARNING
 from sundog.control.client import NoDaemon
 from sundog.errors import SundogError
 from sundog.support.host_check import ACTIVE_CONFIG, HostCheckResult, check_host, read_configuration
@@ -95,12 +95,12 @@ def check_on_nodes(session: Session, cluster: Cluster) -> tuple[list[str], list[
 
     Both lists are empty if no coordinator of that cluster runs on this host.
     """
-    from sundog.cli.parts import config_change, version_stamp
+    from sundog.cli.parts import config_change, export_version_comment
 
     try:
         if session.control.status()["cluster"] != cluster.name:
             return [], []
-        source, _ = version_stamp.split(cluster.source, cluster.name)
+        source, _ = export_version_comment.split(cluster.source, cluster.name)
         hosts = config_change.request_preview(session, source=source, files=dict(cluster.files))["hosts"]
     except SundogError as error:
         if isinstance(error, NoDaemon) and error.absent:

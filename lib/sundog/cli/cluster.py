@@ -8,8 +8,8 @@ import click
 
 from sundog.cli.group import continues_after_interrupt, force_option, wait_for, wait_options
 from sundog.cli.parts.cause_codes import has_older_leader
-from sundog.cli.parts.request_outcome import Entry, GroupGoal, is_restarting
-from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut
+from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut
+from sundog.cli.parts.group_request_outcome import Entry, GroupGoal, is_restarting
 from sundog.control.client import START_COMMAND, Refused
 from sundog.terminal import formatting
 

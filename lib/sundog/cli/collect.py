@@ -4,7 +4,7 @@ import os
 
 import click
 
-from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.support.bundle import collect_parts, write_archive
 
 

@@ -4,9 +4,9 @@ import time
 
 import click
 
+from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.progress import Progress
-from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.control.user_label import current_user_label
+from sundog.control.audit_user_name import current_user_label
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import format_time
 

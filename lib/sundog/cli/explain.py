@@ -3,7 +3,7 @@
 import click
 
 from sundog.cli.parts import completion
-from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.terminal import formatting
 
 

@@ -6,8 +6,8 @@ from typing import Mapping, Optional
 
 import click
 
-from sundog.cli.parts import completion, config_change, version_stamp
-from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
+from sundog.cli.parts import completion, config_change, export_version_comment
+from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue
 from sundog.config.install import FILE, PRIVATE_MODE, path_inside, write_atomically
 from sundog.config.load import parse, read_text_file
@@ -71,7 +71,7 @@ def command(
         status = session.control.status()
         base = status["config_version"] if version else exported["version"]
         name = status["cluster"]
-        source = f"{version_stamp.format_stamp(base, name)}\n{version_stamp.split(source, name)[0]}"
+        source = f"{export_version_comment.format_stamp(base, name)}\n{export_version_comment.split(source, name)[0]}"
     answer = {"ok": True, "version": exported.get("version"), "source": source, "files": files}
     if directory:
         written = write_files(directory, {**files, FILE: source}, force)

@@ -5,7 +5,7 @@ from typing import Any, Mapping, Optional
 import click
 
 from sundog.cli.parts import completion
-from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.terminal import formatting
 
 COLUMNS = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")

@@ -6,13 +6,13 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.parts import cause_codes, completion, data_loss, maintenance
+from sundog.cli.parts import accept_loss_option, cause_codes, completion, maintenance
 from sundog.cli.parts.cause_codes import code_of, has_older_leader
+from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.dry_run import show_previews, warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
 from sundog.cli.parts.group_patterns import is_pattern, match_groups
-from sundog.cli.parts.progress import Progress
-from sundog.cli.parts.request_outcome import (
+from sundog.cli.parts.group_request_outcome import (
     Entry,
     GoalOutcome,
     GroupGoal,
@@ -23,9 +23,9 @@ from sundog.cli.parts.request_outcome import (
     placement_failure,
     with_owner,
 )
-from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts.progress import Progress
+from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Refused, ReplyStream
-from sundog.control.user_label import current_user_label
 from sundog.terminal import formatting
 from sundog.terminal.formatting import describe_progress
 
@@ -162,12 +162,12 @@ def start_with_loss(session: Session, group: str, node: str, dry_run: bool, time
     Raises Failed, TimedOut.
     """
     before = session.control.status()["groups"].get(group)
-    loss = data_loss.accept(session, group, node, dry_run)
+    loss = accept_loss_option.accept(session, group, node, dry_run)
     if not loss.stale or before is None:
         return False
     session.record_change(not dry_run)
     session.facts.update(group=group, node=loss.node, stale=loss.stale)
-    lines = data_loss.describe(group, loss, dry_run)
+    lines = accept_loss_option.describe(group, loss, dry_run)
     if timeout is not None and not dry_run:
         goal = GroupGoal("online", group, loss.node, before)
         with session.control.open(op="watch") as changes, continues_after_interrupt(f"{group}: online"):

@@ -5,11 +5,11 @@ from typing import Any, Mapping
 
 import click
 
+from sundog.cli.parts.command_context import Session, json_option, pass_session
 from sundog.cli.parts.durations import parse_seconds
-from sundog.cli.parts.session import Session, json_option, pass_session
 from sundog.control.client import Control
 from sundog.errors import SundogError
-from sundog.health.catalogue import CRITICAL, DEGRADED, OK, SEVERITIES, STOPPED
+from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, SEVERITIES, STOPPED
 from sundog.terminal import problems
 from sundog.terminal.formatting import printable
 

@@ -6,13 +6,13 @@ from typing import Any
 
 import click
 
-from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.control.client import Control
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import queries, render
 from sundog.incident.history_files import DIRECTORY
 from sundog.language import localise
-from sundog.support.journals import report_skipped
+from sundog.support.journal_queries import report_skipped
 from sundog.terminal import formatting
 
 #: If the coordinator has not updated the history files within this time, they are read as they are.

@@ -5,13 +5,13 @@ from typing import Optional, Sequence
 
 import click
 
-from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.config.fields import BadValue, Name, RawPartition
-from sundog.config.problems import RISK
+from sundog.config.validation_errors import RISK
 from sundog.control.client import START_COMMAND
 from sundog.errors import SundogError
 from sundog.joining import host_discovery
-from sundog.joining.init import init_cluster
+from sundog.joining.cluster_init import init_cluster
 from sundog.joining.initial_config import InitialConfig
 from sundog.joining.node_paths import NodePaths
 from sundog.solaris.global_zone import require_global_zone

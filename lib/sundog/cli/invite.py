@@ -5,14 +5,14 @@ import time
 import click
 
 from sundog.cli.local.config_file import new_warnings
-from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.joining import host_discovery, invitation_code
 from sundog.joining.admission import JoiningHost
-from sundog.joining.connection import PORT
 from sundog.joining.inviter import Inviter, load_key_text
 from sundog.joining.inviting_cluster import InvitingCluster
+from sundog.joining.json_connection import PORT
 from sundog.joining.listener import InvitationListener, PortInUse
 from sundog.joining.node_paths import NodePaths
 from sundog.net.tcp.certificate import create_certificate

@@ -5,13 +5,13 @@ from typing import Optional, TextIO
 import click
 
 from sundog.cli.init import is_terminal, start_command
-from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.joining import host_discovery
 from sundog.joining.admission import JoiningHost
-from sundog.joining.connect import connect_to_inviter
-from sundog.joining.connection import PORT
 from sundog.joining.invitation_code import BadCode, parse_code
 from sundog.joining.joiner import JoinOffer, join_cluster
+from sundog.joining.joiner_connect import connect_to_inviter
+from sundog.joining.json_connection import PORT
 from sundog.joining.node_paths import NodePaths
 from sundog.solaris.global_zone import require_global_zone
 from sundog.solaris.host import Host

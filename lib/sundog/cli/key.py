@@ -9,7 +9,7 @@ from typing import Sequence
 import click
 
 from sundog.cli.local.config_file import read
-from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.config.install import DIRECTORY, write_atomically, write_synced
 from sundog.config.load import read_text_file
 from sundog.config.model import Cluster, DiskHolder, DiskLink, WitnessHolder

@@ -4,7 +4,7 @@ from typing import Any
 
 import click
 
-from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.terminal import formatting
 
 COLUMNS = ("TO", "FROM", "LINK", "STATE", "FOR")

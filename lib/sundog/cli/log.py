@@ -9,13 +9,13 @@ from typing import Collection, Iterator, Optional, Sequence
 import click
 
 from sundog.cli.parts import completion
-from sundog.cli.parts.session import EXITS, Session, json_option, pass_session, until_interrupted
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session, until_interrupted
 from sundog.config.fields import BadValue
 from sundog.errors import SundogError
 from sundog.incident import journal_entries
 from sundog.incident.journal_entries import SEVERITIES, EntryFilter
 from sundog.language import localise as local_words
-from sundog.support import journals
+from sundog.support import journal_queries
 from sundog.terminal import formatting
 
 _MAX_NAMES = 10000
@@ -149,8 +149,10 @@ def command(
         grep,
         tuple(hosts),
     )
-    source = journals.read_local_journal if local else journals.read_cluster_journal
-    selected = journals.read_journal_files(files, lines, choice) if files else source(session, lines, follow, choice)
+    source = journal_queries.read_local_journal if local else journal_queries.read_cluster_journal
+    selected = (
+        journal_queries.read_journal_files(files, lines, choice) if files else source(session, lines, follow, choice)
+    )
     printed = 0
     with until_interrupted():
         for entry in map(journal_entries.with_remedy, selected) if advice else selected:

@@ -17,7 +17,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.parts.session import BAD, EXITS, FAILED, NO_DAEMON, Failed, Session, as_json
+from sundog.cli.parts.command_context import BAD, EXITS, FAILED, NO_DAEMON, Failed, Session, as_json
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.errors import ConfigProblem, SundogError
 from sundog.language import localise

@@ -8,9 +8,9 @@ from typing import Any, Optional
 import click
 
 from sundog.cli.parts import completion, recovery_suspension
+from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option, pass_session
 from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.maintenance import parse_duration_option
-from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.errors import SundogError
 from sundog.json_types import Plain
 from sundog.terminal import formatting

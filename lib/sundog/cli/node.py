@@ -7,10 +7,10 @@ import click
 from sundog.cli.group import continues_after_interrupt, wait_options
 from sundog.cli.parts import completion, maintenance
 from sundog.cli.parts import dry_run as dry_run_module
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
-from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
+from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import START_COMMAND, STOP_COMMAND
-from sundog.control.user_label import current_user_label
 from sundog.terminal import formatting
 
 _REPLACE_TIMEOUT_S = 60.0
@@ -74,8 +74,8 @@ def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -
     """
     from sundog.cli.apply import apply_configuration
     from sundog.cli.local.config_file import load_active, new_warnings, parse_with_nodes
-    from sundog.config.edit import CannotEdit, with_node
     from sundog.config.install import DIRECTORY
+    from sundog.config.membership_edits import CannotEdit, with_node
 
     base = session.control.status()["config_version"]
     old = load_active(session)
@@ -114,7 +114,7 @@ def remove(session: Session, name: str, comment: str) -> None:
     """
     from sundog.cli.apply import apply_configuration
     from sundog.cli.local.config_file import load_active, parse_with_nodes, removal_warnings
-    from sundog.config.edit import without_node
+    from sundog.config.membership_edits import without_node
 
     base = session.control.status()["config_version"]
     old = load_active(session)
@@ -184,7 +184,7 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
 def invite_replacement(session: Session, name: str, port: Optional[int], revoke: Callable[[], int]) -> Optional[int]:
     """Wait until the host has joined. Return the configuration version of the replacement."""
     from sundog.cli import invite
-    from sundog.joining.connection import PORT
+    from sundog.joining.json_connection import PORT
     from sundog.joining.node_replacement import ReplacingCluster
     from sundog.solaris.host import Host
 

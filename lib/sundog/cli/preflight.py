@@ -5,9 +5,9 @@ from typing import Sequence
 import click
 
 from sundog.cli.parts import completion
+from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.group_patterns import match_groups
-from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import FENCE_TEST_TIMEOUT_S
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import move_blocking_maintenance_lines

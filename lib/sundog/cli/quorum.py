@@ -6,8 +6,8 @@ from typing import Any, Callable, Optional
 import click
 
 from sundog.cli.parts import forced_quorum
+from sundog.cli.parts.command_context import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
-from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.terminal import formatting
 
 _POLL_S = 0.2
@@ -117,7 +117,7 @@ def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[s
       sundog quorum add disk1 --disk n1=/dev/rdsk/c1t5d0s6 --disk n2=/dev/rdsk/c3t5d0s6
       sundog quorum add w1 --witness 10.9.0.9
     """
-    from sundog.config.edit import with_quorum_device
+    from sundog.config.membership_edits import with_quorum_device
 
     if bool(disks) == (witness is not None):
         raise click.UsageError("name the quorum device: --disk DEVICE or --witness ADDRESS")
@@ -163,7 +163,7 @@ def remove(session: Session, name: str, comment: str) -> None:
     Example:
       sundog quorum remove disk1
     """
-    from sundog.config.edit import without_quorum_device
+    from sundog.config.membership_edits import without_quorum_device
 
     change_quorum_devices(session, lambda text: without_quorum_device(text, name), (), (name,), comment)
 
@@ -173,7 +173,7 @@ def change_quorum_devices(
 ) -> None:
     """Edit and apply the active configuration, and wait until the voters in the ledger have changed accordingly."""
     from sundog.cli.local.config_file import load_active, new_warnings, parse_with_quorum_devices, require_usable_disk
-    from sundog.config.limits import require_coordinator_accepts
+    from sundog.config.size_limits import require_coordinator_accepts
 
     old = load_active(session)
     new = parse_with_quorum_devices(edit(old.source), {*old.holders, *added} - {*removed})

@@ -6,13 +6,13 @@ from typing import Any, Mapping, Optional, Sequence
 import click
 
 from sundog.cli.parts import completion, config_change
+from sundog.cli.parts.command_context import EXITS, FAILED, Session, json_option, pass_session
 from sundog.cli.parts.dry_run import format_estimate
 from sundog.cli.parts.durations import parse_seconds
 from sundog.cli.parts.progress import Progress
-from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.errors import ConfigProblem
 from sundog.incident import history_files
-from sundog.incident.durations import measure_durations
+from sundog.incident.start_stop_durations import measure_durations
 from sundog.support.host_check import ACTIVE_CONFIG
 from sundog.terminal import formatting
 

@@ -8,11 +8,11 @@ import click
 
 from sundog.cli.group import continues_after_interrupt, wait_options
 from sundog.cli.parts import completion, recovery_suspension, resource_table
+from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.durations import timeout_extension_s
 from sundog.cli.parts.group_patterns import match_groups
-from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.control.operations import MAX_RESTART_WAIT_S
-from sundog.control.user_label import current_user_label
+from sundog.control.audit_user_name import current_user_label
+from sundog.control.operation_table import MAX_RESTART_WAIT_S
 
 
 @click.group(epilog=EXITS)

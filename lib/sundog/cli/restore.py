@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Optional
 import click
 
 from sundog.cli.parts.backup_common import describe_backup, passphrase_option, require_root
+from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.password_prompt import is_interactive, read_hidden
-from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
-from sundog.control.user_label import current_user_label
+from sundog.control.audit_user_name import current_user_label
 from sundog.system.log import sanitize
 
 if TYPE_CHECKING:

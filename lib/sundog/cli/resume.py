@@ -2,8 +2,8 @@
 
 import click
 
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.maintenance import run_request
-from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 
 
 @click.command(epilog=EXITS)

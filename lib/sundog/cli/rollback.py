@@ -7,8 +7,8 @@ from typing import Optional
 import click
 
 from sundog.cli.parts import config_change
+from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
-from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.terminal import formatting
 
 _CHANGE_COLUMNS = 32

@@ -2,7 +2,7 @@
 
 import click
 
-from sundog.cli.parts.session import EXITS, as_json, json_option
+from sundog.cli.parts.command_context import EXITS, as_json, json_option
 
 
 @click.command(epilog=EXITS)

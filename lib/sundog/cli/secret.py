@@ -5,10 +5,10 @@ from typing import Any, Optional
 
 import click
 
+from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.password_prompt import read_hidden
-from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
+from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import CONTROL, NoDaemon
-from sundog.control.user_label import current_user_label
 from sundog.secret.validation import parse_name
 from sundog.terminal import formatting
 

@@ -5,11 +5,11 @@ from typing import Any, Mapping
 import click
 
 from sundog.cli.parts import completion
+from sundog.cli.parts.command_context import FAILED, Session, json_option, pass_session
 from sundog.cli.parts.node_load import format_load
-from sundog.cli.parts.session import FAILED, Session, json_option, pass_session
 from sundog.config.load import require_valid
 from sundog.control.client import Refused
-from sundog.core.placement import forecast, outage, what_if
+from sundog.core.placement import forecast, survivor_forecast, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.errors import ConfigProblem
 from sundog.support.host_check import read_configuration
@@ -59,7 +59,7 @@ def command(session: Session, fail: tuple[str, ...], config: str) -> None:
 def simulate_file(path: str, failing: list[str]) -> dict[str, Any]:
     cluster = require_valid(read_configuration(path))
     return what_if.simulate_failures(
-        cluster, NodeConditions(), forecast.stable_ledger(cluster), outage.ClusterCondition(), failing
+        cluster, NodeConditions(), forecast.stable_ledger(cluster), survivor_forecast.ClusterCondition(), failing
     )
 
 
@@ -87,7 +87,7 @@ def format_forecast(answer: Mapping[str, Any]) -> str:
         if not failed or entry["outcome"] not in ("stays", "offline")
     ]
     nodes = [
-        (name, entry["state"], format_load(entry) if entry["state"] == outage.UP else "-")
+        (name, entry["state"], format_load(entry) if entry["state"] == survivor_forecast.UP else "-")
         for name, entry in answer["nodes"].items()
     ]
     return "\n\n".join(

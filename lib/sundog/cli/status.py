@@ -6,8 +6,16 @@ from typing import Any, Mapping, Sequence
 import click
 
 from sundog.cli.parts import completion, resource_table
+from sundog.cli.parts.command_context import (
+    EXITS,
+    NO_DAEMON,
+    Failed,
+    Session,
+    json_option,
+    pass_session,
+    until_interrupted,
+)
 from sundog.cli.parts.group_patterns import match_groups
-from sundog.cli.parts.session import EXITS, NO_DAEMON, Failed, Session, json_option, pass_session, until_interrupted
 from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
 from sundog.support import peer_queries

@@ -2,8 +2,8 @@
 
 import click
 
+from sundog.cli.parts.command_context import EXITS, Session
 from sundog.cli.parts.maintenance import run_request, suspend_options
-from sundog.cli.parts.session import EXITS, Session
 
 
 @click.command(epilog=EXITS)

@@ -7,12 +7,12 @@ import click
 
 from sundog.cli.parts import completion
 from sundog.cli.parts.cause_codes import is_unknown_operation
-from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.client import NoDaemon, Refused
 from sundog.incident import queries
+from sundog.incident.failover_timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.incident.history_files import DIRECTORY
-from sundog.incident.timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
-from sundog.support.journals import report_skipped
+from sundog.support.journal_queries import report_skipped
 from sundog.terminal import formatting
 
 COLUMNS = ("WHEN", "FROM", "TO", *(kind.upper() for kind in PHASE_KINDS), "AWAY", "WHY")

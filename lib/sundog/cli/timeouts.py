@@ -3,8 +3,8 @@
 import click
 
 from sundog.cli.parts import completion
+from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.maintenance import parse_duration_option
-from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.terminal.status_overview import maintenance_lines
 

@@ -9,16 +9,16 @@ from typing import Any, Iterator, Sequence, TextIO, Union
 
 import click
 
-from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
+from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue, Cidr
 from sundog.terminal import formatting
 from sundog.trial import report, zone
-from sundog.trial.actions import CLEAN_COMMAND, TrialActions
 from sundog.trial.anonymise import Anonymiser
 from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, TrialFailed
+from sundog.trial.command_recorder import CommandRecorder
+from sundog.trial.host_actions import CLEAN_COMMAND, TrialActions
 from sundog.trial.one_host import TrialOptions, one_host_steps
-from sundog.trial.recorder import CommandRecorder
-from sundog.trial.remote import RemoteTrialHost, TrialServer
+from sundog.trial.remote_host import RemoteTrialHost, TrialServer
 from sundog.trial.steps import FAILED, PASSED, Log, StepOutcome, run_steps
 from sundog.trial.two_hosts import two_host_steps
 

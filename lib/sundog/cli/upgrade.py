@@ -10,9 +10,9 @@ import click
 
 from sundog.cli.parts import cause_codes, completion
 from sundog.cli.parts.cause_codes import cause_of
+from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts.group_request_outcome import is_online
 from sundog.cli.parts.maintenance import parse_duration_option
-from sundog.cli.parts.request_outcome import is_online
-from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.timeout_multiplier import FACTOR, find_multiplier, set_multiplier, timeouts_of
 from sundog.control.client import NoDaemon, Refused
 from sundog.system.log import sanitize

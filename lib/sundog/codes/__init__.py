@@ -5,15 +5,15 @@ the next free number. pkg/generate writes docs/reference/events.md from this pac
 """
 
 from sundog.codes.access import ACCESS
-from sundog.codes.changes import CHANGES
 from sundog.codes.cluster import CLUSTER
-from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
+from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
+from sundog.codes.config_changes import CHANGES
 from sundog.codes.fencing import FENCING
 from sundog.codes.groups import GROUPS
 from sundog.codes.host_monitors import HOST_MONITORS
 from sundog.codes.maintenance import MAINTENANCE
-from sundog.codes.messages import MESSAGES
 from sundog.codes.nodes import HOSTS
+from sundog.codes.peer_messages import MESSAGES
 from sundog.codes.placement import PLACEMENT
 
 __all__ = ["CODES", "ERROR", "NOTICE", "SECTIONS", "WARNING", "Code"]

@@ -1,6 +1,6 @@
 """Journal codes of access rights, secrets, backups and the console."""
 
-from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
+from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
 
 ACCESS: dict[str, JournalCode] = {
     "DENIED": JournalCode(

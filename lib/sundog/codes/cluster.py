@@ -1,6 +1,6 @@
 """Journal codes of the cluster as a whole: leader election, membership and quorum."""
 
-from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
+from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
 
 CLUSTER: dict[str, JournalCode] = {
     "LEADER-ELECTED": JournalCode(1, NOTICE, "the new leader", "a majority of the voters elected this node as leader"),

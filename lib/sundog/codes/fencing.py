@@ -1,6 +1,6 @@
 """Journal codes of fencing."""
 
-from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
+from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
 
 FENCING: dict[str, JournalCode] = {
     "WAITS-FOR-FENCE": JournalCode(

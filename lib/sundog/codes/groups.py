@@ -1,6 +1,6 @@
 """Journal codes of groups: start, stop, failover and recovery."""
 
-from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
+from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
 
 GROUPS: dict[str, JournalCode] = {
     "ASSIGNED": JournalCode(

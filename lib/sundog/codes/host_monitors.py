@@ -1,6 +1,6 @@
 """Journal codes of host monitors."""
 
-from sundog.codes.code import ERROR, NOTICE, JournalCode
+from sundog.codes.code_definition import ERROR, NOTICE, JournalCode
 
 HOST_MONITORS = {
     "HOST-MONITOR-BAD": JournalCode(

@@ -1,6 +1,6 @@
 """Journal codes of timeout multipliers and detached nodes."""
 
-from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
+from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
 
 MAINTENANCE: dict[str, JournalCode] = {
     "STRETCHED": JournalCode(

@@ -1,6 +1,6 @@
 """Journal codes of one node: its host, heartbeat links, quorum devices and coordinator."""
 
-from sundog.codes.code import ERROR, NOTICE, WARNING, JournalCode
+from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
 
 HOSTS: dict[str, JournalCode] = {
     "LINK-NO-DEVICE": JournalCode(

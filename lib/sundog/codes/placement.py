@@ -1,6 +1,6 @@
 """Journal codes of placement rules between groups."""
 
-from sundog.codes.code import NOTICE, WARNING, JournalCode
+from sundog.codes.code_definition import NOTICE, WARNING, JournalCode
 
 PLACEMENT: dict[str, JournalCode] = {
     "GROUP-WAITS": JournalCode(250, NOTICE, "leader", "the start or stop of a group waits for the listed groups"),

@@ -6,7 +6,7 @@ The underlying rules are in docs/reference/quorum.md and docs/safety.md.
 from typing import Any, NamedTuple
 
 from sundog.config.model import Cluster, DiskHolder, PingArbiter, ZooKeeperHolder
-from sundog.config.sections import arbiter
+from sundog.config.sections import ping_tie_breaker
 
 STOPS = "every group stops"
 ASSUMPTIONS = (
@@ -84,7 +84,7 @@ def voters(cluster: Cluster) -> tuple[Voter, ...]:
     return (
         *(Voter(node.name, "node") for node in cluster.nodes.values() if node.votes),
         *(Voter(holder.name, holder.kind) for holder in cluster.holders.values()),
-        *((Voter(arbiter.NAME, "ping"),) if cluster.arbiter is not None else ()),
+        *((Voter(ping_tie_breaker.NAME, "ping"),) if cluster.arbiter is not None else ()),
     )
 
 

@@ -9,13 +9,13 @@ from typing import Callable, Iterator, NamedTuple, Sequence
 from sundog.config import nested_shares
 from sundog.config.fields import BadValue, Cidr, Command, Field, FileName, Fmri, ZoneName, quoted
 from sundog.config.implied_dependencies import implied_uses
-from sundog.config.problems import RISK, WARNING, SourcePosition
 from sundog.config.schema import COMMON_RESOURCE_KEYS
+from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemCollector, closest_match
 from sundog.config.sections import disk_paths, single_mode
-from sundog.config.shape import LocatedValue, ParsedSection, ProblemCollector, closest_match
 from sundog.config.smf_values import length_problem
-from sundog.config.topology import Topology
-from sundog.config.zone_description import ZoneDescription
+from sundog.config.topology_checks import Topology
+from sundog.config.validation_errors import RISK, WARNING, SourcePosition
+from sundog.config.zone_config_field import ZoneDescription
 
 #: Returns the contents of a file that the configuration references. Raises BadValue.
 Fetch = Callable[[str], str]

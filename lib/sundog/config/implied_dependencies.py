@@ -8,7 +8,7 @@ import shlex
 from typing import Iterator, Mapping, NamedTuple
 
 from sundog.config.fields import Command, Field, TablePath
-from sundog.config.zone_description import ZoneDescription
+from sundog.config.zone_config_field import ZoneDescription
 
 Beneath = tuple[tuple[str, str], ...]
 

@@ -7,8 +7,20 @@ import re
 from typing import Mapping
 
 from sundog.config.fields import BadValue, Field, Word
+from sundog.config.schema_shapes import (
+    Integer,
+    Key,
+    ListOf,
+    ListOrWord,
+    Named,
+    OnOff,
+    Scalar,
+    Section,
+    Shape,
+    Switch,
+    Typed,
+)
 from sundog.config.sections.single_mode import CLUSTER_ONLY_KEYS, SINGLE
-from sundog.config.shape import Integer, Key, ListOf, ListOrWord, Named, OnOff, Scalar, Section, Shape, Switch, Typed
 from sundog.json_types import Plain
 from sundog.kinds import usable
 

@@ -11,27 +11,27 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
 
-from sundog.config import group_checks, limits, schema, secrets
+from sundog.config import exposed_secrets, group_checks, schema, size_limits
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE, resolve_file, shadowed_files
-from sundog.config.limits import MAX_FILE_BYTES
 from sundog.config.model import Cluster, Group, Recovery, Resource, Steps, Timing
-from sundog.config.problems import ERROR, WARNING, ConfigError, Problem, SourcePosition
+from sundog.config.schema_shapes import TOP, ParsedSection, ProblemCollector
 from sundog.config.sections import (
     alerts,
-    arbiter,
     cluster_links,
     fencing,
     heartbeat_links,
     monitors,
+    ping_tie_breaker,
     placement,
     protection,
     quorum_devices,
     recovery,
     single_mode,
 )
-from sundog.config.shape import TOP, ParsedSection, ProblemCollector
-from sundog.config.topology import Topology, check_votes
+from sundog.config.size_limits import MAX_FILE_BYTES
+from sundog.config.topology_checks import Topology, check_votes
+from sundog.config.validation_errors import ERROR, WARNING, ConfigError, Problem, SourcePosition
 from sundog.config.yaml_parser import compose
 
 DEFAULT_KEY_FILE = "/etc/sundog/key"
@@ -116,17 +116,17 @@ def validate(
         heartbeat_links.check(top, report)
         try:
             files = group_checks.check(top, topology, with_size_limits(fetch, text, in_force), report)
-        except limits.TooLarge as error:
+        except size_limits.TooLarge as error:
             return ValidationResult(None, (Problem(ERROR, name, SourcePosition(1, 1), error.what, error.remedy),))
         check_votes(top, report)
-        arbiter.check(top, report)
+        ping_tie_breaker.check(top, report)
         protection.check(top, report)
         recovery.check(top, report)
         monitors.check(top, report)
         alerts.check(top, report)
         cluster_links.check(top, report, DEFAULT_KEY_FILE)
         fencing.check(top, report)
-        secrets.check(top, report)
+        exposed_secrets.check(top, report)
     problems = tuple(sorted(dict.fromkeys(report.problems), key=lambda problem: problem.mark))
     if top is None or report.failed:
         return ValidationResult(None, problems)
@@ -138,16 +138,16 @@ def with_size_limits(fetch: group_checks.Fetch, source: str, in_force: bool) -> 
 
     The wrapper also raises TooLarge.
     """
-    total = limits.transfer_size(FILE, source)
+    total = size_limits.transfer_size(FILE, source)
 
     def fetch_bounded(file: str) -> str:
         nonlocal total
         text = fetch(file)
-        if limits.size_of(text) > MAX_FILE_BYTES:
-            raise BadValue(limits.larger_than_limit(f"file {quoted(file)}"), "is it the right file?")
-        total += limits.transfer_size(file, text)
-        if total > limits.MAX_TOTAL_BYTES and not in_force:
-            raise limits.TooLarge(limits.TOTAL_TOO_LARGE, limits.SHRINK_REMEDY)
+        if size_limits.size_of(text) > MAX_FILE_BYTES:
+            raise BadValue(size_limits.larger_than_limit(f"file {quoted(file)}"), "is it the right file?")
+        total += size_limits.transfer_size(file, text)
+        if total > size_limits.MAX_TOTAL_BYTES and not in_force:
+            raise size_limits.TooLarge(size_limits.TOTAL_TOO_LARGE, size_limits.SHRINK_REMEDY)
         return text
 
     return fetch_bounded
@@ -168,7 +168,7 @@ def read_text_file(path: Path) -> str:
     except OSError as error:
         raise BadValue(f"{path}: {error.strerror}", "create the file, or correct its name") from error
     if len(raw) > MAX_FILE_BYTES:
-        raise BadValue(limits.larger_than_limit(str(path)), "is it the right file?")
+        raise BadValue(size_limits.larger_than_limit(str(path)), "is it the right file?")
     try:
         return raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:
@@ -200,7 +200,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
             ),
             model_value(section.value("fencing", Recovery.fencing)),
         ),
-        arbiter=arbiter.build(top.record("quorum")),
+        arbiter=ping_tie_breaker.build(top.record("quorum")),
         on_double_owner=model_value(top.value("on_double_owner", Cluster.on_double_owner)),
         protection=protection.build(top.record("protection"), timing.timeout_s),
         fence=fencing.build_levels(top),

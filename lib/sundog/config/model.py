@@ -201,7 +201,7 @@ class Protection:
     reserve_bytes: int = 16 << 20
     root_disk: Probe = Probe("reset", 60.0)
     shutdown_s: float = 300.0
-    # if False, long stop timeouts extend `shutdown_s` (config/time_limits.py)
+    # if False, long stop timeouts extend `shutdown_s` (config/start_stop_timeouts.py)
     is_shutdown_given: bool = field(default=False, compare=False)
 
 

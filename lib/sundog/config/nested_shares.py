@@ -6,8 +6,8 @@ NFS refuses to share a directory above or below an active share of the same file
 from typing import Callable, Iterable, Iterator, NamedTuple
 
 from sundog.config.fields import TablePath
-from sundog.config.problems import WARNING, SourcePosition
-from sundog.config.shape import ParsedSection, ProblemCollector
+from sundog.config.schema_shapes import ParsedSection, ProblemCollector
+from sundog.config.validation_errors import WARNING, SourcePosition
 
 PROTOCOLS = {"nfs-share": "nfs", "smb-share": "smb"}
 

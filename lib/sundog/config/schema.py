@@ -1,4 +1,4 @@
-"""The schema of cluster.yaml, built from the shapes in config/shape.py.
+"""The schema of cluster.yaml, built from the shapes in config/schema_shapes.py.
 
 The keys of a resource type come from its parameter class, which is a typing.NamedTuple or a frozen dataclass. Each
 field is annotated with str, int, a value type from config/fields.py, a tuple of one of these, or an Optional of one of
@@ -10,20 +10,20 @@ import typing
 from typing import Annotated, Any, Callable, ClassVar, Mapping, Union
 
 from sundog.config.fields import AbsPath, Address, Duration, Field, Name, Network, Word
+from sundog.config.schema_shapes import Integer, Key, ListOf, Named, Scalar, Section, Shape, Switch, Typed
 from sundog.config.sections import (
     alerts,
-    arbiter,
     cluster_links,
     fencing,
     heartbeat_links,
     monitors,
+    ping_tie_breaker,
     placement,
     protection,
     recovery,
     single_mode,
 )
 from sundog.config.sections.quorum_devices import QUORUM_DEVICE, ZOOKEEPER, LedgerBackend
-from sundog.config.shape import Integer, Key, ListOf, Named, Scalar, Section, Shape, Switch, Typed
 from sundog.kinds import ALERTS, FENCES, MONITORS, ByType, Family, usable
 
 
@@ -49,7 +49,7 @@ NODE = Section(
         ),
     }
 )
-QUORUM = Section({"holders": Key(Named(QUORUM_DEVICE)), **arbiter.KEYS})
+QUORUM = Section({"holders": Key(Named(QUORUM_DEVICE)), **ping_tie_breaker.KEYS})
 RECOVERY = Section(
     {
         "window": Key(Scalar(Duration)),
@@ -108,7 +108,7 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "ledger": Key(Scalar(LedgerBackend)),
             "zookeeper": Key(ZOOKEEPER),
             "fence": Key(Named(ListOf(Typed(PluginSections(FENCES, fencing.common_keys)), least=1))),
-            "on_double_owner": Key(Scalar(arbiter.OnDoubleOwner)),
+            "on_double_owner": Key(Scalar(ping_tie_breaker.OnDoubleOwner)),
             "mode": Key(Scalar(single_mode.Mode)),
             "monitors": Key(Named(monitor)),
             "cluster_links": Key(cluster_links.SECTION),

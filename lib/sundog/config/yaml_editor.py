@@ -13,7 +13,7 @@ from typing import Any, NamedTuple, Optional, Sequence, Union
 
 from yaml.nodes import CollectionNode, MappingNode, Node, ScalarNode, SequenceNode
 
-from sundog.config.problems import ConfigError
+from sundog.config.validation_errors import ConfigError
 from sundog.config.yaml_parser import compose
 from sundog.errors import ConfigProblem
 

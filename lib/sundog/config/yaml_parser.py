@@ -10,8 +10,8 @@ from typing import Any, Optional
 import yaml
 from yaml.nodes import Node
 
-from sundog.config import limits
-from sundog.config.problems import ERROR, ConfigError, Problem, SourcePosition
+from sundog.config import size_limits
+from sundog.config.validation_errors import ERROR, ConfigError, Problem, SourcePosition
 
 MAX_DEPTH = 20
 EMPTY_FILE_REMEDY = "begin with 'cluster: NAME'; see docs/reference/configuration.md"
@@ -53,8 +53,8 @@ def compose(text: str, name: str, begin: str = EMPTY_FILE_REMEDY) -> Node:
     def fail(mark: SourcePosition, what: str, remedy: str = "") -> ConfigError:
         return ConfigError((Problem(ERROR, name, mark, what, remedy),))
 
-    if limits.size_of(text) > limits.MAX_FILE_BYTES:
-        raise fail(SourcePosition(1, 1), limits.larger_than_limit("the file"), limits.SHRINK_REMEDY)
+    if size_limits.size_of(text) > size_limits.MAX_FILE_BYTES:
+        raise fail(SourcePosition(1, 1), size_limits.larger_than_limit("the file"), size_limits.SHRINK_REMEDY)
     try:
         root = RestrictedComposer(text).get_single_node()
     except yaml.reader.ReaderError as error:

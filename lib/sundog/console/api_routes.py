@@ -15,9 +15,9 @@ from starlette.responses import Response, StreamingResponse
 from starlette.routing import Route
 
 from sundog.config.install import FILE
-from sundog.config.limits import all_texts, refusal_for_old_versions
+from sundog.config.size_limits import all_texts, refusal_for_old_versions
 from sundog.console.builder.drafts import find_tolerated_error
-from sundog.console.endpoints import EndpointUnreachable, LocalEndpoint, RequestNotSent, wait_with_timeout
+from sundog.console.coordinator_connections import EndpointUnreachable, LocalEndpoint, RequestNotSent, wait_with_timeout
 from sundog.console.login.sessions import Session
 from sundog.console.openapi import api_operations, build_description
 from sundog.console.request_context import (
@@ -28,7 +28,7 @@ from sundog.console.request_context import (
     json_response,
     read_json_body,
 )
-from sundog.control.operations import OPERATIONS, READ, BadRequest, parse_request
+from sundog.control.operation_table import OPERATIONS, READ, BadRequest, parse_request
 from sundog.json_types import Answer
 from sundog.text import clean
 from sundog.version import VERSION

@@ -5,7 +5,7 @@ from typing import NamedTuple, Optional
 
 from asn1crypto import pem, x509
 
-from sundog.config.problems import ERROR, WARNING
+from sundog.config.validation_errors import ERROR, WARNING
 from sundog.errors import ConfigProblem
 
 WARN_BEFORE_S = 30 * 86400

@@ -8,7 +8,7 @@ import json
 import time
 from typing import Any, Callable, Mapping, Optional
 
-from sundog.console.endpoints import Endpoint, EndpointUnreachable, RequestNotSent, cancel_tasks
+from sundog.console.coordinator_connections import Endpoint, EndpointUnreachable, RequestNotSent, cancel_tasks
 from sundog.console.legacy_replies import add_missing_fields
 from sundog.control.rights import Rights, filter_status
 from sundog.json_types import Answer

@@ -16,13 +16,13 @@ import time
 from pathlib import Path
 from typing import Optional
 
-from sundog.config.problems import ERROR, ConfigError, Problem, SourcePosition
+from sundog.config.validation_errors import ERROR, ConfigError, Problem, SourcePosition
 from sundog.console import certificate_dates, settings, tls
 from sundog.console.login.password_checker import PasswordChecker
 from sundog.control.rights import CONSOLE_USER
 from sundog.directories import make_directory, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
-from sundog.journal.audited import AuditedJournal
+from sundog.journal.audit_journal import AuditedJournal
 from sundog.net.tcp.connection_limits import raise_descriptor_limit
 from sundog.system.log import log
 from sundog.system.output import run_with_output

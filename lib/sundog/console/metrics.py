@@ -13,7 +13,7 @@ from starlette.routing import Route
 
 from sundog.console import legacy_replies
 from sundog.console.cluster_feed import UNKNOWN, ClusterFeed
-from sundog.console.endpoints import EndpointUnreachable, wait_with_timeout
+from sundog.console.coordinator_connections import EndpointUnreachable, wait_with_timeout
 from sundog.console.request_context import HttpRefusal, get_console
 from sundog.json_types import Answer
 

@@ -6,7 +6,7 @@ from starlette.datastructures import MutableHeaders
 from starlette.requests import ClientDisconnect, Request
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from sundog.config.limits import MAX_MESSAGE_BYTES
+from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.console.login.sessions import Session, cookie_name
 from sundog.console.request_context import HttpRefusal, client_address, get_console, secrets_match
 from sundog.console.settings import CONSOLE, METRICS, USER, ApiToken

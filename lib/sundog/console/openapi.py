@@ -2,10 +2,10 @@
 
 from typing import Any, Mapping, Optional
 
-from sundog.console.endpoints import PORT
+from sundog.console.coordinator_connections import PORT
 from sundog.console.login.sessions import COOKIE
 from sundog.console.operation_summaries import SUMMARIES
-from sundog.control.operations import COMMAND, OPERATIONS, REQUIRED, ROOT, Operation, RequestField
+from sundog.control.operation_table import COMMAND, OPERATIONS, REQUIRED, ROOT, Operation, RequestField
 from sundog.control.replies.access import UserRights
 from sundog.control.replies.common import ErrorReply, Reply
 from sundog.control.replies.schema import build_components, build_schema

@@ -14,12 +14,22 @@ from urllib.parse import urlsplit
 
 from sundog.config.fields import AbsPath, Address, BadValue, Duration, Field, Word
 from sundog.config.load import read_text_file
-from sundog.config.problems import ERROR, WARNING, ConfigError, Problem, SourcePosition
+from sundog.config.schema_shapes import (
+    TOP,
+    Key,
+    ListOf,
+    Named,
+    ParsedSection,
+    ProblemCollector,
+    Scalar,
+    Section,
+    read_mapping,
+)
 from sundog.config.sections.quorum_devices import Server
-from sundog.config.shape import TOP, Key, ListOf, Named, ParsedSection, ProblemCollector, Scalar, Section, read_mapping
+from sundog.config.validation_errors import ERROR, WARNING, ConfigError, Problem, SourcePosition
 from sundog.config.yaml_parser import compose
 from sundog.console import certificate_dates, tls
-from sundog.console.endpoints import PORT, Endpoint, LocalEndpoint, RemoteEndpoint
+from sundog.console.coordinator_connections import PORT, Endpoint, LocalEndpoint, RemoteEndpoint
 from sundog.control.client import CLUSTER_FILE, CONTROL
 from sundog.errors import ConfigProblem
 from sundog.net.key_files import read_password

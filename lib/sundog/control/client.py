@@ -8,9 +8,9 @@ import time
 from _socket import timeout
 from typing import Any, Callable, Iterator, Mapping, Optional
 
+from sundog.control.audit_user_name import current_user_label
 from sundog.control.connection import CONTROL as CONTROL
 from sundog.control.connection import Connection, ConnectionClosed, MalformedReply
-from sundog.control.user_label import current_user_label
 from sundog.errors import SundogError
 
 FENCE_TEST_TIMEOUT_S = 660.0  # the longest timeout of a fence device, plus a margin

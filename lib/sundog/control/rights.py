@@ -6,7 +6,7 @@ nor `by_group` in the table of operations allows.
 
 from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.control.operations import (
+from sundog.control.operation_table import (
     CLUSTER_REQUESTS,
     CONFIGURE,
     MANAGE,

@@ -13,9 +13,9 @@ Rule 1, one ledger:
 * `join.is_restored`: a host that was restored from a backup has no vote.
 
 Rule 2, one leader:
-* `authority.refusal_remaining_s`: a voter refuses other ballots while its promise lasts.
-* `authority.disk_free_at`: on a quorum device, a candidate watches the leader's counter.
-* `authority.extra_lease_s`: a candidate waits for the leases of a leader with a longer timeout.
+* `leader_time_limits.refusal_remaining_s`: a voter refuses other ballots while its promise lasts.
+* `leader_time_limits.disk_free_at`: on a quorum device, a candidate watches the leader's counter.
+* `leader_time_limits.extra_lease_s`: a candidate waits for the leases of a leader with a longer timeout.
 
 Rule 3, leases:
 * `lease.expires_at`: a lease counts from the send time of the heartbeat, less the guard.
@@ -35,8 +35,8 @@ Rule 5, failover after a node failure:
 * `fencing.runs_detached`: silence frees no group that runs without a lease.
 
 Rule 6, switchover:
-* `moves.is_stop_confirmed`: an orderly start follows a confirmed stop.
-* `moves.resource_conflict`: an exclusive resource of one group is not started with another.
+* `state_transitions.is_stop_confirmed`: an orderly start follows a confirmed stop.
+* `state_transitions.resource_conflict`: an exclusive resource of one group is not started with another.
 * `exclusive_resources.has_released`: a group retains a resource that a change has taken from it until it is stopped.
 
 Rule 7, permits:
@@ -46,11 +46,11 @@ Rule 8, coordinator restart:
 * `group_agent.adopted_state`: groups that are already running are adopted.
 
 Rule 9, the ping tie-breaker and split brain:
-* `arbiter.is_entitled`: the ping targets vote in place of a node only after it has fallen silent.
-* `arbiter.is_timeout_shared`: they do not vote in place of a node that may have a different timeout.
-* `arbiter.acknowledgement_time`: their vote is as old as the pings.
-* `arbiter.may_choose`: a ledger that was chosen alone is marked as such.
-* `arbiter.mark_alone`: a ledger that is inherited alone gets a new version.
+* `ping_tie_breaker.is_entitled`: the ping targets vote in place of a node only after it has fallen silent.
+* `ping_tie_breaker.is_timeout_shared`: they do not vote in place of a node that may have a different timeout.
+* `ping_tie_breaker.acknowledgement_time`: their vote is as old as the pings.
+* `ping_tie_breaker.may_choose`: a ledger that was chosen alone is marked as such.
+* `ping_tie_breaker.mark_alone`: a ledger that is inherited alone gets a new version.
 * `timeout_change.is_known_to_both`: timeouts change only with the votes of both nodes.
 * `split_brain.is_split_brain`: a split brain is detected.
 * `split_brain.must_yield`: exactly one of the two nodes yields.
@@ -58,7 +58,7 @@ Rule 9, the ping tie-breaker and split brain:
 * `split_brain.held_groups`: a group that the other node may still run is not started.
 
 Rule 10, failed stops:
-* `moves.should_self_fence`: a failed stop blocks the group, or fences its owner.
+* `state_transitions.should_self_fence`: a failed stop blocks the group, or fences its owner.
 
 Rule 11, joining:
 * `join.unassigned_groups`: an evicted node rejoins only without unassigned active groups.
@@ -67,7 +67,7 @@ Rule 12, clock jumps:
 * `clock_jumps.measure_jump`: a jump of the wall clock counts as a pause until the next grant.
 
 Rule 13, no failover loops:
-* `failures.failure_objection`: a group does not start again on a node where it failed.
+* `failure_records.failure_objection`: a group does not start again on a node where it failed.
 * `failure_clearing.find_evidence`: the exception is a failure whose cause is gone.
 * `failure_clearing.required_evidence_s`: each further repair has to last longer.
 
@@ -77,12 +77,12 @@ Rule 14, strays:
 * `strays.has_expired`: the report of a dead node expires.
 
 Rule 15, stale mirrors:
-* `device_records.record_devices`: the ledger has the owner's report of a pool's current devices.
-* `stale_devices.is_current`: no pool is imported from stale devices alone.
+* `pool_device_records.record_devices`: the ledger has the owner's report of a pool's current devices.
+* `stale_pool_devices.is_current`: no pool is imported from stale devices alone.
 
 Rule 16, forced quorum:
-* `generations.is_outdated`: nothing from an earlier generation counts.
-* `generations.supersedes`: a node that hears of a later generation leaves its own.
+* `forced_quorum_generations.is_outdated`: nothing from an earlier generation counts.
+* `forced_quorum_generations.supersedes`: a node that hears of a later generation leaves its own.
 * `forced_quorum.newest_ledger`: the survivors continue from the newest ledger that they have.
 * `forced_quorum.listens_until`: a leader that has just started listens for survivors.
 """

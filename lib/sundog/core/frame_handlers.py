@@ -1,10 +1,10 @@
 """Handles frames from other nodes, with one method for each frame class of core/messages/frames.py."""
 
-from sundog.core.dispatch import build_dispatch_table
-from sundog.core.generation_filter import GenerationFilter
+from sundog.core.dispatch_tables import build_dispatch_table
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import split_brain
 from sundog.core.leader_handlers import LeaderHandlers
+from sundog.core.ledger_generation_filter import GenerationFilter
 from sundog.core.member import join
 from sundog.core.messages import events
 from sundog.core.messages.effects import Send
@@ -21,8 +21,8 @@ from sundog.core.messages.frames import (
     Told,
     Write,
 )
-from sundog.core.state import NodeState
-from sundog.core.vote import arbiter
+from sundog.core.shared_state import NodeState
+from sundog.core.vote import ping_tie_breaker
 
 
 class FrameHandlers:
@@ -71,7 +71,7 @@ class FrameHandlers:
             self._refuse_leader_namesake(now, event.sender)
             self._leading.early_heartbeats.append((now, event.sender, event.boot_id, body))
             return
-        if body.ballot == leadership.ballot or body.vote in arbiter.DIVERGED:
+        if body.ballot == leadership.ballot or body.vote in ping_tie_breaker.DIVERGED:
             # A heartbeat that was sent before the sender knew of this leader may be arbitrarily old.
             leadership.dirty |= self._peers.record_heartbeat(event.sender, event.boot_id, event.incarnation, body)
         leasable = self._leading.can_grant_lease(now, leadership, event.sender, event.boot_id, body)

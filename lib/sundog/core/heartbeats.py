@@ -2,13 +2,13 @@
 
 from typing import Mapping, Optional
 
-from sundog.core.group import rechecks
+from sundog.core.group import failure_rechecks
 from sundog.core.ledger import formats
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.member import join
 from sundog.core.messages.effects import Send, SendEmptyFrame
 from sundog.core.messages.frames import Heartbeat, StrayReport
-from sundog.core.state import NodeState
+from sundog.core.shared_state import NodeState
 
 
 class HeartbeatSender:
@@ -99,7 +99,7 @@ class HeartbeatSender:
             if report.state != "starting" or report.group not in unconfigured
         )
         if self.rechecks:
-            self.rechecks = rechecks.current_results(self.rechecks, self._state.ledger, self.name)
+            self.rechecks = failure_rechecks.current_results(self.rechecks, self._state.ledger, self.name)
         return Heartbeat(
             self._seq,
             now,

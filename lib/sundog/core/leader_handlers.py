@@ -4,12 +4,12 @@ from collections import deque
 
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import fence_status
-from sundog.core.lead.leadership import Leadership, PendingHeartbeat
-from sundog.core.ledger import formats, generations
+from sundog.core.lead.leader_state import Leadership, PendingHeartbeat
+from sundog.core.ledger import forced_quorum_generations, formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
 from sundog.core.messages.frames import Heartbeat
-from sundog.core.state import NodeState
+from sundog.core.shared_state import NodeState
 from sundog.core.vote.reconfiguration import VoterPresence
 
 _FIRST_PROBE_BEATS = 0.25  # heartbeat intervals from an election to the leader's next probe
@@ -92,7 +92,9 @@ class LeaderHandlers:
         early = [waiting for waiting in self.early_heartbeats if now < waiting[0] + self._state.timing.timeout_s]
         self._state.leadership = Leadership(now, self.name, ballot, voting.led_at, self._state.asking, early, self._out)
         self._state.log(
-            "LEADER-ELECTED", "notice", f"{self.name} leads the cluster, ballot {generations.ballot_number(ballot)}"
+            "LEADER-ELECTED",
+            "notice",
+            f"{self.name} leads the cluster, ballot {forced_quorum_generations.ballot_number(ballot)}",
         )
         self._peers.forget_heartbeats(now, self.name)
         self._heartbeats.send_heartbeat(now)

@@ -9,18 +9,18 @@ from dataclasses import replace
 from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
-from sundog.core.dispatch import build_dispatch_table
+from sundog.core.dispatch_tables import build_dispatch_table
 from sundog.core.frame_handlers import FrameHandlers
-from sundog.core.generation_filter import GenerationFilter
-from sundog.core.group import device_records
+from sundog.core.group import pool_device_records
 from sundog.core.group_handlers import GroupHandlers
 from sundog.core.heartbeats import HeartbeatSender
-from sundog.core.lead import fencing, plan
-from sundog.core.lead.draft import LeaderView
+from sundog.core.lead import fencing, ledger_planner
 from sundog.core.lead.forced_quorum import Survivor
+from sundog.core.lead.planning_types import LeaderView
 from sundog.core.leader_handlers import LeaderHandlers
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.ledger_generation_filter import GenerationFilter
 from sundog.core.member import clock_jumps
 from sundog.core.messages import events
 from sundog.core.messages.effects import DiscardVoteFile, Effect, Send, Store, VoteState
@@ -28,7 +28,7 @@ from sundog.core.messages.frames import Ask, Heartbeat
 from sundog.core.messages.requests import OfflineGroup, OnlineGroup, RequestEnvelope
 from sundog.core.placement import group_placement
 from sundog.core.placement.group_placement import Placement
-from sundog.core.state import NodeState
+from sundog.core.shared_state import NodeState
 
 _DISK_LINK_PREFIX = "disk:"  # a disk heartbeat is recorded as traffic on the link with this prefix
 
@@ -136,7 +136,7 @@ class Node:
         """Return where the group would be placed, and why. Raises KeyError if the group is not configured."""
         view = self.leader_view(now)
         nodes = (
-            plan.node_availability(view, self.ledger)
+            ledger_planner.node_availability(view, self.ledger)
             if view is not None
             else group_placement.conditions_from_ledger(self.cluster, self.ledger, {self.name: self._heartbeats.unfit})
         )
@@ -144,7 +144,7 @@ class Node:
 
     def resource_identities(self, group: str) -> Mapping[str, str]:
         """Return the identities of the group's resources, for example "pool tank" -> its GUID."""
-        return device_records.identities_with_devices(self.ledger.groups.get(group, GroupEntry()))
+        return pool_device_records.identities_with_devices(self.ledger.groups.get(group, GroupEntry()))
 
     def build_survivor_report(self, now: float) -> Survivor:
         """Return this node's state, as `sundog quorum force` needs it."""

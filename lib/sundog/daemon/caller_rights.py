@@ -8,7 +8,7 @@ import os
 import pwd
 from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence, Union
 
-from sundog.control.operations import OPTIONAL_TEXT, BadRequest, parse_field
+from sundog.control.operation_table import OPTIONAL_TEXT, BadRequest, parse_field
 from sundog.control.rights import ALL_RIGHTS, CONSOLE_USER, Denied, Rights, derive_rights
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError

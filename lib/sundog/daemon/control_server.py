@@ -15,8 +15,8 @@ from collections import Counter
 from contextlib import contextmanager
 from typing import Any, Iterator, Optional
 
-from sundog.config.limits import MAX_MESSAGE_BYTES
-from sundog.control.operations import MANAGE, OPERATIONS, READ, BadRequest, parse_request, required_right
+from sundog.config.size_limits import MAX_MESSAGE_BYTES
+from sundog.control.operation_table import MANAGE, OPERATIONS, READ, BadRequest, parse_request, required_right
 from sundog.control.rights import (
     CONSOLE_USER,
     Denied,

@@ -23,11 +23,11 @@ from sundog.core.messages import events
 from sundog.core.messages.requests import ConfirmFence, FenceNode, LeaderRequest, QueryStandbys
 from sundog.core.node import Node
 from sundog.daemon.cluster_history import HistoryRecorder
-from sundog.daemon.config.layout_reports import LayoutReports
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
+from sundog.daemon.config.smf_setup_failures import LayoutReports
 from sundog.daemon.coordinator_interface import ControlSocket
-from sundog.daemon.effects import EffectRunner
+from sundog.daemon.effect_handlers import EffectRunner
 from sundog.daemon.failback_windows import FailbackWindows
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.durations import MethodDurations
@@ -46,8 +46,8 @@ from sundog.daemon.methods.host_services import HostServices
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.methods.suspensions import Suspensions
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
-from sundog.daemon.monitors.health import HealthTracker
-from sundog.daemon.protection.deadline import DeadlineKeeper
+from sundog.daemon.monitors.resource_health import HealthTracker
+from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.final_log import FinalLog
 from sundog.daemon.protection.host_health import HostHealth
@@ -62,16 +62,16 @@ from sundog.daemon.status.cluster_status import build_status, explain_group
 from sundog.daemon.status.disk_heartbeats import DiskHeartbeatWatch
 from sundog.daemon.status.link_matrix import build_link_matrix
 from sundog.daemon.status.quorum import build_quorum_status, explain_no_leader
-from sundog.daemon.strays.scanner import StrayScanner
+from sundog.daemon.strays.cluster_scan import StraySurvey
+from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.stop_confirmation import StopConfirmer
-from sundog.daemon.strays.survey import StraySurvey
 from sundog.daemon.tasks import TaskSet
-from sundog.daemon.timestamps.groups import GroupTimestamps
-from sundog.daemon.timestamps.nodes import NodeTimestamps
+from sundog.daemon.timestamps.group_state_times import GroupTimestamps
+from sundog.daemon.timestamps.node_state_times import NodeTimestamps
 from sundog.daemon.vote_store import VoteStore
 from sundog.errors import SundogError
 from sundog.incident import cluster_clock
-from sundog.journal.audited import AuditedJournal
+from sundog.journal.audit_journal import AuditedJournal
 from sundog.journal.writer import Entry
 from sundog.json_types import Answer
 from sundog.net.heartbeat_links import HeartbeatLinks

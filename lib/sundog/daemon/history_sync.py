@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, Callable, Optional, Sequence
 
 from sundog.control.client import Refused
-from sundog.control.operations import UNKNOWN_OP
+from sundog.control.operation_table import UNKNOWN_OP
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.health_reports.internal_errors import HISTORY, InternalErrors

@@ -27,20 +27,20 @@ from sundog.core.node import Node
 from sundog.daemon.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon.config import manual_edits
 from sundog.daemon.config.bundle import Bundle, BundleStore, ConfigStoreError
-from sundog.daemon.config.identity import NodeIdentity
-from sundog.daemon.config.instance_names import instance_separator
-from sundog.daemon.config.layout_reports import LayoutReports
+from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
+from sundog.daemon.config.smf_name_separator import instance_separator
+from sundog.daemon.config.smf_setup_failures import LayoutReports
 from sundog.daemon.config_changes import preflight
 from sundog.daemon.control_server import ControlServer
-from sundog.daemon.effects import SplitBrainLost
+from sundog.daemon.effect_handlers import SplitBrainLost
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups.actions import DISABLED, OFFLINE
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
 from sundog.daemon.groups.pool_devices import PoolDeviceRecorder
+from sundog.daemon.groups.state_machine_types import DISABLED, OFFLINE
 from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.health_reports.disk_space import DiskSpaceMonitor
 from sundog.daemon.health_reports.exchange import HealthExchange
@@ -48,9 +48,9 @@ from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
-from sundog.daemon.monitors import health
-from sundog.daemon.protection.clock import DeadlineClockPolicy
-from sundog.daemon.protection.deadline import DeadlineKeeper
+from sundog.daemon.monitors import resource_health
+from sundog.daemon.protection.deadline_clock import DeadlineClockPolicy
+from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.final_log import FinalLog
 from sundog.daemon.protection.host_health import HostHealth
@@ -58,23 +58,23 @@ from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
 from sundog.daemon.quorum.devices import QuorumDevices, worker_factory
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.daemon.quorum.pinger import Pinger
-from sundog.daemon.readiness import Readiness
 from sundog.daemon.remote_events.service import RemoteEventService
 from sundog.daemon.rpc.child_process import ChildRunner
 from sundog.daemon.rpc.monitor_queries import MonitorQueries
 from sundog.daemon.rpc.peer_relay import PeerRelay
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.shutdown import Shutdown
-from sundog.daemon.strays.probes import StandbyProbes
-from sundog.daemon.strays.scanner import StrayScanner
+from sundog.daemon.standby_readiness import Readiness
+from sundog.daemon.strays.cluster_scan import StraySurvey
+from sundog.daemon.strays.local_scan import StrayScanner
+from sundog.daemon.strays.probe_commands import StandbyProbes
 from sundog.daemon.strays.stop_confirmation import StopConfirmer
-from sundog.daemon.strays.survey import StraySurvey
 from sundog.daemon.tasks import is_abandoned_error
 from sundog.daemon.vote_store import VoteStore
 from sundog.directories import PRIVATE, make_directory, make_files_private, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.host_reset import reset_host
-from sundog.journal.audited import AuditedJournal
+from sundog.journal.audit_journal import AuditedJournal
 from sundog.monitord import monitor_keys
 from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor_limit
@@ -247,7 +247,7 @@ class DaemonRun:
         self.daemon.start(adopted)
         self.daemon.start_task(self.daemon.strays.run())
         self.daemon.start_task(self.shutdown.follow_host_shutdown())
-        self.daemon.start_task(health.enable_monitord(self.loop, self.host.enable_monitor))
+        self.daemon.start_task(resource_health.enable_monitord(self.loop, self.host.enable_monitor))
         self.daemon.start_task(self.daemon.pools.watch())
         self.daemon.failfast_settings.poll()
         self.daemon.host_health.start()

@@ -8,7 +8,7 @@ import asyncio
 from typing import Callable, Collection, Mapping, Optional, Sequence, Union
 
 from sundog.config.model import Cluster
-from sundog.config.sections import scsi
+from sundog.config.sections import scsi_fencing
 from sundog.daemon.tasks import in_thread
 from sundog.errors import NoThread, NotPermitted
 from sundog.fence.parts.device import FenceFailed, NoAnswer
@@ -85,7 +85,7 @@ class ScsiReservations:
         starting here.
         """
         refusing = {disk: text for disk, (state, text) in self._states.items() if state in (BARRED, FAILED)}
-        own_disks = scsi.disks_to_register(self.cluster(), self.name) if refusing else ()
+        own_disks = scsi_fencing.disks_to_register(self.cluster(), self.name) if refusing else ()
         return [refusing[disk] for disk in own_disks if disk in refusing]
 
     def before_step(self, heard: bool = False) -> None:
@@ -109,7 +109,7 @@ class ScsiReservations:
     async def check_periodically(self) -> None:
         """Check the disks until the task is cancelled."""
         while True:
-            disks = scsi.all_fence_disks(self.cluster(), self.name)
+            disks = scsi_fencing.all_fence_disks(self.cluster(), self.name)
             if disks and self.has_lease:
                 await self._check_disks(disks)
             has_open_disk = any(state == OPEN for state, _ in self._states.values())
@@ -126,11 +126,11 @@ class ScsiReservations:
         checked.
 
         A disk that does not respond blocks no start, because it may be half of a mirror. Neither does a disk that no
-        node has reserved; such a disk proves nothing about any node (scsi.py). Raises NotPermitted.
+        node has reserved; such a disk proves nothing about any node (fence/scsi.py). Raises NotPermitted.
         """
         if group in self._writers:
             return False
-        disks = scsi.disks_to_register(self.cluster(), self.name)
+        disks = scsi_fencing.disks_to_register(self.cluster(), self.name)
         claims = await self._check_disks(disks) if disks else {}
         problems = [claim.text for claim in claims.values() if claim.state in (BARRED, FAILED)]
         if problems:
@@ -177,8 +177,8 @@ class ScsiReservations:
         name = self.cluster().name
         claimant = Registrant(
             name,
-            scsi.reservation_key(name, self.name),
-            {node: scsi.reservation_key(name, node) for node in self.members()},
+            scsi_fencing.reservation_key(name, self.name),
+            {node: scsi_fencing.reservation_key(name, node) for node in self.members()},
             lambda: self.has_lease and not self._writers,
             frozenset(self._registered),
         )

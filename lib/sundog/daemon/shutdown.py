@@ -6,11 +6,11 @@ Its groups keep running if it is restarted, and are handed over if it is disable
 import asyncio
 from concurrent.futures import Executor
 
-from sundog.config import time_limits
+from sundog.config import start_stop_timeouts
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.handover.group_handover import await_current_ledger, run_unless_reenabled
-from sundog.daemon.readiness import Readiness
+from sundog.daemon.standby_readiness import Readiness
 from sundog.errors import SundogError
 
 _POLL_S = 1.0
@@ -42,7 +42,7 @@ class Shutdown:
         """Have failfast reset the host if the shutdown hangs. A handover that is under way keeps its deadline."""
         if not self.handover_lock.locked():
             self.daemon.failfast_settings.set_shutdown_deadline(
-                self.loop.time() + time_limits.shutdown_s(self.daemon.rollout.cluster)
+                self.loop.time() + start_stop_timeouts.shutdown_s(self.daemon.rollout.cluster)
             )
 
     async def clear_deadline(self) -> None:

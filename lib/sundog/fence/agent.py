@@ -6,6 +6,7 @@ is missing, so status 2 means off only together with the line that all agents pr
 """
 
 from sundog.config.model import FenceLevel
+from sundog.config.schema_shapes import ParsedSection
 from sundog.config.sections import fence_agents
 from sundog.config.sections.fence_agents import (
     HAVE_POWER_TIMEOUT,
@@ -15,7 +16,6 @@ from sundog.config.sections.fence_agents import (
     normalize_option,
     unsafe_reason,
 )
-from sundog.config.shape import ParsedSection
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer, find_executable, read_password
 from sundog.system.run import CommandResult, Run, run
 

@@ -8,7 +8,7 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Address, quoted
 from sundog.config.model import FenceLevel
-from sundog.config.shape import ParsedSection, ProblemCollector
+from sundog.config.schema_shapes import ParsedSection, ProblemCollector
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer, read_password
 from sundog.solaris.ipmitool import find_ipmitool, password_file_problem
 from sundog.system.run import CommandResult, Run, run

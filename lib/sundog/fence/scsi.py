@@ -8,7 +8,7 @@ import os
 import time
 
 from sundog.config.model import FenceLevel
-from sundog.config.sections import scsi
+from sundog.config.sections import scsi_fencing
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed
 from sundog.fence.parts.scsi_disks import call_on_all_disks, check_no_foreign_keys, seconds_until, with_fence_errors
 from sundog.solaris.sg_persist import ScsiDisk, find_sg_persist
@@ -17,13 +17,13 @@ from sundog.system.run import Run, run
 TITLE = "SCSI-3 persistent reservations"
 EXAMPLE = "{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}"
 BARS = True
-Params = scsi.Scsi
-KEYS = scsi.KEYS
-build = scsi.build_params
+Params = scsi_fencing.Scsi
+KEYS = scsi_fencing.KEYS
+build = scsi_fencing.build_params
 
 
-def label(params: scsi.Scsi) -> str:
-    return f"scsi {', '.join(map(scsi.whole_disk, params.disks or params.devices[0][1]))}"
+def label(params: scsi_fencing.Scsi) -> str:
+    return f"scsi {', '.join(map(scsi_fencing.whole_disk, params.disks or params.devices[0][1]))}"
 
 
 def device(level: FenceLevel, node: str, me: str) -> Device:
@@ -37,11 +37,11 @@ class ScsiDevice(Device):
 
     def __init__(self, level: FenceLevel, node: str, me: str, run: Run = run) -> None:
         super().__init__(level, node)
-        assert isinstance(level.params, scsi.Scsi)
+        assert isinstance(level.params, scsi_fencing.Scsi)
         self.params = level.params
         self.me = me
-        self.victim_key = scsi.reservation_key(self.params.cluster, node)
-        self.own_key = scsi.reservation_key(self.params.cluster, me)
+        self.victim_key = scsi_fencing.reservation_key(self.params.cluster, node)
+        self.own_key = scsi_fencing.reservation_key(self.params.cluster, me)
         self.disks = [ScsiDisk(path, run) for path in self.params.on(me)]
 
     def ready(self) -> None:
@@ -93,5 +93,5 @@ class ScsiDevice(Device):
     def _preempt_victim(self, disk: ScsiDisk, deadline: float) -> None:
         if self.victim_key in disk.keys(seconds_until(deadline)):
             disk.preempt(
-                self.own_key, self.victim_key, self.params.method == scsi.PREEMPT_ABORT, seconds_until(deadline)
+                self.own_key, self.victim_key, self.params.method == scsi_fencing.PREEMPT_ABORT, seconds_until(deadline)
             )

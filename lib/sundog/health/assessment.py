@@ -4,7 +4,7 @@ from typing import Iterator, NamedTuple
 
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger import maintenance, timeouts
-from sundog.health import groups, redundancy
+from sundog.health import group_problems, redundancy
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names, sort_worst_first
 
@@ -24,7 +24,7 @@ def assess_health(evidence: Evidence) -> list[Problem]:
         for node, report in sorted(evidence.reports.items())
         if evidence.is_up(node)
         for problem in report.problems
-        if groups.is_current(problem, evidence)
+        if group_problems.is_current(problem, evidence)
     ]
     problems = [
         *reported,
@@ -34,7 +34,7 @@ def assess_health(evidence: Evidence) -> list[Problem]:
         *_maintenance_problems(evidence),
     ]
     if evidence.has_quorum:
-        problems += groups.find_group_problems(evidence)
+        problems += group_problems.find_group_problems(evidence)
     return sort_worst_first([*problems, *redundancy.find_redundancy_problems(evidence)])
 
 

@@ -3,7 +3,7 @@
 from typing import Callable, Mapping
 
 from sundog.config.model import Cluster
-from sundog.core.lead import link_health, plan
+from sundog.core.lead import ledger_planner, link_health
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import NEVER
 from sundog.core.node import Node
@@ -64,7 +64,7 @@ def cluster_view(
             silent.append(name)
         elif beat is not None and beat.config != ledger.config_digest:
             old_configuration.append(name)
-    no_standby = search(cluster, plan.node_availability(view, ledger), ledger)
+    no_standby = search(cluster, ledger_planner.node_availability(view, ledger), ledger)
     return ClusterView(tuple(silent), _lost_votes(node, now), no_standby, tuple(old_configuration))
 
 

@@ -2,7 +2,7 @@
 
 from typing import Any, Iterable, NamedTuple, Optional, Sequence
 
-from sundog.health.catalogue import CRITICAL, DEGRADED, OK, PROBLEM_TYPES, STOPPED
+from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, PROBLEM_TYPES, STOPPED
 
 _RANKS = {code: rank for rank, code in enumerate(PROBLEM_TYPES)}
 _MAX_NAMES = 6

@@ -5,7 +5,7 @@ from typing import Iterator, Mapping
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.vote import voters
-from sundog.health import groups
+from sundog.health import group_problems
 from sundog.health.evidence import (
     DISTRUSTED,
     NOT_ADMITTED,
@@ -161,7 +161,7 @@ def _standby_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem
     for name, reasons in view.no_standby.items():
         group = evidence.cluster.groups.get(name)
         entry = evidence.ledger.groups.get(name, NEW_ENTRY)
-        if group is None or entry.state != ONLINE or entry.strays or groups.is_owner_down(entry, evidence):
+        if group is None or entry.state != ONLINE or entry.strays or group_problems.is_owner_down(entry, evidence):
             continue
         standbys = [node for node in group.nodes if node != entry.owner]
         yield Problem(

@@ -12,9 +12,9 @@ from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
 from sundog.incident import correlate, history_files, id_lookup, journal_entries, render
 from sundog.incident.entry_parser import NoJournal
+from sundog.incident.failover_timeline import OWNER_CODES, find_moves, with_first_checks, with_handover, with_steps
 from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
-from sundog.incident.timeline import OWNER_CODES, find_moves, with_first_checks, with_handover, with_steps
 from sundog.json_types import Answer
 
 #: A timeline uses at most this many of the latest entries about its group from each journal file.

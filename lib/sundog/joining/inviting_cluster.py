@@ -4,12 +4,18 @@ import os
 from pathlib import Path
 from typing import Sequence
 
-from sundog.config.edit import with_node
 from sundog.config.install import install, resolve_file
-from sundog.config.limits import MAX_FILE_BYTES, SHRINK_REMEDY, larger_than_limit, require_coordinator_accepts, size_of
 from sundog.config.load import load, read_text_file, validate
+from sundog.config.membership_edits import with_node
 from sundog.config.model import Cluster
-from sundog.config.problems import ERROR
+from sundog.config.size_limits import (
+    MAX_FILE_BYTES,
+    SHRINK_REMEDY,
+    larger_than_limit,
+    require_coordinator_accepts,
+    size_of,
+)
+from sundog.config.validation_errors import ERROR
 from sundog.errors import SundogError
 from sundog.joining.admission import JoiningHost, KnownNodes, NotAdmitted, choose_addresses
 from sundog.joining.host_discovery import local_node_name

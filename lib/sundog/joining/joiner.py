@@ -7,10 +7,10 @@ from typing import Any, Callable
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.joining import initial_state
+from sundog.joining import state_transfer
 from sundog.joining.admission import JoiningHost
-from sundog.joining.connection import JoinConnection, JoinConnectionLost, printable_field
-from sundog.joining.install import StagedInstall
+from sundog.joining.config_install import StagedInstall
+from sundog.joining.json_connection import JoinConnection, JoinConnectionLost, printable_field
 from sundog.joining.node_paths import NodePaths
 from sundog.resource import parameters
 
@@ -89,7 +89,7 @@ def join_cluster(
         staged.abort()
         raise
     staged.commit()
-    initial_state.store_state(payload, places)
+    state_transfer.store_state(payload, places)
     return cluster
 
 

@@ -12,7 +12,7 @@ from typing import Any, Callable, Sequence, Union
 
 from sundog.errors import SundogError
 from sundog.joining import authentication
-from sundog.joining.connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
+from sundog.joining.json_connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
 from sundog.net.tcp.certificate import TemporaryCertificate
 
 VERSION = 1

@@ -1,6 +1,6 @@
 """Monitor type `any`: combines several monitors, and is good while at least `least` of them are.
 
-It runs no check of its own; see monitor/parts/combined.py.
+It runs no check of its own; see monitor/parts/any_all_results.py.
 """
 
 from typing import Annotated, NamedTuple

@@ -27,7 +27,7 @@ from sundog.monitor.parts.sql.database_check import (
     check_database,
     statement_timeout_s,
 )
-from sundog.monitor.parts.sql.in_process import InProcessDatabase
+from sundog.monitor.parts.sql.in_process_driver import InProcessDatabase
 
 TITLE = "database (MySQL, MariaDB)"
 EXAMPLE = "{type: mysql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"

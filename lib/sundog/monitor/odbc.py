@@ -7,9 +7,9 @@ from typing import Annotated, Any, Iterator, NamedTuple, Optional
 from sundog.config.fields import Duration, Field
 from sundog.config.monitor_fields import DatabaseLevel, PasswordFile, Port, ServerHost
 from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.sql.child_process_driver import IsolatedDatabase
 from sundog.monitor.parts.sql.config_keys import ConnectionKey, ConnectionPolicy, LagKey, LevelKey, TableKey
 from sundog.monitor.parts.sql.database_check import DatabaseError, Replica, Rows, SqlErrorKind, check_database
-from sundog.monitor.parts.sql.isolated import IsolatedDatabase
 
 TITLE = "database (ODBC: Db2, Sybase)"
 EXAMPLE = "{type: odbc, source: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"

@@ -7,6 +7,7 @@ from sundog.config.fields import Duration, Field, Word, quoted, strangers
 from sundog.config.monitor_fields import DatabaseLevel, PasswordFile, Port, ServerHost
 from sundog.monitor.parts.check_errors import CheckInconclusive, wrong_protocol_error
 from sundog.monitor.parts.connection import CheckContext
+from sundog.monitor.parts.sql.child_process_driver import IsolatedDatabase
 from sundog.monitor.parts.sql.config_keys import (
     ConnectionKey,
     ConnectionPolicy,
@@ -16,7 +17,6 @@ from sundog.monitor.parts.sql.config_keys import (
     TableKey,
 )
 from sundog.monitor.parts.sql.database_check import Replica, Rows, SqlErrorKind, check_database
-from sundog.monitor.parts.sql.isolated import IsolatedDatabase
 
 TITLE = "database (Oracle)"
 EXAMPLE = "{type: oracle, service: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"

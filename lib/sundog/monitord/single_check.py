@@ -7,7 +7,7 @@ from sundog.config.model import Monitor
 from sundog.json_types import Plain
 from sundog.kinds import Condition
 from sundog.monitor import ask
-from sundog.monitor.parts.combined import combine_results
+from sundog.monitor.parts.any_all_results import combine_results
 from sundog.monitord.health_state import clean_text
 
 STATES = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}

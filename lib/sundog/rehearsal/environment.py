@@ -15,7 +15,7 @@ from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, FenceLevel, Group, LanLink, SerialLink, WitnessHolder, ZooKeeperHolder
 from sundog.config.sections import heartbeat_links
 from sundog.core.messages.frames import Block
-from sundog.incident.durations import GroupDurations
+from sundog.incident.start_stop_durations import GroupDurations
 from sundog.kinds import FENCES
 
 ALL = ""

@@ -6,7 +6,7 @@ from typing import Callable, Mapping, Optional, Sequence
 
 from sundog.config.load import parse
 from sundog.config.model import Cluster
-from sundog.incident.durations import GroupDurations
+from sundog.incident.start_stop_durations import GroupDurations
 from sundog.json_types import Plain
 from sundog.rehearsal.environment import ASSUMED_S
 from sundog.rehearsal.faults import Fault, fault_schedule, single_faults

@@ -8,7 +8,7 @@ from typing import Mapping, Optional, Sequence
 from sundog.config.model import Cluster
 from sundog.core.messages.events import Requested
 from sundog.core.messages.requests import OnlineGroup
-from sundog.incident.durations import GroupDurations
+from sundog.incident.start_stop_durations import GroupDurations
 from sundog.rehearsal.environment import SimulatedEnvironment
 from sundog.rehearsal.faults import COORDINATOR, HOST, RESOURCE, Fault
 from sundog.rehearsal.simulated_host import RehearsalHost

@@ -7,7 +7,7 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import Fmri
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
-from sundog.solaris import hold_files, process_contracts, smf
+from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris.host import Host
 from sundog.system.log import log
 from sundog.system.run import CommandFailed
@@ -66,10 +66,12 @@ def before_start(host: Host, params: Params) -> None:
 
     It is added only while the service is disabled, because a refresh would disturb a running service.
     """
-    hold_files.HoldFiles().remove(params.fmri)
+    suspension_hold_files.HoldFiles().remove(params.fmri)
     try:
-        if not hold_files.has_dependency(host.run, params.fmri) and is_settled(read_state(host, params), smf.DISABLED):
-            hold_files.add_dependency(host.run, params.fmri)
+        if not suspension_hold_files.has_dependency(host.run, params.fmri) and is_settled(
+            read_state(host, params), smf.DISABLED
+        ):
+            suspension_hold_files.add_dependency(host.run, params.fmri)
     except CommandFailed as error:
         log(f"sundog: SMF may restart {params.fmri} for a moment while it is suspended: {error}")
 

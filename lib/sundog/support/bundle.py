@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Callable, Mapping
 
 from sundog.errors import SundogError
 from sundog.support import redaction
-from sundog.support.client import DiagnosticClient, SilentClient
+from sundog.support.coordinator_client import DiagnosticClient, SilentClient
 from sundog.system.run import run as run_command
 from sundog.terminal import formatting
 
@@ -141,7 +141,7 @@ def list_parts(session: DiagnosticClient) -> list[BundlePart]:
 
 def cluster_log(session: DiagnosticClient) -> str:
     from sundog.incident.journal_entries import RECENT_ENTRIES, EntryFilter
-    from sundog.support.journals import read_cluster_journal
+    from sundog.support.journal_queries import read_cluster_journal
 
     return "".join(
         json.dumps(entry) + "\n" for entry in read_cluster_journal(session, RECENT_ENTRIES, False, EntryFilter())

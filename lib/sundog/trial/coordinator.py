@@ -20,8 +20,8 @@ from sundog.resource.parts import smf_instances
 from sundog.solaris import smf
 from sundog.system.run import CommandFailed, Run
 from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
+from sundog.trial.command_recorder import CommandRecorder
 from sundog.trial.pool import MOUNT_POINT
-from sundog.trial.recorder import CommandRecorder
 from sundog.trial.zone import FILE as ZONE_FILE
 
 SUNDOG = "/usr/sbin/sundog"

@@ -5,7 +5,7 @@ from typing import Any, Callable, NamedTuple, Protocol, Sequence
 
 from sundog.errors import SundogError
 from sundog.system.run import CommandResult
-from sundog.trial.recorder import TrialInterrupted
+from sundog.trial.command_recorder import TrialInterrupted
 
 PASSED = "passed"
 FAILED = "failed"

@@ -13,8 +13,8 @@ import socket
 import sys
 from typing import Optional
 
-from sundog.config.problems import ERROR, ConfigError, Problem
-from sundog.config.witness import WitnessConfig, load
+from sundog.config.validation_errors import ERROR, ConfigError, Problem
+from sundog.config.witness_config import WitnessConfig, load
 from sundog.errors import ConfigProblem, SundogError
 from sundog.net.key_files import load_key, require_trusted_owner
 from sundog.net.tcp.connection_limits import raise_descriptor_limit

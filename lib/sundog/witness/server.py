@@ -11,7 +11,7 @@ import socket
 from concurrent.futures import ThreadPoolExecutor
 from typing import Callable, Optional
 
-from sundog.config.witness import WitnessConfig
+from sundog.config.witness_config import WitnessConfig
 from sundog.errors import ConfigProblem, SundogError
 from sundog.net.frame import cluster_id
 from sundog.net.key_files import load_key

@@ -7,9 +7,9 @@ import tempfile
 import time
 
 from sundog.alert import Message
-from sundog.alertd.channel import AlertChannel
-from sundog.alertd.deliveries import Deliveries
+from sundog.alertd.delivery_records import Deliveries
 from sundog.alertd.queue import AlertQueue
+from sundog.alertd.queue_delivery import AlertChannel
 from sundog.alertd.rate_limit import RepeatLimiter
 from sundog.alertd.sender_thread import SenderThread
 from sundog.config.model import Alert

@@ -8,7 +8,7 @@ import pytest
 
 from lab.client import start_polling, stop_polling
 from lab.site import RESTARTS_WITHIN_S, Site, layout
-from sundog.config.edit import without_node
+from sundog.config.membership_edits import without_node
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]

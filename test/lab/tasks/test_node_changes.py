@@ -7,7 +7,7 @@ from typing import Any, Iterator
 import pytest
 
 from lab.site import Site, layout
-from sundog.config.limits import EARLIER_FILE_BYTES
+from sundog.config.size_limits import EARLIER_FILE_BYTES
 from sundog.core.ledger import formats
 from sunlab.lab import Lab
 

@@ -8,7 +8,7 @@ import pytest
 from lab.fresh_hosts import fresh_hosts
 from lab.site import layout
 from lab.terminal import CODE
-from sundog.config.edit import without_node
+from sundog.config.membership_edits import without_node
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 

@@ -15,7 +15,7 @@ from lab.reusable_site import PATIENCE_S, LabCache, ReusableSite
 from lab.site import COORDINATOR, FAILFAST, Site, layout
 from lab.two_hosts import FSYNCED, write_fsynced
 from lab.votes.test_fencing import PASSWORD
-from sundog.config.sections.scsi import reservation_key
+from sundog.config.sections.scsi_fencing import reservation_key
 from sunlab.lab import CommandFailed
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900), pytest.mark.xdist_group("scsi")]

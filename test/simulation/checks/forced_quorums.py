@@ -12,10 +12,10 @@ the simulated operator therefore powers such a host off before it acts, as docs/
 from typing import TYPE_CHECKING, Optional, Sequence
 
 from simulation.checks.chosen_ledgers import LedgerChain
-from sundog.core.generation_filter import generation_of
 from sundog.core.lead import forced_quorum
-from sundog.core.ledger import generations
+from sundog.core.ledger import forced_quorum_generations
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger_generation_filter import generation_of
 from sundog.core.messages.events import QuorumForced
 from sundog.core.messages.frames import Ballot, Body
 
@@ -35,7 +35,7 @@ class ForcedQuorums:
         self.is_supervised = False
 
     def chain_of_ballot(self, ballot: Ballot) -> LedgerChain:
-        return self.chains[generations.ballot_generation(ballot)]
+        return self.chains[forced_quorum_generations.ballot_generation(ballot)]
 
     def is_stale(self, machine: "Machine") -> bool:
         return machine.stored.ledger.generation < self.invariants.latest.generation

@@ -20,10 +20,10 @@ from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_drain
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.vote import voters
-from sundog.health import assessment, checks, core_evidence
-from sundog.health.catalogue import OK
+from sundog.health import assessment, check_problems, core_evidence
 from sundog.health.evidence import Evidence, FenceTest, NodeReport
 from sundog.health.problem import Problem, overall_health
+from sundog.health.problem_codes import OK
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -168,7 +168,9 @@ def _report(world: "World", machine: "Machine") -> NodeReport:
             }
             for resource in states
         }
-        problems += checks.find_group_check_problems(node.cluster.groups[group], name, node.ledger, states, rows, 0.0)
+        problems += check_problems.find_group_check_problems(
+            node.cluster.groups[group], name, node.ledger, states, rows, 0.0
+        )
     tests = tuple(
         FenceTest(target, levels[0].type, "" if _can_fence(world, name, target) else "no answer")
         for target, levels in node.cluster.fence.items()

@@ -22,7 +22,7 @@ from sundog.core.messages.requests import (
     StartCluster,
     StopCluster,
 )
-from sundog.health import checks, groups, redundancy
+from sundog.health import check_problems, group_problems, redundancy
 from sundog.health.problem import overall_health
 
 SETTLES_S = 8.0
@@ -185,7 +185,11 @@ def nothing(*_: object) -> tuple[()]:
         ([(redundancy, "_fence_device_problems")], fence_device_fails),
         ([(redundancy, "_standby_problems")], standby_is_not_ready),
         (
-            [(groups, "find_group_problems"), (checks, "find_group_check_problems"), (redundancy, "_standby_problems")],
+            [
+                (group_problems, "find_group_problems"),
+                (check_problems, "find_group_check_problems"),
+                (redundancy, "_standby_problems"),
+            ],
             group_fails_everywhere,
         ),
     ],

@@ -10,7 +10,7 @@ from sundog.core.cause import codes
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages.request_codec import parse_command
 from sundog.core.messages.requests import BeginMaintenance
-from sundog.core.placement import outage, what_if
+from sundog.core.placement import survivor_forecast, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 
@@ -158,7 +158,7 @@ def test_forecast_matches_the_real_failover(node):
         **{f"g{number}": {"nodes": "any", "uses": ONE, "priority": number} for number in range(4)},
     )
     forecast = what_if.simulate_failures(
-        world.cluster, NodeConditions(), world.invariants.latest, outage.ClusterCondition(), [node]
+        world.cluster, NodeConditions(), world.invariants.latest, survivor_forecast.ClusterCondition(), [node]
     )
     assert hosts(world.power_off(node).run(15)) == [one["to"] for one in forecast["groups"].values()]
     assert forecast["homeless"] == ["g0", "g1"]

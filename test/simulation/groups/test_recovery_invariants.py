@@ -10,7 +10,7 @@ from sundog.core.group import group_agent
 from sundog.core.lead import failover, failure_clearing
 from sundog.core.messages.effects import Restart
 from sundog.core.messages.events import PreflightChecked
-from sundog.core.recovery import failures
+from sundog.core.recovery import failure_records
 from sundog.kinds import MOVE, RESET
 
 
@@ -21,7 +21,7 @@ def checked_world(seed: int = 1) -> World:
 
 
 def test_r1_detects_an_offline_group_that_a_host_could_start(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(failures, "last_resort_nodes", lambda *_: [])
+    monkeypatch.setattr(failure_records, "last_resort_nodes", lambda *_: [])
     world = checked_world()
     world.failing |= {(host, "web", "start") for host in ("n2", "n3")}
     test_resource_failures.make_unhealthy(world, MOVE, "n1")

@@ -1,4 +1,4 @@
-"""The host monitors of one simulated host: their checks, and the effects of core/recovery/host.py.
+"""The host monitors of one simulated host: their checks, and the effects of core/recovery/host_monitor_recovery.py.
 
 Scenarios attach this to a world. Random runs have no host monitors.
 """
@@ -10,7 +10,7 @@ from sundog.config.model import Monitor
 from sundog.core.messages.check_result import GOOD, CheckResult, failed_check
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.events import Tick
-from sundog.core.recovery.host import (
+from sundog.core.recovery.host_monitor_recovery import (
     HostChecked,
     HostEffect,
     HostEvent,

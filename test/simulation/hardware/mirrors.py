@@ -1,7 +1,7 @@
 """Pools that are mirrored over two arrays, the coordinator's check of their devices, and invariant D1.
 
 The owner writes all the time, so a half lacks acknowledged writes as soon as the pool is imported without it. Both the
-check and the start method decide with the product's core/group/stale_devices.py.
+check and the start method decide with the product's core/group/stale_pool_devices.py.
 
 D1: No pool is imported from a half that lacks acknowledged writes, unless an operator has accepted that half or the
 window described in docs/safety.md is open. The window is measured independently of the product. It opens when a half
@@ -11,8 +11,8 @@ drops out, and closes once the owner's coordinator has run with a lease for one 
 from typing import TYPE_CHECKING, Optional
 from zlib import crc32
 
-from sundog.core.group import stale_devices
-from sundog.core.group.stale_devices import DeviceLabel, DeviceState, Vdev
+from sundog.core.group import stale_pool_devices
+from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState, Vdev
 from sundog.core.ledger import formats, pool_devices
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices, Tags
@@ -66,8 +66,8 @@ class Mirror:
     def _label(self, half: Half) -> DeviceLabel:
         return DeviceLabel(half.name, self.pool, "1", half.guid, 0, self._tree, frozenset({(1, 0)}), 0)
 
-    def judge(self, current: Tags) -> stale_devices.ImportVerdict:
-        return stale_devices.judge_import(current, [self._label(half) for half in self.halves if half.is_up])
+    def judge(self, current: Tags) -> stale_pool_devices.ImportVerdict:
+        return stale_pool_devices.judge_import(current, [self._label(half) for half in self.halves if half.is_up])
 
     # ---- faults and operators
 
@@ -100,7 +100,7 @@ class Mirror:
             return None
         for half in self.halves:
             half.is_accepted = half.is_accepted or half.is_up
-        tags = {self.thing: stale_devices.tags_after_accepting(current, verdict)}
+        tags = {self.thing: stale_pool_devices.tags_after_accepting(current, verdict)}
         return self.world.submit(AcceptDataLoss(group, node, entry.epoch, tags), at)
 
     # ---- methods
@@ -148,7 +148,9 @@ class Mirror:
         run, previous = self._found
         if run != machine.run:
             previous = entry.devices.get(self.thing, PoolDevices(())).current
-        current = stale_devices.current_devices(previous, [DeviceState(self._label(half)) for half in self.serving])
+        current = stale_pool_devices.current_devices(
+            previous, [DeviceState(self._label(half)) for half in self.serving]
+        )
         self._found = machine.run, current
         if current != previous or PoolDevices(current) != entry.devices.get(self.thing):
             machine.handle_event(DevicesChecked(group, entry.epoch, self.thing, PoolDevices(current)))

@@ -1,8 +1,8 @@
-"""Simulates daemon/groups/rechecks.py, which checks a host again for the groups that have failed on it."""
+"""Simulates daemon/groups/failure_rechecks.py, which checks a host again for the groups that have failed on it."""
 
 from typing import TYPE_CHECKING, Optional
 
-from sundog.core.group import rechecks
+from sundog.core.group import failure_rechecks
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Failure
 from sundog.core.messages.events import Rechecked
@@ -33,7 +33,7 @@ class Rechecker:
 
     def _due(self) -> dict[str, Failure]:
         node = self.machine.node
-        return {} if node is None else rechecks.failures_to_recheck(node.ledger, self.machine.name)
+        return {} if node is None else failure_rechecks.failures_to_recheck(node.ledger, self.machine.name)
 
     def _check(self, due: dict[str, Failure]) -> None:
         passed = {name: self._passes(name) for name in due}

@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from simulation.world import World
-from sundog.incident.durations import GroupDurations
+from sundog.incident.start_stop_durations import GroupDurations
 from sundog.rehearsal.environment import ALL
 from sundog.rehearsal.faults import COORDINATOR, HOST, PART, Fault
 from sundog.rehearsal.simulation_run import SimulationRun

@@ -19,7 +19,7 @@ TRIALS = [
     (1, 40.0, None, 2.0, "fences"),
 ]
 #: The wire formats of earlier versions.
-FROZEN = ("legacy.py", "findings.py")
+FROZEN = ("legacy.py", "query_replies.py")
 #: Each cause gets the sentence of another one, which misleads any code that parses it.
 MISLEADING = """
 from sundog.core.cause.legacy import ENCODING

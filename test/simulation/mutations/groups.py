@@ -60,7 +60,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("if could_start_second_cluster(request, ledger, present):", "if False:"),
     ),
     *of(
-        "placement/moves",
+        "placement/state_transitions",
         ("if both and name != group.name and (other.state != OFFLINE or other.force):", "if False:"),
         ('report.epoch == entry.epoch and report.state == "stopped"', 'report.state == "stopped"'),
         (
@@ -78,7 +78,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ),
     ),
     *of(
-        "lead/plan",
+        "lead/ledger_planner",
         ("if member is None and view.cluster.digest != draft.ledger.config_digest:", "if False:"),
         ("replace(member, joined=False)", "member"),
         (
@@ -159,7 +159,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("if not self._agent.active and self._fork.is_acknowledged", "if not self._agent.active"),
     ),
     *of(
-        "lead/leadership",
+        "lead/leader_state",
         ("if now > self._awaited.setdefault(node, now) + _MISSED_BEATS * beat_s:", "if False:"),
         (
             "and pending.ledger == after:",
@@ -168,7 +168,7 @@ MUTATIONS: tuple[Mutation, ...] = (
             "stored it",
         ),
     ),
-    *of("recovery/failures", ("del learned[obsolete]", "pass")),
+    *of("recovery/failure_records", ("del learned[obsolete]", "pass")),
     *of(
         "lead/fence_status",
         ("return node, boot_id", 'return node, ""'),

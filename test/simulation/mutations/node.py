@@ -45,7 +45,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("self._stop_own_unassigned_groups(now)", ""),
     ),
     *of(
-        "state",
+        "shared_state",
         ("if is_due else []", ""),
         ("and join.is_member(node, boot_id, self.voting.writer.own.ledger or self.ledger)", "and True"),
         ("if ledger.version > self.ledger.version:\n    self.adopt_ledger", "if True:\n    self.adopt_ledger"),
@@ -74,7 +74,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("if self._following.is_lease_in_doubt and not join.is_member", "if False and not join.is_member"),
     ),
     *of(
-        "vote/arbiter_vote",
+        "vote/tie_breaker_vote",
         ("if voters.ARBITER in writer.promises and not", "if False and not"),
         ("voter == self.arbiter.other and", "False and"),
     ),

@@ -4,7 +4,7 @@ from simulation.mutations.mutation import Mutation, of
 
 MUTATIONS: tuple[Mutation, ...] = (
     *of(
-        "vote/arbiter",
+        "vote/ping_tie_breaker",
         ("return reached_at >= silent_from", "return True"),
         ("return last_timeout_s == timeout_s", "return True"),
         (
@@ -46,7 +46,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("self.absent = self.absent or voteless or is_entitled(", "self.absent = True or is_entitled("),
     ),
     *of(
-        "vote/arbiter_vote",
+        "vote/tie_breaker_vote",
         ("block.ledger is not None and block.ledger.chosen_alone_by == self.name", "False"),
         (
             "if not self._roll.has_vote or not voters.has_vote(",
@@ -60,16 +60,19 @@ MUTATIONS: tuple[Mutation, ...] = (
             "equivalent: the vote of a voter that is in no active voter set is not counted",
         ),
         (
-            "arbiter.may_choose(writer.own.ledger, self.name, writer.committed)",
+            "ping_tie_breaker.may_choose(writer.own.ledger, self.name, writer.committed)",
             "True",
             "defence in depth: the absence of the other node changes the plan, so the next ledger is marked a "
             "moment later",
         ),
         ("(self.has_current_timeout or self._is_peer_without_vote())", "self.has_current_timeout"),
-        ("and (promised is None or arbiter.is_timeout_shared(promised.begun_timeout_s, ours))", ""),
-        ("return beat.vote in (arbiter.NONE, arbiter.GAVE_WAY)", "return False"),
+        ("and (promised is None or ping_tie_breaker.is_timeout_shared(promised.begun_timeout_s, ours))", ""),
+        ("return beat.vote in (ping_tie_breaker.NONE, ping_tie_breaker.GAVE_WAY)", "return False"),
         ("if self.has_diverged and self.has_yielded:", "if False:"),
-        ("return beat.vote in (arbiter.NONE, arbiter.GAVE_WAY)", "return beat.vote == arbiter.NONE"),
+        (
+            "return beat.vote in (ping_tie_breaker.NONE, ping_tie_breaker.GAVE_WAY)",
+            "return beat.vote == ping_tie_breaker.NONE",
+        ),
         ("self._roll.distrust = reason", "pass"),
         ('self._roll.distrust = ""\nself.has_yielded = False', "pass"),
     ),
@@ -137,9 +140,9 @@ MUTATIONS: tuple[Mutation, ...] = (
         ),
     ),
     *of(
-        "lead/plan",
+        "lead/ledger_planner",
         (
-            "beat.vote in arbiter.DIVERGED",
+            "beat.vote in ping_tie_breaker.DIVERGED",
             "False",
             "defence in depth: the node's active groups keep it from joining, and it discards its ledger as soon as "
             "none is active",

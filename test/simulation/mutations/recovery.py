@@ -25,7 +25,10 @@ MUTATIONS: tuple[Mutation, ...] = (
         ),
         ("exhausted or is_waiting or can_restart", "True"),
     ),
-    *of("recovery/budget", ("if now < at + steps.restart_window_s]", "if now < at + 0.5 * steps.restart_window_s]")),
+    *of(
+        "recovery/restart_limit",
+        ("if now < at + steps.restart_window_s]", "if now < at + 0.5 * steps.restart_window_s]"),
+    ),
     *of(
         "lead/failover",
         ("if moved >= steps.moves:", "if False:"),
@@ -40,7 +43,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ),
     ),
     *of(
-        "recovery/failures",
+        "recovery/failure_records",
         (
             "return [failure.node for failure in reversed(entry.failures) if failure.was_online and failure.count == 1 "
             "and failure.node in group.nodes]",
@@ -71,7 +74,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("Deactivate(group, epoch, reason, gentle, cause)", "Deactivate(group, epoch, reason, False, cause)"),
     ),
     *of(
-        "placement/moves",
+        "placement/state_transitions",
         ('if current and entry.state == STOPPING and entry.graceful and report.state == "kept":', "if False:"),
         (
             'if current and entry.state == STOPPING and entry.graceful and report.state == "kept":',
@@ -80,7 +83,7 @@ MUTATIONS: tuple[Mutation, ...] = (
     ),
     *of("group/permits", ("and not (entry.state == STOPPING and entry.graceful)", "")),
     *of(
-        "recovery/host",
+        "recovery/host_monitor_recovery",
         ("and self._budgets[monitor.name].take_restart(now, steps)", ""),
         ("and monitor.name in self._was_good", ""),
         ('steps.final == "reset-host" and', ""),

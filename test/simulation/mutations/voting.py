@@ -4,7 +4,7 @@ from simulation.mutations.mutation import Mutation, of
 
 MUTATIONS: tuple[Mutation, ...] = (
     *of(
-        "vote/authority",
+        "vote/leader_time_limits",
         ("(0.0 if same_leader else promise_s)", "0.0"),
         ("(0.0 if same_leader else promise_s)", "(0.0 if same_leader else promise_s / 2)"),
         ("max(0.0, last.timeout_s - timeout_s)", "0.0"),
@@ -19,7 +19,10 @@ MUTATIONS: tuple[Mutation, ...] = (
             "self._acknowledged_at = now\nself._ballot_before_start",
             'self._acknowledged_at = float("-inf")\nself._ballot_before_start',
         ),
-        ("self._acknowledged_at + authority.extra_lease_s(self.blocks.values(), timeout_s)", "self._acknowledged_at"),
+        (
+            "self._acknowledged_at + leader_time_limits.extra_lease_s(self.blocks.values(), timeout_s)",
+            "self._acknowledged_at",
+        ),
         ("(block.bal, block.version) < (known.bal, known.version):", "False:"),
         ("() if best is None else (best,)", "()"),
         ("leader_age_s=age_s", "leader_age_s=age_s + 5.0"),
@@ -142,7 +145,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("if goal.keys() != ledger.voters.keys() else None", "if False else None"),
     ),
     *of(
-        "vote/candidacy",
+        "vote/candidate_order",
         ("if place >= len(voting) and needed:", "if False:"),
         ("WATCHERS = 2", "WATCHERS = 0"),
         ("self.ready_at = max(self.ready_at, now + _YIELD_BEATS * self._beat_s)", "pass"),
@@ -269,7 +272,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("if content == before and now < asked_at + patience_s:", "if False:"),
         ("and now < asked_at + patience_s:", "and True:"),
         ("own.bal > top.mbal", "own.mbal > top.mbal"),
-        ("disk.extra_lease_s = authority.extra_lease_s(disk.last_blocks.values(), self._timeout_s)", "pass"),
+        ("disk.extra_lease_s = leader_time_limits.extra_lease_s(disk.last_blocks.values(), self._timeout_s)", "pass"),
         ("disk.read_at) + disk.extra_lease_s", "disk.read_at)"),
         ("if disk.extra_lease_s:", "if False:"),
         (

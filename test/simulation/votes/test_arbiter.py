@@ -13,7 +13,7 @@ from sundog.config.model import DiskHolder
 from sundog.config.sections.fencing import HEAD_START_S
 from sundog.core.messages.events import FrameReceived, PingTargetsReached, PreflightChecked
 from sundog.core.messages.frames import Heartbeat
-from sundog.core.vote.arbiter import LED_ALONE
+from sundog.core.vote.ping_tie_breaker import LED_ALONE
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ from http.client import HTTPConnection
 import pytest
 
 from sundog.alert import Refused
-from sundog.alertd.testing import build_test_message
+from sundog.alertd.alert_tests import build_test_message
 from unit.alert.alertd_cluster import BACK, FALLS, SERVES, Site
 from unit.alert.test_types import DOWN, Hook, tell
 from unit.fake_servers import fake_server

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from sundog.alertd.testing import build_test_message
+from sundog.alertd.alert_tests import build_test_message
 from unit.alert.test_types import DOWN, Hook, secret, tell
 from unit.fake_servers import fake_server
 

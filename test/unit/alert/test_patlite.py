@@ -5,8 +5,8 @@ import socket
 
 import pytest
 
-from sundog.alertd import testing
-from sundog.alertd.periodic import LIGHT_REFRESH_S
+from sundog.alertd import alert_tests
+from sundog.alertd.periodic_alerts import LIGHT_REFRESH_S
 from sundog.errors import SundogError
 from unit.alert.alertd_cluster import BACK, FALLS, SERVES, Site
 from unit.alert.test_types import tell
@@ -58,11 +58,11 @@ def test_light_is_refreshed_periodically_by_one_working_node(tmp_path):
 
 
 def test_test_alert_lights_all_lamps_and_then_shows_the_state(tmp_path, monkeypatch):
-    monkeypatch.setattr(testing, "SHOWN_S", 0)
+    monkeypatch.setattr(alert_tests, "SHOWN_S", 0)
     tower = Tower()
     with fake_server(tower) as port:
         (tmp_path / "new").write_text(TWO + LIGHT.format(port))
-        testing.send_tests(str(tmp_path / "new"), "", str(tmp_path), str(tmp_path / "control"))
+        alert_tests.send_tests(str(tmp_path / "new"), "", str(tmp_path), str(tmp_path / "control"))
     assert tower.heard == ["58 58 53 00 00 06 01 01 01 09 09 09", AMBER]  # No coordinator answers.
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.alertd.problem_tracker import MAX_PER_CODE
-from sundog.health.catalogue import PROBLEM_TYPES
+from sundog.health.problem_codes import PROBLEM_TYPES
 from unit.alert.alertd_cluster import BACK, FALLS, SERVES, Site, away, fails, serves
 
 

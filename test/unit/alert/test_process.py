@@ -7,9 +7,9 @@ import signal
 import pytest
 
 from sundog.alertd import main
+from sundog.alertd.alert_tests import with_senders
 from sundog.alertd.main import ActiveConfigReader, run_alertd
 from sundog.alertd.status_report import FIRST_REPORT_S, SILENT_S, LatestReport
-from sundog.alertd.testing import with_senders
 from sundog.errors import ConfigProblem
 from sundog.monitord.alertd_supervisor import FIRST_RESTART_DELAY, HANGS_AFTER, AlertdSupervisor
 from unit.alert.alertd_cluster import OPS

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from sundog.alert import Message, Partly, Refused, send
-from sundog.alertd.testing import build_test_message
+from sundog.alertd.alert_tests import build_test_message
 from sundog.errors import SundogError
 from sundog.kinds import ALERTS
 from sundog.method_args import build_params

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.kdf.hkdf import HKDFExpand
 
-from sundog.backup import contents, create, envelope, paths, verify
+from sundog.backup import contents, create, envelope, included_files, verify
 from sundog.backup.contents import HostFile, UserRights
 from sundog.backup.envelope import BadBackup, WrongPassphrase
 from sundog.config.load import parse
@@ -61,7 +61,7 @@ def gathered(tmp_path, monkeypatch):
     monkeypatch.setattr(
         create.zone_requirements, "local_paths", lambda _, places: [one for one in places if one[:6] != "/tank/"]
     )
-    monkeypatch.setattr(create.rights, "read_rights", tuple)
+    monkeypatch.setattr(create.user_rights, "read_rights", tuple)
     return create.gather_contents(
         parse(SOURCE.format(top=tmp_path), name="x", types=parameters(), files={}), "ann", None
     )
@@ -179,8 +179,8 @@ def test_a_backup_of_another_cluster_is_refused(gathered, tmp_path, monkeypatch)
 
 def test_the_files_of_the_console_are_found():
     text = "tls: {certificate_file: /c.pem, key_file: /k.pem}\ntokens: {a: {file: /t, access: metrics}}\nlisten: x\n"
-    assert sorted(paths.console_files(text)) == ["/c.pem", "/k.pem", "/t"]
-    assert paths.console_files("a: [") == paths.console_files("&a {b: *a}") == []
+    assert sorted(included_files.console_files(text)) == ["/c.pem", "/k.pem", "/t"]
+    assert included_files.console_files("a: [") == included_files.console_files("&a {b: *a}") == []
 
 
 def test_backup_replaces_only_a_backup_and_atomically(tmp_path, monkeypatch):

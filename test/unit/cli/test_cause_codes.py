@@ -5,7 +5,7 @@ import json
 import pytest
 
 from sundog.cli.parts import cause_codes
-from sundog.cli.parts.request_outcome import GroupGoal, find_outcome, with_owner
+from sundog.cli.parts.group_request_outcome import GroupGoal, find_outcome, with_owner
 from sundog.core.cause import codes, legacy
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.coordinator import group, status

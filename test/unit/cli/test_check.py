@@ -15,7 +15,7 @@ from sundog.cli.parts import config_change
 from sundog.config.fields import Cidr, FileName, ZoneName
 from sundog.config.install import install
 from sundog.config.load import load, validate_file
-from sundog.control.user_label import current_user_label
+from sundog.control.audit_user_name import current_user_label
 from sundog.errors import SundogError
 from sundog.resource import names
 from sundog.resource.floating_ip import TargetZoneName

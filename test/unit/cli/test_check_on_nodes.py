@@ -7,7 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from sundog.cli.check import command
-from sundog.cli.parts.session import Session
+from sundog.cli.parts.command_context import Session
 from sundog.control.client import NoDaemon, Refused
 
 SOURCE = """

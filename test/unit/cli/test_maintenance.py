@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from sundog.control.user_label import current_user_label
+from sundog.control.audit_user_name import current_user_label
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages.requests import EndMaintenance

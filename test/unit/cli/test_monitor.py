@@ -66,7 +66,7 @@ def test_failed_check_on_a_standby_names_the_groups_owner(
     here: str, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     status = {"node": here, "groups": {"web": {"state": "online", "owner": "n2"}}}
-    monkeypatch.setattr("sundog.cli.parts.session.Session.control", Mock(status=lambda: status))
+    monkeypatch.setattr("sundog.cli.parts.command_context.Session.control", Mock(status=lambda: status))
     monkeypatch.setattr("sundog.cli.monitor.ACTIVE_CONFIG", str(tmp_path / "cluster.yaml"))
     with fake_server(sends_http_response(http_response(b"", "503 Service Unavailable"))) as port:
         (tmp_path / "cluster.yaml").write_text(TEXT % port)

@@ -4,8 +4,8 @@ import time
 
 import pytest
 
+from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.package_restart import MULTIPLIER_DURATION_S, restart_with_long_leases
-from sundog.cli.parts.session import Session
 from unit.cli.test_commands import coordinator  # noqa: F401 (fixture)
 from unit.coordinator import RequestHandler
 

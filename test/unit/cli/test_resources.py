@@ -8,7 +8,7 @@ import pytest
 
 from sundog.control.rights import Denied, Rights, check_permission, filter_reply
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.groups.actions import InstanceStatus
+from sundog.daemon.groups.state_machine_types import InstanceStatus
 from sundog.daemon.operations import resources
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.coordinator import group, status

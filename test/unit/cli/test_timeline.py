@@ -7,7 +7,15 @@ import pytest
 from sundog.cli.main import run
 from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.operations.history import merge_moves
-from sundog.incident.timeline import ANSWERED, NOTICED, PASSED_ON, STARTED, STOPPED, find_moves, with_first_checks
+from sundog.incident.failover_timeline import (
+    ANSWERED,
+    NOTICED,
+    PASSED_ON,
+    STARTED,
+    STOPPED,
+    find_moves,
+    with_first_checks,
+)
 
 
 def entry(at, code, node, text, **more):

@@ -7,12 +7,11 @@ from xml.etree import ElementTree
 import click
 
 from sundog.cli.main import sundog
-from sundog.config import schema
-from sundog.config import shape as shapes
+from sundog.config import schema, schema_shapes
 from sundog.console import main as console_main
 from sundog.console.app import create_application
 from sundog.console.metrics import METRICS
-from sundog.control.operations import OPERATIONS, REQUIRED
+from sundog.control.operation_table import OPERATIONS, REQUIRED
 from sundog.resource import parameters
 from sundog.witness import main as witness_main
 
@@ -66,19 +65,19 @@ def schema_keys(shape: Any, path: str) -> Iterator[str]:
     `*` stands for a name that the operator chooses, `[]` for the items of a list, and `<zpool>` for `type: zpool`.
     """
 
-    if isinstance(shape, shapes.Section):
+    if isinstance(shape, schema_shapes.Section):
         for name, key in shape.keys.items():
             child = f"{path}.{name}" if path else name
             yield child if key.required else f"{child} (optional)"
             yield from schema_keys(key.shape, child)
-    elif isinstance(shape, shapes.Typed):
+    elif isinstance(shape, schema_shapes.Typed):
         for name, section in shape.kinds.items():
             yield from schema_keys(section, f"{path}<{name}>")
-    elif isinstance(shape, shapes.Named):
+    elif isinstance(shape, schema_shapes.Named):
         yield from schema_keys(shape.item, f"{path}.*")
-    elif isinstance(shape, shapes.ListOf):
+    elif isinstance(shape, schema_shapes.ListOf):
         yield from schema_keys(shape.item, f"{path}[]")
-    elif isinstance(shape, shapes.Scalar):
+    elif isinstance(shape, schema_shapes.Scalar):
         yield from (f"{path} = {value}" for value in getattr(shape.kind, "allowed", ()))
     elif hasattr(shape, "section"):
         yield from schema_keys(shape.section, path)

@@ -13,7 +13,7 @@ from sundog.config.diff import diff
 from sundog.config.load import validate
 from sundog.config.sections.alerts import AlertCondition
 from sundog.core.ledger import formats
-from sundog.daemon.config.compatibility import check_readable_by_all_nodes
+from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
 from sundog.incident.render import KINDS
 from sundog.resource import parameters

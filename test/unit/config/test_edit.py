@@ -5,7 +5,8 @@ from typing import Mapping, NamedTuple
 
 import pytest
 
-from sundog.config.edit import (
+from sundog.config.load import parse
+from sundog.config.membership_edits import (
     CannotEdit,
     nodes_removed_by_step,
     with_node,
@@ -14,7 +15,6 @@ from sundog.config.edit import (
     without_node,
     without_quorum_device,
 )
-from sundog.config.load import parse
 from sundog.config.model import Cluster, NodeSpec
 
 HEAD = """\

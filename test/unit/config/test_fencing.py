@@ -7,7 +7,7 @@ from sundog.config.load import ValidationResult, validate
 from sundog.config.model import FenceLevel
 from sundog.config.sections.fence_agents import Agent
 from sundog.config.sections.fencing import describe_protection, level_label
-from sundog.config.sections.scsi import Scsi, all_fence_disks, disks_to_register, unfenced_disks
+from sundog.config.sections.scsi_fencing import Scsi, all_fence_disks, disks_to_register, unfenced_disks
 from sundog.fence.ipmi import Params as Ipmi
 from sundog.fence.manual import Params as Manual
 from sundog.fence.redfish import Params as Redfish

@@ -5,7 +5,7 @@ zone's address.
 import pytest
 
 from sundog.config.load import ValidationResult, validate
-from sundog.config.problems import RISK, WARNING
+from sundog.config.validation_errors import RISK, WARNING
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 

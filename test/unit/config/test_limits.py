@@ -5,9 +5,9 @@ import random
 
 import pytest
 
-from sundog.config import edit, limits, text_diff, yaml_editor
+from sundog.config import membership_edits, size_limits, text_diff, yaml_editor
 from sundog.config.load import parse, validate_file
-from sundog.config.problems import ConfigError
+from sundog.config.validation_errors import ConfigError
 from sundog.resource import parameters
 from unit.config.full_groups import full_groups
 
@@ -19,20 +19,21 @@ def padded(text, size):
 def test_the_limits_hold_500_full_groups_four_times_over():
     source, files = full_groups(500)
     assert len(parse(source, name="x", types=parameters(), files=files).groups) == 500
-    assert limits.EARLIER_FILE_BYTES < len(source) < limits.MAX_FILE_BYTES / 4
+    assert size_limits.EARLIER_FILE_BYTES < len(source) < size_limits.MAX_FILE_BYTES / 4
     assert (
-        sum(limits.transfer_size(*one) for one in limits.all_texts(source, files).items()) < limits.MAX_TOTAL_BYTES / 4
+        sum(size_limits.transfer_size(*one) for one in size_limits.all_texts(source, files).items())
+        < size_limits.MAX_TOTAL_BYTES / 4
     )
 
 
 def test_text_has_the_same_size_limit_as_a_file():
     source, files = full_groups(1)
     (name,) = files
-    too_large = "# " + "é" * (limits.MAX_FILE_BYTES // 2) + "\n"
+    too_large = "# " + "é" * (size_limits.MAX_FILE_BYTES // 2) + "\n"
     for text, named in ((source + too_large, files), (source, {name: files[name] + too_large})):
         with pytest.raises(ConfigError, match="is larger than 4 MiB"):
             parse(text, name="x", types=parameters(), files=named)
-    assert parse(source, name="x", types=parameters(), files={name: padded(files[name], limits.MAX_FILE_BYTES)})
+    assert parse(source, name="x", types=parameters(), files={name: padded(files[name], size_limits.MAX_FILE_BYTES)})
 
 
 def test_endless_file_is_refused():
@@ -41,28 +42,30 @@ def test_endless_file_is_refused():
 
 
 def test_total_size_limit_does_not_apply_to_the_active_configuration(tmp_path, monkeypatch):
-    monkeypatch.setattr(limits, "MAX_TOTAL_BYTES", 4000)
+    monkeypatch.setattr(size_limits, "MAX_TOTAL_BYTES", 4000)
     source, files = full_groups(2)
-    texts = limits.all_texts(source, {name: padded(text, 1000) for name, text in files.items()})
+    texts = size_limits.all_texts(source, {name: padded(text, 1000) for name, text in files.items()})
     (tmp_path / "zones").mkdir()
     for name, text in texts.items():
         (tmp_path / name).write_text(text)
     (problem,) = validate_file(str(tmp_path / "cluster.yaml"), parameters()).problems
-    assert problem.text == limits.TOTAL_TOO_LARGE
+    assert problem.text == size_limits.TOTAL_TOO_LARGE
     assert validate_file(str(tmp_path / "cluster.yaml"), parameters(), in_force=True).cluster is not None
-    limits.require_total_fits(texts, {**texts, "more": "text"})
-    with pytest.raises(limits.TooLarge):
-        limits.require_total_fits(texts, files)
+    size_limits.require_total_fits(texts, {**texts, "more": "text"})
+    with pytest.raises(size_limits.TooLarge):
+        size_limits.require_total_fits(texts, files)
 
 
 def test_file_cannot_grow_past_the_limit_of_earlier_versions():
-    full, over = (padded("", limits.EARLIER_FILE_BYTES + more) for more in (0, 1))
-    assert limits.refusal_for_old_versions({"a": full}) is None
-    assert limits.refusal_for_old_versions({"a": over}, {"a": over + "#"}) is None
-    assert "b would be larger than 256 KiB" in str(limits.refusal_for_old_versions({"a": over, "b": over}, {"a": over}))
-    limits.require_coordinator_accepts(over, {}, lambda: {"format": 3})
-    with pytest.raises(limits.TooLarge):
-        limits.require_coordinator_accepts(over, {}, dict)
+    full, over = (padded("", size_limits.EARLIER_FILE_BYTES + more) for more in (0, 1))
+    assert size_limits.refusal_for_old_versions({"a": full}) is None
+    assert size_limits.refusal_for_old_versions({"a": over}, {"a": over + "#"}) is None
+    assert "b would be larger than 256 KiB" in str(
+        size_limits.refusal_for_old_versions({"a": over, "b": over}, {"a": over})
+    )
+    size_limits.require_coordinator_accepts(over, {}, lambda: {"format": 3})
+    with pytest.raises(size_limits.TooLarge):
+        size_limits.require_coordinator_accepts(over, {}, dict)
 
 
 def test_parse_count_of_node_removal_is_independent_of_group_count(monkeypatch):
@@ -71,7 +74,7 @@ def test_parse_count_of_node_removal_is_independent_of_group_count(monkeypatch):
     for groups in (1, 30):
         read = []
         monkeypatch.setattr(yaml_editor, "compose", lambda *words, read=read: read.append(1) or compose(*words))
-        assert "n3" not in edit.without_node(full_groups(groups)[0], "n3")
+        assert "n3" not in membership_edits.without_node(full_groups(groups)[0], "n3")
         counts.append(len(read))
     assert counts[0] == counts[1] <= 3
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from sundog.config.fields import AbsPath, BadValue, Cidr, FileName, Fmri, Name, PoolName, ZoneName
 from sundog.config.load import load, parse, validate
 from sundog.config.model import Cluster
-from sundog.config.problems import ConfigError
+from sundog.config.validation_errors import ConfigError
 from sundog.resource.floating_ip import TargetZoneName
 
 

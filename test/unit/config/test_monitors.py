@@ -5,7 +5,7 @@ import pytest
 from sundog.config.diff import diff
 from sundog.config.load import ValidationResult, validate
 from sundog.config.model import Monitor, Steps, Watch
-from sundog.monitord import replay
+from sundog.monitord import result_replay
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 
@@ -113,8 +113,8 @@ def test_a_member_is_replayed_with_the_recovery_of_its_combination(kind: str, ac
     ).cluster
     assert cluster is not None
     monitors = cluster.groups["web"].monitors
-    acting, alone = replay.acting_monitor(monitors[0], monitors)
-    (told,) = replay.predict_actions(
-        [replay.ReplayedFailure(0, "bad")], acting.steps, 600, "" if alone else acting.name
+    acting, alone = result_replay.acting_monitor(monitors[0], monitors)
+    (told,) = result_replay.predict_actions(
+        [result_replay.ReplayedFailure(0, "bad")], acting.steps, 600, "" if alone else acting.name
     )
     assert told["action"] == action

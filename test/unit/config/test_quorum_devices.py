@@ -15,8 +15,8 @@ import pytest
 
 from sundog.cli.check import describe_votes
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
-from sundog.config.witness import WitnessConfig
-from sundog.config.witness import validate as examine_witness
+from sundog.config.witness_config import WitnessConfig
+from sundog.config.witness_config import validate as examine_witness
 from sundog.daemon import start
 from sundog.daemon.quorum.devices import worker_factory
 from sundog.errors import ConfigProblem

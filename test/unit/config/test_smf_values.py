@@ -5,7 +5,7 @@ import json
 import pytest
 
 from sundog.config.load import parse, validate
-from sundog.config.problems import ERROR, WARNING
+from sundog.config.validation_errors import ERROR, WARNING
 from sundog.errors import SundogError
 from sundog.resource import names, parameters
 from sundog.resource.parts.smf_instances import cluster_batch, service_batch

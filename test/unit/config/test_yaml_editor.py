@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from sundog.config.edit import CannotEdit
+from sundog.config.membership_edits import CannotEdit
 from sundog.config.yaml_editor import line_of, parse_root, path_at, value_of, with_key_renamed, with_value
 
 TEXT = """\

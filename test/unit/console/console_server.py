@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from sundog.console import tls
 from sundog.console.app import ConsoleServer
-from sundog.console.endpoints import Endpoint, LocalEndpoint
+from sundog.console.coordinator_connections import Endpoint, LocalEndpoint
 from sundog.console.main import listen
 from sundog.console.request_context import ConsoleState
 from sundog.console.settings import ConsoleSettings

@@ -11,11 +11,11 @@ import pytest
 
 from sundog.console import api_routes as api
 from sundog.console import app, cluster_feed, tls
-from sundog.console.endpoints import RemoteEndpoint
+from sundog.console.coordinator_connections import RemoteEndpoint
 from sundog.console.login import pam, rate_limit
 from sundog.console.login.sessions import Sessions
 from sundog.console.settings import ApiToken
-from sundog.control.operations import COMMAND, OPERATIONS, READ, Operation, RequestField
+from sundog.control.operation_table import COMMAND, OPERATIONS, READ, Operation, RequestField
 from sunlab.demo.shop import PARTS
 from unit.console.console_server import PASSWORD, serve, until
 from unit.control.fake_daemon import coordinator, install_users

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from sundog.config.problems import ConfigError
+from sundog.config.validation_errors import ConfigError
 from sundog.console import settings, tls
-from sundog.console.endpoints import LocalEndpoint, RemoteEndpoint
+from sundog.console.coordinator_connections import LocalEndpoint, RemoteEndpoint
 
 MANUAL = (Path(__file__).parents[3] / "docs/reference/console.md").read_text(encoding="utf-8")
 

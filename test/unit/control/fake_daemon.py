@@ -10,7 +10,7 @@ from sundog.core.messages import request_codec
 from sundog.daemon import caller_rights
 from sundog.daemon.control_server import ControlServer
 from sundog.errors import NotPermitted
-from sundog.journal.audited import AuditedJournal
+from sundog.journal.audit_journal import AuditedJournal
 from unit.coordinator import group, status
 
 USER_AUTHORISATIONS = {

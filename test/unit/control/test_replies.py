@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock, Mock
 import jsonschema
 import pytest
 
-from sundog.control.operations import OPERATIONS
+from sundog.control.operation_table import OPERATIONS
 from sundog.control.replies.schema import build_components, find_records, list_fields
 from sundog.control.replies.table import REPLY_TYPES, TOP_LEVEL_TYPES
 from sundog.daemon.event_loop import Daemon

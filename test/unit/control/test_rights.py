@@ -12,7 +12,7 @@ import pytest
 
 from sundog.config.model import Rules
 from sundog.control import client
-from sundog.control.operations import COMMAND, MANAGE, OPERATIONS, READ, ROOT, TEXT, Operation
+from sundog.control.operation_table import COMMAND, MANAGE, OPERATIONS, READ, ROOT, TEXT, Operation
 from sundog.control.rights import Denied, Rights, check_permission, derive_rights
 from sundog.daemon import control_server
 from sundog.solaris import rbac

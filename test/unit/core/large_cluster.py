@@ -7,11 +7,11 @@ from simulation.group_rules import with_rules
 from sundog.config.fields import Cidr, PoolName, ZoneName
 from sundog.config.model import Cluster, NodeSpec, Resource
 from sundog.core.cause.codes import NODE_SILENT, Cause
-from sundog.core.group import device_records
+from sundog.core.group import pool_device_records
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.ledger.pool_devices import PoolDevices, join_tags
-from sundog.core.placement import forecast, moves
+from sundog.core.placement import forecast, state_transitions
 
 HOSTS = tuple(f"n{number}" for number in range(1, 33))
 GROUPS = 500
@@ -67,7 +67,7 @@ def running(large):
 
 def with_mirrors(ledger):
     draw = Random(4)
-    names = list(ledger.groups)[: device_records.max_devices(ledger) // 2]
+    names = list(ledger.groups)[: pool_device_records.max_devices(ledger) // 2]
     records = {name: PoolDevices((join_tags(draw.getrandbits(64) for _ in range(2)),)) for name in names}
     return ledger.with_groups(
         {name: replace(ledger.groups[name], devices={f"pool {name}": record}) for name, record in records.items()}
@@ -78,7 +78,7 @@ def without(ledger, hosts):
     """Return the ledger at the moment when these nodes are declared lost."""
     return ledger.with_groups(
         {
-            name: moves.release_from_owner(entry, Cause(NODE_SILENT, entry.owner, detail="2 s"))
+            name: state_transitions.release_from_owner(entry, Cause(NODE_SILENT, entry.owner, detail="2 s"))
             for name, entry in ledger.groups.items()
             if entry.owner in hosts
         }

@@ -18,7 +18,7 @@ from sundog.core.messages import effects, events
 from sundog.core.messages.check_result import failed_check
 from sundog.core.messages.frames import GroupReport
 from sundog.core.messages.requests import BeginMaintenance
-from sundog.core.recovery import failures
+from sundog.core.recovery import failure_records
 from sundog.kinds import MOVE
 from sundog.net.codec import pack, unpack
 from unit.core import test_maintenance
@@ -137,7 +137,7 @@ def test_foreign_text_that_an_earlier_version_has_stored_is_not_misread(text, ow
 def test_format_3_stores_the_cause_and_earlier_formats_the_frozen_text_whatever_the_wording(monkeypatch):
     monkeypatch.setattr(sentences, "TEMPLATES", dict.fromkeys(CODES, "reworded {finding}"))
     finding = Cause(codes.RESOURCE_FAILED, resource="db", monitor="page", detail="status 503")
-    entry = failures.add_failure(GroupEntry(), "n1", finding).with_causes(finding.with_code(codes.FAILED, "n1"))
+    entry = failure_records.add_failure(GroupEntry(), "n1", finding).with_causes(finding.with_code(codes.FAILED, "n1"))
     report = GroupReport("web", 1, "online", stored_finding=finding).with_sentence()
     for value in (entry, report):
         assert b"reworded" not in pack(value)
@@ -190,7 +190,7 @@ SEARCHES = {
     "sub",
 }
 #: These modules parse the text of earlier formats, or truncate text.
-PARSERS = ("legacy.py", Path(truncation.__file__).name, "findings.py")
+PARSERS = ("legacy.py", Path(truncation.__file__).name, "query_replies.py")
 #: These modules render the sentence of a stored cause.
 RENDERERS = ("ledger.py", "frames.py")
 #: The `reason` in these modules is plain text, with no stored cause behind it.

@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 from sundog.config.model import Cluster, FenceLevel, Group, NodeSpec, PingArbiter, Recovery, Resource, Timing
 from sundog.core.cause.codes import OTHER, RESOURCE_FAILED, Cause
 from sundog.core.group import permits
-from sundog.core.lead import operator_requests, plan, split_brain
-from sundog.core.lead.draft import LeaderView
+from sundog.core.lead import ledger_planner, operator_requests, split_brain
 from sundog.core.lead.fence_status import FenceTracker
+from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger import incarnation as runs
 from sundog.core.ledger import lease
 from sundog.core.ledger.ledger import (
@@ -31,9 +31,9 @@ from sundog.core.messages.effects import ExitMisconfigured, JournalMessage, Send
 from sundog.core.messages.frames import GroupReport, Heartbeat, Refused
 from sundog.core.messages.request_codec import parse_command
 from sundog.core.messages.requests import LeaderRequest
-from sundog.core.placement import group_placement, moves
-from sundog.core.recovery import failures
-from sundog.core.vote import authority, voters
+from sundog.core.placement import group_placement, state_transitions
+from sundog.core.recovery import failure_records
+from sundog.core.vote import leader_time_limits, voters
 from sundog.core.vote.reconfiguration import VoterPresence
 
 DIED = Cause(RESOURCE_FAILED, detail="died")
@@ -141,18 +141,18 @@ def test_new_cluster_waits_for_the_preferred_node_only_while_nodes_are_awaited()
 def test_failure_blocks_its_node_until_it_is_cleared(failed: list[str]) -> None:
     entry = GroupEntry()
     for node in failed:
-        entry = failures.add_failure(entry, node, DIED)
+        entry = failure_records.add_failure(entry, node, DIED)
     for node in NODES:
-        assert (failures.failure_objection("web", node, entry) is not None) == (node in failed)
-        assert failures.failure_objection("web", node, failures.clear_failures(entry, node)) is None
+        assert (failure_records.failure_objection("web", node, entry) is not None) == (node in failed)
+        assert failure_records.failure_objection("web", node, failure_records.clear_failures(entry, node)) is None
     assert sum(one.count for one in entry.failures) == len(failed)
-    assert failures.clear_failures(entry).failures == ()
+    assert failure_records.clear_failures(entry).failures == ()
 
 
 def test_latest_failures_keep_their_truncated_reasons() -> None:
     entry = GroupEntry()
     for node in ("n1", "n2", "n1", "n3"):
-        entry = failures.add_failure(entry, node, replace(DIED, detail=f"{node} died" + " again" * 100))
+        entry = failure_records.add_failure(entry, node, replace(DIED, detail=f"{node} died" + " again" * 100))
     assert [(one.node, one.count, one.reason[:7]) for one in entry.failures] == [
         ("n2", 1, ""),
         ("n1", 2, "n1 died"),
@@ -160,7 +160,7 @@ def test_latest_failures_keep_their_truncated_reasons() -> None:
     ]
     assert 80 < len(entry.failures[-1].reason) <= 100
     assert (
-        failures.failure_objection("web", "n2", entry)
+        failure_records.failure_objection("web", "n2", entry)
         == "failed here once; to clear the failure, run 'sundog group clear web'"
     )
 
@@ -168,18 +168,18 @@ def test_latest_failures_keep_their_truncated_reasons() -> None:
 def test_a_long_reason_of_a_failure_is_cut_at_a_word_and_keeps_its_remedy() -> None:
     what = "pool shopmail is on no device that this host sees" + ", nor anywhere else" * 9
     remedy = "; compare 'zpool import' here with a host that sees it, or ask the storage administrator"
-    reason = failures.add_failure(GroupEntry(), "n1", replace(DIED, detail=what + remedy)).failures[0].reason
+    reason = failure_records.add_failure(GroupEntry(), "n1", replace(DIED, detail=what + remedy)).failures[0].reason
     assert reason.startswith("pool shopmail is on no device") and reason.endswith(remedy)
     assert len(reason) < len(what)
     assert set(reason.replace(";", "").split()) <= {*what.split(), *remedy.split(), "..."}
 
 
 def test_a_failure_is_forgotten_after_the_window_and_not_before() -> None:
-    entry = failures.add_failure(GroupEntry(), "n1", DIED)
-    learned: failures.FailureTimes = {}
-    assert failures.expire_failures(100.0, "web", entry, learned, 60.0) is entry
-    assert failures.expire_failures(159.9, "web", entry, learned, 60.0) is entry
-    assert failures.expire_failures(160.0, "web", entry, learned, 60.0).failures == ()
+    entry = failure_records.add_failure(GroupEntry(), "n1", DIED)
+    learned: failure_records.FailureTimes = {}
+    assert failure_records.expire_failures(100.0, "web", entry, learned, 60.0) is entry
+    assert failure_records.expire_failures(159.9, "web", entry, learned, 60.0) is entry
+    assert failure_records.expire_failures(160.0, "web", entry, learned, 60.0).failures == ()
 
 
 # ---- leases, authority, failover
@@ -207,9 +207,9 @@ def test_silent_node_fails_over_at_the_timeout_and_not_before() -> None:
 
 
 def test_voter_accepts_other_ballots_when_its_promise_expires() -> None:
-    assert authority.refusal_remaining_s(10.5, False, 10.0, 0.8) == pytest.approx(0.3)
-    assert authority.refusal_remaining_s(10.8, False, 10.0, 0.8) == pytest.approx(0.0)
-    assert authority.refusal_remaining_s(10.5, True, 10.0, 0.8) == 0.0
+    assert leader_time_limits.refusal_remaining_s(10.5, False, 10.0, 0.8) == pytest.approx(0.3)
+    assert leader_time_limits.refusal_remaining_s(10.8, False, 10.0, 0.8) == pytest.approx(0.0)
+    assert leader_time_limits.refusal_remaining_s(10.5, True, 10.0, 0.8) == 0.0
 
 
 def test_failfast_deadline_is_set_only_while_a_group_is_active() -> None:
@@ -260,7 +260,7 @@ def test_a_report_frees_a_group_only_when_its_owner_has_stopped_this_epoch(
     state: str, force: bool, epoch: int, reported: str, current: bool
 ) -> None:
     entry = GroupEntry(state, "n1", 3, "b1", force)
-    after = moves.apply_report(entry, GroupReport("web", epoch, reported, "why"), current)
+    after = state_transitions.apply_report(entry, GroupReport("web", epoch, reported, "why"), current)
     assert (after.state == OFFLINE) == (reported == "stopped" and epoch == 3)
     assert (after.owner, after.epoch) == ("n1", 3)
     ledger(entry).with_group("web", after)  # raises on an illegal change
@@ -282,21 +282,23 @@ def test_a_report_frees_a_group_only_when_its_owner_has_stopped_this_epoch(
     ],
 )
 def test_group_that_was_due_to_stop_keeps_that_cause_when_its_owner_is_lost(entry: GroupEntry, said: str) -> None:
-    assert moves.release_from_owner(entry, SILENT).reason == said
+    assert state_transitions.release_from_owner(entry, SILENT).reason == said
 
 
 def test_force_outlasts_a_start_that_failed_and_ends_when_the_group_is_online() -> None:
-    starting = moves.begin_start(moves.release_from_owner(OWNED, SILENT), "n2", "b1", (SILENT,), ())
-    failed = moves.apply_report(starting, GroupReport("web", 4, "stopped", "no"), True)
+    starting = state_transitions.begin_start(
+        state_transitions.release_from_owner(OWNED, SILENT), "n2", "b1", (SILENT,), ()
+    )
+    failed = state_transitions.apply_report(starting, GroupReport("web", 4, "stopped", "no"), True)
     assert failed.state == OFFLINE and failed.force and [one.node for one in failed.failures] == ["n2"]
-    assert not moves.apply_report(starting, GroupReport("web", 4, "online"), True).force
+    assert not state_transitions.apply_report(starting, GroupReport("web", 4, "online"), True).force
 
 
 def test_retried_stop_ignores_the_report_of_the_first_attempt() -> None:
     again = GroupEntry(STOPPING, "n1", 3, "b1")
     report = GroupReport("web", 3, "stop-failed", "busy")
-    assert moves.apply_report(again, report, current=False) is again
-    assert moves.apply_report(again, report, current=True).state == STOP_FAILED
+    assert state_transitions.apply_report(again, report, current=False) is again
+    assert state_transitions.apply_report(again, report, current=True).state == STOP_FAILED
 
 
 # ---- requests
@@ -412,7 +414,7 @@ def test_permanent_refusal_waits_for_the_voters_and_makes_a_refused_leader_exit(
     peers.record_frame(20.0, "lan", "n2", "b1")
     cluster = Cluster("shop", "key", {node: NodeSpec(node, ()) for node in NODES}, {}, {}, TIMING)
     view = LeaderView(20.0, me, cluster, peers, elected_at, elected_at, FenceTracker(), split_brain.NO_SPLIT_BRAIN)
-    draft = plan.make_plan(view, replace(ledger(GroupEntry()), config_version=1), {}, {}, VoterPresence())
+    draft = ledger_planner.make_plan(view, replace(ledger(GroupEntry()), config_version=1), {}, {}, VoterPresence())
     assert [type(one) for one in draft.effects if not isinstance(one, JournalMessage) or one.code == "REFUSED"] == said
 
 
@@ -453,7 +455,7 @@ def test_removed_node_does_not_justify_a_forced_import(removed: bool) -> None:
     peers.record_frame(20.0, "self", "n1", "b1")
     peers.record_heartbeat("n1", "b1", FIRST, Heartbeat(1, 20.0, 1, "hn1"))
     view = LeaderView(20.0, "n1", cluster, peers, 10.0, 10.0, FenceTracker(), split_brain.SplitBrainView(absent=True))
-    entry = plan.make_plan(view, before, {}, {}, VoterPresence()).ledger.groups["web"]
+    entry = ledger_planner.make_plan(view, before, {}, {}, VoterPresence()).ledger.groups["web"]
     assert (entry.state, entry.owner, entry.force) == (STARTING, "n1", False)
 
 

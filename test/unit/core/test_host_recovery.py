@@ -6,8 +6,14 @@ from sundog.config.model import Monitor, Steps, Watch
 from sundog.core.messages.check_result import GOOD, CheckResult, failed_check
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.events import Tick
-from sundog.core.recovery.budget import RestartBudget
-from sundog.core.recovery.host import HostChecked, HostMonitorsConfigured, HostRecovery, HostScriptEnded, RunHostScript
+from sundog.core.recovery.host_monitor_recovery import (
+    HostChecked,
+    HostMonitorsConfigured,
+    HostRecovery,
+    HostScriptEnded,
+    RunHostScript,
+)
+from sundog.core.recovery.restart_limit import RestartBudget
 from sundog.incident.entry_fields import check_result_fields
 
 STEPS = Steps(restarts=1, restart_window_s=100.0, final="reset-host", script="/opt/fix")

@@ -10,7 +10,7 @@ from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block, LedgerIs, Write
 from sundog.core.placement import forecast
-from sundog.core.recovery import failures as recovery_failures
+from sundog.core.recovery import failure_records
 from sundog.net import fragments
 from sundog.net.codec import BodyPacker, pack_body, unpack_body
 from sundog.quorum.disk.client import SLOT_BYTES, QuorumDiskClient
@@ -39,7 +39,7 @@ def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(aft
     ledger = replace(
         ledger,
         groups={
-            name: recovery_failures.add_failure(
+            name: failure_records.add_failure(
                 entry, entry.owner, Cause(RESOURCE_FAILED, resource="data", detail=detail.format(name))
             )
             for name, entry in ledger.groups.items()
@@ -63,7 +63,7 @@ def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(aft
             for name, entry in ledger.groups.items()
         },
     )
-    ledger = recovery_failures.trim_details(ledger)
+    ledger = failure_records.trim_details(ledger)
     failures = [entry.failures[0] for entry in ledger.groups.values()]
     assert {one.resource for one in failures} == {"data"}
     assert sum(one.finding.detail != "…" for one in failures) > 100

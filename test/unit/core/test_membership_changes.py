@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from sundog.config.model import NodeSpec
-from sundog.core.lead import plan
-from sundog.core.lead.draft import LeaderView
+from sundog.core.lead import ledger_planner
+from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member.membership import Membership
@@ -46,7 +46,9 @@ def leader_reply(
             )
     cluster = replace(CLUSTER, nodes={node: NodeSpec(node, (), int(node in STORE_IDS)) for node in nodes})
     view = LeaderView(now, "n1", cluster, peers, 10.0, 10.0)
-    return plan.make_plan(view, ledger, {ask.id: ("n1", ask)}, {}, VoterPresence(answering=STORE_IDS)).replies[0][1]
+    return ledger_planner.make_plan(
+        view, ledger, {ask.id: ("n1", ask)}, {}, VoterPresence(answering=STORE_IDS)
+    ).replies[0][1]
 
 
 def apply_request(*nodes: str, names: tuple[str, ...] = ("n1", "n2")) -> RequestEnvelope:

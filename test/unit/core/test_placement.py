@@ -10,7 +10,7 @@ from simulation.group_rules import with_rules
 from sundog.config.model import Cluster, NodeSpec
 from sundog.core.cause.codes import NODE_SILENT, Cause
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOPPING, Ledger
-from sundog.core.placement import balance, forecast, group_placement, moves, scheduler
+from sundog.core.placement import balance, forecast, group_placement, scheduler, state_transitions
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 
@@ -45,7 +45,7 @@ def failures(draw):
         dead,
         ledger.with_groups(
             {
-                name: moves.release_from_owner(entry, Cause(NODE_SILENT))
+                name: state_transitions.release_from_owner(entry, Cause(NODE_SILENT))
                 for name, entry in ledger.groups.items()
                 if entry.state == ONLINE and entry.owner in dead
             }

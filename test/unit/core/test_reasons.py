@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.core.cause import codes
-from sundog.core.ledger import reasons
+from sundog.core.ledger import state_change_causes
 from sundog.core.ledger.ledger import GroupEntry, truncate_reason
 from sundog.core.messages.events import Activated, Deactivated, PreflightChecked, Requested
 from sundog.core.messages.request_codec import parse_command
@@ -94,7 +94,9 @@ def test_stop_that_finally_succeeds_is_not_reported_as_failed() -> None:
     cause = codes.Cause(codes.STOP_FAILED_RESET, "n1", detail="the pool is busy")
     entry = GroupEntry("stop-failed", "n1").with_causes(cause)
     assert entry.reason == "stop failed on n1, which resets itself: the pool is busy"
-    assert entry.with_causes(*reasons.causes_after_stop(entry)).reason == "stopped on n1 after a failed stop"
+    assert (
+        entry.with_causes(*state_change_causes.causes_after_stop(entry)).reason == "stopped on n1 after a failed stop"
+    )
 
 
 def test_truncated_reason_keeps_the_error_at_its_end() -> None:

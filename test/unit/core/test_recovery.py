@@ -13,7 +13,7 @@ from sundog.core.messages.check_result import failed_check
 from sundog.core.messages.effects import Activate, Deactivate, Effect, JournalMessage, Restart
 from sundog.core.messages.events import GroupFailed, PreflightChecked, ResourceHealthy, ResourceUnhealthy, Restarted
 from sundog.core.messages.request_codec import parse_command
-from sundog.core.recovery import failures
+from sundog.core.recovery import failure_records
 from sundog.core.recovery.local import WAIT, LocalRecovery, RecoveryDecision
 from sundog.kinds import MOVE, RESET, RESTART
 from sundog.resource import exec as exec_
@@ -353,6 +353,6 @@ def test_monitor_failure_uses_the_recovery_settings_of_that_monitor() -> None:
     ills = LocalRecovery(2.0)
     ills.record_failure(ResourceUnhealthy("web", "db", failed_check(SILENT, RESTART), "page"))
     assert ills.decide(0.0, group, True, False) == RecoveryDecision(finding=db_failure(SILENT, "page"), action=MOVE)
-    assert failures.recovery_settings(group, "db", "page").moves == 5
-    assert failures.recovery_settings(group, "db", "other") == DB.steps
-    assert failures.verification_period_s(group, DB) == 300.0 + 3 * 15.0
+    assert failure_records.recovery_settings(group, "db", "page").moves == 5
+    assert failure_records.recovery_settings(group, "db", "other") == DB.steps
+    assert failure_records.verification_period_s(group, DB) == 300.0 + 3 * 15.0

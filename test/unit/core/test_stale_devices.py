@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from sundog.core.group import device_records, exclusive_resources, stale_devices
-from sundog.core.group.stale_devices import DeviceLabel, DeviceState, Vdev
-from sundog.core.lead import data_loss
+from sundog.core.group import exclusive_resources, pool_device_records, stale_pool_devices
+from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState, Vdev
+from sundog.core.lead import data_loss_consent
 from sundog.core.ledger import formats, pool_devices
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
@@ -64,28 +64,28 @@ def guids(labels):
     ],
 )
 def test_current_devices_must_cover_the_vdev(tree, current, visible, stale):
-    assert guids(stale_devices.judge_import(tags(current), [label(guid, tree) for guid in visible]).stale) == stale
+    assert guids(stale_pool_devices.judge_import(tags(current), [label(guid, tree) for guid in visible]).stale) == stale
 
 
 def test_each_top_level_vdev_is_judged_and_one_without_a_record_is_left_to_zfs():
     visible = [label(A), label(D, SECOND, vdev=1)]
-    verdict = stale_devices.judge_import(tags([A], [C]), visible)
-    assert guids(verdict.stale) == [D] and stale_devices.abandoned_guids(verdict) == [C]
-    assert stale_devices.tags_after_accepting(tags([A], [C]), verdict) == tags([A], [D])
-    assert stale_devices.judge_import(tags([A]), visible) == (tuple(visible), (), ())
+    verdict = stale_pool_devices.judge_import(tags([A], [C]), visible)
+    assert guids(verdict.stale) == [D] and stale_pool_devices.abandoned_guids(verdict) == [C]
+    assert stale_pool_devices.tags_after_accepting(tags([A], [C]), verdict) == tags([A], [D])
+    assert stale_pool_devices.judge_import(tags([A]), visible) == (tuple(visible), (), ())
 
 
 def test_the_last_device_of_a_mirror_is_current_under_its_new_guid_and_the_detached_one_is_kept_out():
     alone = label(9, Vdev(9))
     detached = label(B, txg=500, history=1)
-    assert stale_devices.judge_import(tags([A]), [alone, detached]) == ((alone,), (), ())
-    assert guids(stale_devices.judge_import(tags([9]), [detached]).stale) == [B]
+    assert stale_pool_devices.judge_import(tags([A]), [alone, detached]) == ((alone,), (), ())
+    assert guids(stale_pool_devices.judge_import(tags([9]), [detached]).stale) == [B]
 
 
 def test_a_member_that_zfs_would_prefer_is_refused_only_if_it_has_another_history():
-    assert guids(stale_devices.judge_import(tags([A]), [label(A), label(B, txg=12, history=1)]).diverged) == [B]
-    assert not stale_devices.judge_import(tags([A]), [label(A), label(B, txg=12)]).diverged
-    assert not stale_devices.judge_import(tags([A]), [label(A), label(B, txg=8, history=1)]).diverged
+    assert guids(stale_pool_devices.judge_import(tags([A]), [label(A), label(B, txg=12, history=1)]).diverged) == [B]
+    assert not stale_pool_devices.judge_import(tags([A]), [label(A), label(B, txg=12)]).diverged
+    assert not stale_pool_devices.judge_import(tags([A]), [label(A), label(B, txg=8, history=1)]).diverged
 
 
 @pytest.mark.parametrize(
@@ -104,7 +104,7 @@ def test_a_member_that_zfs_would_prefer_is_refused_only_if_it_has_another_histor
 )
 def test_owner_records_the_devices_that_hold_its_writes(previous, states, current):
     found = [DeviceState(label(guid), **state) for guid, state in states.items()]
-    assert stale_devices.current_devices(tags(previous), found) == tags(current)
+    assert stale_pool_devices.current_devices(tags(previous), found) == tags(current)
 
 
 RECORD = PoolDevices(tags([A]), 1700000000)
@@ -113,25 +113,25 @@ ENTRY = GroupEntry("online", "n1", 3, exclusive_resources=("pool tank",), device
 
 def test_only_the_owner_of_this_epoch_is_believed_and_only_about_its_own_pools():
     new = {"pool tank": PoolDevices(tags([A, B])), "pool other": RECORD}
-    assert device_records.record_devices(ENTRY, GroupReport("db", 2, "online", devices=new), Ledger()) == ENTRY
-    assert device_records.record_devices(ENTRY, GroupReport("db", 3, "stopped", devices=new), Ledger()).devices == {
-        "pool tank": new["pool tank"]
-    }
+    assert pool_device_records.record_devices(ENTRY, GroupReport("db", 2, "online", devices=new), Ledger()) == ENTRY
+    assert pool_device_records.record_devices(
+        ENTRY, GroupReport("db", 3, "stopped", devices=new), Ledger()
+    ).devices == {"pool tank": new["pool tank"]}
 
 
 def test_a_full_ledger_takes_no_further_pool_but_keeps_its_records_up_to_date():
-    room = device_records.max_devices(Ledger(groups={"big": GroupEntry()}))
+    room = pool_device_records.max_devices(Ledger(groups={"big": GroupEntry()}))
     full = Ledger(groups={"big": GroupEntry(devices={"pool big": PoolDevices(tags(range(room)))})})
     report = GroupReport("db", 3, "online", devices={"pool tank": PoolDevices(tags([B, C]))})
-    assert not device_records.record_devices(replace(ENTRY, devices={}), report, full).devices
-    assert device_records.record_devices(ENTRY, report, full).devices == report.devices
+    assert not pool_device_records.record_devices(replace(ENTRY, devices={}), report, full).devices
+    assert pool_device_records.record_devices(ENTRY, report, full).devices == report.devices
 
 
 def test_a_report_leaves_out_what_is_recorded_only_while_the_group_is_online():
     ledger = Ledger(groups={"db": ENTRY})
     report = GroupReport("db", 3, "online", devices=ENTRY.devices)
-    assert not device_records.without_recorded(report, ledger).devices
-    assert device_records.without_recorded(replace(report, state="stopped"), ledger).devices == ENTRY.devices
+    assert not pool_device_records.without_recorded(report, ledger).devices
+    assert pool_device_records.without_recorded(replace(report, state="stopped"), ledger).devices == ENTRY.devices
 
 
 def test_the_record_travels_in_format_3_only():
@@ -185,12 +185,12 @@ def test_accepted_loss_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is
     ledger = Ledger(groups={group.name: replace(ENTRY, state="offline")})
     ask = AcceptDataLoss(group.name, "n2", 3, {"pool tank": tags([B])})
     for refused in (
-        data_loss.accept_data_loss(replace(ask, epoch=2), ledger, group, NodeConditions()),
-        data_loss.accept_data_loss(ask, ledger, group, NodeConditions({"n2": "it is drained"})),
+        data_loss_consent.accept_data_loss(replace(ask, epoch=2), ledger, group, NodeConditions()),
+        data_loss_consent.accept_data_loss(ask, ledger, group, NodeConditions({"n2": "it is drained"})),
     ):
         assert not refused.ok and refused.ledger is ledger
-    entry = data_loss.accept_data_loss(ask, ledger, group, NodeConditions()).ledger.groups[group.name]
-    assert pool_devices.from_identities(device_records.identities_with_devices(entry), "pool tank") == PoolDevices(
+    entry = data_loss_consent.accept_data_loss(ask, ledger, group, NodeConditions()).ledger.groups[group.name]
+    assert pool_devices.from_identities(pool_device_records.identities_with_devices(entry), "pool tank") == PoolDevices(
         tags([A]), 0, tags([B])
     )
     assert ledger.with_group(group.name, replace(entry, wanted="offline")).groups[group.name].devices == ENTRY.devices

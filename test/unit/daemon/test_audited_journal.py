@@ -10,7 +10,7 @@ from sundog.control.rights import ALL_RIGHTS, Rights
 from sundog.daemon.rate_limits import RateLimited, RateLimiter
 from sundog.incident import journal_entries, journal_order
 from sundog.incident.journal_entries import EntryFilter
-from sundog.journal.audited import AuditedJournal
+from sundog.journal.audit_journal import AuditedJournal
 
 START = 1_800_000_000.0
 HOURS_3 = 3 * 3600

@@ -8,7 +8,7 @@ import pytest
 
 from sundog.core.messages import effects, events
 from sundog.core.messages.effects import AnswerPermit, Permit
-from sundog.daemon.effects import EffectRunner
+from sundog.daemon.effect_handlers import EffectRunner
 from sundog.daemon.methods.permits import Permits
 
 

@@ -11,7 +11,7 @@ import pytest
 from sundog.config.model import Protection, Timing
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.messages.effects import SetDeadline
-from sundog.daemon.effects import EffectRunner
+from sundog.daemon.effect_handlers import EffectRunner
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.groups.state_machine import InstanceStatus
 from sundog.daemon.handover import group_handover

@@ -8,7 +8,7 @@ from typing import Any, AsyncIterator, Callable, Coroutine, Optional
 import pytest
 
 from sundog.config.model import Cluster, FenceLevel, Timing
-from sundog.config.sections.scsi import Scsi, reservation_key
+from sundog.config.sections.scsi_fencing import Scsi, reservation_key
 from sundog.daemon import scsi_reservations
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.errors import NotPermitted

@@ -9,7 +9,7 @@ from contextlib import closing
 
 import pytest
 
-from sundog.daemon.protection.deadline import DeadlineKeeper
+from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.failfast import sockets
 from sundog.failfast.server import listen
 

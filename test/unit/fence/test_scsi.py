@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from sundog.config.model import FenceLevel
-from sundog.config.sections.scsi import PREEMPT, Scsi, is_cluster_key, reservation_key, whole_disk
+from sundog.config.sections.scsi_fencing import PREEMPT, Scsi, is_cluster_key, reservation_key, whole_disk
 from sundog.errors import SundogError
 from sundog.fence.parts.device import OFF, ON, FenceFailed, NoAnswer
 from sundog.fence.parts.power_control import create_device, switch_off

@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from sundog.health.catalogue import PROBLEM_TYPES, SEVERITIES
+from sundog.health.problem_codes import PROBLEM_TYPES, SEVERITIES
 
 TOP = Path(__file__).parents[3]
 

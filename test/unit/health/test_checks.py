@@ -7,7 +7,7 @@ import pytest
 from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
-from sundog.health import checks, wire
+from sundog.health import check_problems, evidence_codec
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem
 
@@ -43,7 +43,9 @@ def paused(*names):
     ],
 )
 def test_the_problems_of_an_online_group(state, page, maintenance, online_s, expected):
-    found = checks.find_group_check_problems(WEB, "n1", paused(*maintenance), {"app": state}, {"page": page}, online_s)
+    found = check_problems.find_group_check_problems(
+        WEB, "n1", paused(*maintenance), {"app": state}, {"page": page}, online_s
+    )
     assert [(one.code, one.planned) for one in found] == expected
 
 
@@ -58,7 +60,7 @@ def test_the_problems_of_an_online_group(state, page, maintenance, online_s, exp
 )
 def test_the_problems_of_a_monitor_of_the_host(state, maintenance, expected):
     cluster = Cluster("shop", "key", {}, {}, {}, monitors=(PAGE,))
-    found = checks.find_host_monitor_problems(cluster, "n1", paused(*maintenance), {"page": row(state)})
+    found = check_problems.find_host_monitor_problems(cluster, "n1", paused(*maintenance), {"page": row(state)})
     assert [(one.code, one.planned) for one in found] == expected
 
 
@@ -74,7 +76,7 @@ def test_a_report_arrives_as_it_was_sent_and_a_problem_of_a_later_version_is_not
         True,
     )
     plain = json.loads(json.dumps(report._asdict()))
-    assert wire.read_report(plain) == report
+    assert evidence_codec.read_report(plain) == report
     plain["problems"] = [["fan-failed", "fan0", "n1", "a fan stands still", "replace it", None, False, "more"]]
-    (later,) = wire.read_report({**plain, "more": 1}).problems
+    (later,) = evidence_codec.read_report({**plain, "more": 1}).problems
     assert (later.severity, later.message) == ("unknown", "a fan stands still")

@@ -14,7 +14,7 @@ from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
 from sundog.daemon import history_store
 from sundog.incident import history_merge
-from sundog.incident.outages import read_outages
+from sundog.incident.downtime_statistics import read_outages
 from unit.incident.history_cluster import NAMES, Cluster, Node
 
 HANGS = Cause(codes.FAILOVER, "n2", resource="sql", monitor="query", detail="no answer")

@@ -15,7 +15,7 @@ import pytest
 from sundog.cli.main import run
 from sundog.daemon.history_store import HistoryStore
 from sundog.incident import queries
-from sundog.incident.outages import read_outages
+from sundog.incident.downtime_statistics import read_outages
 from sundog.incident.timestamps import format_timestamp
 from unit.incident.history_cluster import BEGAN, NAMES, fetch
 

@@ -14,11 +14,11 @@ from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.joining import authentication, invitation_code, inviting_cluster, listener
 from sundog.joining.admission import JoiningHost, NotAdmitted, parse_joining_host
-from sundog.joining.connect import JoinHandshakeFailed, connect_to_inviter
-from sundog.joining.connection import JoinConnectionLost
 from sundog.joining.inviter import Inviter
 from sundog.joining.inviting_cluster import InvitingCluster
 from sundog.joining.joiner import JoinOffer, NotJoined, join_cluster
+from sundog.joining.joiner_connect import JoinHandshakeFailed, connect_to_inviter
+from sundog.joining.json_connection import JoinConnectionLost
 from sundog.joining.listener import InvitationListener
 from sundog.joining.node_paths import NodePaths
 from sundog.net.tcp.certificate import TemporaryCertificate, create_certificate

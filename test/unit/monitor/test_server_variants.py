@@ -10,7 +10,7 @@ import pytest
 from sundog.config.load import validate
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.config.compatibility import check_readable_by_all_nodes
+from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, State
 from sundog.monitor.parts import connection

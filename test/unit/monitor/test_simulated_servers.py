@@ -10,7 +10,7 @@ import pytest
 from sundog.config.load import parse, validate
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.config.compatibility import check_readable_by_all_nodes
+from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition
 from sundog.method_args import build_params

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from sundog.config.model import Steps
-from sundog.monitord import replay, result_history
+from sundog.monitord import result_history, result_replay
 from sundog.monitord.health_state import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
 from sundog.monitord.result_history import DAY_S, HistoryWriter, Sample
 from sundog.monitord.scheduler import CheckScheduler
@@ -36,7 +36,7 @@ def test_results_are_read_back_across_midnight_and_past_a_torn_record(tmp_path):
         file.write(bytes(8))
     store(tmp_path, samples[2])
     assert stored(tmp_path) == samples and stored(tmp_path, NOW + 10) == samples[2:]
-    assert replay.plot_points(samples, 60)[1] == {"time": NOW, "took_s": 30, "state": BAD, "count": 2}
+    assert result_replay.plot_points(samples, 60)[1] == {"time": NOW, "took_s": 30, "state": BAD, "count": 2}
 
 
 def test_old_days_and_those_beyond_the_bound_are_removed(tmp_path):
@@ -85,7 +85,7 @@ def live(server, within_s=5.0, tries=2):
 
 
 def replayed(watch, within_s=5.0, tries=2):
-    again = replay.Replay(within_s, tries)
+    again = result_replay.Replay(within_s, tries)
     for _, sample in watch.samples:
         again.add_sample(sample)
     return again.failures
@@ -114,8 +114,8 @@ def test_laxer_settings_are_undecided_where_a_restart_came_first():
 
 
 def test_failures_escalate_through_the_recovery_actions_and_expire():
-    failures = [replay.ReplayedFailure(at, "") for at in (0, 10, 20, 30, 5000)]
-    assert [one["action"] for one in replay.predict_actions(failures, Steps(), 3600)] == [
+    failures = [result_replay.ReplayedFailure(at, "") for at in (0, 10, 20, 30, 5000)]
+    assert [one["action"] for one in result_replay.predict_actions(failures, Steps(), 3600)] == [
         "restart",
         "restart",
         "move",

@@ -17,7 +17,7 @@ from sundog.core.cause.codes import NO_NODE, RESOURCE_FAILED, Cause
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.messages.frames import Block
 from sundog.core.placement import group_placement
-from sundog.core.recovery import failures
+from sundog.core.recovery import failure_records
 from sundog.net.frame import cluster_id
 from sundog.quorum.device import QuorumDeviceRefused
 from sundog.quorum.disk.client import _SLOT_HEAD, IO_UNIT_BYTES, SLOT_BYTES, DiskFailed, DiskUnusable, QuorumDiskClient
@@ -407,7 +407,7 @@ def test_a_hundred_groups_that_have_failed_on_all_of_32_nodes_fit_into_a_slot(pa
                 f"method of process {seeds.randrange(99999)} on {node} ended with status 1: "
                 f"cannot import 'tank{n}': one or more devices is unavailable"
             )
-            entry = failures.add_failure(entry, node, Cause(RESOURCE_FAILED, resource="pool", detail=said))
+            entry = failure_records.add_failure(entry, node, Cause(RESOURCE_FAILED, resource="pool", detail=said))
         ledger = ledger.with_group(group.name, entry)
         why = group_placement.place_group(group, group_placement.NodeConditions(), ledger).reasons
         ledger = ledger.with_group(group.name, replace(entry, owner=nodes[0]).with_causes(Cause(NO_NODE, detail=why)))

@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from sundog.config.load import parse
-from sundog.incident.durations import GroupDurations
+from sundog.incident.start_stop_durations import GroupDurations
 from sundog.rehearsal.faults import single_faults
 from sundog.rehearsal.report import rehearse
 from sundog.rehearsal.simulation_run import SimulationRun

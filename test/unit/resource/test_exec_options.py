@@ -10,12 +10,12 @@ from typing import Any, Iterator, Sequence
 
 import pytest
 
-from sundog.config import time_limits
+from sundog.config import start_stop_timeouts
 from sundog.config.fields import AbsPath, Boolean, Command
 from sundog.config.load import validate
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.config.compatibility import check_readable_by_all_nodes
+from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition
 from sundog.resource import exec as exec_
@@ -215,9 +215,9 @@ def test_long_timeouts_extend_all_dependent_timeouts() -> None:
     lines = smf_instances.instance_definitions(cluster.groups["web"])[APP].lines
     assert {"setprop start/timeout_seconds = count: 3660", "setprop stop/timeout_seconds = count: 7210"} <= set(lines)
     assert "setprop start/timeout_seconds = count: 7320\n" in smf_instances.timeouts_batch(cluster, {"web": 2})
-    assert time_limits.ordered_restart_s(cluster, ["web"]) == 3 * 3600 + 2 * 120
-    assert time_limits.shutdown_s(cluster) == 300 + 7200 + 120
-    assert time_limits.shutdown_s(examine_config("timeout: 1h", "protection: {shutdown: 2m}\n").cluster) == 120
+    assert start_stop_timeouts.ordered_restart_s(cluster, ["web"]) == 3 * 3600 + 2 * 120
+    assert start_stop_timeouts.shutdown_s(cluster) == 300 + 7200 + 120
+    assert start_stop_timeouts.shutdown_s(examine_config("timeout: 1h", "protection: {shutdown: 2m}\n").cluster) == 120
 
 
 @pytest.mark.parametrize("keys", ["oneshot: true", "pidfile: /run/pid", "timeout: 10m", "stop_timeout: 1h"])

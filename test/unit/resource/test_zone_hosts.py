@@ -7,7 +7,7 @@ import pytest
 
 from sundog.config.fields import ZoneName
 from sundog.config.load import validate
-from sundog.config.problems import ERROR, RISK, WARNING
+from sundog.config.validation_errors import ERROR, RISK, WARNING
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import parameters, vnic, zone

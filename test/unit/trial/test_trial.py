@@ -12,16 +12,16 @@ import pytest
 
 from sundog.cli import trial as command
 from sundog.cli.main import run
-from sundog.cli.parts.session import Failed, Session
+from sundog.cli.parts.command_context import Failed, Session
 from sundog.errors import SundogError
 from sundog.system.run import CommandMissing
 from sundog.trial import cleanup, pool, steps, zone
-from sundog.trial.actions import TrialActions
 from sundog.trial.address import free_network
 from sundog.trial.cleanup import CreatedObjects, TrialFailed
+from sundog.trial.command_recorder import CommandRecorder, TrialInterrupted
+from sundog.trial.host_actions import TrialActions
 from sundog.trial.one_host import TrialOptions
-from sundog.trial.recorder import CommandRecorder, TrialInterrupted
-from sundog.trial.remote import RemoteTrialHost, TrialServer
+from sundog.trial.remote_host import RemoteTrialHost, TrialServer
 from sundog.trial.steps import StepOutcome, run_steps, step
 from unit.scripted import Script
 

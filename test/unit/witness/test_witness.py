@@ -15,7 +15,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from sundog.config.witness import WitnessConfig
+from sundog.config.witness_config import WitnessConfig
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
 from sundog.errors import ConfigProblem, SundogError

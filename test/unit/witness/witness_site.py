@@ -7,7 +7,7 @@ import threading
 from pathlib import Path
 from typing import Optional
 
-from sundog.config.witness import WitnessConfig
+from sundog.config.witness_config import WitnessConfig
 from sundog.quorum.witness_client import WitnessClient
 from sundog.witness.server import WitnessServer
 from unit.ports import free_port

@@ -6,13 +6,13 @@ This module is slow to import. A command that also has read-only subcommands imp
 import os
 from pathlib import Path
 
-from sundog.cli.parts.session import Session
-from sundog.config.edit import CannotEdit
+from sundog.cli.parts.command_context import Session
 from sundog.config.fault_tolerance import no_redundancy_warnings
 from sundog.config.install import DIRECTORY, resolve_file
 from sundog.config.load import ValidationResult, read_text_file, validate
+from sundog.config.membership_edits import CannotEdit
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder
-from sundog.config.problems import WARNING, ConfigError
+from sundog.config.validation_errors import WARNING, ConfigError
 
 
 def path() -> str:

@@ -5,7 +5,7 @@ from typing import Any
 
 import click
 
-from sundog.cli.parts.session import Failed
+from sundog.cli.parts.command_context import Failed
 from sundog.system.log import sanitize
 
 passphrase_option = click.option(

@@ -7,15 +7,15 @@ from typing import Any, Callable, Mapping, Optional
 
 import click
 
-from sundog.cli.parts import version_stamp
+from sundog.cli.parts import export_version_comment
+from sundog.cli.parts.command_context import FAILED, Failed, Session, TimedOut
 from sundog.cli.parts.dry_run import format_estimate
-from sundog.cli.parts.session import FAILED, Failed, Session, TimedOut
 from sundog.config.install import DIRECTORY
-from sundog.config.limits import require_coordinator_accepts
 from sundog.config.load import validate_file
 from sundog.config.model import Cluster
-from sundog.config.problems import ConfigError
-from sundog.control.user_label import current_user_label
+from sundog.config.size_limits import require_coordinator_accepts
+from sundog.config.validation_errors import ConfigError
+from sundog.control.audit_user_name import current_user_label
 from sundog.json_types import Plain
 from sundog.system.log import sanitize
 from sundog.terminal import formatting
@@ -55,7 +55,7 @@ def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
         raise ConfigError(reading.problems)
     for problem in reading.problems:
         click.echo(sanitize(str(problem)), err=True)
-    source, base = version_stamp.split(reading.cluster.source, reading.cluster.name)
+    source, base = export_version_comment.split(reading.cluster.source, reading.cluster.name)
     return replace(reading.cluster, source=source), base
 
 

@@ -5,8 +5,8 @@ from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.parts.request_outcome import GroupGoal
-from sundog.cli.parts.session import FAILED, Session
+from sundog.cli.parts.command_context import FAILED, Session
+from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.language import localise

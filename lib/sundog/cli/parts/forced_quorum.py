@@ -6,8 +6,8 @@ from typing import Any, Optional
 
 import click
 
-from sundog.cli.parts.session import Failed, Session, TimedOut
-from sundog.control.user_label import current_user_label
+from sundog.cli.parts.command_context import Failed, Session, TimedOut
+from sundog.control.audit_user_name import current_user_label
 from sundog.terminal import formatting
 
 ForcedQuorumPlan = dict[str, Any]

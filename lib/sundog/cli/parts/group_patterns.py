@@ -3,7 +3,7 @@
 from fnmatch import fnmatchcase
 from typing import Collection, Sequence
 
-from sundog.cli.parts.session import Failed
+from sundog.cli.parts.command_context import Failed
 
 
 def is_pattern(pattern: str) -> bool:

@@ -6,11 +6,11 @@ from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional
 import click
 
 from sundog.cli.parts.cause_codes import has_older_leader
+from sundog.cli.parts.command_context import Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
 from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
+from sundog.cli.parts.group_request_outcome import is_in_use, is_online, with_owner
 from sundog.cli.parts.progress import Progress
-from sundog.cli.parts.request_outcome import is_in_use, is_online, with_owner
-from sundog.cli.parts.session import Failed, Session, TimedOut, json_option, pass_session
 from sundog.control.client import Refused
 from sundog.terminal.formatting import describe_progress, format_age
 

@@ -10,7 +10,7 @@ import time
 from contextlib import suppress
 from typing import Any, Callable, Mapping, Optional
 
-from sundog.cli.parts.session import Session
+from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 from sundog.errors import SundogError

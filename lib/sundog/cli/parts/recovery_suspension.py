@@ -5,9 +5,9 @@ from typing import Any, Callable, Sequence
 import click
 
 from sundog.cli.parts import maintenance
-from sundog.cli.parts.session import Session, json_option, pass_session
+from sundog.cli.parts.command_context import Session, json_option, pass_session
 from sundog.config.fields import quoted
-from sundog.control.user_label import current_user_label
+from sundog.control.audit_user_name import current_user_label
 from sundog.errors import ConfigProblem
 
 QualifiedName = tuple[str, str]  # group and name; a host monitor has no group
@@ -25,7 +25,7 @@ def resolve_name(wanted: str, parts: Sequence[QualifiedName], kind: str, where: 
     names = [label(*part) for part in matches or parts]
     if matches:
         raise ConfigProblem(f"{len(matches)} groups have a {kind} {quoted(wanted)}", f"write {' or '.join(names)}")
-    from sundog.config.shape import closest_match
+    from sundog.config.schema_shapes import closest_match
 
     near = closest_match(wanted, [*names, *(name for _, name in parts)])
     raise ConfigProblem(

@@ -3,7 +3,7 @@
 from typing import Any, Mapping, Sequence
 
 from sundog.cli.parts.cause_codes import is_unknown_operation
-from sundog.cli.parts.session import Failed, Session
+from sundog.cli.parts.command_context import Failed, Session
 from sundog.control.client import REPLY_TIMEOUT_S, Refused
 from sundog.terminal import formatting
 

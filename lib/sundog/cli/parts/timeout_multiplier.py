@@ -5,7 +5,7 @@ from typing import Any, Mapping, Optional
 
 import click
 
-from sundog.cli.parts.session import Failed, Session, TimedOut
+from sundog.cli.parts.command_context import Failed, Session, TimedOut
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
 
 FACTOR = click.FloatRange(1, MAX_MULTIPLIER)

@@ -4,7 +4,7 @@ from typing import Iterator, Mapping
 
 from sundog.config.fields import Duration, Name, Word, quoted
 from sundog.config.model import Alert
-from sundog.config.shape import Key, ListOf, ParsedSection, ProblemCollector, Scalar, closest_match
+from sundog.config.schema_shapes import Key, ListOf, ParsedSection, ProblemCollector, Scalar, closest_match
 from sundog.kinds import ALERTS
 
 

@@ -4,7 +4,7 @@ from typing import Any, Iterable
 
 from sundog.config.fields import AbsPath, Address, Command, Name, Word, quoted
 from sundog.config.model import ClusterLink, Reaction, Trigger
-from sundog.config.shape import (
+from sundog.config.schema_shapes import (
     Integer,
     Key,
     ListOf,

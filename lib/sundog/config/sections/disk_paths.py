@@ -7,7 +7,7 @@ devfsadm/disk_link.c).
 from typing import Any, Mapping
 
 from sundog.config.fields import RawPartition, quoted
-from sundog.config.shape import Key, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar
+from sundog.config.schema_shapes import Key, LocatedValue, Named, ParsedSection, ProblemCollector, Scalar
 
 #: A node, and the path of a device on that node.
 NodeDevice = tuple[str, str]

@@ -7,8 +7,8 @@ The tables are derived from the agents' sources (github.com/ClusterLabs/fence-ag
 from typing import Any, Iterable, Mapping, NamedTuple
 
 from sundog.config.fields import AbsPath, Field, Word, strangers
-from sundog.config.problems import RISK, WARNING
-from sundog.config.shape import Key, Named, ParsedSection, ProblemCollector, Scalar, closest_match
+from sundog.config.schema_shapes import Key, Named, ParsedSection, ProblemCollector, Scalar, closest_match
+from sundog.config.validation_errors import RISK, WARNING
 
 #: Agents that leave the host running. They close a network or storage port that is reopened later, treat silence as
 #: "off", or do something other than cut the power.

@@ -9,9 +9,9 @@ from typing import Any
 
 from sundog.config.fields import Duration, Word, quoted
 from sundog.config.model import Cluster, FenceLevel
-from sundog.config.problems import WARNING
-from sundog.config.sections import arbiter, scsi
-from sundog.config.shape import Key, ParsedSection, ProblemCollector, Scalar, closest_match
+from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Scalar, closest_match
+from sundog.config.sections import ping_tie_breaker, scsi_fencing
+from sundog.config.validation_errors import WARNING
 from sundog.kinds import FENCES
 
 #: Keys that every type of device has.
@@ -102,7 +102,7 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
                 "add a fence device before it",
                 WARNING,
             )
-    scsi.check(top, report)
+    scsi_fencing.check(top, report)
 
 
 def _device_identity(level: ParsedSection) -> tuple[str, ...]:
@@ -124,7 +124,7 @@ def build_levels(top: ParsedSection) -> dict[str, tuple[FenceLevel, ...]]:
         for node, found in top.record("fence").items()
     }
     delayed = any(level.delay_s for node_levels in levels.values() for level in node_levels)
-    if delayed or len(levels) < 2 or not arbiter.is_configured(top.record("quorum")):
+    if delayed or len(levels) < 2 or not ping_tie_breaker.is_configured(top.record("quorum")):
         return levels
     first = min(levels)
     return {**levels, first: (replace(levels[first][0], delay_s=HEAD_START_S), *levels[first][1:])}
@@ -184,11 +184,11 @@ def describe_protection(cluster: Cluster) -> list[str]:
 def _describe_guarantee(cluster: Cluster, levels: tuple[FenceLevel, ...]) -> str:
     if cluster.recovery.fencing != "required":
         return "its groups fail over when its lease expires, even if fencing fails (recovery.fencing: tried)"
-    barred = next((level.params for level in levels if isinstance(level.params, scsi.Scsi)), None)
+    barred = next((level.params for level in levels if isinstance(level.params, scsi_fencing.Scsi)), None)
     if barred is None:
         return "its groups fail over only when it is known to be off: a paused or hung host cannot write"
     others = any(map(cuts_power, levels))
     return (
         f"its groups fail over only when its lease has expired and its key is removed from these disks"
-        f"{', or it is known to be off' if others else ''}: {scsi.describe_protection(barred)}"
+        f"{', or it is known to be off' if others else ''}: {scsi_fencing.describe_protection(barred)}"
     )

@@ -5,9 +5,19 @@ from typing import Any, ClassVar, Mapping, Optional, Union
 
 from sundog.config.fields import AbsPath, Name, Network
 from sundog.config.model import Cluster, DiskHolder, DiskLink, LanLink, NodeSpec, SerialLink
-from sundog.config.problems import RISK, SourcePosition
+from sundog.config.schema_shapes import (
+    Integer,
+    Key,
+    ListOf,
+    Named,
+    ParsedSection,
+    ProblemCollector,
+    Scalar,
+    Section,
+    Typed,
+)
 from sundog.config.sections import disk_paths
-from sundog.config.shape import Integer, Key, ListOf, Named, ParsedSection, ProblemCollector, Scalar, Section, Typed
+from sundog.config.validation_errors import RISK, SourcePosition
 
 Link = Union[LanLink, SerialLink, DiskLink]
 

@@ -5,9 +5,9 @@ from typing import Any, Mapping, Sequence
 
 from sundog.config.fields import Command, Duration, Fmri, Name, ZoneName, quoted
 from sundog.config.model import Monitor, Resource, Steps, Watch
-from sundog.config.problems import WARNING
+from sundog.config.schema_shapes import Integer, Key, ParsedSection, ProblemCollector, Scalar, closest_match
 from sundog.config.sections import recovery, single_mode
-from sundog.config.shape import Integer, Key, ParsedSection, ProblemCollector, Scalar, closest_match
+from sundog.config.validation_errors import WARNING
 from sundog.kinds import MONITORS
 
 MAX_TRIES = 20

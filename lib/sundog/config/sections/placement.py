@@ -7,8 +7,7 @@ from typing import Iterable, Mapping, Sequence
 
 from sundog.config.fields import BYTES, Field, Name, Size, Word, quoted
 from sundog.config.model import Cluster, Group, Rules
-from sundog.config.problems import WARNING
-from sundog.config.shape import (
+from sundog.config.schema_shapes import (
     Integer,
     Key,
     ListOf,
@@ -20,6 +19,7 @@ from sundog.config.shape import (
     Scalar,
     closest_match,
 )
+from sundog.config.validation_errors import WARNING
 
 _NUMBER = re.compile(r"[0-9]{1,6}(\.[0-9]{1,3})?")
 _WINDOW = re.compile(r"([01]?[0-9]|2[0-3]):([0-5][0-9]) ?[-–] ?([01]?[0-9]|2[0-3]|24(?=:00)):([0-5][0-9])")

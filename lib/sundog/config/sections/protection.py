@@ -4,7 +4,7 @@ from typing import Optional
 
 from sundog.config.fields import AbsPath, Address, Duration, Name, Size, Word, quoted, strangers
 from sundog.config.model import Probe, Protection, Watchdog
-from sundog.config.shape import (
+from sundog.config.schema_shapes import (
     Integer,
     Key,
     Named,
@@ -15,7 +15,7 @@ from sundog.config.shape import (
     Typed,
     closest_match,
 )
-from sundog.config.time_limits import LONGEST_SHUTDOWN_S
+from sundog.config.start_stop_timeouts import LONGEST_SHUTDOWN_S
 
 
 class Expiry(Word):

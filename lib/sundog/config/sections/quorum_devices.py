@@ -5,11 +5,11 @@ from typing import Any, Mapping
 
 from sundog.config.fields import AbsPath, Address, Field, Name, Word, strangers
 from sundog.config.model import DiskHolder, NodeSpec, PassiveHolder, WitnessHolder, ZooKeeperHolder
-from sundog.config.problems import RISK, WARNING, SourcePosition
+from sundog.config.schema_shapes import Integer, Key, ListOf, ParsedSection, ProblemCollector, Scalar, Section, Typed
 from sundog.config.sections import disk_paths
 from sundog.config.sections.placement import amounts
-from sundog.config.sections.scsi import whole_disk
-from sundog.config.shape import Integer, Key, ListOf, ParsedSection, ProblemCollector, Scalar, Section, Typed
+from sundog.config.sections.scsi_fencing import whole_disk
+from sundog.config.validation_errors import RISK, WARNING, SourcePosition
 
 ENSEMBLE = "zookeeper"
 _MIN_TIMEOUT_WITH_WITNESS_S = 1.0

@@ -9,8 +9,7 @@ from typing import Mapping
 
 from sundog.config.fields import AbsPath, Duration, Word
 from sundog.config.model import Steps, Watch
-from sundog.config.problems import WARNING
-from sundog.config.shape import (
+from sundog.config.schema_shapes import (
     OFF,
     Integer,
     Key,
@@ -22,6 +21,7 @@ from sundog.config.shape import (
     Shape,
     Switch,
 )
+from sundog.config.validation_errors import WARNING
 
 MAX_RESTARTS = 100
 MAX_FAILOVERS = 31

@@ -5,7 +5,7 @@ from dataclasses import replace
 from yaml.nodes import MappingNode, Node
 
 from sundog.config.fields import Word
-from sundog.config.shape import LocatedValue, Named, ParsedSection, ProblemCollector, Section
+from sundog.config.schema_shapes import LocatedValue, Named, ParsedSection, ProblemCollector, Section
 
 SINGLE = "single"
 CLUSTER_ONLY_KEYS = ("nodes", "links", "quorum", "ledger", "zookeeper", "fence", "on_double_owner")

@@ -9,7 +9,7 @@ from typing import Mapping
 
 from sundog.config.fields import quoted
 from sundog.config.install import FILE, PRIVATE_MODE, path_inside
-from sundog.config.limits import MAX_FILE_BYTES, larger_than_limit
+from sundog.config.size_limits import MAX_FILE_BYTES, larger_than_limit
 from sundog.errors import ConfigProblem
 
 

@@ -6,8 +6,8 @@ from sundog.config import yaml_editor
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE
 from sundog.config.load import validate
-from sundog.config.problems import ConfigError
 from sundog.config.text_diff import LineMatcher, unified_diff
+from sundog.config.validation_errors import ConfigError
 from sundog.resource import parameters
 
 #: The text of each file by name, including cluster.yaml.

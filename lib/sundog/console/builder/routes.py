@@ -11,9 +11,9 @@ from starlette.routing import BaseRoute, Route
 from sundog.config import json_schema, schema, yaml_editor
 from sundog.config.install import FILE
 from sundog.config.yaml_parser import MAX_DEPTH
-from sundog.console.builder import archive, drafts, members
+from sundog.console.builder import archive, drafts, membership_edits
 from sundog.console.request_context import read_json_body
-from sundog.control.operations import TEXT, TEXT_MAPPING, BadRequest, RequestField, parse_field
+from sundog.control.operation_table import TEXT, TEXT_MAPPING, BadRequest, RequestField, parse_field
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.resource import parameters
@@ -79,8 +79,10 @@ def _edit_draft(fields: RequestBody) -> Answer:
 
 
 def _change_member(fields: RequestBody) -> Answer:
-    kind = parse_field("kind", RequestField(allowed=tuple(members.SECTION_PATHS)), fields)
-    return members.change_member(_parse_draft(fields), kind, parse_field("name", TEXT, fields), _parse_value(fields))
+    kind = parse_field("kind", RequestField(allowed=tuple(membership_edits.SECTION_PATHS)), fields)
+    return membership_edits.change_member(
+        _parse_draft(fields), kind, parse_field("name", TEXT, fields), _parse_value(fields)
+    )
 
 
 def _merge_drafts(fields: RequestBody) -> Answer:

@@ -12,8 +12,8 @@ import time
 from typing import Any, Mapping, Optional
 from urllib.parse import quote_plus, urlencode, urlsplit
 
-from sundog.console.login import accounts
-from sundog.console.login.accounts import MappedLogin
+from sundog.console.login import oidc_account_mapping
+from sundog.console.login.oidc_account_mapping import MappedLogin
 from sundog.console.settings import OidcProvider
 from sundog.errors import SundogError
 from sundog.text import clean
@@ -81,9 +81,9 @@ class OidcClient:
             claims.pop("email", None)
             claims.pop("email_verified", None)
             claims.update(self._userinfo(tokens, claims))
-        elif accounts.needs_groups(provider, claims):
+        elif oidc_account_mapping.needs_groups(provider, claims):
             claims = {**self._userinfo(tokens, claims), **claims}
-        return accounts.choose_account(provider, claims)
+        return oidc_account_mapping.choose_account(provider, claims)
 
     def _userinfo(self, tokens: Mapping[str, Any], claims: Mapping[str, Any]) -> dict[str, Any]:
         userinfo = self._fetch(self._endpoint("userinfo"), {"Authorization": f"Bearer {tokens.get('access_token')}"})

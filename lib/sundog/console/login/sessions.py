@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from typing import Callable, Optional
 
-from sundog.console.endpoints import PORT
+from sundog.console.coordinator_connections import PORT
 
 #: A browser accepts a cookie with this prefix only over HTTPS, and only for this host.
 COOKIE = "__Host-sundog"

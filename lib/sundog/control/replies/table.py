@@ -1,4 +1,4 @@
-"""The reply type of each operation in control/operations.py."""
+"""The reply type of each operation in control/operation_table.py."""
 
 from sundog.control.replies import (
     access,

@@ -16,7 +16,7 @@ from sundog.config.model import Cluster, Group
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.member.membership import LastHeartbeat
-from sundog.core.placement import moves
+from sundog.core.placement import state_transitions
 
 _CONFIGURATION_DIFFERS = (
     "its resources differ between the active configuration and the leader's: either a rollout is in progress, "
@@ -125,7 +125,7 @@ def start_objection(group: Group, entry: GroupEntry, cluster: Cluster, ledger: L
     """
     lags = entry.changed and cluster.digest != ledger.config_digest
     differs = lags or ((entry.epoch or entry.exclusive_resources) and entry.exclusive_resources != group.holds)
-    return _CONFIGURATION_DIFFERS if differs else moves.resource_conflict(group, ledger)
+    return _CONFIGURATION_DIFFERS if differs else state_transitions.resource_conflict(group, ledger)
 
 
 def follow_configuration(cluster: Cluster, ledger: Ledger, agreed: bool) -> Ledger:

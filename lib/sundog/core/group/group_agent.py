@@ -3,7 +3,7 @@
 The agent keeps a local record for every group that is, or may be, active on this node. It keeps the record of a stopped
 group until the ledger has registered the stop. `reconcile` compares these records with the ledger and returns the
 effects that close the gap. The records also go to the leader in every heartbeat, and the leader advances the ledger on
-their evidence (core/placement/moves.py).
+their evidence (core/placement/state_transitions.py).
 
 A coordinator that restarts adopts the groups that are already running (rule 8). If a resource of an online group
 becomes unhealthy, the agent restarts it locally, and reports the failure to the leader when restarts do not help
@@ -18,7 +18,7 @@ from sundog.config.model import Cluster
 from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.cause.truncation import truncate_details
-from sundog.core.group import dependencies, device_records, permits
+from sundog.core.group import dependencies, permits, pool_device_records
 from sundog.core.ledger import failure_causes, formats, lease
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
@@ -44,7 +44,7 @@ from sundog.core.messages.events import (
     RestartRequested,
 )
 from sundog.core.messages.frames import GroupReport, ReportedState
-from sundog.core.placement import moves
+from sundog.core.placement import state_transitions
 from sundog.core.recovery.local import LocalRecovery
 from sundog.kinds import RESET
 
@@ -93,7 +93,7 @@ def adopted_state(smf_state: str) -> LocalState:
 
 def _has_new_identities(entry: Optional[GroupEntry], known: Mapping[str, str]) -> bool:
     """Return whether any of these identities is missing from the ledger's entry, or has changed."""
-    return entry is not None and bool(moves.new_identities(entry, known))
+    return entry is not None and bool(state_transitions.new_identities(entry, known))
 
 
 class GroupAgent:
@@ -114,7 +114,7 @@ class GroupAgent:
         self._recovery = LocalRecovery(cluster.timing.timeout_s)
         # groups whose failures are explained by a host fault or by a failing dependency
         self._explained: set[str] = set()
-        self._devices = device_records.DeviceObservations()
+        self._devices = pool_device_records.DeviceObservations()
 
     def _set_record(self, group: str, record: Optional[LocalGroup]) -> None:
         """Replace or delete the record of a group, and update `active` and `reports`."""
@@ -132,7 +132,7 @@ class GroupAgent:
 
     def reports_to_send(self, ledger: Ledger) -> tuple[GroupReport, ...]:
         """Return the reports as they are sent: in the ledger's format, and without data that the ledger already has."""
-        reports = tuple(device_records.without_recorded(report, ledger) for report in self.reports)
+        reports = tuple(pool_device_records.without_recorded(report, ledger) for report in self.reports)
         if ledger.format < formats.NEWEST:
             reports = tuple(report.reduced(ledger.format) for report in reports)
         return tuple(
@@ -618,7 +618,7 @@ class GroupAgent:
 
     def _fence_after_failed_stop(self, group: str) -> list[Effect]:
         """Reset this host to end a group that failed to stop, if `recovery.on_stop_failed` says so (rule 10)."""
-        if not moves.should_self_fence(self._cluster.recovery.on_stop_failed):
+        if not state_transitions.should_self_fence(self._cluster.recovery.on_stop_failed):
             return []
         self.fenced = True
         return [

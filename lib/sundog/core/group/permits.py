@@ -2,7 +2,7 @@
 
 from typing import Callable, Optional
 
-from sundog.core.group import device_records
+from sundog.core.group import pool_device_records
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.messages.effects import AnswerPermit, Effect, JournalMessage, Permit
 from sundog.core.messages.events import PermitRequested
@@ -30,7 +30,9 @@ def permit_refusal(
 
 
 def make_permit(group: str, node: str, entry: GroupEntry) -> Permit:
-    return Permit(group, node, entry.epoch, entry.force, entry.reason, device_records.identities_with_devices(entry))
+    return Permit(
+        group, node, entry.epoch, entry.force, entry.reason, pool_device_records.identities_with_devices(entry)
+    )
 
 
 class PermitQueue:

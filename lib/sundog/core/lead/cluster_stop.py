@@ -14,7 +14,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, WantedState
 from sundog.core.messages.requests import StartCluster, StopCluster
-from sundog.core.placement import moves
+from sundog.core.placement import state_transitions
 
 STOPPED: Final = "stopped"
 
@@ -45,7 +45,9 @@ def stop_new_groups(cluster: Cluster, ledger: Ledger) -> Ledger:
 
 
 def _mark_stopped(entry: GroupEntry, gentle: bool = False) -> GroupEntry:
-    new = replace(moves.begin_stop(entry, Cause(codes.CLUSTER_STOPPED), None, gentle), wanted=STOPPED, target=None)
+    new = replace(
+        state_transitions.begin_stop(entry, Cause(codes.CLUSTER_STOPPED), None, gentle), wanted=STOPPED, target=None
+    )
     new = new if gentle else replace(new, graceful=False)
     return new.with_causes(Cause(codes.CLUSTER_STOPPED)) if entry.state == OFFLINE or entry.restarter else new
 

@@ -10,9 +10,9 @@ from typing import Optional
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.lead.draft import LeaderView, PlanDraft
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, Member
-from sundog.core.placement import group_placement, moves
+from sundog.core.placement import group_placement, state_transitions
 
 _STABLE_TIMEOUTS = 10  # number of timeouts for which a preferred node must be up before a failback
 
@@ -61,7 +61,7 @@ def fail_back(view: LeaderView, draft: PlanDraft, group: Group, nodes: group_pla
             <= view.now - _required_uptime_s(view, node)
             and group_placement.objection(group, node, nodes, draft.ledger) is None
         ):
-            draft.put(group.name, moves.begin_stop(entry, Cause(codes.FAILBACK, node), node, True))
+            draft.put(group.name, state_transitions.begin_stop(entry, Cause(codes.FAILBACK, node), node, True))
             return
 
 

@@ -16,13 +16,13 @@ from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import dependencies
-from sundog.core.lead import fence_requests, probation
-from sundog.core.lead.draft import LeaderView, PlanDraft
-from sundog.core.ledger import failure_causes, formats, reasons
+from sundog.core.lead import change_probation, fence_requests
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.ledger import failure_causes, formats, state_change_causes
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.frames import GroupReport
-from sundog.core.placement import group_placement, moves
-from sundog.core.recovery import failures
+from sundog.core.placement import group_placement, state_transitions
+from sundog.core.recovery import failure_records
 from sundog.kinds import MOVE, RESET, RecoveryAction
 
 
@@ -62,15 +62,15 @@ def _decide_recovery(
     finding = report.finding
     assert entry.owner is not None
     if entry.probation:
-        return entry.with_causes(*reasons.unhealthy_causes(entry.owner, finding, probation.REASON))
+        return entry.with_causes(*state_change_causes.unhealthy_causes(entry.owner, finding, change_probation.REASON))
     host_fault = report.cause == failure_causes.HOST_FAULT
     needed = None if host_fault or action == RESET else dependencies.first_failing(group, draft.ledger)
     if needed is not None:
         reason = f"it depends on group {needed}, which is not serving"
-        return entry.with_causes(*reasons.unhealthy_causes(entry.owner, finding, reason))
+        return entry.with_causes(*state_change_causes.unhealthy_causes(entry.owner, finding, reason))
     if report.cause == failure_causes.DEPENDENCY and action != RESET:
         return entry  # the owner has not learned yet that the other group is serving again
-    steps = failures.recovery_settings(group, finding.resource, finding.monitor)
+    steps = failure_records.recovery_settings(group, finding.resource, finding.monitor)
     target, reason = _choose_failover_target(draft, group, entry, finding.resource, steps, nodes, host_fault)
     if (
         target is not None
@@ -84,14 +84,16 @@ def _decide_recovery(
         target = None if reason else target
     if target is not None:
         draft.failed_over.add(backoff_key(group.name, host_fault))
-        failed = failures.add_failure(entry, entry.owner, finding, True, report.cause)
+        failed = failure_records.add_failure(entry, entry.owner, finding, True, report.cause)
         return replace(
-            moves.begin_stop(failed, finding.with_code(codes.FAILOVER, entry.owner), target),
+            state_transitions.begin_stop(failed, finding.with_code(codes.FAILOVER, entry.owner), target),
             stops_by_reset=action == RESET,
         )
     final = steps.final if action == MOVE and not host_fault else "nothing"
     if final == "stop-group":
-        return replace(moves.begin_stop(entry, finding.with_code(codes.FINAL_STOP, entry.owner)), wanted=OFFLINE)
+        return replace(
+            state_transitions.begin_stop(entry, finding.with_code(codes.FINAL_STOP, entry.owner)), wanted=OFFLINE
+        )
     if (
         final == "reset-host"
         and draft.ledger.format >= formats.SECOND
@@ -99,9 +101,11 @@ def _decide_recovery(
         and not fence_requests.would_lose_quorum(view, draft.ledger, entry.owner)
     ):
         # Reset a host only once for a group. If the group fails there again, it stays.
-        failed = failures.add_failure(entry, entry.owner, finding, True, failure_causes.FINAL_RESET)
-        return replace(moves.begin_stop(failed, finding.with_code(codes.FINAL_RESET, entry.owner)), stops_by_reset=True)
-    return entry.with_causes(*reasons.unhealthy_causes(entry.owner, finding, reason))
+        failed = failure_records.add_failure(entry, entry.owner, finding, True, failure_causes.FINAL_RESET)
+        return replace(
+            state_transitions.begin_stop(failed, finding.with_code(codes.FINAL_RESET, entry.owner)), stops_by_reset=True
+        )
+    return entry.with_causes(*state_change_causes.unhealthy_causes(entry.owner, finding, reason))
 
 
 def _choose_failover_target(
@@ -121,13 +125,15 @@ def _choose_failover_target(
     similar = (
         [failure for failure in entry.failures if failure.cause == failure_causes.HOST_FAULT]
         if host_fault
-        else failures.counted_failures(entry)
+        else failure_records.counted_failures(entry)
     )
     also_failed = [failure.node for failure in similar if failure.node in others and failure.resource == resource]
     if resource and also_failed:
         return None, f"{resource} has failed on {also_failed[-1]} as well, so a failover would not help"
     moved = (
-        0 if host_fault else sum(failure.count for failure in failures.counted_failures(entry) if failure.was_online)
+        0
+        if host_fault
+        else sum(failure.count for failure in failure_records.counted_failures(entry) if failure.was_online)
     )
     if moved >= steps.moves:
         return None, f"it has reached its failover limit of {steps.moves} (recovery.moves)"
@@ -143,7 +149,7 @@ def _check_host_reset(
 
     Its other groups must have somewhere to go too.
     """
-    if not moves.should_self_fence(view.cluster.recovery.on_stop_failed):
+    if not state_transitions.should_self_fence(view.cluster.recovery.on_stop_failed):
         return f"only a reset of {entry.owner} would help, and recovery.on_stop_failed is block"
     if fence_requests.would_lose_quorum(view, draft.ledger, entry.owner or ""):
         return f"only a reset of {entry.owner} would help, and the cluster would have no quorum without it"

@@ -16,14 +16,14 @@ from typing import Optional
 from zlib import crc32
 
 from sundog.config.model import Cluster, Group
-from sundog.core.group import dependencies, rechecks
+from sundog.core.group import dependencies, failure_rechecks
 from sundog.core.lead import failover
-from sundog.core.lead.draft import LeaderView, PlanDraft
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes, formats
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 from sundog.core.messages.effects import JournalMessage
-from sundog.core.recovery import failures
+from sundog.core.recovery import failure_records
 
 _SECOND_REPAIR_S = 30.0
 _GROWTH = 4
@@ -76,7 +76,7 @@ def definition_checksum(cluster: Cluster, group: Group, resource: str) -> int:
     """Return a checksum of the configuration of a resource, of the resources that it needs, and of their
     health checks.
     """
-    resources = sorted(rechecks.resources_to_recheck(group, resource), key=lambda item: item.name)
+    resources = sorted(failure_rechecks.resources_to_recheck(group, resource), key=lambda item: item.name)
     names = {item.name for item in resources}
     monitors = sorted((item for item in group.monitors if item.resource in names), key=lambda item: item.name)
     files = [cluster.files.get(word) for item in resources for word in item.param_values if isinstance(word, str)]
@@ -152,7 +152,7 @@ def _with_cause(failure: Failure, recheck: Optional[Recheck], group: Group, ledg
 
 
 def _clear_failure(view: LeaderView, draft: PlanDraft, group: str, failure: Failure, reason: str, repairs: int) -> None:
-    entry = failures.clear_failures(draft.entry(group), failure.node)
+    entry = failure_records.clear_failures(draft.entry(group), failure.node)
     draft.put(group, replace(entry, repairs={**entry.repairs, failure.node: repairs}) if repairs else entry)
     view.failover_backoff.shorten(view.now, (failover.backoff_key(group, failure.cause in failure_causes.EXPLAINED),))
     draft.effects.append(

@@ -3,8 +3,8 @@
 from typing import Optional, Union
 
 from sundog.core.lead import fence_status, fencing
-from sundog.core.lead.draft import LeaderView, PlanDraft
 from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member.membership import NEVER
 from sundog.core.messages.requests import ConfirmFence, FenceNode

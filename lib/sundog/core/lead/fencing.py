@@ -19,15 +19,15 @@ from sundog.config.model import Cluster
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.lead import fence_status
-from sundog.core.lead.draft import LeaderView, PlanDraft
 from sundog.core.lead.fence_status import FenceTracker
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger.ledger import STOP_FAILED, Ledger, Member
 from sundog.core.member import join
 from sundog.core.member.membership import LastHeartbeat
 from sundog.core.messages.effects import Fence, JournalMessage
 from sundog.core.messages.events import FenceDone
 from sundog.core.messages.frames import Refused
-from sundog.core.placement import moves
+from sundog.core.placement import state_transitions
 
 _FORCED_QUORUM_PROOF = "an operator confirmed it by forcing quorum"
 
@@ -92,7 +92,7 @@ def needs_fence_for_failed_stop(node: str, ledger: Ledger, cluster: Cluster) -> 
     """Return whether a group has failed to stop on the node, and a fence device may be used to end it (rule 10)."""
     return (
         node in cluster.fence
-        and moves.should_self_fence(cluster.recovery.on_stop_failed)
+        and state_transitions.should_self_fence(cluster.recovery.on_stop_failed)
         and any(entry.owner == node and entry.state == STOP_FAILED for entry in ledger.groups.values())
     )
 
@@ -214,7 +214,7 @@ def _plan_for_evicted(
         elif view.have_earlier_leases_expired(
             draft.ledger
         ):  # until then, a later boot may have reported it to another leader
-            draft.put(group, moves.release_from_owner(entry, ended))
+            draft.put(group, state_transitions.release_from_owner(entry, ended))
     ordered = fence_status.boot_key(node, member.boot_id) in view.proofs.ordered
     if not stopping and (
         ordered or (owned and node in view.cluster.fence and confirmation is None and not status.is_fenced)

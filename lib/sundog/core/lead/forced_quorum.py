@@ -1,9 +1,9 @@
 """Forced quorum: decides whether the surviving nodes may continue without the others, and with which ledger (rule 16).
 
 Each survivor reports its state as a `Survivor`. From these reports, one node builds the first ledger of a new
-generation (core/ledger/generations.py), in which only survivors vote. The ordinary rules do the rest. The survivors
-elect a leader, which frees the groups of the lost nodes once their leases must have expired, and restores the vote of
-every voter that responds again.
+generation (core/ledger/forced_quorum_generations.py), in which only survivors vote. The ordinary rules do the rest. The
+survivors elect a leader, which frees the groups of the lost nodes once their leases must have expired, and restores the
+vote of every voter that responds again.
 """
 
 from dataclasses import dataclass, replace
@@ -12,8 +12,8 @@ from typing import Mapping, Optional, Sequence
 from sundog.config.model import Cluster
 from sundog.core.group import exclusive_resources
 from sundog.core.lead import cluster_stop
-from sundog.core.ledger import formats, generations
-from sundog.core.ledger.generations import ForcedQuorum
+from sundog.core.ledger import forced_quorum_generations, formats
+from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.ledger.timeouts import Timeouts
 from sundog.core.messages.frames import Block
@@ -121,7 +121,7 @@ def build_first_ledger(cluster: Cluster, survivors: Sequence[Survivor], now_us: 
         for node, member in old.members.items()
         if node not in by_name or by_name[node].boot_id != member.boot_id
     }
-    generation = generations.next_generation(
+    generation = forced_quorum_generations.next_generation(
         max(old.generation, *(survivor.generation for survivor in survivors)), now_us
     )
     forced = ForcedQuorum(

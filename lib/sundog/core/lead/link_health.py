@@ -9,10 +9,10 @@ from typing import Iterator, Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
-from sundog.core.lead.draft import LeaderView
+from sundog.core.lead.planning_types import LeaderView
 from sundog.core.member.membership import NEVER, Membership
 from sundog.core.messages.effects import JournalMessage
-from sundog.core.messages.findings import Findings
+from sundog.core.messages.query_replies import Findings
 
 LinkKey = tuple[str, str]  # peer, link
 _MISSED_GREETINGS = 3  # before a link counts as lost

@@ -10,9 +10,9 @@ from typing import Callable, Mapping, Union
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.lead.draft import LeaderView, PlanDraft
 from sundog.core.lead.operator_requests import RequestOutcome
-from sundog.core.ledger import formats, reasons
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.ledger import formats, state_change_causes
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger, truncate_reason
 from sundog.core.ledger.maintenance import (
     CLUSTER,
@@ -24,7 +24,7 @@ from sundog.core.ledger.maintenance import (
     record_key,
 )
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
-from sundog.core.placement import group_placement, moves
+from sundog.core.placement import group_placement, state_transitions
 
 VERSION_REFUSAL = (
     "not every node is known to run a version of Sundog that supports maintenance",
@@ -136,7 +136,7 @@ def held_groups(ledger: Ledger, groups: Mapping[str, object]) -> dict[str, str]:
         return {}
     records = {name: find_failover_block(ledger.maintenance, name) for name in groups}
     return {
-        name: reasons.render_unplaced(Cause(codes.SUSPENDED, detail=str(record)))
+        name: state_change_causes.render_unplaced(Cause(codes.SUSPENDED, detail=str(record)))
         for name, record in records.items()
         if record is not None
     }
@@ -202,5 +202,7 @@ def move_next_group(
     for group in group_placement.drain_order(here, node, cluster):
         target = group_placement.place_group(group, nodes, ledger).node
         if target is not None:
-            return ledger.with_group(group.name, moves.begin_stop(ledger.groups[group.name], cause, target, True))
+            return ledger.with_group(
+                group.name, state_transitions.begin_stop(ledger.groups[group.name], cause, target, True)
+            )
     return ledger

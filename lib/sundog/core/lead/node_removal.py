@@ -13,8 +13,8 @@ from typing import Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.core.lead import maintenance, operator_requests
-from sundog.core.lead.draft import Departure, LeaderView, PlanDraft
 from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.lead.planning_types import Departure, LeaderView, PlanDraft
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, Ledger, truncate_reason
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import ApplyConfiguration, PrepareRemoval

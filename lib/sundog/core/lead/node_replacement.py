@@ -9,11 +9,11 @@ from dataclasses import replace
 from typing import Optional
 
 from sundog.core.lead import fence_requests, node_removal
-from sundog.core.lead.draft import LeaderView
 from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.requests import ReplaceNode
-from sundog.core.recovery import failures
+from sundog.core.recovery import failure_records
 from sundog.core.vote import reconfiguration, voters
 
 
@@ -38,7 +38,7 @@ def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledge
         # joins.
         ledger = reconfiguration.with_distrusted(ledger, {node: ledger.voters.get(node, voters.NO_STORE)})
     ledger = ledger.with_groups(
-        {name: failures.clear_failures(entry, node) for name, entry in ledger.groups.items() if entry.failures}
+        {name: failure_records.clear_failures(entry, node) for name, entry in ledger.groups.items() if entry.failures}
     )
     return RequestOutcome(replace(ledger, config_version=ledger.config_version + 1), True, f"node {node} is replaced")
 

@@ -16,7 +16,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_drain, find_suspension
 from sundog.core.messages import request_codec
-from sundog.core.messages.findings import Findings, encode_findings
+from sundog.core.messages.query_replies import Findings, encode_findings
 from sundog.core.messages.requests import (
     AcceptIdentity,
     ApplyConfiguration,
@@ -34,8 +34,8 @@ from sundog.core.messages.requests import (
     RestartGroup,
     UnknownRequest,
 )
-from sundog.core.placement import constraints, dependent_stops, group_placement, group_restarts, moves
-from sundog.core.recovery import failures
+from sundog.core.placement import constraints, dependent_stops, group_placement, group_restarts, state_transitions
+from sundog.core.recovery import failure_records
 from sundog.core.vote import reconfiguration, voters
 
 
@@ -176,7 +176,7 @@ def without_members(nodes: tuple[str, ...], ledger: Ledger) -> Ledger:
     """Return the ledger without these members.
 
     They can be admitted again only by a leader that has the active configuration, and only if that names them
-    (core/lead/plan.py).
+    (core/lead/ledger_planner.py).
     """
     members = {name: member for name, member in ledger.members.items() if name not in nodes}
     return replace(ledger, members=members) if nodes else ledger
@@ -233,7 +233,7 @@ def _take_offline(
 ) -> RequestOutcome:
     graceful = not request.force
     requested = Cause(codes.OFFLINE_REQUESTED)
-    new = replace(moves.begin_stop(entry, requested, None, graceful), wanted=OFFLINE, target=None)
+    new = replace(state_transitions.begin_stop(entry, requested, None, graceful), wanted=OFFLINE, target=None)
     if not graceful:
         new = replace(new, graceful=False)
     if entry.state == OFFLINE and entry.wanted != OFFLINE:
@@ -369,7 +369,7 @@ def _switch_over(
         )
     is_shutdown = isinstance(request, HandOverGroup)
     cause = Cause(codes.SHUTDOWN, entry.owner or "") if is_shutdown else Cause(codes.MOVE_REQUESTED, target)
-    new = replace(moves.begin_stop(entry, cause, target, graceful), wanted=ONLINE)
+    new = replace(state_transitions.begin_stop(entry, cause, target, graceful), wanted=ONLINE)
     if not graceful:
         new = replace(new, graceful=False)
     text = f"group {request.group} moves from {entry.owner} to {target}"
@@ -391,7 +391,7 @@ def _hand_over(
         return RequestOutcome(ledger, True, f"group {request.group} is stopping with another group")
     if moved.ok or entry.state not in (STARTING, ONLINE):
         return moved
-    new = moves.begin_stop(entry, Cause(codes.SHUTDOWN_NO_NODE, entry.owner or ""), None, not request.force)
+    new = state_transitions.begin_stop(entry, Cause(codes.SHUTDOWN_NO_NODE, entry.owner or ""), None, not request.force)
     text = f"group {request.group} stops on {entry.owner}: {moved.text}"
     return RequestOutcome(_with_entry(ledger, request.group, entry, new), True, text)
 
@@ -399,7 +399,7 @@ def _hand_over(
 def _clear_failures(
     request: ClearFailures, ledger: Ledger, group: Group, entry: GroupEntry, nodes: group_placement.NodeConditions
 ) -> RequestOutcome:
-    new = failures.clear_failures(entry, request.node)
+    new = failure_records.clear_failures(entry, request.node)
     if entry.state == STOP_FAILED:
         new = replace(new, state=STOPPING, graceful=False).with_causes(Cause(codes.STOP_RETRIED))
     return RequestOutcome(

@@ -8,9 +8,10 @@ from dataclasses import dataclass
 from typing import Any, Callable, Mapping, Optional, Union
 
 from sundog.core.lead import (
+    change_probation,
     cluster_stop,
-    data_loss,
-    detaching,
+    coordinator_detach,
+    data_loss_consent,
     failure_clearing,
     fence_requests,
     link_health,
@@ -18,16 +19,15 @@ from sundog.core.lead import (
     node_removal,
     node_replacement,
     operator_requests,
-    probation,
     timeout_change,
     vote_handover,
 )
-from sundog.core.lead.draft import LeaderView, PlanDraft
 from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
-from sundog.core.messages.findings import Findings
+from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.requests import (
     AcceptDataLoss,
     AcceptIdentity,
@@ -126,7 +126,7 @@ def _clear_groups(request: ClearGroups, context: RequestContext) -> RequestOutco
 
 
 def _accept_data_loss(request: AcceptDataLoss, context: RequestContext) -> RequestOutcome:
-    return data_loss.accept_data_loss(
+    return data_loss_consent.accept_data_loss(
         request, context.ledger, context.view.cluster.groups.get(request.group), context.nodes
     )
 
@@ -151,7 +151,7 @@ def _apply_configuration(request: ApplyConfiguration, context: RequestContext) -
 
 
 def _change_probation(request: Union[BeginProbation, EndProbation], context: RequestContext) -> RequestOutcome:
-    return RequestOutcome(probation.begin_or_end(request, context.ledger), True, "")
+    return RequestOutcome(change_probation.begin_or_end(request, context.ledger), True, "")
 
 
 def _check_new_members(nodes: tuple[str, ...], context: RequestContext) -> Optional[RequestOutcome]:
@@ -244,7 +244,7 @@ def _replace_node(request: ReplaceNode, context: RequestContext) -> RequestOutco
 
 
 def _detach_or_attach(request: Union[DetachNode, AttachNode], context: RequestContext) -> RequestOutcome:
-    return detaching.detach_or_attach(request, context.ledger)
+    return coordinator_detach.detach_or_attach(request, context.ledger)
 
 
 def _fence_or_confirm(request: Union[FenceNode, ConfirmFence], context: RequestContext) -> RequestOutcome:

@@ -20,8 +20,8 @@ from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
 from sundog.core.messages.effects import Effect, JournalMessage
 from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import GroupReport, Heartbeat
-from sundog.core.placement import moves
-from sundog.core.vote.arbiter import ALONE, DIVERGED, GAVE_WAY, LED_ALONE
+from sundog.core.placement import state_transitions
+from sundog.core.vote.ping_tie_breaker import ALONE, DIVERGED, GAVE_WAY, LED_ALONE
 
 STOP_BOTH = "stop-both"
 
@@ -178,7 +178,7 @@ def record_in_ledger(ledger: Ledger, me: str, view: SplitBrainView) -> Ledger:
         entry = ledger.groups.get(name, GroupEntry())
         if entry.wanted != OFFLINE:
             cause = Cause(codes.SPLIT_BRAIN, group=name)
-            stopped = replace(moves.begin_stop(entry, cause), wanted=OFFLINE, target=None, graceful=False)
+            stopped = replace(state_transitions.begin_stop(entry, cause), wanted=OFFLINE, target=None, graceful=False)
             ledger = ledger.with_group(name, stopped.with_causes(cause))
     return ledger
 

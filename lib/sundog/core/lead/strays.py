@@ -12,7 +12,7 @@ silence of several timeouts.
 from dataclasses import replace
 from typing import Optional
 
-from sundog.core.lead.draft import LeaderView, PlanDraft
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger, Stray
 from sundog.core.messages.effects import JournalMessage

@@ -10,9 +10,9 @@ from dataclasses import replace
 from typing import Optional, Union
 
 from sundog.config.model import Cluster
-from sundog.core.lead.draft import LeaderView, PlanDraft
 from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.timeouts import Timeouts, describe_subject, effective_factor

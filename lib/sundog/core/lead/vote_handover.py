@@ -8,8 +8,8 @@ quorum that it needs for an orderly stop.
 
 from typing import Iterable, Mapping
 
-from sundog.core.lead.draft import LeaderView
 from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, JournalMessage

@@ -14,7 +14,7 @@ from sundog.core.cause.codes import Cause, Causes
 from sundog.core.cause.truncation import truncate_details
 from sundog.core.cause.truncation import truncate_reason as truncate_reason
 from sundog.core.ledger import failure_causes, formats
-from sundog.core.ledger.generations import ForcedQuorum
+from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.pool_devices import PoolDevices, without_accepted
 from sundog.core.ledger.timeouts import TimeoutMultiplier, Timeouts
@@ -139,7 +139,7 @@ class GroupEntry:
     # If the group is offline only for a restart: the node that will start it again (core/placement/group_restarts.py).
     restarter: str = field(default="", metadata=formats.IN_SECOND)
     # NODE/VERSION while that node's coordinator verifies that configuration version. Recovery waits meanwhile
-    # (core/lead/probation.py).
+    # (core/lead/change_probation.py).
     probation: str = field(default="", metadata=formats.IN_THIRD)
     # Node -> the number of failures there that were cleared recently because their cause was gone
     # (core/lead/failure_clearing.py).
@@ -206,7 +206,7 @@ class Member:
 @dataclass(frozen=True)
 class Detached:
     """A boot whose groups run without a coordinator or lease, so that its silence proves nothing
-    (core/lead/detaching.py).
+    (core/lead/coordinator_detach.py).
     """
 
     boot_id: str

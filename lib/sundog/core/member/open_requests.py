@@ -9,8 +9,8 @@ from typing import Union
 from sundog.core.cause import codes
 from sundog.core.messages import request_codec
 from sundog.core.messages.effects import AnswerRequest, Effect, JournalMessage
-from sundog.core.messages.findings import decode_findings
 from sundog.core.messages.frames import Ask, Told
+from sundog.core.messages.query_replies import decode_findings
 from sundog.core.messages.requests import LeaderRequest, OfflineGroup, OnlineGroup, RequestEnvelope
 
 #: After this time the operator is told that no leader replied. A leader may still have carried out the request.

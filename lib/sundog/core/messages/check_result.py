@@ -60,7 +60,9 @@ def to_request(result: CheckResult, group: str, epoch: int, resource: str, faili
 
 
 def from_request(request: Mapping[str, Any]) -> CheckResult:
-    """Return the result in a `found` request, which control/operations.py has validated and completed with defaults."""
+    """Return the result in a `found` request, which control/operation_table.py has validated and completed with
+    defaults.
+    """
     return CheckResult(
         request["state"],
         request["said"],

@@ -8,8 +8,8 @@ from typing import Any, Mapping, NamedTuple, Optional, Union
 
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.messages.findings import Findings
 from sundog.core.messages.frames import Ballot, Block, Body
+from sundog.core.messages.query_replies import Findings
 
 
 @dataclass(frozen=True)

@@ -216,7 +216,9 @@ class PreflightChecked:
 
 @dataclass(frozen=True)
 class Rechecked:
-    """The results of this node's rechecks for the groups that failed here, by group (core/group/rechecks.py)."""
+    """The results of this node's rechecks for the groups that failed here, by group
+    (core/group/failure_rechecks.py).
+    """
 
     results: Mapping[str, Recheck]
 

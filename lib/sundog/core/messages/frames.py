@@ -13,7 +13,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
-from sundog.core.messages.findings import Findings
+from sundog.core.messages.query_replies import Findings
 
 Ballot = tuple[int, str]  # (number, node and store ID); ballots are ordered, and no two nodes share one
 NO_BALLOT: Ballot = (0, "")
@@ -123,7 +123,7 @@ class Heartbeat:
     # Group -> the reason why its preflight fails on the sender. None is read as empty.
     not_ready: Mapping[str, str] = None  # type: ignore[assignment]
     config: str = ""  # the digest of the sender's active configuration
-    vote: str = ""  # NONE, ALONE, LED_ALONE or GAVE_WAY of core/vote/arbiter.py; empty in normal operation
+    vote: str = ""  # NONE, ALONE, LED_ALONE or GAVE_WAY of core/vote/ping_tie_breaker.py; empty in normal operation
     silent: Mapping[str, float] = None  # type: ignore[assignment]  # "peer/link" -> seconds, see core/lead/link_health.py (None: empty)
     split_brain_groups: tuple[
         str, ...
@@ -132,7 +132,9 @@ class Heartbeat:
     succeeds: int = 0  # in a two-node cluster, the incarnation of the other node that lost a split brain to this one
     rechecks: Mapping[str, Recheck] = field(default_factory=dict, metadata=formats.IN_THIRD)  # by group
     strays: Optional[tuple[StrayReport, ...]] = field(default=None, metadata=formats.IN_THIRD)  # None: not known yet
-    generation: int = field(default=0, metadata=formats.IN_THIRD)  # of the sender's ledger (generations.py)
+    generation: int = field(
+        default=0, metadata=formats.IN_THIRD
+    )  # of the sender's ledger (forced_quorum_generations.py)
 
 
 @dataclass(frozen=True)

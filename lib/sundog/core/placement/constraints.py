@@ -13,7 +13,7 @@ from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.placement.node_load import LoadIndex
-from sundog.core.recovery import failures
+from sundog.core.recovery import failure_records
 
 _NONE: Mapping[str, str] = {}
 
@@ -44,7 +44,7 @@ def node_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledge
         return f"not among the nodes of {group.name}: {', '.join(group.nodes)}"
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     return (
-        (failures.failure_objection(group.name, node, entry) if entry.failures else None)
+        (failure_records.failure_objection(group.name, node, entry) if entry.failures else None)
         or nodes.down.get(node)
         or nodes.blocked_groups.get(group.name)
         or stray_objection(entry, node)

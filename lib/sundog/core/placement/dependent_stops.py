@@ -11,7 +11,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension
-from sundog.core.placement import constraints, group_restarts, moves
+from sundog.core.placement import constraints, group_restarts, state_transitions
 
 
 def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
@@ -34,13 +34,15 @@ def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger)
                 continue
             if other in rules.together and entry.target not in (None, old.owner):
                 cause = entry.cause if entry.cause.code in codes.PLANNED else Cause(codes.FOLLOWS_PARTNER, group=name)
-                new = moves.begin_stop(old, cause, entry.target, entry.graceful)
+                new = state_transitions.begin_stop(old, cause, entry.target, entry.graceful)
             elif other in rules.before and entry.restarter:
                 new = group_restarts.begin_restart(old, group_restarts.LEADER)
             elif other in rules.before and (entry.wanted != ONLINE or entry.cause.code == codes.DEPENDENCY_OFFLINE):
-                new = moves.begin_stop(old, Cause(codes.DEPENDENCY_OFFLINE, group=name), None, entry.graceful)
+                new = state_transitions.begin_stop(
+                    old, Cause(codes.DEPENDENCY_OFFLINE, group=name), None, entry.graceful
+                )
             elif other in rules.before and entry.cause.code in codes.SHUTDOWNS and old.owner == entry.owner:
-                new = moves.begin_stop(old, entry.cause, None, entry.graceful)
+                new = state_transitions.begin_stop(old, entry.cause, None, entry.graceful)
             else:
                 continue
             ledger = ledger.with_group(other, new)

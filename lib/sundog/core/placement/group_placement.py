@@ -14,7 +14,7 @@ from sundog.core.placement import constraints, ranking
 from sundog.core.placement.constraints import NodeConditions as NodeConditions
 from sundog.core.placement.constraints import objection as objection
 from sundog.core.placement.node_load import LoadIndex
-from sundog.core.recovery import failures
+from sundog.core.recovery import failure_records
 
 #: The verdicts on nodes that could run a group. Nodes exchange them and programs compare them, so they never change.
 CHOSEN = "chosen"
@@ -148,7 +148,7 @@ def choose_retry_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Op
     entry = ledger.groups.get(group.name, NEW_ENTRY)
     if constraints.groups_to_wait_for(group, ledger):
         return None
-    without_failures = ledger.with_group(group.name, failures.clear_failures(entry))
+    without_failures = ledger.with_group(group.name, failure_records.clear_failures(entry))
     return next(
         (failure.node for failure in entry.failures if objection(group, failure.node, nodes, without_failures) is None),
         None,

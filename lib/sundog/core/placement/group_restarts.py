@@ -11,7 +11,7 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.placement import moves
+from sundog.core.placement import state_transitions
 
 #: Used in place of a node name: the leader starts the group as soon as it has stopped.
 LEADER = "/"
@@ -20,7 +20,9 @@ LEADER = "/"
 def begin_restart(entry: GroupEntry, restarter: str) -> GroupEntry:
     """Begin a graceful stop of the group, and record which node will start it again."""
     return replace(
-        moves.begin_stop(entry, Cause(codes.RESTART_REQUESTED), None, True), wanted=OFFLINE, restarter=restarter
+        state_transitions.begin_stop(entry, Cause(codes.RESTART_REQUESTED), None, True),
+        wanted=OFFLINE,
+        restarter=restarter,
     )
 
 

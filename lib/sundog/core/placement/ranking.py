@@ -17,7 +17,7 @@ from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.placement import constraints
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
-from sundog.core.recovery import failures
+from sundog.core.recovery import failure_records
 
 _POLICY_REASONS = {
     "order": "the first of its nodes that can take it",
@@ -76,7 +76,7 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
         return next(
             (
                 NodeChoice(node, "the last node where it ran")
-                for node in failures.last_resort_nodes(group, entry)
+                for node in failure_records.last_resort_nodes(group, entry)
                 if node not in nodes.down
                 and constraints.stray_objection(entry, node) is None
                 and constraints.constraint_objection(group, node, nodes, ledger) is None
@@ -133,7 +133,7 @@ def _may_displace(group: Group, load: LoadIndex) -> bool:
     They may not after a configuration change or repeated failures.
     """
     entry = load.entries[group.name]
-    return not entry.reconfigured and len(failures.counted_failures(entry)) < 2
+    return not entry.reconfigured and len(failure_records.counted_failures(entry)) < 2
 
 
 def _find_room(

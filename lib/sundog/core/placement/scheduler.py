@@ -11,9 +11,9 @@ from typing import Mapping, Optional
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
-from sundog.core.ledger import reasons
+from sundog.core.ledger import state_change_causes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.placement import constraints, group_placement, moves, ranking
+from sundog.core.placement import constraints, group_placement, ranking, state_transitions
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 
@@ -54,7 +54,7 @@ class _Placer:
     def __init__(self, cluster: Cluster, nodes: NodeConditions, ledger: Ledger, barred: Mapping[str, Cause]) -> None:
         self.decisions: dict[str, PlacementDecision] = {}
         self._load = LoadIndex(cluster).update(ledger.groups)
-        held = {name: reasons.render_unplaced(cause) for name, cause in barred.items()}
+        held = {name: state_change_causes.render_unplaced(cause) for name, cause in barred.items()}
         self._nodes = replace(nodes, load=self._load, blocked_groups={**nodes.blocked_groups, **held})
         self._ledger = replace(ledger, groups=self._load.entries)
         self._barred = barred
@@ -87,7 +87,9 @@ class _Placer:
 
     def _mark_unplaced(self, name: str, cause: Cause) -> None:
         self._put(
-            name, replace(self._ledger.groups[name], waits_for=()).with_causes(cause), reasons.render_unplaced(cause)
+            name,
+            replace(self._ledger.groups[name], waits_for=()).with_causes(cause),
+            state_change_causes.render_unplaced(cause),
         )
 
     def _assign(self, group: Group, chosen: ranking.NodeChoice) -> None:
@@ -114,7 +116,9 @@ class _Placer:
             entry = replace(_reserve_node(entry, node), waits_for=waits_for)
         else:
             boot_id = self._ledger.members[node].boot_id
-            entry = moves.begin_start(entry, node, boot_id, reasons.start_causes(entry, node), group.holds)
+            entry = state_transitions.begin_start(
+                entry, node, boot_id, state_change_causes.start_causes(entry, node), group.holds
+            )
         self._put(group.name, entry, chosen.reason)
 
     def _redirected(self, name: str, entry: GroupEntry, node: str) -> GroupEntry:
@@ -125,10 +129,14 @@ class _Placer:
         if entry.target in (None, node) or _is_outdated(entry):
             return entry
         objection = constraints.objection(self._load.groups[name], entry.target or "", self._nodes, self._ledger)
-        return entry.with_causes(*reasons.diverted_causes(entry, objection or "an affinity partner cannot run there"))
+        return entry.with_causes(
+            *state_change_causes.diverted_causes(entry, objection or "an affinity partner cannot run there")
+        )
 
     def _stop(self, name: str, cause: Cause, target: Optional[str]) -> None:
-        self._put(name, moves.begin_stop(self._ledger.groups[name], cause, target), sentences.render_cause(cause))
+        self._put(
+            name, state_transitions.begin_stop(self._ledger.groups[name], cause, target), sentences.render_cause(cause)
+        )
 
     def _put(self, name: str, entry: GroupEntry, reason: str) -> None:
         self._load.put(name, entry)
@@ -137,7 +145,7 @@ class _Placer:
 
 def _reserve_node(entry: GroupEntry, node: str) -> GroupEntry:
     reserving = replace(entry, target=node)
-    return reserving.with_causes(*reasons.start_causes(entry, node)) if _is_outdated(entry) else reserving
+    return reserving.with_causes(*state_change_causes.start_causes(entry, node)) if _is_outdated(entry) else reserving
 
 
 def _is_outdated(entry: GroupEntry) -> bool:

@@ -7,37 +7,41 @@ from sundog.config.model import Cluster, DiskHolder
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.placement import balance, forecast, link_failure, moves, outage
+from sundog.core.placement import balance, forecast, link_failure_forecast, state_transitions, survivor_forecast
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.json_types import Plain
 
 _LOSS_REASONS = {
-    outage.FAILED: "it has failed",
-    outage.DOWN: "it is not in the cluster now",
-    outage.CUT_OFF: "it is cut off from the leader",
-    outage.NO_QUORUM: "no quorum",
+    survivor_forecast.FAILED: "it has failed",
+    survivor_forecast.DOWN: "it is not in the cluster now",
+    survivor_forecast.CUT_OFF: "it is cut off from the leader",
+    survivor_forecast.NO_QUORUM: "no quorum",
 }
 
 
 def simulate_failures(
-    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, present: outage.ClusterCondition, failing: Iterable[str]
+    cluster: Cluster,
+    nodes: NodeConditions,
+    ledger: Ledger,
+    present: survivor_forecast.ClusterCondition,
+    failing: Iterable[str],
 ) -> Plain:
     """Forecast the state of nodes and groups if everything in `failing` fails at once.
 
     Raise ConfigProblem for an unknown name.
     """
-    kinds = outage.classify_names(cluster, failing)
-    result = outage.forecast_outage(cluster, ledger, present, kinds)
-    lost = {node: _LOSS_REASONS[state] for node, state in result.states.items() if state != outage.UP}
+    kinds = survivor_forecast.classify_names(cluster, failing)
+    result = survivor_forecast.forecast_outage(cluster, ledger, present, kinds)
+    lost = {node: _LOSS_REASONS[state] for node, state in result.states.items() if state != survivor_forecast.UP}
     freed = {
-        name: moves.release_from_owner(entry, Cause(codes.OTHER, detail=f"{entry.owner} is lost"))
+        name: state_transitions.release_from_owner(entry, Cause(codes.OTHER, detail=f"{entry.owner} is lost"))
         for name, entry in ledger.groups.items()
         if _active_node(entry) in lost
     }
-    cut = link_failure.find_lost_addresses(cluster, kinds)
-    nodes = replace(nodes, down={**nodes.down, **lost}, not_ready=link_failure.not_ready_nodes(nodes, cut))
-    leaving = link_failure.failover_entries(cluster, nodes, ledger.with_groups(freed), cut)
+    cut = link_failure_forecast.find_lost_addresses(cluster, kinds)
+    nodes = replace(nodes, down={**nodes.down, **lost}, not_ready=link_failure_forecast.not_ready_nodes(nodes, cut))
+    leaving = link_failure_forecast.failover_entries(cluster, nodes, ledger.with_groups(freed), cut)
     after, reasons = forecast.run_forecast(cluster, nodes, ledger.with_groups({**freed, **leaving}))
     reasons.update((name, f"{entry.reason}; {reasons.get(name, '')}") for name, entry in leaving.items())
     has_quorum = result.votes >= result.needed
@@ -45,7 +49,7 @@ def simulate_failures(
         name: _group_outcome(
             ledger.groups.get(name, NEW_ENTRY),
             entry,
-            reasons.get(name, "") if has_quorum else _LOSS_REASONS[outage.NO_QUORUM],
+            reasons.get(name, "") if has_quorum else _LOSS_REASONS[survivor_forecast.NO_QUORUM],
         )
         for name, entry in after.groups.items()
     }

@@ -17,8 +17,8 @@ from sundog.config.model import Group, Resource
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
 from sundog.core.messages.check_result import CheckResult, failed_check
 from sundog.core.messages.events import GroupFailed, ResourceHealthy, ResourceUnhealthy, Restarted
-from sundog.core.recovery import failures as recovery_failures
-from sundog.core.recovery.budget import RestartBudget
+from sundog.core.recovery import failure_records
+from sundog.core.recovery.restart_limit import RestartBudget
 from sundog.kinds import MOVE, RESET, RESTART, RecoveryAction
 
 WAIT = RecoveryAction.WAIT
@@ -139,7 +139,7 @@ class LocalRecovery:
                 ):
                     failures[resource.name] = replace(
                         failures[resource.name],
-                        healthy_at=now + recovery_failures.verification_period_s(group, resource),
+                        healthy_at=now + failure_records.verification_period_s(group, resource),
                     )
         elif event.resource in failures:
             failures[event.resource] = replace(failures[event.resource], restart_error=event.reason)
@@ -159,13 +159,13 @@ class LocalRecovery:
             if (group.name, resource.name) in self._unsuccessful_restarts:
                 self._unsuccessful_restarts[group.name, resource.name] = 0
             if resource.name in failures and failures[resource.name].result.action == RESTART:
-                until = now + recovery_failures.recheck_period_s(group, resource)
+                until = now + failure_records.recheck_period_s(group, resource)
                 failures[resource.name] = replace(failures[resource.name], grace_until=until)
 
     def take_restart(self, now: float, group: Group, resource: str) -> bool:
         """Count a restart that SMF makes on its own. Return False if the restart limit is reached."""
         return self._budgets[group.name, resource].take_restart(
-            now, recovery_failures.recovery_settings(group, resource, "")
+            now, failure_records.recovery_settings(group, resource, "")
         )
 
     def forget(self, group: str) -> None:
@@ -244,7 +244,7 @@ class LocalRecovery:
     ) -> RecoveryDecision:
         """Decide whether to restart one unhealthy resource, and which recovery action to propose for it."""
         key = group.name, resource.name
-        steps = recovery_failures.recovery_settings(group, resource.name, failure.monitor)
+        steps = failure_records.recovery_settings(group, resource.name, failure.monitor)
         budget = self._budgets[key]
         is_waiting = failure.healthy_at is not None or self._restarting.get(group.name) == resource.name
         is_waiting = is_waiting or (failure.grace_until is not None and now < failure.grace_until)

@@ -12,7 +12,7 @@ from typing import Mapping, Optional
 
 from sundog.config.model import Timing
 from sundog.core.messages.frames import NO_BALLOT, Ballot, Block, Blocks
-from sundog.core.vote import authority, paxos
+from sundog.core.vote import leader_time_limits, paxos
 from sundog.core.vote.voters import ballot_owner
 
 NodeBoot = tuple[str, str]  # node, boot ID
@@ -24,7 +24,7 @@ class Acceptor:
     def __init__(self, now: float, blocks: Mapping[str, Block], timing: Timing, life: str = "") -> None:
         self.blocks: Mapping[str, Block] = blocks
         self.store_id = life
-        self._timing = authority.promise_timing(blocks.values(), timing)
+        self._timing = leader_time_limits.promise_timing(blocks.values(), timing)
         self._leader: Optional[NodeBoot] = None  # the leader acknowledged last, since this voter started
         self._acknowledged_at = now  # time of that acknowledgement; before the first, the voter's start
         # Acknowledged ballots never decrease, so the highest one belongs to the last leader before this start.
@@ -34,14 +34,14 @@ class Acceptor:
         """Return the seconds for which this voter is still bound to another leader."""
         same = writer == self._leader or (self._leader is None and self._is_previous_leader(block.mbal))
         timeout_s = block.timeout_s if block.mbal == block.bal else block.begun_timeout_s
-        return authority.refusal_remaining_s(now, same, self._led_at(timeout_s), self._timing.promise_s)
+        return leader_time_limits.refusal_remaining_s(now, same, self._led_at(timeout_s), self._timing.promise_s)
 
     def _led_at(self, timeout_s: float) -> float:
         """Return the time from which a writer with this timeout counts the last leader's leases.
 
         The time is later if that leader had a longer timeout.
         """
-        return self._acknowledged_at + authority.extra_lease_s(self.blocks.values(), timeout_s)
+        return self._acknowledged_at + leader_time_limits.extra_lease_s(self.blocks.values(), timeout_s)
 
     def free_at(self, writer: NodeBoot, timeout_s: float = float("inf")) -> float:
         """Return when this voter can next accept a new ballot from `writer`, whose timeout is `timeout_s`."""

@@ -12,7 +12,7 @@ from typing import Container, Iterable, Optional
 from sundog.config.model import Timing
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.frames import NO_BALLOT, Ballot, Block
-from sundog.core.vote import authority, voters
+from sundog.core.vote import leader_time_limits, voters
 
 
 @dataclass
@@ -23,8 +23,8 @@ class DeviceView:
     led_at: dict[str, float] = field(default_factory=dict)  # writer -> when its block last advanced as a leader's
     read_at: Optional[float] = None
     store_id: str = ""  # from the device's label, at the last read
-    extra_lease_s: float = 0.0  # `authority.extra_lease_s` of the blocks that were read
-    promise_s: float = 0.0  # from `authority.promise_timing` of the same blocks
+    extra_lease_s: float = 0.0  # `leader_time_limits.extra_lease_s` of the blocks that were read
+    promise_s: float = 0.0  # from `leader_time_limits.promise_timing` of the same blocks
 
 
 class DeviceViews:
@@ -43,8 +43,8 @@ class DeviceViews:
             self._update_timing(disk)
 
     def _update_timing(self, disk: DeviceView) -> None:
-        disk.extra_lease_s = authority.extra_lease_s(disk.last_blocks.values(), self._timeout_s)
-        disk.promise_s = authority.promise_timing(disk.last_blocks.values(), Timing(self._timeout_s)).promise_s
+        disk.extra_lease_s = leader_time_limits.extra_lease_s(disk.last_blocks.values(), self._timeout_s)
+        disk.promise_s = leader_time_limits.promise_timing(disk.last_blocks.values(), Timing(self._timeout_s)).promise_s
 
     def register_request(self, now: float, order: WriteDisk, patience_s: float) -> bool:
         """Record a request that is about to be sent. Return False if an identical request may still be answered."""
@@ -115,7 +115,7 @@ class DeviceViews:
         """Return when a candidate may next begin a ballot on this device."""
         if self.by_name[name].read_at is None:
             return float("inf")
-        return authority.disk_free_at(self._leader_moved_at(name), self.by_name[name].promise_s)
+        return leader_time_limits.disk_free_at(self._leader_moved_at(name), self.by_name[name].promise_s)
 
     def majority_free_at(self, sets: Iterable[voters.VoterSet], nodes: Container[str], same_timeout: bool) -> float:
         """Return when enough devices are free for a candidate to win.

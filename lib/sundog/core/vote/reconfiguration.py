@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from typing import Container, Mapping, Optional
 
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.messages.findings import Findings
+from sundog.core.messages.query_replies import Findings
 from sundog.core.vote import voters
 from sundog.core.vote.voters import ARBITER, NO_STORE, VoterSet
 

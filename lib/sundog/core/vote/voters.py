@@ -18,7 +18,7 @@ ANY_STORE = "*"
 #: The store ID of a voter that has not responded yet. It counts towards the size of the set, but cannot vote.
 NO_STORE = ""
 #: The name of the ping tie-breaker's vote, and its only store ID: it stores nothing that could be lost
-#: (core/vote/arbiter.py).
+#: (core/vote/ping_tie_breaker.py).
 ARBITER = "arbiter"
 PING = "ping"
 #: The suffix of a store ID that replaced a lost store. Such a store votes only if the ledger names it.

@@ -1,13 +1,13 @@
 """This node's part in elections and replication, as a voter, a candidate and the leader.
 
 Every node is a voter for the others (core/vote/acceptor.py). When it has heard no leader for the length of a promise,
-and its turn has come (core/vote/candidacy.py), it becomes a candidate and runs phase 1 of Disk Paxos
+and its turn has come (core/vote/candidate_order.py), it becomes a candidate and runs phase 1 of Disk Paxos
 (core/vote/paxos.py). It gives its own promise last, when the others' promises would complete a majority. An isolated
 node therefore never raises the ballot in its own store, and can still vote for the leader when it returns.
 
 The candidate then writes the inherited ledger in phase 2, and leads as soon as a majority acknowledges it. The leader
 repeats that write once per heartbeat interval as a probe. Each acknowledged probe extends its authority
-(core/vote/authority.py), and it steps down when the authority runs out.
+(core/vote/leader_time_limits.py), and it steps down when the authority runs out.
 
 Effects are appended to the list that the node supplies. `chosen` and `elected` report the results of a step to the
 node.
@@ -16,17 +16,17 @@ node.
 from typing import Optional
 
 from sundog.config.model import Cluster
-from sundog.core.ledger import generations
+from sundog.core.ledger import forced_quorum_generations
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, Send, VoteState, WriteDisk
 from sundog.core.messages.events import Boot, DiskReplied
 from sundog.core.messages.frames import Ballot, Block, Blocks, Write
-from sundog.core.vote import authority, candidacy, device_polling, paxos, voters
+from sundog.core.vote import candidate_order, device_polling, leader_time_limits, paxos, voters
 from sundog.core.vote.acceptor import Acceptor
-from sundog.core.vote.arbiter_vote import ArbiterVote
 from sundog.core.vote.paxos import IDLE, PREPARING, WRITING, PaxosWriter, Promise, SentWrite
 from sundog.core.vote.store_ids import StoreIds
+from sundog.core.vote.tie_breaker_vote import ArbiterVote
 from sundog.core.vote.voter_view import VoterView
 
 _NUMBERS_PER_INCARNATION = 100_000_000  # request numbers and counter values reserved for one run of the coordinator
@@ -59,12 +59,14 @@ class Voting:
         self.alone = ArbiterVote(self.roll, self.writer, peers, self.store_ids, lambda: self.blocks)
         self.highest: Ballot = stored.highest_ballot  # the highest ballot that we have begun
         self._seen: Ballot = stored.highest_ballot  # the highest ballot that any node has begun
-        self.generation = generations.ballot_generation(stored.highest_ballot)  # the latest that this node has heard of
+        self.generation = forced_quorum_generations.ballot_generation(
+            stored.highest_ballot
+        )  # the latest that this node has heard of
         self.blocks = stored.blocks
         self._acceptor: Optional[Acceptor] = None
         self._refused: set[str] = set()
         self._overtaken = False  # a voter that refused us has promised a higher ballot
-        self._turn = candidacy.CandidacyTimer(cluster.timing)
+        self._turn = candidate_order.CandidacyTimer(cluster.timing)
         self._renewed_at = float("-inf")  # when we last began a new ballot while leading
         self.leader_seen_at = float("-inf")  # when the node last heard of another leader
         self.leads_until = float("-inf")
@@ -138,7 +140,9 @@ class Voting:
 
     def _begin_ballot(self, now: float) -> None:
         """Begin phase 1 at all other voters. Our own voter promises last."""
-        self.highest = authority.next_ballot(voters.ballot_owner(self.name, self.store_id), self._seen, self.highest)
+        self.highest = leader_time_limits.next_ballot(
+            voters.ballot_owner(self.name, self.store_id), self._seen, self.highest
+        )
         self._seen = self.highest
         self.writer.begin_ballot(now, self.highest)
         self._refused = set()
@@ -411,7 +415,9 @@ class Voting:
                 writer.committed = writer.own.version
                 self.chosen = writer.own.ledger
         self.acknowledged_at = max(self.acknowledged_at, acknowledged_at)
-        self.leads_until = max(self.leads_until, authority.authority_end(self.acknowledged_at, self.authority_s))
+        self.leads_until = max(
+            self.leads_until, leader_time_limits.authority_end(self.acknowledged_at, self.authority_s)
+        )
         if not self.leads and now < self.leads_until:
             self.leads = self.elected = self.alone.has_led = True
             self._turn.attempts = 0
@@ -431,7 +437,7 @@ class Voting:
         self.resign(now)
         self.writer.stop()
         self.generation = later
-        self.highest = self._seen = generations.first_ballot(later)
+        self.highest = self._seen = forced_quorum_generations.first_ballot(later)
 
     def enter_generation(self, now: float, ledger: Ledger, survives: bool) -> None:
         """Reset the voter and the writer for a new generation.

@@ -17,8 +17,8 @@ from functools import cached_property
 from typing import Awaitable, Callable, Collection, Mapping, Optional, Union
 
 from sundog.config.install import PRIVATE_MODE, install, path_inside, write_atomically
-from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.config.model import Cluster
+from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.net.tcp import node_tls

@@ -13,7 +13,7 @@ from sundog.config.diff import diff
 from sundog.config.install import EDITED_SUBDIR, FILE, install, resolve_file
 from sundog.config.load import load, parse
 from sundog.config.model import Cluster
-from sundog.config.problems import ConfigError
+from sundog.config.validation_errors import ConfigError
 from sundog.daemon.config.bundle import Bundle, BundleStore
 
 

@@ -19,11 +19,11 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, Sequence, TypeVar
 
-from sundog.config import limits
+from sundog.config import size_limits
 from sundog.config.diff import ConfigDiff, diff, resources_to_stop
-from sundog.config.edit import with_node_retired
 from sundog.config.install import PREVIOUS_SUBDIR, install
 from sundog.config.load import parse
+from sundog.config.membership_edits import with_node_retired
 from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
 from sundog.config.sections.placement import uses_placement_rules
@@ -39,11 +39,11 @@ from sundog.core.messages.events import Configured, Event
 from sundog.core.messages.requests import ApplyConfiguration, LeaderRequest, VacateNodes
 from sundog.core.vote import voters
 from sundog.daemon.config.bundle import Bundle, BundleServer, BundleStore, FetchFailed, fetch_bundle, store_error
-from sundog.daemon.config.compatibility import check_readable_by_all_nodes
 from sundog.daemon.config.history import ConfigHistory
 from sundog.daemon.config.link_changes import LinkStates, check_heartbeat_change
+from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
+from sundog.daemon.groups.config_change_stops import ResourcePauser
 from sundog.daemon.groups.execution import GroupExecutor, LogFunction
-from sundog.daemon.groups.pausing import ResourcePauser
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.json_types import Answer
@@ -667,9 +667,9 @@ def _second_format_feature(cluster: Cluster) -> str:
 
 def _check_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
     """Enforce the size limits that `parse` cannot apply, because they depend on the running cluster."""
-    after, before = (limits.all_texts(config.source, config.files) for config in (new, old))
-    limits.require_total_fits(after, before)
-    refusal = limits.refusal_for_old_versions(after, before) if ledger.format < formats.THIRD else None
+    after, before = (size_limits.all_texts(config.source, config.files) for config in (new, old))
+    size_limits.require_total_fits(after, before)
+    refusal = size_limits.refusal_for_old_versions(after, before) if ledger.format < formats.THIRD else None
     if refusal is not None:
         raise refusal
 

@@ -6,9 +6,9 @@ import asyncio
 from functools import partial
 from typing import Collection, Mapping, Optional
 
-from sundog.core.lead import operator_requests, probation
-from sundog.daemon.config import layout_reports
-from sundog.daemon.config_changes import impact, preview, versions
+from sundog.core.lead import change_probation, operator_requests
+from sundog.daemon.config import smf_setup_failures
+from sundog.daemon.config_changes import impact, request_preview, versions
 from sundog.daemon.config_changes.group_restart import GroupRestart
 from sundog.daemon.config_changes.plan import ChangePlan, submit
 from sundog.daemon.config_changes.resource_starts import wait_for_resources
@@ -46,7 +46,7 @@ class ConfigChange:
         self.verification: Verification = Verification(daemon, undone.verification.ignored if undone else {})
         if plan.conflict is not None:
             raise plan.conflict
-        self._failures = {name: probation.failure_keys(ledger.groups[name]) for name in plan.live_groups}
+        self._failures = {name: change_probation.failure_keys(ledger.groups[name]) for name in plan.live_groups}
         refusal = None if stop else operator_requests.refuse_if_active(plan.resources_to_stop, ledger)
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
@@ -134,7 +134,7 @@ class ConfigChange:
         replaced = [name for name in self.plan.diff.changed if name not in self.plan.live_groups or name in cleared]
         await restart.prepare_start(version, {*replaced, *self.plan.own_groups.intersection(restart.original_nodes)})
         for name in cleared:
-            self._failures[name] &= probation.failure_keys(self.daemon.node.ledger.groups[name])
+            self._failures[name] &= change_probation.failure_keys(self.daemon.node.ledger.groups[name])
         return await self._start_and_verify(version)
 
     async def abandon(self) -> None:
@@ -149,7 +149,7 @@ class ConfigChange:
         whole group.
         """
         for name, resources in {} if self._is_removal_step else self.plan.resources_to_stop.items():
-            blockers = await preview.blockers_on_node(
+            blockers = await request_preview.blockers_on_node(
                 self.daemon, self.plan.old.groups[name], impact.owner(self.daemon.node.ledger, name), resources
             )
             if blockers:
@@ -208,7 +208,7 @@ class ConfigChange:
         }
         not_started = await wait_for_resources(daemon, starting, self._failures)
         return {
-            "failed": {**not_back, **not_started, **layout_reports.messages_by_group(failures)},
+            "failed": {**not_back, **not_started, **smf_setup_failures.messages_by_group(failures)},
             "layout_failures": failures,
         }
 

@@ -5,9 +5,9 @@ from typing import Any, Iterator, Mapping, NamedTuple
 from sundog.config.model import Group
 from sundog.core.cause.legacy import is_unverified
 from sundog.core.messages.check_result import BAD, GOOD, UNKNOWN
-from sundog.core.recovery import failures
-from sundog.daemon.groups.actions import MAINTENANCE, ONLINE
-from sundog.daemon.monitors.results import OFF, WAITING
+from sundog.core.recovery import failure_records
+from sundog.daemon.groups.state_machine_types import MAINTENANCE, ONLINE
+from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING
 
 #: The time that a server may take to come up, unless its resource allows more. Also the longest wait for a check's
 #: first run.
@@ -91,6 +91,6 @@ def _evaluate_check(group: Group, name: str, row: OwnerStatus, online_s: float, 
         tries_s = min((monitor.tries - 1) * monitor.watch.every_s, _NEW_MONITOR_GRACE_S)
         if row["for_s"] >= tries_s and (not has_started or online_s >= monitor.start_wait_s):
             return failed
-    if online_s >= STARTUP_GRACE_S + failures.verification_period_s(group, resource):
+    if online_s >= STARTUP_GRACE_S + failure_records.verification_period_s(group, resource):
         return failed
     return GroupHealth(pending=f"{check} has no good result yet")

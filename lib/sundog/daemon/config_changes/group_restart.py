@@ -8,7 +8,7 @@ import asyncio
 from contextlib import suppress
 from typing import Awaitable, Callable, Collection, Iterable, Mapping, Optional, Sequence
 
-from sundog.config import time_limits
+from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.ledger import formats
@@ -199,7 +199,7 @@ class GroupRestart:
         """
         loop = self._daemon.loop
         began_at = progress_at = loop.time()
-        timeout_s = RESTART_TIMEOUT_S + time_limits.ordered_restart_s(self._daemon.rollout.cluster, groups)
+        timeout_s = RESTART_TIMEOUT_S + start_stop_timeouts.ordered_restart_s(self._daemon.rollout.cluster, groups)
         while True:
             entries = self._daemon.node.ledger.groups
             results = {name: judge(entries[name]) for name in groups}

@@ -11,7 +11,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Le
 from sundog.core.placement import group_restarts
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.forecast import run_forecast, run_forecast_with_stops
-from sundog.incident.durations import GroupDurations
+from sundog.incident.start_stop_durations import GroupDurations
 
 STOP, RESTART, MOVE, EXTEND, START, KEEP = ACTIONS = "stop", "restart", "move", "extend", "start", "keep"
 INTERRUPTING = (STOP, RESTART, MOVE)

@@ -18,7 +18,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.recovery.local import transitive_dependencies
 from sundog.daemon.config_changes.impact import changed_resources, owner
 from sundog.daemon.event_loop import Daemon
-from sundog.daemon.groups.actions import with_dependents
+from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.resource import RESOURCES

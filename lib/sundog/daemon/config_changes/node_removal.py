@@ -8,7 +8,7 @@ import asyncio
 from contextlib import suppress
 from typing import Optional, Sequence
 
-from sundog.config import time_limits
+from sundog.config import start_stop_timeouts
 from sundog.config.diff import ConfigDiff
 from sundog.config.model import Cluster
 from sundog.core.lead import node_removal, operator_requests
@@ -62,7 +62,7 @@ class RemovalDeadline:
         daemon = self._daemon
         timeout_s = REMOVAL_TIMEOUT_S
         if any(daemon.node.ledger.groups[name].state in (STOPPING, STARTING) for name in self._groups):
-            timeout_s = MOVE_TIMEOUT_S + time_limits.ordered_restart_s(daemon.rollout.cluster, self._groups)
+            timeout_s = MOVE_TIMEOUT_S + start_stop_timeouts.ordered_restart_s(daemon.rollout.cluster, self._groups)
         return daemon.loop.time() > self._began_at + timeout_s
 
 

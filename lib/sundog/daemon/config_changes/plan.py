@@ -23,7 +23,7 @@ from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes import impact
 from sundog.daemon.config_changes.node_removal import check_fenced
 from sundog.errors import ConfigProblem, SundogError
-from sundog.incident.durations import GroupDurations
+from sundog.incident.start_stop_durations import GroupDurations
 
 LinkStatesByNode = Mapping[str, Mapping[str, str]]
 

@@ -13,7 +13,7 @@ from sundog.config.model import Group
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.node_checks import dry_start
 from sundog.daemon.event_loop import Daemon
-from sundog.daemon.groups.actions import MAINTENANCE, States
+from sundog.daemon.groups.state_machine_types import MAINTENANCE, States
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 

@@ -6,7 +6,7 @@ Only their owners know their states.
 import asyncio
 from typing import Mapping
 
-from sundog.config import time_limits
+from sundog.config import start_stop_timeouts
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.event_loop import Daemon
 
@@ -25,7 +25,7 @@ async def wait_for_resources(
     A group that is stopped in the meantime is left out. `failures` has each group's failures from before the change. A
     new failure counts as a failed start, because recovery may move the group before its owner is polled.
     """
-    timeout_s = START_TIMEOUT_S + time_limits.ordered_restart_s(daemon.rollout.cluster, added)
+    timeout_s = START_TIMEOUT_S + start_stop_timeouts.ordered_restart_s(daemon.rollout.cluster, added)
     failed = {}
     waiting = dict(added)
     until = daemon.loop.time() + timeout_s

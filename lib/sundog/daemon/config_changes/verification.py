@@ -1,18 +1,18 @@
 """Verifies that the groups that were healthy before a change are healthy after it.
 
-During the verification the groups are on probation (core/lead/probation.py): a group that fails is neither restarted
-nor moved.
+During the verification the groups are on probation (core/lead/change_probation.py): a group that fails is neither
+restarted nor moved.
 """
 
 import asyncio
 from dataclasses import dataclass, field
 from typing import Any, Collection, Iterable, Mapping, Optional
 
-from sundog.config import time_limits
+from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
-from sundog.core.lead import probation
-from sundog.core.ledger import formats, reasons
+from sundog.core.lead import change_probation
+from sundog.core.ledger import formats, state_change_causes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import BeginProbation, EndProbation
@@ -87,7 +87,7 @@ class Verification:
         In a partly upgraded cluster there is no probation, and recovery works as usual.
         """
         if self._progress and self._daemon.node.ledger.format >= formats.THIRD:
-            self._mark = probation.make_mark(self._daemon.name, base_version)
+            self._mark = change_probation.make_mark(self._daemon.name, base_version)
             await self._daemon.request(BeginProbation(tuple(self.ignored), self._mark))
 
     async def end(self) -> None:
@@ -107,7 +107,7 @@ class Verification:
     def record_existing_failures(self) -> None:
         """Remember the current failures, so that they are not blamed on the coming start."""
         for name, progress in self._progress.items():
-            progress.failures = probation.failure_keys(self._entry(name))
+            progress.failures = change_probation.failure_keys(self._entry(name))
 
     async def wait_for_result(self, new: Cluster, started: Collection[str]) -> dict[str, str]:
         """Wait until all groups are healthy, and return {}. As soon as one fails, return the reasons by group.
@@ -115,7 +115,7 @@ class Verification:
         `started` names the groups in which resources start for the change.
         """
         loop = self._daemon.loop
-        timeout_s = VERIFY_TIMEOUT_S + time_limits.ordered_restart_s(new, self._progress)
+        timeout_s = VERIFY_TIMEOUT_S + start_stop_timeouts.ordered_restart_s(new, self._progress)
         until = loop.time() + timeout_s
         poll_at = loop.time()
         while self._progress and loop.time() < until:
@@ -140,7 +140,7 @@ class Verification:
         entry = self._entry(name)
         progress = self._progress[name]
         now = self._daemon.loop.time()
-        progress.failures &= probation.failure_keys(entry)
+        progress.failures &= change_probation.failure_keys(entry)
         for failure in entry.failures:
             if (failure.node, failure.count) not in progress.failures:
                 return entry.reason if entry.restarter else f"failed on {failure.node}: {failure.reason}"
@@ -153,7 +153,7 @@ class Verification:
         if entry.state == STOP_FAILED:
             return entry.reason
         has_no_node = entry.state == OFFLINE and entry.cause.code in codes.UNPLACED
-        problem = entry.reason if has_no_node else reasons.render_unhealthy(entry)
+        problem = entry.reason if has_no_node else state_change_causes.render_unhealthy(entry)
         progress.problem_since = (progress.problem_since or now) if problem else None
         confirm_s = _CONFIRM_TIMEOUTS * self._daemon.cluster.timing.timeout_s
         return problem if now >= (progress.problem_since or now) + confirm_s else ""
@@ -174,7 +174,7 @@ class Verification:
             # Only the owner's error names the cause of a failed start.
             return f"on {entry.owner}, {status.get('start_error') or result.failure}"
         if result.pending or entry.is_unhealthy:
-            progress.pending = result.pending or reasons.render_unhealthy(entry)
+            progress.pending = result.pending or state_change_causes.render_unhealthy(entry)
             progress.healthy_at = None
         elif progress.healthy_at is None:
             progress.healthy_at = now

@@ -16,16 +16,6 @@ from sundog.config.model import Cluster, Group
 from sundog.core.messages.effects import Activate, Deactivate, Restart
 from sundog.core.messages.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
 from sundog.daemon.groups import recovery_script
-from sundog.daemon.groups.actions import (
-    DirectStop,
-    Disable,
-    Enable,
-    GroupAction,
-    InstanceStatus,
-    ResourceAdded,
-    ResourcesResumed,
-    with_dependents,
-)
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.layered_stop import RETRY_PERIOD_S
 from sundog.daemon.groups.state_machine import (
@@ -36,6 +26,16 @@ from sundog.daemon.groups.state_machine import (
     RESTARTING,
     RETURNING,
     GroupStateMachine,
+)
+from sundog.daemon.groups.state_machine_types import (
+    DirectStop,
+    Disable,
+    Enable,
+    GroupAction,
+    InstanceStatus,
+    ResourceAdded,
+    ResourcesResumed,
+    with_dependents,
 )
 from sundog.daemon.groups.stop_checks import StopChecker, StopObstacles, StopQueries
 from sundog.daemon.tasks import TaskSet, in_thread

@@ -5,8 +5,8 @@ svc.startd runs such a stop method while dependents are online or still starting
 coordinator first, and waits while the coordinator stops the dependents in layers.
 """
 
-from sundog.daemon.groups.actions import DISABLED, MAINTENANCE, OFFLINE, States, with_dependents
-from sundog.daemon.groups.instances import GroupInstances
+from sundog.daemon.groups.smf_instance_states import GroupInstances
+from sundog.daemon.groups.state_machine_types import DISABLED, MAINTENANCE, OFFLINE, States, with_dependents
 from sundog.solaris.smf import UNFINISHED
 
 _NOT_RUNNING = (DISABLED, OFFLINE, MAINTENANCE, *UNFINISHED)

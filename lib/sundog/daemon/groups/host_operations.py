@@ -13,10 +13,10 @@ import sundog.solaris.smf as smf
 from sundog import resource
 from sundog.config.fields import Cidr, PoolName
 from sundog.config.model import Cluster, Group, Resource
-from sundog.config.sections import scsi
-from sundog.daemon.groups import blockers
-from sundog.daemon.groups.actions import InstanceStatus
+from sundog.config.sections import scsi_fencing
+from sundog.daemon.groups import stop_blockers
 from sundog.daemon.groups.execution import ServiceManager
+from sundog.daemon.groups.state_machine_types import InstanceStatus
 from sundog.errors import SundogError
 from sundog.kinds import Activity, defect
 from sundog.resource.parts import activity_checks, smf_sync
@@ -223,13 +223,13 @@ class LocalHostOperations(HostOperations):
             raise defect(target.type, error) from error
 
     def holders(self, group: Group, name: str) -> list[str]:
-        return blockers.find_blocking_processes(self.host, group, name)
+        return stop_blockers.find_blocking_processes(self.host, group, name)
 
     def lost(self, group: Group) -> str:
-        return blockers.find_unstoppable(self.host, group)
+        return stop_blockers.find_unstoppable(self.host, group)
 
     def lingering(self, group: Group) -> dict[str, str]:
-        return blockers.find_lingering_processes(self._caching_host(), group)
+        return stop_blockers.find_lingering_processes(self._caching_host(), group)
 
     def find_unready_groups(
         self, cluster: Cluster, node: str, active: tuple[str, ...], known: Mapping[str, Mapping[str, str]] = {}
@@ -291,7 +291,7 @@ class LocalHostOperations(HostOperations):
                 name
                 for name, resources in asked.items()
                 if run_preflight(host, cluster.groups[name], known[name], only=resources)
-                or blockers.has_link_down(host, resources)
+                or stop_blockers.has_link_down(host, resources)
             }
 
     def check_activity(self, questions: Sequence[activity_checks.ActivityQuery]) -> dict[int, Optional[Activity]]:
@@ -364,7 +364,7 @@ def _find_unfenced_disks(
     every disk of the host.
     """
     problems: dict[str, list[tuple[str, str]]] = {group.name: [] for group in groups}
-    if not scsi.disks_to_register(cluster, node):
+    if not scsi_fencing.disks_to_register(cluster, node):
         return problems
     fragile = [
         (group.name, one, value)
@@ -375,7 +375,7 @@ def _find_unfenced_disks(
     ]
     pools = [held for held in fragile if isinstance(held[2], PoolName)]
     for group, one, disk in fragile:
-        if not isinstance(disk, PoolName) and scsi.unfenced_disks(cluster, node, (disk,)):
+        if not isinstance(disk, PoolName) and scsi_fencing.unfenced_disks(cluster, node, (disk,)):
             problems[group].append((one.name, f"the scsi fence of {node} does not list {disk}; add it to fence.{node}"))
     if not pools:
         return problems
@@ -386,7 +386,7 @@ def _find_unfenced_disks(
             problems[group].append((one.name, f"cannot determine the disks of pool {pool}: {error}"))
         return problems
     for group, one, pool in pools:
-        disks = scsi.unfenced_disks(cluster, node, listed[pool].disks if pool in listed else ())
+        disks = scsi_fencing.unfenced_disks(cluster, node, listed[pool].disks if pool in listed else ())
         if disks:
             problems[group].append(
                 (

@@ -12,10 +12,10 @@ order. The group's own instance holds no resource, and is part of the first laye
 
 from typing import NamedTuple, Optional, Union
 
-from sundog.daemon.groups.actions import DISABLED, MAINTENANCE, OFFLINE, Disable, InstanceStatus, stop_order
-from sundog.daemon.groups.instances import GroupInstances
-from sundog.daemon.groups.leftovers import KILLED, NO_KNOWN_START, START_UNREPORTED, contract_resources
-from sundog.daemon.groups.outcomes import MethodOutcomes
+from sundog.daemon.groups.leftover_resources import KILLED, NO_KNOWN_START, START_UNREPORTED, contract_resources
+from sundog.daemon.groups.method_outcomes import MethodOutcomes
+from sundog.daemon.groups.smf_instance_states import GroupInstances
+from sundog.daemon.groups.state_machine_types import DISABLED, MAINTENANCE, OFFLINE, Disable, InstanceStatus, stop_order
 
 #: A group counts as stuck if it is not in its target state and no method has run for this long.
 STUCK_S = 5.0

@@ -8,13 +8,13 @@ import time
 from functools import partial
 from typing import Callable, Collection, Iterator, Optional
 
-from sundog.core.group import device_records
+from sundog.core.group import pool_device_records
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.events import DevicesChecked, Event
-from sundog.daemon.groups.actions import ONLINE
 from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.state_machine_types import ONLINE
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.resource.parts.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
@@ -160,12 +160,14 @@ class PoolDeviceRecorder:
         devices = PoolDevices(survey.current, pool.stale_since)
         if not survey.current:
             self._warn(pool, "none of its device labels can be read")
-        elif pool.exclusive_name in self._entry(pool.group).devices or device_records.has_room(self._ledger(), devices):
+        elif pool.exclusive_name in self._entry(pool.group).devices or pool_device_records.has_room(
+            self._ledger(), devices
+        ):
             pool.devices = devices
             pool.is_warned = False
             self._submit(DevicesChecked(pool.group, pool.epoch, pool.exclusive_name, devices))
         else:
-            self._warn(pool, f"the ledger has room for only {device_records.max_devices(self._ledger())} devices")
+            self._warn(pool, f"the ledger has room for only {pool_device_records.max_devices(self._ledger())} devices")
 
     def _report(self, pool: WatchedPool) -> None:
         """Resubmit a result until the ledger has it. Only then may the journal report it as recorded."""

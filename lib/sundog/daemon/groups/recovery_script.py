@@ -9,7 +9,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.cause.sentences import render_cause
 from sundog.core.messages.effects import Restart
-from sundog.core.recovery.failures import recovery_settings
+from sundog.core.recovery.failure_records import recovery_settings
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.system.run import CommandResult, run

@@ -13,7 +13,17 @@ from typing import Collection, Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.messages import events
-from sundog.daemon.groups.actions import (
+from sundog.daemon.groups.layered_stop import STUCK_S, LayeredStop, Leftovers, StopResult
+from sundog.daemon.groups.leftover_resources import (
+    METHOD_FAILED,
+    contract_resources,
+    infer_leftover_reason,
+    plan_direct_stop,
+)
+from sundog.daemon.groups.method_outcomes import MethodOutcomes
+from sundog.daemon.groups.smf_instance_states import GroupInstances
+from sundog.daemon.groups.smf_restart_tracking import HAS_STOPPED, StartHistory
+from sundog.daemon.groups.state_machine_types import (
     DISABLED,
     MAINTENANCE,
     OFFLINE,
@@ -28,11 +38,6 @@ from sundog.daemon.groups.actions import (
     States,
     with_dependents,
 )
-from sundog.daemon.groups.instances import GroupInstances
-from sundog.daemon.groups.layered_stop import STUCK_S, LayeredStop, Leftovers, StopResult
-from sundog.daemon.groups.leftovers import METHOD_FAILED, contract_resources, infer_leftover_reason, plan_direct_stop
-from sundog.daemon.groups.outcomes import MethodOutcomes
-from sundog.daemon.groups.start_history import HAS_STOPPED, StartHistory
 
 IDLE = "idle"
 HELD = "held"

@@ -1,12 +1,12 @@
 """Lets a coordinator exit while its suspended groups keep running, and the next one take them back
-(core/lead/detaching.py).
+(core/lead/coordinator_detach.py).
 """
 
 import asyncio
 from contextlib import suppress
 from typing import Union
 
-from sundog.core.lead import detaching
+from sundog.core.lead import coordinator_detach
 from sundog.core.messages.requests import AttachNode, DetachNode
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.errors import NotPermitted
@@ -32,7 +32,7 @@ async def detach(daemon: Coordinator) -> None:
     if (
         daemon.is_shutting_down
         or daemon.execution.shutting_down.is_set()
-        or not detaching.may_detach(daemon.name, daemon.boot.boot_id, daemon.node.ledger)
+        or not coordinator_detach.may_detach(daemon.name, daemon.boot.boot_id, daemon.node.ledger)
     ):
         return
     await _send_request(daemon, DetachNode)

@@ -8,10 +8,10 @@ running without a coordinator (detach.py).
 import asyncio
 from typing import Any, Awaitable, Callable, Coroutine
 
-from sundog.config import time_limits
+from sundog.config import start_stop_timeouts
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.ledger import reasons
+from sundog.core.ledger import state_change_causes
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import HandOverGroup
@@ -82,7 +82,7 @@ async def hand_over_groups(daemon: Coordinator) -> None:
                 )
             # Waiting for blocking processes is not a hang, so extend the shutdown deadline.
             daemon.failfast_settings.set_shutdown_deadline(
-                daemon.loop.time() + pause_s + time_limits.shutdown_s(daemon.cluster)
+                daemon.loop.time() + pause_s + start_stop_timeouts.shutdown_s(daemon.cluster)
             )
             await _wait_for_retry(daemon, pause_s)
             pause_s = min(2 * pause_s, _MAX_RETRY_S)
@@ -165,7 +165,7 @@ def _suspension_reason(daemon: Coordinator, group: str) -> str:
     suspension = find_suspension(daemon.node.ledger.maintenance, group)
     if suspension is None or daemon.is_shutting_down or daemon.execution.shutting_down.is_set():
         return ""
-    return reasons.render_unplaced(Cause(codes.SUSPENDED, detail=str(suspension)))
+    return state_change_causes.render_unplaced(Cause(codes.SUSPENDED, detail=str(suspension)))
 
 
 def _entry(daemon: Coordinator, group: str) -> GroupEntry:

@@ -18,11 +18,11 @@ from sundog.daemon.health_reports.internal_errors import HEALTH, InternalErrors
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.health_reports.standby_cache import StandbySearch
 from sundog.daemon.status.quorum import explain_no_leader
-from sundog.health import assessment, core_evidence, wire
+from sundog.health import assessment, core_evidence, evidence_codec
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.problem import Problem, overall_health, sort_worst_first
-from sundog.health.start_times import Onset, Onsets
+from sundog.health.problem_start_times import Onset, Onsets
 from sundog.json_types import Plain
 
 #: An unchanged report is repeated at this interval, and counts as missing after three were lost.
@@ -48,7 +48,7 @@ class ReceivedReport(NamedTuple):
     @classmethod
     def read(cls, plain: Mapping[str, Any], now: float) -> "ReceivedReport":
         daemons = {str(name): None if age_s is None else float(age_s) for name, age_s in plain["daemons"].items()}
-        return cls(wire.read_report(plain["report"]), int(plain["run"]), now - float(plain["age_s"]), daemons)
+        return cls(evidence_codec.read_report(plain["report"]), int(plain["run"]), now - float(plain["age_s"]), daemons)
 
 
 class ReceivedView(NamedTuple):
@@ -215,12 +215,12 @@ class HealthAggregator:
                 "view": self._view.view._asdict(),
                 "is_of_leader": self._view.is_of_leader,
                 "older": sorted(self.older),
-                "onsets": wire.write_onsets(self._onsets.by_key, now),
+                "onsets": evidence_codec.write_onsets(self._onsets.by_key, now),
             }
         return message
 
     def receive(self, sender: str, message: Mapping[str, Any]) -> None:
-        """Store another node's message, unless a later one has overtaken it. Raises one of wire.MALFORMED."""
+        """Store another node's message, unless a later one has overtaken it. Raises one of evidence_codec.MALFORMED."""
         now = self._clock()
         own = ReceivedReport.read(message["own"], now)
         stamp = (own.run, float(message["clock"]))
@@ -239,9 +239,9 @@ class HealthAggregator:
             for name, item in collected["reports"].items()
             if name != self._name
         }
-        view = ReceivedView(wire.read_view(collected["view"]), bool(collected["is_of_leader"]), now)
+        view = ReceivedView(evidence_codec.read_view(collected["view"]), bool(collected["is_of_leader"]), now)
         older = set(map(str, collected["older"]))
-        onsets = wire.read_onsets(collected["onsets"], now)
+        onsets = evidence_codec.read_onsets(collected["onsets"], now)
         self._reports.update(reports)
         self._view, self.older = view, older - {self._name}
         self._onsets.adopt(onsets)

@@ -9,11 +9,11 @@ import json
 import time
 from typing import Any, Callable, NamedTuple
 
-from sundog.control.operations import BadRequest
+from sundog.control.operation_table import BadRequest
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.health_reports.aggregator import REFRESH_S, HealthAggregator
 from sundog.daemon.health_reports.internal_errors import HEALTH, InternalErrors
-from sundog.health import wire
+from sundog.health import evidence_codec
 from sundog.health.problem import Problem
 from sundog.peer_requests import PeerClient
 
@@ -139,7 +139,7 @@ class HealthExchange:
     def _receive(self, peer: str, text: Any) -> bool:
         try:
             self._aggregator.receive(peer, json.loads(text))
-        except (*wire.MALFORMED, RecursionError):
+        except (*evidence_codec.MALFORMED, RecursionError):
             return False
         return True
 

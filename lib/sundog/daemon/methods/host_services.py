@@ -1,8 +1,9 @@
 """Applies the recovery rules to the host services that `service` resources represent.
 
 SMF restarts such a service without asking Sundog, so the coordinator reads its state every second and counts restarts
-afterwards. While the resource is suspended, a hold file keeps SMF from starting the service (solaris/hold_files.py). A
-service that may not be restarted is disabled, and its resource counts as unhealthy.
+afterwards. While the resource is suspended, a hold file keeps SMF from starting the service
+(solaris/suspension_hold_files.py). A service that may not be restarted is disabled, and its resource counts as
+unhealthy.
 """
 
 import asyncio
@@ -10,13 +11,13 @@ from typing import NamedTuple, Optional
 
 from sundog.config.model import Cluster
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.start_history import HAS_STOPPED
+from sundog.daemon.groups.smf_restart_tracking import HAS_STOPPED
 from sundog.daemon.groups.state_machine import ACTIVE, GroupStateMachine
 from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.errors import SundogError
 from sundog.resource import by_hook
-from sundog.solaris.hold_files import HoldFiles
 from sundog.solaris.smf import DEGRADED, DISABLED, MAINTENANCE, OFFLINE, ONLINE, RestarterProperties
+from sundog.solaris.suspension_hold_files import HoldFiles
 
 READ_INTERVAL_S = 1.0
 

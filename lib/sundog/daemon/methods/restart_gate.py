@@ -13,9 +13,9 @@ from typing import Mapping, Optional
 from sundog.core.ledger import formats
 from sundog.core.messages import effects, events
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.groups.actions import DISABLED, InstanceStatus
-from sundog.daemon.groups.start_history import HAS_STOPPED, RESTARTS_USED_UP
+from sundog.daemon.groups.smf_restart_tracking import HAS_STOPPED, RESTARTS_USED_UP
 from sundog.daemon.groups.state_machine import GroupStateMachine
+from sundog.daemon.groups.state_machine_types import DISABLED, InstanceStatus
 from sundog.errors import NotPermitted, SundogError
 from sundog.resource import by_hook
 from sundog.solaris.smf import RestarterProperties

@@ -1,4 +1,4 @@
-"""Applies the ledger's suspensions to this host's groups and hold files (solaris/hold_files.py)."""
+"""Applies the ledger's suspensions to this host's groups and hold files (solaris/suspension_hold_files.py)."""
 
 from typing import Optional
 
@@ -7,7 +7,7 @@ from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import ONLINE, STOPPING, Ledger
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.resource import by_hook
-from sundog.solaris.hold_files import HoldFiles
+from sundog.solaris.suspension_hold_files import HoldFiles
 
 
 class Suspensions:

@@ -1,4 +1,4 @@
-"""Connects the host monitors to their recovery (core/recovery/host.py).
+"""Connects the host monitors to their recovery (core/recovery/host_monitor_recovery.py).
 
 This module keeps the check results for the status, passes them to the core, and carries out the core's effects.
 """
@@ -12,7 +12,8 @@ from sundog.core.ledger import maintenance
 from sundog.core.messages.check_result import CheckResult
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.events import Tick
-from sundog.core.recovery.host import (
+from sundog.core.recovery.actionable_monitors import HOST, unchanged_monitors
+from sundog.core.recovery.host_monitor_recovery import (
     HostChecked,
     HostEffect,
     HostEvent,
@@ -22,10 +23,9 @@ from sundog.core.recovery.host import (
     HostScriptEnded,
     RunHostScript,
 )
-from sundog.core.recovery.monitors import HOST, unchanged_monitors
 from sundog.daemon.groups import recovery_script
-from sundog.daemon.monitors import results
-from sundog.daemon.monitors.results import WAITING, status_row
+from sundog.daemon.monitors import specs_and_status_rows
+from sundog.daemon.monitors.specs_and_status_rows import WAITING, status_row
 from sundog.incident.entry_fields import check_result_fields
 from sundog.json_types import Plain
 
@@ -91,7 +91,9 @@ class HostMonitors:
 
     def evaluate(self) -> None:
         """Compute the results of `any` and `all` monitors, and pass all results to the core."""
-        for name, result in results.combined_results(self.monitors, self._entries(), HOST, self._result).items():
+        for name, result in specs_and_status_rows.combined_results(
+            self.monitors, self._entries(), HOST, self._result
+        ).items():
             self._store_result(name, result)
         self._submit(HostChecked({name: result for name, (result, _) in self._results.items()}))
 

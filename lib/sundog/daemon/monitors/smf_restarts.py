@@ -3,7 +3,7 @@
 from typing import Any, Callable
 
 from sundog.config.model import Group
-from sundog.daemon.groups.actions import with_dependents
+from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.incident.entry_fields import check_result_fields
 
 LOG_INTERVAL_S = 600.0

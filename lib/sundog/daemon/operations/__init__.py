@@ -1,4 +1,4 @@
-"""Handlers of the control socket's operations (control/operations.py).
+"""Handlers of the control socket's operations (control/operation_table.py).
 
 Each module here exports HANDLERS, which maps an operation to `async def handler(call, **fields)`. The parameters of a
 handler are named after the fields of its request. A handler refuses a request by raising SundogError.
@@ -11,7 +11,7 @@ from importlib import import_module
 from typing import Any, Awaitable, Callable, ContextManager, Coroutine, Optional, Protocol
 
 from sundog.control.client import MAX_COMMENT_LENGTH
-from sundog.control.operations import BadRequest
+from sundog.control.operation_table import BadRequest
 from sundog.control.rights import Rights, filter_reply
 from sundog.daemon.caller_rights import Caller, CallerDirectory
 from sundog.daemon.config_changes.versions import ChangeOrigin

@@ -8,7 +8,7 @@ from functools import partial
 from sundog.alertd import legacy_receipts, queue
 from sundog.alertd.sender_election import STALE_S
 from sundog.alertd.status_report import SILENT, UNUSED
-from sundog.control.operations import BadRequest
+from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.tasks import in_thread
 
@@ -81,7 +81,7 @@ async def send_test_alerts(call: ClientCall, alert: str, by: str) -> Answer:
     return {
         "ok": True,
         **await daemon.child_runner.call(
-            "sundog.alertd.testing:send_tests",
+            "sundog.alertd.alert_tests:send_tests",
             _TEST_TIMEOUT_S,
             file=os.path.join(daemon.rollout.bundles.etc, "cluster.yaml"),
             wanted=alert,

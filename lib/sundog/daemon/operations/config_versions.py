@@ -1,7 +1,7 @@
 """Operations on the list of configuration versions."""
 
 from sundog.daemon.config.history import VersionSummary
-from sundog.daemon.config_changes import history, versions
+from sundog.daemon.config_changes import past_versions_and_durations, versions
 from sundog.daemon.operations import Answer, ClientCall
 
 
@@ -9,7 +9,11 @@ async def list_versions(call: ClientCall, here: bool, previous: bool) -> Answer:
     daemon = call.daemon
     newest = call.daemon.node.ledger.config_version
     await daemon.rollout.save_to_history()
-    target = {"previous": await history.rollback_target(daemon, 0, newest)} if previous and newest > 1 else {}
+    target = (
+        {"previous": await past_versions_and_durations.rollback_target(daemon, 0, newest)}
+        if previous and newest > 1
+        else {}
+    )
     return {
         "ok": True,
         "version": newest,

@@ -4,7 +4,7 @@ import asyncio
 from functools import partial
 from typing import Optional
 
-from sundog.daemon.config_changes import history, impact, node_checks
+from sundog.daemon.config_changes import impact, node_checks, past_versions_and_durations
 from sundog.daemon.config_changes.apply import ConfigChange
 from sundog.daemon.config_changes.auto_rollback import roll_back_change
 from sundog.daemon.config_changes.node_removal import NodeRemoval, RemovalDeadline
@@ -19,7 +19,7 @@ _REMOVAL_POLL_S = 0.2
 
 
 async def export_config(call: ClientCall, version: int, here: bool) -> Answer:
-    return {"ok": True, **await history.get_configuration(call.daemon, version, here)}
+    return {"ok": True, **await past_versions_and_durations.get_configuration(call.daemon, version, here)}
 
 
 async def get_layout_result(call: ClientCall, version: int) -> Answer:
@@ -43,7 +43,7 @@ async def diff_config(
     daemon = call.daemon
     rollout = call.daemon.rollout
     if version:
-        stored = await history.get_configuration(daemon, version)
+        stored = await past_versions_and_durations.get_configuration(daemon, version)
         source = stored["source"]
         files = stored["files"]
     if base_version is None:
@@ -58,7 +58,7 @@ async def diff_config(
     same = new.digest == ledger.config_digest
     refusal = "" if plan.refusal is None else str(plan.refusal)
     hosts = await node_checks.check_all_nodes(daemon, new) if check and not same and not refusal else {}
-    times = await history.group_durations(daemon, old.groups)
+    times = await past_versions_and_durations.group_durations(daemon, old.groups)
     groups = await in_thread(daemon.loop, partial(plan.impacts, times))
     return {
         "ok": True,
@@ -105,7 +105,9 @@ async def roll_back_config(
     base = call.daemon.node.ledger.config_version if base_version is None else base_version
     if not version and base < 2:
         raise SundogError("there is no earlier configuration: the first one is active")
-    stored = await history.get_configuration(call.daemon, await history.rollback_target(call.daemon, version, base))
+    stored = await past_versions_and_durations.get_configuration(
+        call.daemon, await past_versions_and_durations.rollback_target(call.daemon, version, base)
+    )
     reply = await apply_config(
         call,
         stored["source"],

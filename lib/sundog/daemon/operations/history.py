@@ -7,7 +7,7 @@ from dataclasses import asdict, replace
 from datetime import datetime
 from typing import Mapping
 
-from sundog.control.operations import BadRequest
+from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
 from sundog.incident import journal_entries, journal_order
@@ -97,7 +97,9 @@ async def sum_outages(call: ClientCall, here: bool) -> Answer:
 
     If the history has gaps, take the highest figures of a few other nodes, which may run an earlier version.
     """
-    local = await call.daemon.child_runner.call("sundog.incident.outages:read_outages", folder=_journal_directory(call))
+    local = await call.daemon.child_runner.call(
+        "sundog.incident.downtime_statistics:read_outages", folder=_journal_directory(call)
+    )
     sums = local["outages"]
     peers = call.daemon.peers
     queried = list(peers.up())[:_NODES_ASKED_FOR_GAPS] if local["gaps"] and not here else []

@@ -14,16 +14,16 @@ from sundog.config.fields import quoted
 from sundog.config.model import Monitor
 from sundog.config.sections.monitors import MAX_TRIES
 from sundog.config.sections.recovery import CheckTimeout
-from sundog.control.operations import BadRequest
+from sundog.control.operation_table import BadRequest
 from sundog.core.ledger import maintenance
 from sundog.core.messages.check_result import UNKNOWN
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
-from sundog.daemon.monitors.results import OFF
+from sundog.daemon.monitors.specs_and_status_rows import OFF
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.operations.suspension_wait import await_owners
 from sundog.daemon.rpc.monitor_queries import EXTRA_TIME_S
 from sundog.daemon.status.cluster_status import UnknownGroup
-from sundog.monitord import replay, single_check
+from sundog.monitord import result_replay, single_check
 
 YEAR_S = 366 * 86400
 MAX_POINTS = 2000
@@ -128,7 +128,7 @@ async def list_monitors(call: ClientCall, group: str, here: bool) -> Answer:
 
 
 def _result_location(call: ClientCall, group: str, monitor: Monitor, since_s: int) -> dict[str, Any]:
-    """Return the location of the monitor's stored results, as arguments for monitord/query.py."""
+    """Return the location of the monitor's stored results, as arguments for monitord/child_process_queries.py."""
     _check_range("since_s", since_s, 1, YEAR_S)
     if monitor.members:
         raise BadRequest(
@@ -189,7 +189,7 @@ async def replay_results(
     )
     if here:
         return {"ok": True, **await local}
-    acting, alone = replay.acting_monitor(configured, _configured_monitors(call, group))
+    acting, alone = result_replay.acting_monitor(configured, _configured_monitors(call, group))
     steps = acting.steps if group and len(hosts) > 1 else replace(acting.steps, moves=0)
     if not group and not steps.script:
         steps = replace(steps, restarts=0)
@@ -209,9 +209,9 @@ async def replay_results(
         {
             "within_s": limit_s,
             "tries": count,
-            "failures": replay.predict_actions(
+            "failures": result_replay.predict_actions(
                 (
-                    replay.ReplayedFailure(*item)._replace(node=node)
+                    result_replay.ReplayedFailure(*item)._replace(node=node)
                     for node, reply in replies.items()
                     for item in reply["failures"][index]
                 ),

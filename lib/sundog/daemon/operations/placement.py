@@ -8,17 +8,17 @@ import asyncio
 from sundog.core.lead import maintenance
 from sundog.core.ledger import formats
 from sundog.core.messages.requests import QueryFitness, QueryLinks, QueryQuorum
-from sundog.core.placement import outage, what_if
+from sundog.core.placement import survivor_forecast, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import voters
-from sundog.daemon.config_changes import preview
+from sundog.daemon.config_changes import request_preview
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import NotPermitted
 
 
 async def simulate_failure(call: ClientCall, fail: str) -> Answer:
     daemon = call.daemon
-    failing = list(outage.classify_names(call.daemon.cluster, fail.replace(",", " ").split()))
+    failing = list(survivor_forecast.classify_names(call.daemon.cluster, fail.replace(",", " ").split()))
     nodes = await _query_node_readiness(call)
     present = await _query_current_faults(call)
     async with daemon.forecast_lock:
@@ -41,7 +41,10 @@ async def plan_balance(call: ClientCall) -> Answer:
 
 
 async def preview_drain(call: ClientCall, node: str) -> Answer:
-    return {"ok": True, "previews": await preview.preview_drain(call.daemon, node, await _query_node_readiness(call))}
+    return {
+        "ok": True,
+        "previews": await request_preview.preview_drain(call.daemon, node, await _query_node_readiness(call)),
+    }
 
 
 async def _query_node_readiness(call: ClientCall) -> NodeConditions:
@@ -63,7 +66,7 @@ async def _query_node_readiness(call: ClientCall) -> NodeConditions:
     )
 
 
-async def _query_current_faults(call: ClientCall) -> outage.ClusterCondition:
+async def _query_current_faults(call: ClientCall) -> survivor_forecast.ClusterCondition:
     daemon = call.daemon
     responses = (await daemon.request(QueryQuorum()))["holders"]
     silent = (await daemon.request(QueryLinks()))["silent"]
@@ -76,7 +79,7 @@ async def _query_current_faults(call: ClientCall) -> outage.ClusterCondition:
     if voters.ARBITER in store_ids and daemon.pinger.state().get("reached"):
         answering.add(voters.ARBITER)
     peer_links = ((node, *peer_link.partition("/")) for node, peer_links in silent.items() for peer_link in peer_links)
-    return outage.ClusterCondition(
+    return survivor_forecast.ClusterCondition(
         daemon.node.leader,
         frozenset(store_ids.keys() - answering),
         frozenset((node, peer, link) for node, peer, _, link in peer_links),

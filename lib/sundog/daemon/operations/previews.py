@@ -3,8 +3,8 @@
 import asyncio
 
 from sundog.config.model import Group
-from sundog.control.operations import BadRequest
-from sundog.daemon.config_changes import history, node_checks, preflight, preview
+from sundog.control.operation_table import BadRequest
+from sundog.daemon.config_changes import node_checks, past_versions_and_durations, preflight, request_preview
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import SundogError
@@ -13,14 +13,17 @@ REHEARSAL_TIMEOUT_S = 50.0
 
 
 async def preview_request(call: ClientCall, group: str, request: str, node: str) -> Answer:
-    result = await preview.preview_request(call.daemon, _require_group(call, group), request, node)
+    result = await request_preview.preview_request(call.daemon, _require_group(call, group), request, node)
     rights = call.caller.rights
     others = [other for other in result["others"] if rights.read or other["group"] in rights.groups]
     return {"ok": True, "preview": {**result, "others": others}}
 
 
 async def find_blockers(call: ClientCall, group: str, resources: list[str]) -> Answer:
-    return {"ok": True, "obstacles": await preview.local_blockers(call.daemon, _require_group(call, group), resources)}
+    return {
+        "ok": True,
+        "obstacles": await request_preview.local_blockers(call.daemon, _require_group(call, group), resources),
+    }
 
 
 async def run_preflight(call: ClientCall, groups: list[str], node: str, here: bool) -> Answer:
@@ -69,7 +72,7 @@ async def run_rehearsal(call: ClientCall, faults: int) -> Answer:
             2 * REHEARSAL_TIMEOUT_S,
             source=cluster.source,
             files=dict(cluster.files),
-            times=await history.group_durations(daemon, cluster.groups),
+            times=await past_versions_and_durations.group_durations(daemon, cluster.groups),
             faults=faults,
             within_s=REHEARSAL_TIMEOUT_S,
         ),

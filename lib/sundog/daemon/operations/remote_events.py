@@ -4,11 +4,11 @@ import os
 import time
 
 from sundog.config.fields import Name
-from sundog.control.operations import BadRequest
+from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.remote_events.event_store import EventRecord
 from sundog.daemon.remote_events.outbox import MAX_WAITING
 from sundog.daemon.remote_events.protocol import ID_PATTERN
-from sundog.daemon.remote_events.records import EventRecord
 from sundog.text import shorten
 
 

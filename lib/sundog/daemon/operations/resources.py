@@ -7,15 +7,15 @@ from typing import Any, Mapping, Optional
 from sundog.config.fields import quoted
 from sundog.config.model import Group
 from sundog.control.client import Refused
-from sundog.control.operations import MAX_RESTART_WAIT_S, BadRequest
+from sundog.control.operation_table import MAX_RESTART_WAIT_S, BadRequest
 from sundog.core.cause import codes, legacy
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.check_result import GOOD
-from sundog.daemon.config_changes import preview
+from sundog.daemon.config_changes import request_preview
 from sundog.daemon.event_loop import Daemon
-from sundog.daemon.groups.actions import with_dependents
 from sundog.daemon.groups.state_machine import ACTIVE
+from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import NotPermitted
@@ -91,7 +91,7 @@ async def restart_resource(call: ClientCall, group: str, resource: str, wait_s: 
         )
     _require_idle_here(daemon, group, resource)
     affected = _affected_part(_require_group(daemon, group), resource)
-    blockers = await preview.local_blockers(daemon, affected)
+    blockers = await request_preview.local_blockers(daemon, affected)
     if blockers:
         raise NotPermitted(
             f"{group}.{resource} is in use, and was not restarted: {'; '.join(blockers)}",

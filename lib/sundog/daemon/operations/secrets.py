@@ -4,7 +4,7 @@ import json
 import time
 from typing import Any, Optional
 
-from sundog.control.operations import BadRequest
+from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.secret import credential_files, validation
 from sundog.secret.store import MISSING, REMOVED, SecretVersion, parse_updates, parse_versions

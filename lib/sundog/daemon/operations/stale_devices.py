@@ -5,7 +5,7 @@ from functools import partial
 from typing import Any, Callable, Mapping
 
 from sundog.config.model import Group
-from sundog.core.group import device_records, stale_devices
+from sundog.core.group import pool_device_records, stale_pool_devices
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.requests import AcceptDataLoss
 from sundog.daemon.event_loop import Daemon
@@ -39,7 +39,7 @@ def _survey_pools(run: Run, entry: GroupEntry) -> Answer:
     """
     verdicts = {
         identity_key: pool_stale_check.StaleDeviceCheck(
-            run, identity_key.removeprefix("pool "), device_records.identities_with_devices(entry)
+            run, identity_key.removeprefix("pool "), pool_device_records.identities_with_devices(entry)
         ).assess_all_devices()
         for identity_key in entry.devices
     }
@@ -48,7 +48,7 @@ def _survey_pools(run: Run, entry: GroupEntry) -> Answer:
             "pool": identity_key.removeprefix("pool "),
             "devices": pool_stale_check.disk_names(verdict.stale),
             "last_written": format_utc(pool_stale_check.written_at(verdict.stale)),
-            "tags": stale_devices.tags_after_accepting(entry.devices[identity_key].current, verdict),
+            "tags": stale_pool_devices.tags_after_accepting(entry.devices[identity_key].current, verdict),
         }
         for identity_key, verdict in verdicts.items()
         if verdict.stale

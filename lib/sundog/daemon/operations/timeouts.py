@@ -2,7 +2,7 @@
 
 import time
 
-from sundog.control.operations import BadRequest
+from sundog.control.operation_table import BadRequest
 from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER, TimeoutMultiplier

@@ -11,7 +11,7 @@ import zlib
 from typing import Any, Callable, Optional
 
 from sundog.incident.journal_entries import LAST_WORDS, LONGEST_LAST_WORDS
-from sundog.journal.audited import AuditedJournal
+from sundog.journal.audit_journal import AuditedJournal
 from sundog.journal.writer import Entry, JournalWriter, make_entry
 from sundog.net.codec import MAX_PAYLOAD_BYTES
 from sundog.net.heartbeat_links import HeartbeatLinks

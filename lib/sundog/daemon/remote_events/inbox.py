@@ -15,8 +15,8 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.state_machine import ACTIVE
+from sundog.daemon.remote_events.event_store import EventRecord, EventStore
 from sundog.daemon.remote_events.protocol import ACTION_TIMEOUT_S, DONE, FAILED, WAITING, EventResult, RemoteEvent
-from sundog.daemon.remote_events.records import EventRecord, EventStore
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.json_types import Answer

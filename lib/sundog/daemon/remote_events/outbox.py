@@ -12,8 +12,8 @@ from sundog.config.model import ClusterLink
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.remote_events import protocol
+from sundog.daemon.remote_events.event_store import EventRecord, EventStore
 from sundog.daemon.remote_events.protocol import DONE, FAILED, WAITING, EventResult
-from sundog.daemon.remote_events.records import EventRecord, EventStore
 from sundog.errors import SundogError
 from sundog.net.key_files import load_key
 

@@ -6,10 +6,10 @@ import time
 from sundog.core.member.join import is_member
 from sundog.core.messages import events
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.remote_events.event_store import EventStore
 from sundog.daemon.remote_events.inbox import EventInbox
 from sundog.daemon.remote_events.listener import EventListener
 from sundog.daemon.remote_events.outbox import EventOutbox, triggered_events
-from sundog.daemon.remote_events.records import EventStore
 from sundog.peer_requests import PeerClient
 
 

@@ -5,7 +5,7 @@ import contextlib
 import json
 
 from sundog import peer_requests
-from sundog.control.operations import METHOD, MONITOR, OPERATIONS
+from sundog.control.operation_table import METHOD, MONITOR, OPERATIONS
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.net.tcp.node_tls import TlsStream

@@ -3,7 +3,7 @@
 import time
 from typing import Callable, Mapping, Optional, cast
 
-from sundog.config import time_limits
+from sundog.config import start_stop_timeouts
 from sundog.config.model import Group
 from sundog.control.replies.common import LayoutFailure, StateCause
 from sundog.control.replies.groups import (
@@ -17,7 +17,7 @@ from sundog.control.replies.groups import (
 from sundog.control.replies.status import ClusterState, NodeLiveness
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
-from sundog.core.ledger.reasons import render_unhealthy
+from sundog.core.ledger.state_change_causes import render_unhealthy
 from sundog.core.messages.requests import QueryPlacement
 from sundog.core.placement.constraints import violated_constraint
 from sundog.core.placement.group_placement import Candidate, with_current_owner
@@ -28,7 +28,7 @@ from sundog.daemon.status import disk_heartbeats, maintenance
 from sundog.daemon.status.progress import describe_progress
 from sundog.daemon.status.quorum import explain_no_leader
 from sundog.errors import NotPermitted, SundogError
-from sundog.health import groups
+from sundog.health import group_problems
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import Evidence, NodeReport
 
@@ -48,7 +48,7 @@ def build_status(
     ledger = node.ledger
     lease_until = node.lease_until
     load = LoadIndex(daemon.rollout.cluster).update(ledger.groups)
-    serving = groups.availability_by_group(assessment.evidence, assessment.problems)
+    serving = group_problems.availability_by_group(assessment.evidence, assessment.problems)
     return {
         "cluster": daemon.cluster.name,
         "node": daemon.name,
@@ -146,7 +146,7 @@ def _group_status(
     name = group.name
     entry = load.entries[name]
     extras: GroupExtras = {}
-    if limits_s := time_limits.restart_s(group):
+    if limits_s := start_stop_timeouts.restart_s(group):
         extras["limits_s"] = limits_s
     if start_error := daemon.execution.start_error(name).get("start_error"):
         extras["start_error"] = start_error
@@ -196,7 +196,7 @@ def _resource_states(daemon: Coordinator, group: Group, entry: GroupEntry, evide
     if entry.owner is None or entry.owner == daemon.name:
         reported = daemon.execution.states(group.name)
         implied = "online" if entry.state == ONLINE else "disabled"
-    elif entry.state == ONLINE and evidence.has_quorum and not groups.is_owner_down(entry, evidence):
+    elif entry.state == ONLINE and evidence.has_quorum and not group_problems.is_owner_down(entry, evidence):
         reported = evidence.reports.get(entry.owner, NodeReport()).resources.get(group.name, {})
         implied = "online"
     else:

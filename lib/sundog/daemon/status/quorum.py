@@ -4,7 +4,7 @@ import time
 from typing import Optional
 
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
-from sundog.config.witness import DIRECTORY
+from sundog.config.witness_config import DIRECTORY
 from sundog.control.replies.quorum import ForcedQuorumStatus, QuorumStatus, VoterStatus
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.requests import QueryQuorum

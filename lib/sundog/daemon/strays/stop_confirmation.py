@@ -8,12 +8,12 @@ from typing import Any, Coroutine, Optional
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
-from sundog.core.placement import moves
+from sundog.core.placement import state_transitions
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups import progress
 from sundog.daemon.groups.state_machine import IDLE
-from sundog.daemon.strays.scanner import StrayScanner
-from sundog.daemon.strays.trust import probe_key
+from sundog.daemon.strays.local_scan import StrayScanner
+from sundog.daemon.strays.probe_trust import probe_key
 from sundog.errors import NotPermitted
 from sundog.resource import trait
 from sundog.resource.parts.activity_checks import probe_command
@@ -116,7 +116,7 @@ class StopConfirmer:
         If a failed stop resets the host, the operator gets the whole stop timeout to intervene.
         """
         daemon = self._daemon
-        resets = not gentle and moves.should_self_fence(daemon.cluster.recovery.on_stop_failed)
+        resets = not gentle and state_transitions.should_self_fence(daemon.cluster.recovery.on_stop_failed)
         is_set = getattr(one.params, "stop_timeout", None) is not None
         if daemon.execution.shutting_down.is_set() or not (resets or is_set):
             return min(DEFAULT_WAIT_S, progress.kill_timeout_s(one))

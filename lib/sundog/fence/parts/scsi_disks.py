@@ -6,7 +6,7 @@ import threading
 import time
 from typing import Callable, Optional, Sequence, TypeVar, Union
 
-from sundog.config.sections import scsi
+from sundog.config.sections import scsi_fencing
 from sundog.errors import NoThread, SundogError
 from sundog.fence.parts.device import FenceFailed, NoAnswer
 from sundog.solaris.sg_persist import REGISTRANTS_ONLY, DiskNotResponding, Reservation, ReservationFailed, ScsiDisk
@@ -26,7 +26,7 @@ def check_no_foreign_keys(
         (
             key
             for key in (*keys, reservation.key if reservation else 0)
-            if key and not scsi.is_cluster_key(cluster, key)
+            if key and not scsi_fencing.is_cluster_key(cluster, key)
         ),
         0,
     )

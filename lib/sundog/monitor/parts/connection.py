@@ -20,8 +20,8 @@ from sundog.monitor.parts.check_errors import (
     quote_output,
     wrong_protocol_error,
 )
+from sundog.monitor.parts.connection_file_adapter import MAX_TOTAL_BYTES, DriverFile, RawReader
 from sundog.monitor.parts.connection_pool import ConnectionPool
-from sundog.monitor.parts.socket_files import MAX_TOTAL_BYTES, DriverFile, RawReader
 from sundog.system.run import CommandResult, run
 
 MAX_LINE_BYTES = 8192

@@ -1,4 +1,4 @@
-"""Tracks on the owner which devices of its pools are current (rule 15; core/group/stale_devices.py decides).
+"""Tracks on the owner which devices of its pools are current (rule 15; core/group/stale_pool_devices.py decides).
 
 `zpool status` gives the state of each device, and the device's label gives its GUID. Labels are cached, so that a
 failure is recorded without waiting for any disk.
@@ -7,8 +7,8 @@ failure is recorded without waiting for any disk.
 import time
 from typing import Callable, Collection, Mapping, NamedTuple, Optional
 
-from sundog.core.group import stale_devices
-from sundog.core.group.stale_devices import DeviceLabel, DeviceState
+from sundog.core.group import stale_pool_devices
+from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState
 from sundog.core.ledger import pool_devices
 from sundog.core.ledger.pool_devices import Tags
 from sundog.errors import SundogError
@@ -69,7 +69,7 @@ class PoolSurveyor:
         }
         states = [self._device_state(row, now) for row in working if row.name in self._labels]
         self._write_errors = {row.name: row.write_errors for row in status.devices}
-        self.current = stale_devices.current_devices(self.current, states)
+        self.current = stale_pool_devices.current_devices(self.current, states)
         stale = tuple(row.name for row in status.devices if not self._is_current(row.name))
         if not stale:
             self.current = self._without_removed_vdevs()

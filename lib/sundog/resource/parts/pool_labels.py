@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import Any, Sequence
 
 from sundog import version
-from sundog.core.group.stale_devices import DeviceLabel, Vdev
+from sundog.core.group.stale_pool_devices import DeviceLabel, Vdev
 from sundog.solaris.storage import pool_disk_cache
 from sundog.system.run import CommandFailed, Run
 

@@ -1,4 +1,4 @@
-"""Prevents the import of a pool from stale devices alone (rule 15; core/group/stale_devices.py decides).
+"""Prevents the import of a pool from stale devices alone (rule 15; core/group/stale_pool_devices.py decides).
 
 Labels are only read, so nothing is written to a device that is refused.
 """
@@ -7,8 +7,8 @@ import os
 import time
 from typing import Mapping, NamedTuple, Sequence
 
-from sundog.core.group import stale_devices
-from sundog.core.group.stale_devices import DeviceLabel, ImportVerdict
+from sundog.core.group import stale_pool_devices
+from sundog.core.group.stale_pool_devices import DeviceLabel, ImportVerdict
 from sundog.core.ledger import pool_devices
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import own_group
@@ -65,7 +65,7 @@ class StaleDeviceCheck:
         members = {
             (label.vdev, pool_devices.device_tag(guid))
             for label in labels
-            for guid in stale_devices.leaf_guids(label.tree)
+            for guid in stale_pool_devices.leaf_guids(label.tree)
         }
         return (
             visible
@@ -75,7 +75,7 @@ class StaleDeviceCheck:
 
     def assess_all_devices(self) -> ImportVerdict:
         """Compare all devices of this host with the record, ignoring any accepted loss. Raises CommandFailed."""
-        return stale_devices.judge_import(
+        return stale_pool_devices.judge_import(
             self._record.current, self._filter_own_labels(pool_labels.read_all_labels(self._run))
         )
 
@@ -85,7 +85,7 @@ class StaleDeviceCheck:
         Raises PoolStale, PoolDiverged, CommandFailed.
         """
         labels = self._filter_own_labels(pool_labels.read_all_labels(self._run))
-        assessment = stale_devices.judge_import(self._record.current, labels)
+        assessment = stale_pool_devices.judge_import(self._record.current, labels)
         if assessment.stale and not self._is_accepted(labels):
             raise self._stale_error(assessment, with_age)
         if assessment.diverged:
@@ -123,10 +123,10 @@ class StaleDeviceCheck:
         CommandFailed.
         """
         labels = self._labels_in_use()
-        assessment = stale_devices.judge_import(self._record.current, labels)
+        assessment = stale_pool_devices.judge_import(self._record.current, labels)
         if assessment.stale and not self._is_accepted(labels):
             raise self._stale_error(assessment, True)
-        for guid in stale_devices.abandoned_guids(assessment):
+        for guid in stale_pool_devices.abandoned_guids(assessment):
             new_state = zpool.retire_device(self._run, self._pool, guid)
             log(
                 f"sundog: pool {self._pool} starts on stale devices because an operator accepted the loss; device "
@@ -138,7 +138,7 @@ class StaleDeviceCheck:
 
         Raises LabelUnreadable, CommandFailed.
         """
-        return stale_devices.judge_import(self._record.current, self._labels_in_use())
+        return stale_pool_devices.judge_import(self._record.current, self._labels_in_use())
 
     def _labels_in_use(self) -> list[DeviceLabel]:
         status = pool_status.read_pools(self._run, [self._pool], zpool.QUERY_TIMEOUT_S).get(self._pool)
@@ -146,7 +146,7 @@ class StaleDeviceCheck:
         by_name = pool_labels.read_labels(self._run, working)
         labels = self._filter_own_labels(list(by_name.values()))
         unread = [name for name in working if name not in by_name]
-        if unread and not stale_devices.is_covered(self._record.current, labels):
+        if unread and not stale_pool_devices.is_covered(self._record.current, labels):
             raise LabelUnreadable(
                 f"pool {self._pool} may be on stale devices: the label of {unread[0]} cannot be read",
                 "check that device and its paths: iostat -En; fmadm faulty",
@@ -160,7 +160,7 @@ class StaleDeviceCheck:
         return [
             label
             for label in labels
-            if label.pool == self._pool and stale_devices.belongs_to_pool(label, self._record.current)
+            if label.pool == self._pool and stale_pool_devices.belongs_to_pool(label, self._record.current)
         ]
 
     def _is_accepted(self, labels: Sequence[DeviceLabel]) -> bool:
@@ -170,7 +170,7 @@ class StaleDeviceCheck:
         """
         if not self._record.accepted:
             return False
-        assessment = stale_devices.judge_import(self._record.accepted, labels)
+        assessment = stale_pool_devices.judge_import(self._record.accepted, labels)
         return not assessment.stale and not assessment.diverged
 
     def _stale_error(self, assessment: ImportVerdict, with_age: bool) -> PoolStale:

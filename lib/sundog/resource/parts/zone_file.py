@@ -6,7 +6,7 @@ import shlex
 import unicodedata
 from typing import Iterator, Optional, Sequence
 
-from sundog.config.zone_description import ZoneDescription
+from sundog.config.zone_config_field import ZoneDescription
 from sundog.kinds import Problem
 from sundog.resource.parts import zonepath_parent
 from sundog.solaris.zone.brands import BRANDS, get_brand

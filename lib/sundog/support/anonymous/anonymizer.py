@@ -4,7 +4,7 @@ import json
 import re
 from typing import Match, Optional
 
-from sundog.support.anonymous.vocabulary import is_common
+from sundog.support.anonymous.safe_words import is_common
 from sundog.support.redaction import REMOVED
 from sundog.trial.anonymise import COMMON_NAMES, PUBLIC_SERVERS, Anonymiser
 

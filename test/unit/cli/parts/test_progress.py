@@ -8,10 +8,10 @@ from types import SimpleNamespace
 import pytest
 
 from sundog.cli.group import continues_after_interrupt, submit_all
+from sundog.cli.parts.command_context import Failed, Session
 from sundog.cli.parts.config_change import submit_change
+from sundog.cli.parts.group_request_outcome import GroupGoal
 from sundog.cli.parts.progress import CLEAR, Progress
-from sundog.cli.parts.request_outcome import GroupGoal
-from sundog.cli.parts.session import Failed, Session
 from sundog.control.client import Control
 from unit.cli.test_commands import coordinator, group, sundog  # noqa: F401 (fixtures)
 

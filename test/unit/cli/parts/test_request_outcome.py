@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from sundog.cli.parts.request_outcome import GroupGoal, find_outcome, placement_failure
+from sundog.cli.parts.group_request_outcome import GroupGoal, find_outcome, placement_failure
 from sundog.core.cause import legacy
 from sundog.core.cause.codes import STOP_ABORTED, Cause
 from unit.coordinator import GIVEN_UP, group

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from sundog.config.load import parse
-from sundog.daemon.config.identity import NodeIdentity
+from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.errors import ConfigProblem
 from unit.daemon.test_three_nodes import SOURCE, Task, ThreeNodes, run_on_three_nodes
 

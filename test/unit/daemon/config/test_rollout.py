@@ -9,8 +9,8 @@ from typing import Any, Callable, NamedTuple
 
 import pytest
 
-from sundog.config.edit import without_node
 from sundog.config.load import parse
+from sundog.config.membership_edits import without_node
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.messages.effects import FetchConfig
 from sundog.daemon.config import rollout

@@ -6,7 +6,7 @@ import pytest
 
 from sundog.core.ledger import formats
 from sundog.daemon.config_changes import verification
-from sundog.daemon.groups.actions import InstanceStatus
+from sundog.daemon.groups.state_machine_types import InstanceStatus
 from sundog.errors import SundogError
 from unit.daemon.config_changes.test_commands import play  # noqa: F401
 

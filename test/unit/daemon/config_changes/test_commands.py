@@ -6,11 +6,11 @@ import json
 import pytest
 
 from sundog.cli.main import run
+from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control
-from sundog.control.user_label import current_user_label
 from sundog.daemon.config.bundle import ConfigStoreError
 from sundog.daemon.config_changes import group_restart, preflight
-from sundog.daemon.groups.actions import InstanceStatus
+from sundog.daemon.groups.state_machine_types import InstanceStatus
 from sundog.errors import SundogError
 from unit.core.earlier_leader import forget_requests
 from unit.daemon import test_three_nodes

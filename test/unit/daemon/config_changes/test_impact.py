@@ -10,7 +10,7 @@ from sundog.core.placement.forecast import stable_ledger
 from sundog.daemon.config.history import MAX_VERSIONS, ConfigHistory
 from sundog.daemon.config_changes.impact import forecast_impacts
 from sundog.daemon.config_changes.preflight import night_number
-from sundog.incident.durations import GroupDurations, measure_durations
+from sundog.incident.start_stop_durations import GroupDurations, measure_durations
 from sundog.resource import parameters
 from unit.two_nodes import WITNESS
 

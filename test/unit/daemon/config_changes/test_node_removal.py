@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from sundog.config import limits
-from sundog.config.edit import without_node
+from sundog.config import size_limits
+from sundog.config.membership_edits import without_node
 from sundog.core.ledger import formats
 from sundog.daemon.config_changes import node_removal
 from unit.core.earlier_leader import forget_requests
@@ -108,7 +108,7 @@ def test_under_an_earlier_leader_a_rollback_skips_the_step_of_a_removal(play, ea
 @pytest.mark.parametrize("newest, limit", [(formats.SECOND, "256 KiB"), (formats.NEWEST, "4 MiB")])
 def test_coordinator_refuses_configuration_too_large_for_a_node(play, monkeypatch, newest, limit):  # noqa: F811
     monkeypatch.setattr(formats, "NEWEST", newest)
-    size = limits.EARLIER_FILE_BYTES if newest == formats.SECOND else limits.MAX_FILE_BYTES
+    size = size_limits.EARLIER_FILE_BYTES if newest == formats.SECOND else size_limits.MAX_FILE_BYTES
 
     async def scene(cluster, ann):
         answer = await cluster["n3"].ask(op="apply", source=cluster.text().ljust(size, "#") + "\n")

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from sundog.config.model import Group, Resource
-from sundog.daemon.groups import blockers
+from sundog.daemon.groups import stop_blockers as group_stop_blockers
 from sundog.errors import SundogError
 from sundog.kinds import Condition, State
 from sundog.resource import exec as exec_type
@@ -34,7 +34,9 @@ def test_stop_is_hopeless_only_for_a_pool_that_needs_a_host_reset(
     state: State, lost: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(zpool, "probe", lambda *_: state)
-    assert blockers.find_unstoppable(Host(), GROUP) == ("data: pool tank is SUSPENDED on this host" if lost else "")
+    assert group_stop_blockers.find_unstoppable(Host(), GROUP) == (
+        "data: pool tank is SUSPENDED on this host" if lost else ""
+    )
 
 
 def test_disks_are_checked_if_a_hung_pool_blocks_all_pool_commands(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -49,8 +51,8 @@ def test_disks_are_checked_if_a_hung_pool_blocks_all_pool_commands(monkeypatch: 
         asked.append(timeout_s)
         return CommandResult(tuple(argv), -9, "", "", True, timeout_s)
 
-    assert blockers.find_unstoppable(Host(run), GROUP) == "data: its disks cannot be read"
-    assert asked == [blockers.QUERY_TIMEOUT_S]
+    assert group_stop_blockers.find_unstoppable(Host(run), GROUP) == "data: its disks cannot be read"
+    assert asked == [group_stop_blockers.QUERY_TIMEOUT_S]
 
 
 def test_zone_mounts_of_a_pool_do_not_block_the_stop() -> None:
@@ -65,8 +67,8 @@ def test_zone_mounts_of_a_pool_do_not_block_the_stop() -> None:
 
 def test_type_without_the_hook_has_no_blocking_processes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zpool, "holders", lambda host, params: [f"a shell sits in /{params.pool}"], raising=False)
-    assert blockers.find_blocking_processes(Host(), GROUP, "data") == ["a shell sits in /tank"]
-    assert blockers.find_blocking_processes(Host(), GROUP, "app") == []
+    assert group_stop_blockers.find_blocking_processes(Host(), GROUP, "data") == ["a shell sits in /tank"]
+    assert group_stop_blockers.find_blocking_processes(Host(), GROUP, "app") == []
 
 
 @pytest.mark.parametrize(
@@ -89,19 +91,19 @@ def test_lingering_processes_are_listed_with_their_programs(ps: Any, named: str)
         method = scripted.contract(72, app, 4242).replace("aux:                   start", "aux:                   stop")
         return CommandResult(tuple(argv), 0, scripted.contract(71, app, *pids) + method, "", False, 0.0)
 
-    assert blockers.find_lingering_processes(Host(run), GROUP) == {"app": named.format(*pids)}
+    assert group_stop_blockers.find_lingering_processes(Host(run), GROUP) == {"app": named.format(*pids)}
 
 
 def test_only_some_of_many_processes_are_listed() -> None:
     pids = range(100, 110)
-    said = blockers.describe_processes(
-        blockers.fuser.command_names(lambda *_, **__: CommandResult((), 1, "", "", False, 0.0), pids), pids
+    said = group_stop_blockers.describe_processes(
+        group_stop_blockers.fuser.command_names(lambda *_, **__: CommandResult((), 1, "", "", False, 0.0), pids), pids
     )
     assert said == "processes 100, 101, 102, 103, 104 and 5 more"
 
 
 def test_failed_process_query_raises_an_error() -> None:
     with pytest.raises(SundogError):
-        blockers.find_lingering_processes(
+        group_stop_blockers.find_lingering_processes(
             Host(lambda argv, **_: CommandResult(tuple(argv), 1, "", "ctstat: no", False, 0.0)), GROUP
         )

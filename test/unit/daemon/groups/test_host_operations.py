@@ -14,7 +14,7 @@ import pytest
 
 from sundog.config.fields import Cidr, PoolName
 from sundog.config.model import Cluster, FenceLevel, Group, NodeSpec, Resource
-from sundog.config.sections.scsi import Scsi
+from sundog.config.sections.scsi_fencing import Scsi
 from sundog.daemon.groups import host_operations
 from sundog.daemon.groups.host_operations import LocalHostOperations
 from sundog.errors import SundogError

@@ -9,9 +9,9 @@ import pytest
 from sundog.config.model import Group, Resource
 from sundog.core.messages.effects import Deactivate
 from sundog.core.messages.events import Activated, Deactivated, Restarted
-from sundog.daemon.groups.actions import DirectStop, Disable, Enable, InstanceStatus, with_dependents
 from sundog.daemon.groups.layered_stop import SETTLE_S
 from sundog.daemon.groups.state_machine import ACTIVE, GroupStateMachine
+from sundog.daemon.groups.state_machine_types import DirectStop, Disable, Enable, InstanceStatus, with_dependents
 from sundog.errors import SundogError
 from sunlab import platform
 from sunlab.smf.restarter import messages

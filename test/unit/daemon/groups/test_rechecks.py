@@ -4,11 +4,11 @@ import asyncio
 from dataclasses import replace
 
 from sundog.config.model import Group, Resource
-from sundog.core.group import rechecks
+from sundog.core.group import failure_rechecks
 from sundog.core.ledger import failure_causes, formats
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import ONLINE, STOPPING, Failure, GroupEntry, Ledger
-from sundog.daemon.groups import rechecks as daemon
+from sundog.daemon.groups import failure_rechecks as daemon
 from sundog.errors import SundogError
 from unit.core.instant_cluster import CLUSTER
 
@@ -29,20 +29,20 @@ def ledger(state=ONLINE, owner="n2", failure=FAILURE):
 
 
 def test_a_check_is_due_once_the_group_has_left_and_while_it_can_change_anything():
-    assert rechecks.failures_to_recheck(ledger(), "n1") == {"web": FAILURE}
+    assert failure_rechecks.failures_to_recheck(ledger(), "n1") == {"web": FAILURE}
     for other in (
         ledger(STOPPING, "n1"),
         ledger(failure=replace(FAILURE, cause=failure_causes.UNEXPLAINED)),
         ledger(failure=replace(FAILURE, node="n3")),
         replace(ledger(), format=formats.SECOND),
     ):
-        assert rechecks.failures_to_recheck(other, "n1") == {}
+        assert failure_rechecks.failures_to_recheck(other, "n1") == {}
 
 
 def test_result_does_not_apply_to_a_later_failure():
     results = {"web": Recheck(3, True)}
-    assert rechecks.current_results(results, ledger(), "n1") == results
-    assert rechecks.current_results(results, ledger(failure=replace(FAILURE, epoch=5)), "n1") == {}
+    assert failure_rechecks.current_results(results, ledger(), "n1") == results
+    assert failure_rechecks.current_results(results, ledger(failure=replace(FAILURE, epoch=5)), "n1") == {}
 
 
 def test_failed_resource_and_its_dependencies_are_checked_and_an_error_is_no_result(monkeypatch):

@@ -5,9 +5,9 @@ from typing import Any
 import pytest
 
 from sundog.core.messages.events import Activated, Deactivated, GroupFailed, OperatorDisabled, Restarted
-from sundog.daemon.groups.actions import DirectStop, Disable, Enable
 from sundog.daemon.groups.layered_stop import MAX_REPEATED_ORDERS, STUCK_S
 from sundog.daemon.groups.state_machine import ACTIVE, HELD, GroupStateMachine
+from sundog.daemon.groups.state_machine_types import DirectStop, Disable, Enable
 from unit.daemon.groups.test_state_machine import (
     COMMAND,
     DATA,

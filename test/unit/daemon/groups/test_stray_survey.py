@@ -7,9 +7,9 @@ import pytest
 
 from sundog.config.load import parse
 from sundog.core.ledger import formats
-from sundog.daemon.strays.probes import StandbyProbes
-from sundog.daemon.strays.scanner import StrayScanner
-from sundog.daemon.strays.survey import StraySurvey
+from sundog.daemon.strays.cluster_scan import StraySurvey
+from sundog.daemon.strays.local_scan import StrayScanner
+from sundog.daemon.strays.probe_commands import StandbyProbes
 from sundog.resource import parameters
 
 SOURCE = """

@@ -3,8 +3,8 @@
 import pytest
 
 from sundog.config.load import parse
-from sundog.daemon.strays.register import UNCONFIRMED_S, StrayRegister
-from sundog.daemon.strays.trust import LOCAL, ProbeTrust, is_file_test_probe, mentions_floating_address, probe_key
+from sundog.daemon.strays.found_strays import UNCONFIRMED_S, StrayRegister
+from sundog.daemon.strays.probe_trust import LOCAL, ProbeTrust, is_file_test_probe, mentions_floating_address, probe_key
 from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.resource import parameters

@@ -9,7 +9,7 @@ from sundog.daemon.cluster_history import HistoryRecorder
 from sundog.daemon.groups import progress
 from sundog.daemon.health_reports import aggregator, disk_space, exchange, local_report
 from sundog.daemon.history_store import HistoryStore
-from sundog.daemon.monitors import liveness
+from sundog.daemon.monitors import monitord_liveness
 from sundog.health import assessment, core_evidence
 from sundog.resource.parts import smf_instances
 from sundog.terminal.formatting import TerminalSize
@@ -110,7 +110,7 @@ def test_problem_on_one_node_is_reported_by_all(tmp_path, monkeypatch):
 
         with monkeypatch.context() as patch:
             patch.setattr(
-                liveness.MonitordLiveness, "is_hung", property(lambda self: self is hung and self.age_s > 0.5)
+                monitord_liveness.MonitordLiveness, "is_hung", property(lambda self: self is hung and self.age_s > 0.5)
             )
             hung = cluster["n1"].run.daemon.health_tracker.liveness
             monitords["n1"].hangs = True

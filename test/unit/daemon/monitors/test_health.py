@@ -12,9 +12,9 @@ from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
 from sundog.core.messages.check_result import CheckResult, failed_check
 from sundog.core.messages.events import Activated, IdentitiesFound, ResourceHealthy, ResourceUnhealthy, Restarted, Tick
-from sundog.daemon.groups.actions import MAINTENANCE, ONLINE, InstanceStatus
 from sundog.daemon.groups.state_machine import ACTIVATING, ACTIVE, IDLE, GroupStateMachine
-from sundog.daemon.monitors.health import METHOD_GRACE_S, HealthTracker
+from sundog.daemon.groups.state_machine_types import MAINTENANCE, ONLINE, InstanceStatus
+from sundog.daemon.monitors.resource_health import METHOD_GRACE_S, HealthTracker
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 

@@ -6,7 +6,7 @@ import asyncio
 import time
 
 from sundog.config.load import validate
-from sundog.daemon.monitors.verified import VerifiedMonitors
+from sundog.daemon.monitors.verified_monitors import VerifiedMonitors
 from sundog.daemon.tasks import TaskSet
 from sundog.monitord.monitor_keys import monitor_key, read_verified
 from sundog.resource import parameters

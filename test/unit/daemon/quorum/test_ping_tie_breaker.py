@@ -16,7 +16,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.messages.events import PingTargetsReached
 from sundog.core.messages.frames import GroupReport
-from sundog.core.vote import arbiter
+from sundog.core.vote import ping_tie_breaker
 from sundog.daemon.quorum import pinger as pings
 
 
@@ -122,7 +122,7 @@ def two(*targets: str) -> Cluster:
 
 def test_targets_vote_only_after_peer_silence_and_only_while_fresh() -> None:
     peers = Membership(("n1", "n2"), 1.0)
-    one = arbiter.ArbiterTracker(two(), "n1", peers)
+    one = ping_tie_breaker.ArbiterTracker(two(), "n1", peers)
     one.start(100.0)
     peers.record_frame(101.0, "lan", "n2", "boot")
     one.reached_at = 101.25
@@ -137,17 +137,17 @@ def test_targets_vote_only_after_peer_silence_and_only_while_fresh() -> None:
 
 
 def test_ledger_is_chosen_alone_only_if_it_is_marked_so() -> None:
-    assert not arbiter.may_choose(Ledger(version=5), "n1", 4)
-    assert arbiter.may_choose(Ledger(version=5), "n1", 5)
-    assert not arbiter.may_choose(Ledger(version=5, chosen_alone_by="n2"), "n1", 4)
-    assert arbiter.may_choose(Ledger(version=5, chosen_alone_by="n1"), "n1", 4)
-    assert not arbiter.may_choose(Ledger(), "n1", 0)
-    assert arbiter.mark_alone(Ledger(version=5), "n1") == Ledger(version=6, chosen_alone_by="n1")
+    assert not ping_tie_breaker.may_choose(Ledger(version=5), "n1", 4)
+    assert ping_tie_breaker.may_choose(Ledger(version=5), "n1", 5)
+    assert not ping_tie_breaker.may_choose(Ledger(version=5, chosen_alone_by="n2"), "n1", 4)
+    assert ping_tie_breaker.may_choose(Ledger(version=5, chosen_alone_by="n1"), "n1", 4)
+    assert not ping_tie_breaker.may_choose(Ledger(), "n1", 0)
+    assert ping_tie_breaker.mark_alone(Ledger(version=5), "n1") == Ledger(version=6, chosen_alone_by="n1")
 
 
 @pytest.mark.parametrize("led", [(True, True), (True, False), (False, True), (False, False)])
 def test_exactly_one_of_two_nodes_loses_a_split_brain(led: "tuple[bool, bool]") -> None:
-    votes = [arbiter.LED_ALONE if one else arbiter.ALONE for one in led]
+    votes = [ping_tie_breaker.LED_ALONE if one else ping_tie_breaker.ALONE for one in led]
     order = ("n1", "n2")
     ways = [
         split_brain.must_yield("n1", order, led[0], votes[1]),

@@ -11,7 +11,7 @@ import pytest
 from sundog.cli.main import run
 from sundog.config.load import parse
 from sundog.daemon.remote_events import outbox, protocol
-from sundog.daemon.remote_events.records import EventRecord, EventStore
+from sundog.daemon.remote_events.event_store import EventRecord, EventStore
 from sundog.errors import SundogError
 from unit.daemon.test_three_nodes import Machine, Task, ThreeNodes
 from unit.pauses import run_without_pauses
@@ -244,6 +244,8 @@ def test_queued_event_reports_why_earlier_event_waits(monkeypatch, capsys):
         {"direction": "to", "link": "shop", "state": "waiting", "event": event, "text": text}
         for event, text in (("first", "no key"), ("second", ""))
     ]
-    monkeypatch.setattr("sundog.cli.parts.session.Session.control", Mock(ask=lambda **_: {"id": "2", "events": rows}))
+    monkeypatch.setattr(
+        "sundog.cli.parts.command_context.Session.control", Mock(ask=lambda **_: {"id": "2", "events": rows})
+    )
     assert run(["event", "send", "shop", "second", "--timeout", "0"]) == 4
     assert "the earlier event first is held up: no key" in capsys.readouterr().err

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from sundog.core.ledger.ledger import GroupEntry
-from sundog.daemon.timestamps import groups
-from sundog.daemon.timestamps.groups import GroupTimestamps
+from sundog.daemon.timestamps import group_state_times
+from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.terminal.formatting import group_rows
 
 ONLINE = GroupEntry("online", "n1", 4, reason="chosen")
@@ -14,7 +14,7 @@ ONLINE = GroupEntry("online", "n1", 4, reason="chosen")
 
 def test_state_and_reason_have_separate_timestamps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     clock = iter(["one", "two", "three"])
-    monkeypatch.setattr(groups.time, "strftime", lambda *_: next(clock))
+    monkeypatch.setattr(group_state_times.time, "strftime", lambda *_: next(clock))
     timestamps = GroupTimestamps(str(tmp_path / "since"))
     assert timestamps.status_fields(0, "web")["since"] is None
     timestamps.update(10, {"web": ONLINE})

@@ -7,7 +7,7 @@ from scramp import ScramException
 
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, wrong_protocol_error
 from sundog.monitor.parts.connection import ServerConnection
-from sundog.monitor.parts.socket_files import DriverFile
+from sundog.monitor.parts.connection_file_adapter import DriverFile
 from sundog.monitor.parts.sql.database_check import DatabaseError, SqlErrorKind
 
 SSL_REQUEST = b"\0\0\0\x08\x04\xd2\x16\x2f"

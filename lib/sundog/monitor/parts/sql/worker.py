@@ -1,4 +1,5 @@
-"""The child process for a compiled database driver (monitor/parts/sql/isolated.py). It exits when its socket closes.
+"""The child process for a compiled database driver (monitor/parts/sql/child_process_driver.py). It exits when its
+socket closes.
 
 A type's `Driver(params)` has the methods `connect(host, port, password)`, `product(connection)`, `execute(connection,
 statement, within_s)` and `explain(error)`, which returns cause, code and message. It may also have
@@ -21,7 +22,7 @@ from sundog.method_args import build_params
 from sundog.monitor.parts import zone_shell
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
 from sundog.monitor.parts.connection import CheckContext
-from sundog.monitor.parts.sql.relay import relay
+from sundog.monitor.parts.sql.loopback_relay import relay
 from sundog.text import shorten
 
 LOGOUT_S = 0.3

@@ -1,0 +1,117 @@
+"""Sends test messages, for `sundog alert test` and the coordinator's operation."""
+
+import contextlib
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, Mapping, Optional
+
+from sundog import alert
+from sundog.alertd import status_report
+from sundog.alertd.sender_thread import describe_error
+from sundog.alertd.state_message import build_state_message
+from sundog.config.fields import quoted
+from sundog.config.load import require_valid, validate_file
+from sundog.config.model import Alert, Cluster
+from sundog.config.schema_shapes import closest_match
+from sundog.control.client import Control
+from sundog.errors import ConfigProblem, SundogError
+from sundog.incident import history_files, render
+from sundog.incident.correlate import Incident, build_incidents, format_timestamp
+from sundog.kinds import ALERTS
+from sundog.resource import parameters
+
+#: A light shows the test for this long, and then the cluster's state again.
+SHOWN_S = 2.0
+
+
+def send_tests(file: str, wanted: str, folder: str, control: str) -> dict[str, Any]:
+    """Send a test through one alert of the configuration in `file`, or through all in parallel.
+
+    Raises ConfigProblem.
+    """
+    cluster = require_valid(validate_file(file, parameters()))
+
+    def send_test(one: Alert) -> dict[str, Any]:
+        error = ""
+        hint = ALERTS.hook(one.type, "hint")
+        try:
+            alert.send(one.type, one.params, build_test_message(cluster.name, one.name, time.time()))
+            if alert.shows_state(one.type):
+                time.sleep(SHOWN_S)
+                alert.send(one.type, one.params, _current_state_message(cluster, one, folder, control))
+        except SundogError as failure:
+            error = describe_error(failure, one)
+        return {
+            "alert": one.name,
+            "type": one.type,
+            "ok": not error,
+            "error": error,
+            "hint": hint(one.params, cluster.name) if hint else "",
+        }
+
+    selected = _select_alerts(cluster, wanted, file)
+    with ThreadPoolExecutor(16) as pool:
+        senders = pool.submit(_fetch_alertd_states, control)
+        return with_senders(list(pool.map(send_test, selected)), senders.result())
+
+
+def _fetch_alertd_states(control: str) -> Optional[Mapping[str, str]]:
+    """Return the state of each node's alertd, or None if no coordinator responds."""
+    try:
+        return dict(Control(control).ask(op="alerts", fresh=True).get("senders", {}))
+    except SundogError:
+        return None
+
+
+def with_senders(results: list[dict[str, Any]], senders: Optional[Mapping[str, str]]) -> dict[str, Any]:
+    """Combine the test results with the state of each node's alertd.
+
+    The command sends a test itself, so the test passes only if an alertd would send a real alert too.
+    """
+    if senders is None:
+        return {"alerts": results, "warnings": ["no coordinator answers on this host, so it sends no real alerts"]}
+    down = [node for node, state in senders.items() if state in (status_report.SILENT, status_report.FAILING)]
+    remedy = "see 'sundog health', and run 'svcadm restart system/sundog/monitor' there"
+    if down and all(state == status_report.UNUSED for node, state in senders.items() if node not in down):
+        error = f"the test arrived, but no real alert would: alertd does not work on {', '.join(down)}; {remedy}"
+        return {"alerts": [{**one, "ok": False, "error": one["error"] or error} for one in results], "warnings": []}
+    warnings = [f"alertd does not work on {node}, so another node sends the alerts; {remedy}" for node in down]
+    return {"alerts": results, "warnings": warnings}
+
+
+def build_test_message(cluster: str, name: str, now: float) -> alert.Message:
+    at = format_timestamp(now)
+    test = Incident(f"test-{int(now)}", at, at, at, True, "an operator tests the alerts", (), (), "", False, True, ())
+    headline = f"this is a test of alert {name}, from {os.uname().nodename}"
+    return alert.Message(
+        cluster,
+        test.id,
+        0,
+        (),
+        "notice",
+        headline,
+        f"{headline}. No action is needed.\n",
+        {**render.as_json(test), "headline": headline},
+    )
+
+
+def _current_state_message(cluster: Cluster, config: Alert, folder: str, control: str) -> alert.Message:
+    all_incidents = []
+    status = {}
+    with contextlib.suppress(SundogError):  # An alert may be tested before the cluster runs.
+        all_incidents = build_incidents(history_files.read_history(folder), time.time())
+        status = Control(control).status()
+    return build_state_message(cluster.name, all_incidents, status, config.groups)
+
+
+def _select_alerts(cluster: Cluster, wanted: str, file: str) -> list[Alert]:
+    if not cluster.alerts:
+        raise ConfigProblem(f"{file} has no alerts", "docs/reference/alerts.md shows how to write one")
+    if wanted and wanted not in cluster.alerts:
+        near = closest_match(wanted, cluster.alerts)
+        raise ConfigProblem(
+            f"{file} has no alert {quoted(wanted)}",
+            (f"did you mean '{near}'? " if near else "") + f"it has {', '.join(cluster.alerts)}",
+        )
+    return [one for one in cluster.alerts.values() if wanted in ("", one.name)]

@@ -1,0 +1,284 @@
+"""Delivers the queued messages of one alert: in order, within its rate limit, and when it is this node's turn."""
+
+from dataclasses import dataclass
+from typing import Any, Collection, Mapping, Optional
+
+from sundog import alert
+from sundog.alert import Message
+from sundog.alertd import legacy_receipts
+from sundog.alertd.delivery_records import Deliveries
+from sundog.alertd.messages import DueMessage, is_wanted_by
+from sundog.alertd.queue import MAX_MESSAGES, AlertQueue, QueuedMessage
+from sundog.alertd.rate_limit import RepeatLimiter, can_repeat, subjects
+from sundog.alertd.sender_election import SenderElection
+from sundog.alertd.sender_thread import LONGEST_PAUSE_S, PAUSES_S, SenderThread, SendResult, log_line, retry_delay
+from sundog.config.model import Alert
+
+#: An incident's message that is undelivered for this long is dropped, unless it closes an alert.
+MAX_AGE_S = 3 * 86400.0
+#: The retry delays for a message that the receiver refuses. After the last, it is dropped if others are accepted.
+REFUSED_PAUSES_S = (*PAUSES_S, 300.0, 900.0, 900.0, 900.0)
+#: When the oldest message has failed this often, the newest is tried as well, because the fault may be in the message.
+_SUSPECT_AFTER = 2
+_BATCH = 20
+
+
+@dataclass
+class _Progress:
+    """This process's delivery attempts for one item."""
+
+    free_since: Optional[float] = None  # None while the rate limit holds the item
+    failures: int = 0
+    retry_at: float = 0.0
+    others_were_accepted: bool = False
+
+
+class AlertChannel:
+    def __init__(
+        self,
+        config: Alert,
+        queue: AlertQueue,
+        deliveries: Deliveries,
+        repeats: RepeatLimiter,
+        outlet: SenderThread,
+        now: float,
+    ) -> None:
+        self.alert = config
+        self.outlet = outlet
+        self.repeats = repeats
+        self._queue = queue
+        self._deliveries = deliveries
+        self._progress: dict[QueuedMessage, _Progress] = {}
+        self._sending: dict[str, QueuedMessage] = {}
+        self._failures = 0
+        self._retry_at = 0.0
+        self._paused_until = min(max([0.0, *(item.paused_until for item in self.items())]), now + LONGEST_PAUSE_S)
+        self.has_claim = False
+
+    def items(self) -> list[QueuedMessage]:
+        return self._queue.items(self.alert.name)
+
+    def reconfigure(self, config: Alert) -> None:
+        """Apply a changed configuration, and retry at once."""
+        if config != self.alert:
+            self.alert = config
+            self._failures = 0
+            self._retry_at = 0.0
+            self._paused_until = 0.0
+            self._progress.clear()
+
+    def offer(self, due: DueMessage, now: float, wall: float) -> bool:
+        """Queue the message if this alert should get it, and return whether it was queued."""
+        name = self.alert.name
+        message = due.message
+        wanted = is_wanted_by(self.alert, message) and (due.only is None or name in due.only)
+        if not wanted and not self._must_follow_up(message.key):
+            return False
+        evicted = self._queue.put(name, message, now, wall, due.state, self._deliveries.serial(name, message.key))
+        if evicted is not None:
+            log_line(
+                f"{name}: the queue is full ({MAX_MESSAGES} messages), so this message is dropped: "
+                f"{evicted.message.subject}"
+            )
+        return True
+
+    def _must_follow_up(self, key: str) -> bool:
+        """Return whether the receiver has an open alert for this key.
+
+        Such a receiver gets the end regardless of `when`.
+        """
+        if not alert.keeps_alerts_open(self.alert.type, self.alert.params):
+            return False
+        last = self._deliveries.last(self.alert.name, key)
+        return (last is not None and not last.resolved) or self._queue.find(self.alert.name, key) is not None
+
+    # ---- results of this node's attempts
+
+    def update(self, now: float) -> None:
+        for outcome in self.outlet.take_outcomes():
+            item = self._sending[outcome.message.key]
+            if outcome.error:
+                self._on_failed(item, outcome, now)
+            else:
+                self._on_delivered(item, outcome.message, now)
+        self._apply_limits(now)
+
+    def _on_delivered(self, item: QueuedMessage, message: Message, now: float) -> None:
+        self._failures = 0
+        self._retry_at = 0.0
+        self._deliveries.add(self.alert.name, message, item.state)
+        self.repeats.record_delivered(item.message, now)
+        self._queue.drop(item)
+        for progress in self._progress.values():
+            progress.others_were_accepted = progress.failures > 0
+
+    def _on_failed(self, item: QueuedMessage, outcome: SendResult, now: float) -> None:
+        progress = self._progress.setdefault(item, _Progress(now))
+        progress.failures += 1
+        if outcome.pause_s:
+            self._paused_until = item.paused_until = now + outcome.pause_s
+        elif outcome.is_refused or progress.others_were_accepted:
+            progress.retry_at = now + retry_delay(progress.failures, REFUSED_PAUSES_S)
+        else:
+            self._failures += 1
+            self._retry_at = now + retry_delay(self._failures)
+        if outcome.error != item.error:
+            log_line(f"{self.alert.name}: {outcome.error}")
+        if outcome.error != item.error or outcome.pause_s:
+            item.error = outcome.error
+            self._queue.mark_changed(item)
+        if outcome.is_refused and progress.others_were_accepted and progress.failures > len(REFUSED_PAUSES_S):
+            log_line(f"{self.alert.name}: dropped after repeated refusals: {item.message.subject}")
+            self._queue.drop(item)
+
+    def _apply_limits(self, now: float) -> None:
+        """Apply the rate limit and the age limit.
+
+        The newest item is handled first, because it replaces a held message.
+        """
+        later: set[str] = set()
+        kept: dict[QueuedMessage, _Progress] = {}
+        for item in reversed(self.items()):
+            message = item.message
+            progress = self._progress.get(item, _Progress())
+            is_held = self.repeats.is_held(message, now) and self._deliveries.last(item.alert, message.key) is None
+            if is_held and not later.isdisjoint(subjects(message)):
+                self.repeats.record_dropped(message)
+                self._queue.drop(item)
+            elif now - item.at > MAX_AGE_S and not item.closes and not message.problem:
+                log_line(f"{item.alert}: not delivered within three days, and dropped: {message.subject}")
+                self._queue.drop(item)
+            else:
+                if is_held:
+                    progress.free_since = None
+                elif progress.free_since is None:
+                    progress.free_since = now
+                kept[item] = progress
+                later |= subjects(message)
+        self._progress = dict(reversed(kept.items()))
+        if not kept:
+            self._failures = 0
+            self._retry_at = 0.0
+
+    # ---- deliveries by other nodes
+
+    def drop_delivered(
+        self,
+        states: Mapping[str, str],
+        late: Collection[str],
+        peer_receipts: Collection[legacy_receipts.ReceiptTable],
+        now: float,
+    ) -> None:
+        """Drop the messages that the receiver already has.
+
+        `states` and `late` are the attributes of `IncidentTracker`, and the third argument has the receipts of other
+        nodes.
+        """
+        for item in self.items():
+            key = item.message.key
+            present = states.get(key, item.state)
+            earlier = {legacy_receipts.delivered_state(one, key, item.alert) for one in peer_receipts} - {None}
+            if earlier & {item.state, present} or (earlier and key in late and not item.closes):
+                self._deliveries.add(item.alert, item.message, item.state)
+            if self._is_delivered(item, present, key in late):
+                self.repeats.record_delivered(item.message, now)
+                self._queue.drop(item)
+        self._apply_limits(now)
+
+    def _is_delivered(self, item: QueuedMessage, present: str, is_late: bool) -> bool:
+        last = self._deliveries.last(item.alert, item.message.key)
+        if last is None:
+            return False
+        if last.state == item.state:
+            # Nodes may differ by one in their count. A difference of two means that the state changed and changed back.
+            return last.number >= item.message.number - 1
+        if (
+            last.resolved
+            and not item.message.resolved
+            and not item.message.problem
+            and last.number >= item.message.number
+        ):
+            return True  # This node's history is behind, as on a full disk.
+        if is_late:
+            # This node missed a part of the incident, so it sends only to close an open alert.
+            return last.resolved or not item.message.resolved
+        return present != item.state and last.serial > item.serial
+
+    # ---- sending
+
+    def is_waiting(self) -> bool:
+        """Return whether there is a message that the rate limit does not hold."""
+        return any(progress.free_since is not None for progress in self._progress.values())
+
+    def claim(self, duty: SenderElection, now: float) -> None:
+        """Claim the alert if a message is ready. If two nodes claim at once, the first by name keeps its claim."""
+        rivals = duty.competing_nodes(self.alert.name, now)
+        may_claim = not rivals or (self.has_claim and duty.me < min(rivals))
+        self.has_claim = may_claim and bool(self._ready_items(duty, now))
+
+    def send(self, duty: SenderElection, now: float) -> None:
+        """Send the ready messages. Call this after the claim was reported and all other nodes were queried."""
+        ready = self._ready_items(duty, now)
+        if not self.has_claim or not ready or duty.competing_nodes(self.alert.name, now):
+            return
+        batch = _first_batch(ready)
+        is_suspect = len(ready) > 1 and self._progress[ready[0]].failures >= _SUSPECT_AFTER
+        self._sending = {item.message.key: item for item in (*batch, ready[-1])}
+        self.has_claim = False
+        self.outlet.start(
+            self.alert,
+            [self._final_message(item) for item in batch],
+            self._final_message(ready[-1]) if is_suspect else None,
+        )
+
+    def _ready_items(self, duty: SenderElection, now: float) -> list[QueuedMessage]:
+        if self.outlet.is_busy or not duty.is_settled(now) or now < max(self._retry_at, self._paused_until):
+            return []
+        waits_s = {is_problem: duty.wait_s(self.alert.name, is_problem) for is_problem in (False, True)}
+        return [
+            item
+            for item, progress in self._progress.items()
+            if progress.free_since is not None
+            and now >= progress.retry_at
+            and now >= progress.free_since + waits_s[bool(item.message.problem)]
+        ]
+
+    def _final_message(self, item: QueuedMessage) -> Message:
+        message = item.message
+        missed = self.repeats.dropped_count(item.message)
+        last = self._deliveries.last(item.alert, message.key)
+        if last is not None and not message.problem:
+            # Another node may have counted further, and a mail server drops a second mail with the same number.
+            message = message._replace(number=max(message.number, last.number + 1))
+        if missed:
+            message = message._replace(headline=f"{message.headline} ({missed} more times since the last alert)")
+        return message
+
+    def report(self, now: float) -> dict[str, Any]:
+        free_since = [one.free_since for one in self._progress.values() if one.free_since is not None]
+        overdue = self.outlet.overdue(self.alert)
+        error = overdue or next((item.error for item in self._progress if item.error), "")
+        return {
+            "waiting": len(self._progress),
+            "held": len(self._progress) - len(free_since),
+            "oldest_s": round(now - min(free_since, default=now), 1),
+            "failing": bool(error),
+            "error": error,
+            "claimed": self.has_claim or (self.outlet.is_busy and not overdue),
+            "paused": now < self._paused_until,
+        }
+
+
+def _first_batch(ready: list[QueuedMessage]) -> list[QueuedMessage]:
+    """Return the first batch.
+
+    It ends before a message that the rate limit may hold once the earlier ones are delivered.
+    """
+    batch: list[QueuedMessage] = []
+    covered: set[str] = set()
+    for item in ready[:_BATCH]:
+        if can_repeat(item.message) and not covered.isdisjoint(subjects(item.message)):
+            break
+        batch.append(item)
+        covered |= subjects(item.message)
+    return batch

@@ -1,0 +1,41 @@
+"""The request and the messages of `sundog group online --accept-loss`."""
+
+from datetime import datetime, timezone
+from typing import Any, Mapping, NamedTuple
+
+from sundog.cli.parts.command_context import Session
+from sundog.control.audit_user_name import current_user_label
+from sundog.control.client import Control
+from sundog.terminal import formatting
+
+#: The request is slow because every node reads the labels of all its disks.
+REPLY_TIMEOUT_S = 180.0
+
+
+class DataLoss(NamedTuple):
+    """The pools of which `node` sees only stale devices. `stale` is empty if there is no loss to accept."""
+
+    node: str
+    stale: list[Mapping[str, Any]]
+
+
+def accept(session: Session, group: str, node: str, dry_run: bool) -> DataLoss:
+    """Ask the cluster to accept the data loss for the group's next start. Raises Refused."""
+    answer = Control(session.path, REPLY_TIMEOUT_S).ask(
+        op="accept-loss", group=group, node=node, dry_run=dry_run, by=current_user_label()
+    )
+    return DataLoss(answer["node"] or "", answer["stale"])
+
+
+def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
+    starts, is_lost = ("would start", "would be given up") if dry_run else ("starts", "is given up")
+    return [
+        f"{group} {starts} on {loss.node} with pool {pool['pool']} on stale {', '.join(pool['devices'])}, "
+        f"last written {pool['last_written']} ({_age(pool['last_written'])} ago); newer data {is_lost}"
+        for pool in loss.stale
+    ]
+
+
+def _age(instant: str) -> str:
+    at = datetime.fromisoformat(instant.replace("Z", "+00:00"))
+    return formatting.format_age(max((datetime.now(timezone.utc) - at).total_seconds(), 0))

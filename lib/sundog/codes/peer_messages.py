@@ -1,0 +1,43 @@
+"""Journal codes of messages between nodes, and of events between clusters."""
+
+from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
+
+MESSAGES: dict[str, JournalCode] = {
+    "LAST-WORDS": JournalCode(
+        230,
+        ERROR,
+        "the other nodes",
+        "a node reported the reason for a reset of its own host (self-fencing)",
+        "run `sundog log --host NODE` to see its final log lines",
+    ),
+    "GROUP-BACK": JournalCode(231, NOTICE, "leader", "a group is available again; the entry gives its downtime"),
+    "NODE-LEAVES": JournalCode(
+        580, NOTICE, "the node", "the node's coordinator is shutting down cleanly; only in the cluster history"
+    ),
+    "NODE-REMOVED": JournalCode(
+        581, NOTICE, "every node", "a node was removed from the cluster; only in the cluster history"
+    ),
+    "EVENT-SENT": JournalCode(232, NOTICE, "the sender", "a remote cluster has carried out an event"),
+    "EVENT-WAITS": JournalCode(
+        233,
+        WARNING,
+        "the sender",
+        "a remote cluster has not accepted an event; the event is retried for a day",
+        "run `sundog event list` to see why",
+    ),
+    "EVENT-DONE": JournalCode(234, NOTICE, "owner", "an event from a remote cluster was carried out for a group"),
+    "EVENT-FAILED": JournalCode(
+        235,
+        ERROR,
+        "the sender, owner",
+        "an event was not carried out, or its action failed; the event is not retried",
+        "fix the cause, then run `sundog event send CLUSTER EVENT` on the sender",
+    ),
+    "EVENT-REFUSED": JournalCode(
+        236,
+        WARNING,
+        "the node",
+        "an event has a wrong signature or an unknown sender, or the port is in use",
+        "compare `cluster_links` and the link's key on both clusters",
+    ),
+}

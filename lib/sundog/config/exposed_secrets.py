@@ -1,0 +1,58 @@
+"""Detects exposed secrets: passwords in commands, which all users of the host can read, and secret files that would be
+distributed.
+"""
+
+import re
+from typing import Any, Iterator
+
+from sundog.config.fields import AbsPath, Command, FileName, quoted
+from sundog.config.group_checks import ResourceValue, resource_values, values_of_resource
+from sundog.config.install import DIRECTORY
+from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemCollector
+from sundog.config.validation_errors import WARNING
+
+_SECRET_NAME = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|api[-_]?key)"
+#: The start of a literal value. A variable, a command substitution or a file reference is not a secret itself.
+_LITERAL_VALUE = r"['\"]?(?!['\"$`/<@]|file:|env:)[^\s'\"]"
+_PASSWORD = re.compile(
+    rf"{_SECRET_NAME}={_LITERAL_VALUE}|(?:^|\s)--?[\w-]*{_SECRET_NAME}\s+(?!-){_LITERAL_VALUE}|://[^\s/:@]+:(?!\$)[^\s/@]+@",
+    re.IGNORECASE,
+)
+
+
+def check(top: ParsedSection, report: ProblemCollector) -> None:
+    """Warn of passwords in commands, and refuse a distributed file that is also used as a host's local file."""
+    local_paths = {str(found.value): found.mark.line for found in scalars(top) if isinstance(found.value, AbsPath)}
+    for place in (*resource_values(top), *_monitor_values(top)):
+        owner = f"{place.group}.{place.resource}"
+        if isinstance(place.word, Command) and _PASSWORD.search(place.word):
+            report.say(
+                place.mark,
+                f"{owner}: a command seems to contain a password, which every user of the host can read with ps "
+                "and svcprop",
+                "have the command read it from a file of mode 0600",
+                WARNING,
+            )
+        path = f"{DIRECTORY}/{place.word}"
+        if isinstance(place.word, FileName) and path in local_paths:
+            report.refuse(
+                place.mark,
+                f"{owner}: {quoted(place.word)} is copied to every node, but line {local_paths[path]} uses {path} as a "
+                "local file of each host",
+                "rename one of the files",
+            )
+
+
+def _monitor_values(top: ParsedSection) -> Iterator[ResourceValue]:
+    for group, spec in top.record("groups").records():
+        for monitor, params in spec.record("monitors").records():
+            yield from values_of_resource(group, monitor, params)
+
+
+def scalars(value: Any) -> Iterator[LocatedValue]:
+    """Yield all scalar values in a record or list, recursively."""
+    for found in value.values() if isinstance(value, ParsedSection) else value:
+        if isinstance(found.value, (ParsedSection, tuple)):
+            yield from scalars(found.value)
+        else:
+            yield found

@@ -1,0 +1,402 @@
+"""Shapes: the building blocks that describe the structure of a configuration, and read it from YAML nodes.
+
+A shape's `read` returns the values that it finds, with their positions. An invalid value is reported as a `Problem` and
+omitted, so one run finds every error. Shapes do not validate the relations between values.
+"""
+
+from dataclasses import dataclass, field
+from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence, Union
+
+from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
+
+from sundog.config.fields import BadValue, Field, Name, quoted
+from sundog.config.validation_errors import ERROR, WARNING, Problem, SourcePosition
+from sundog.errors import SundogError
+
+TOP = "the file"
+OFF = "off"
+QUOTE_COMMAS = "a comma ends a value between braces: put a value with commas in quotes"
+BOOL = "tag:yaml.org,2002:bool"
+NULL = "tag:yaml.org,2002:null"
+TEXT = "tag:yaml.org,2002:str"
+
+
+class LocatedValue(NamedTuple):
+    """A valid value and its position. `key` is the position of its key, or of the value itself if it has no key."""
+
+    value: Any
+    mark: SourcePosition
+    key: SourcePosition
+
+
+class ParsedSection(dict[str, LocatedValue]):
+    """The values of a section or of a mapping of names. A key whose value is invalid appears only in `names`."""
+
+    def __init__(self, mark: SourcePosition) -> None:
+        super().__init__()
+        self.mark = mark
+        self.names: dict[str, SourcePosition] = {}
+
+    def value(self, key: str, default: Any = None) -> Any:
+        return self[key].value if key in self else default
+
+    def record(self, key: str) -> "ParsedSection":
+        """Return the record under `key`, or an empty record if there is none."""
+        found = self.value(key)
+        return found if isinstance(found, ParsedSection) else ParsedSection(self.mark)
+
+    def records(self) -> Iterator[tuple[str, "ParsedSection"]]:
+        return ((name, found.value) for name, found in self.items() if isinstance(found.value, ParsedSection))
+
+
+def mark_of(node: Node) -> SourcePosition:
+    return SourcePosition(node.start_mark.line + 1, node.start_mark.column + 1)
+
+
+def describe_node(node: Node) -> str:
+    """Describe a YAML node for an error message."""
+    if isinstance(node, MappingNode):
+        return "a mapping"
+    if isinstance(node, SequenceNode):
+        return "a list"
+    return "nothing" if is_plain(node, NULL) else quoted(node.value)
+
+
+def is_plain(node: Node, *tags: str) -> bool:
+    """Return whether the node is an unquoted scalar that YAML resolves to one of `tags`."""
+    return isinstance(node, ScalarNode) and node.style is None and node.tag in tags
+
+
+def values_split_at_comma(node: Node) -> set[Node]:
+    """Return the values whose key is the rest of the value before it, as in {options: noatime,logging}."""
+    return {
+        value
+        for (_, before), (key, value) in zip(node.value, node.value[1:])
+        if value.value == ""
+        and isinstance(before, ScalarNode)
+        and key.start_mark.line == before.end_mark.line
+        and key.end_mark.index == value.start_mark.index
+    }
+
+
+class ProblemCollector:
+    """Collects the problems of one file.
+
+    `in_force` means that the configuration is already active, and may have been accepted by an earlier version.
+    """
+
+    def __init__(self, file: str, elsewhere: Callable[[], Mapping[str, str]], in_force: bool = False) -> None:
+        self.file = file
+        self.in_force = in_force
+        self.elsewhere = elsewhere  # maps each key to its sections, to tell a misplaced key from a misspelt one
+        self.problems: list[Problem] = []
+
+    def say(self, mark: SourcePosition, text: str, remedy: str = "", severity: str = ERROR) -> None:
+        self.problems.append(Problem(severity, self.file, mark, text, remedy))
+
+    def refuse(self, mark: SourcePosition, text: str, remedy: str = "") -> None:
+        """Report a setting that earlier versions accepted.
+
+        It is an error in a new configuration. In the active one it is a warning, so that the coordinator still starts.
+        """
+        self.say(mark, text, remedy, WARNING if self.in_force else ERROR)
+
+    @property
+    def failed(self) -> bool:
+        return any(problem.severity == ERROR for problem in self.problems)
+
+
+@dataclass(frozen=True)
+class Scalar:
+    """A single value of a value type."""
+
+    kind: type[Field]
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[Field]:
+        if not isinstance(node, ScalarNode) or is_plain(node, NULL):
+            report.say(
+                mark_of(node), f"{path} is {describe_node(node)}, not {self.kind.kind}", f"write {self.kind.hint()}"
+            )
+            return None
+        if is_plain(node, BOOL) and not self.kind.is_boolean:
+            report.say(
+                mark_of(node),
+                f"{path} is {describe_node(node)}, which YAML reads as a boolean",
+                "put it in quotes if it is meant as text",
+            )
+            return None
+        try:
+            return self.kind.parse(node.value)
+        except BadValue as error:
+            report.say(mark_of(node), f"{path}: {error.what}", error.remedy)
+            return None
+
+
+@dataclass(frozen=True)
+class Integer:
+    """A whole number within bounds."""
+
+    low: int = 0
+    high: int = 2**31 - 1
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[int]:
+        text = node.value if isinstance(node, ScalarNode) and node.style is None else ""
+        digits = text[1:] if text.startswith("-") else text
+        if not digits.isdecimal() or not digits.isascii() or len(digits) > 12:
+            report.say(mark_of(node), f"{path} is {describe_node(node)}, not a whole number", f"write {self.bounds}")
+            return None
+        if not self.low <= int(text) <= self.high:
+            report.say(mark_of(node), f"{path} is {text}, which is out of range", f"write {self.bounds}")
+            return None
+        return int(text)
+
+    @property
+    def bounds(self) -> str:
+        return f"a whole number from {self.low} to {self.high}"
+
+
+@dataclass(frozen=True)
+class ListOf:
+    """A list of items of one shape. The result is a tuple of `LocatedValue`, without the invalid items."""
+
+    item: "Shape"
+    least: int = 0
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[tuple[LocatedValue, ...]]:
+        if not isinstance(node, SequenceNode):
+            remedy = f"write [{node.value}]" if isinstance(node, ScalarNode) and node.tag != NULL else "write [a, b]"
+            if isinstance(node, MappingNode):
+                remedy = "put it in brackets, [{key: value}], or a '- ' before it"
+            report.say(mark_of(node), f"{path} is {describe_node(node)}, not a list", remedy)
+            return None
+        if len(node.value) < self.least:
+            report.say(mark_of(node), f"{path} is an empty list", "add at least one item")
+            return None
+        items = []
+        for child in node.value:
+            value = self.item.read(child, report, path)
+            if value is not None:
+                items.append(LocatedValue(value, mark_of(child), mark_of(child)))
+        return tuple(items)
+
+
+@dataclass(frozen=True)
+class ListOrWord(ListOf):
+    """A non-empty list, or one keyword that means "all". The keyword is read as the empty tuple."""
+
+    word: str = ""
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[tuple[LocatedValue, ...]]:
+        if isinstance(node, ScalarNode) and node.value.lower() == self.word:
+            return ()
+        return super().read(node, report, path) or None
+
+
+@dataclass(frozen=True)
+class Key:
+    """One key of a section. `what` is its description, and `without` describes its default."""
+
+    shape: "Shape"
+    required: bool = False
+    what: str = ""
+    without: str = ""
+
+
+#: Common synonyms, each with the key to suggest in any section that has that key.
+_KEY_SYNONYMS = {
+    "timeout": "within",
+    "interval": "every",
+    "host": "server",
+    "server": "host",
+    "address": "host",
+    "command": "run",
+    "script": "run",
+    "from": "sender",
+}
+
+
+@dataclass(frozen=True)
+class Section:
+    """A mapping with fixed keys. `meant` maps the names that other products use to these keys."""
+
+    keys: Mapping[str, Key]
+    meant: Mapping[str, str] = field(default_factory=dict)
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
+        pairs = read_mapping(node, report, path, f"with {', '.join(self.keys)}")
+        if pairs is None:
+            return None
+        record = ParsedSection(mark_of(node))
+        rests = values_split_at_comma(node)
+        for key, key_mark, child in pairs:
+            record.names[key] = key_mark
+            known = self.keys.get(key)
+            if known is None:
+                remedy = QUOTE_COMMAS if child in rests else self.remedy(key, report, path)
+                report.say(key_mark, f"unknown key {quoted(key)} in {path}", remedy)
+                continue
+            value = known.shape.read(child, report, join_key_path(path, key))
+            if value is not None:
+                record[key] = LocatedValue(value, mark_of(child), key_mark)
+        for key, known in self.keys.items():
+            if known.required and key not in record.names:
+                report.say(record.mark, f"{path} has no {quoted(key)}", f"add '{key}: …'")
+        return record
+
+    def remedy(self, key: str, report: ProblemCollector, path: str) -> str:
+        """Return the remedy for an unknown key, with a suggestion if there is a likely one."""
+        if key in self.meant:
+            return f"did you mean '{self.meant[key]}'? {allowed_keys_hint(self.keys)}"
+        if _KEY_SYNONYMS.get(key) in self.keys:
+            return f"did you mean '{_KEY_SYNONYMS[key]}'? {allowed_keys_hint(self.keys)}"
+        if key in report.elsewhere():
+            place = report.elsewhere()[key]
+            whole = f"{place} of the whole cluster" if path.endswith(f".{place}") else place
+            return f"it belongs in {whole}; {allowed_keys_hint(self.keys)}"
+        near = closest_match(key, self.keys)
+        return (f"did you mean '{near}'? " if near else "") + allowed_keys_hint(self.keys)
+
+
+@dataclass(frozen=True)
+class Named:
+    """A mapping whose keys are names that the operator chooses."""
+
+    item: "Shape"
+    least: int = 0
+    names: type[Field] = Name
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
+        pairs = read_mapping(node, report, path, "of names")
+        if pairs is None:
+            return None
+        record = ParsedSection(mark_of(node))
+        if len(pairs) < self.least:
+            report.say(record.mark, f"{path} is empty", "add at least one entry")
+        for key, key_mark, child in pairs:
+            try:
+                self.names.parse(key)
+            except BadValue as error:
+                report.say(key_mark, f"{path}: {error.what}", error.remedy)
+                continue
+            record.names[key] = key_mark
+            value = self.item.read(child, report, join_key_path(path, key))
+            if value is not None:
+                record[key] = LocatedValue(value, mark_of(child), key_mark)
+        return record
+
+
+@dataclass(frozen=True)
+class Typed:
+    """A section whose keys depend on its key `type`."""
+
+    kinds: Mapping[str, Section]
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[ParsedSection]:
+        pairs = read_mapping(node, report, path, "with 'type'")
+        if pairs is None:
+            return None
+        kind = next((child for key, _, child in pairs if key == "type"), None)
+        if kind is None:
+            report.say(mark_of(node), f"{path} has no 'type'", f"add 'type: …', one of {', '.join(self.kinds)}")
+            return None
+        if not isinstance(kind, ScalarNode) or kind.value not in self.kinds:
+            self.refuse(kind, report, path)
+            return None
+        try:
+            section = self.kinds[kind.value]
+        except SundogError as error:
+            report.say(mark_of(kind), f"{path}: {error.what}", error.remedy)
+            return None
+        return section.read(node, report, path)
+
+    def refuse(self, kind: Node, report: ProblemCollector, path: str) -> None:
+        near = closest_match(kind.value, self.kinds) if isinstance(kind, ScalarNode) else ""
+        report.say(
+            mark_of(kind),
+            f"{path}: unknown type {describe_node(kind)}",
+            (f"did you mean '{near}'? " if near else "") + f"known types are {', '.join(self.kinds)}",
+        )
+
+
+@dataclass(frozen=True)
+class Switch:
+    """A section, or a YAML boolean: `off` is read as OFF, and `on` as the section with its defaults."""
+
+    section: Section
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Union[ParsedSection, str, None]:
+        if isinstance(node, ScalarNode):
+            if node.value.lower() in ("off", "no", "false"):
+                return OFF
+            if node.value.lower() in ("on", "yes", "true"):
+                return ParsedSection(mark_of(node))
+            report.say(
+                mark_of(node),
+                f"{path} is {describe_node(node)}, neither off nor a mapping",
+                f"write off, or {{{', '.join(f'{key}: …' for key in self.section.keys)}}}",
+            )
+            return None
+        return self.section.read(node, report, path)
+
+
+@dataclass(frozen=True)
+class OnOff:
+    """`on` or `off`, in any of YAML's spellings. The result is OFF or "on"."""
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Optional[str]:
+        word = node.value.lower() if isinstance(node, ScalarNode) else ""
+        if word in ("off", "no", "false", "on", "yes", "true"):
+            return OFF if word in ("off", "no", "false") else "on"
+        report.say(mark_of(node), f"{path} is {describe_node(node)}, neither on nor off", "write on or off")
+        return None
+
+
+Shape = Union[Scalar, Integer, ListOf, Section, Named, Typed, Switch, OnOff]
+
+
+def read_mapping(
+    node: Node, report: ProblemCollector, path: str, expected: str
+) -> Optional[list[tuple[str, SourcePosition, Node]]]:
+    """Return the entries of a mapping, each key once. If the node is not a mapping, report that and return None."""
+    if not isinstance(node, MappingNode):
+        report.say(
+            mark_of(node), f"{path} is {describe_node(node)}, not a mapping {expected}", "write 'key: value' below it"
+        )
+        return None
+    first: dict[str, SourcePosition] = {}
+    pairs: list[tuple[str, SourcePosition, Node]] = []
+    for key, value in node.value:
+        mark = mark_of(key)
+        if isinstance(key, ScalarNode) and ":" in key.value and is_plain(key, TEXT) and is_plain(value, NULL):
+            # YAML reads {type:zone} as a key without a value. Report it, and continue with the intended key and value.
+            name, _, rest = key.value.partition(":")
+            report.say(mark, f"{path}: no space after the colon in {quoted(key.value)}", f"write {name}: {rest}")
+            key, value = (ScalarNode(TEXT, text, key.start_mark, key.end_mark) for text in (name, rest))
+        if not isinstance(key, ScalarNode) or is_plain(key, BOOL, NULL):
+            report.say(
+                mark, f"{path} has a key that is {describe_node(key)}", "put the key in quotes, if it is meant as text"
+            )
+        elif key.value in first:
+            report.say(
+                mark, f"{path} has {quoted(key.value)} twice, first on line {first[key.value].line}", "keep one of them"
+            )
+        else:
+            first[key.value] = mark
+            pairs.append((key.value, mark, value))
+    return pairs
+
+
+def join_key_path(path: str, key: str) -> str:
+    return key if path == TOP else f"{path}.{key}"
+
+
+def allowed_keys_hint(keys: Mapping[str, Key]) -> str:
+    return f"allowed here: {', '.join(keys)}"
+
+
+def closest_match(word: str, known: Union[Sequence[str], Mapping[str, Any]]) -> str:
+    """Return the known word that is most similar to `word`, or an empty string if none is close."""
+    import difflib
+
+    close = difflib.get_close_matches(word[:60].lower().replace("-", "_"), [k.replace("-", "_") for k in known], 1, 0.6)
+    return next((k for k in known if close and k.replace("-", "_") == close[0]), "")

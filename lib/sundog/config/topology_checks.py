@@ -1,0 +1,157 @@
+"""Validates that the nodes, links, networks and votes form a working cluster.
+
+Each check reports all problems that it finds.
+"""
+
+import ipaddress
+from itertools import combinations
+from typing import NamedTuple, Optional, Union
+
+from sundog.config.schema_shapes import ParsedSection, ProblemCollector
+from sundog.config.sections import heartbeat_links, ping_tie_breaker
+from sundog.config.sections.quorum_devices import check_quorum_devices, count_votes, uses_zookeeper
+from sundog.config.validation_errors import WARNING, SourcePosition
+
+Net = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]
+
+
+class NamedNet(NamedTuple):
+    name: str
+    net: Net
+    mark: SourcePosition
+    has_link: bool
+
+
+class Topology:
+    """The networks of a configuration, and the addresses that each node has in them."""
+
+    def __init__(self, top: ParsedSection) -> None:
+        self.top = top
+        self.nets: list[NamedNet] = []
+        for name, link in top.record("links").records():
+            if "network" in link:
+                network, mark, _ = link["network"]
+                self.nets.append(NamedNet(name, ipaddress.ip_network(network), mark, True))
+        for name, found in top.record("networks").items():
+            self.nets.append(NamedNet(name, ipaddress.ip_network(found.value), found.mark, False))
+        #: False if a network was invalid. An address that matches no network may then belong to the invalid one.
+        self.is_complete = all(
+            "network" in link for _, link in top.record("links").records() if link.value("type") == "lan"
+        ) and len(top.record("networks")) == len(top.record("networks").names)
+        #: (node, network) -> the node's addresses in it
+        self.node_addresses: dict[tuple[str, str], list[str]] = {}
+
+    def network_of(self, address: str) -> Optional[NamedNet]:
+        ip = ipaddress.ip_address(address)
+        return next((net for net in self.nets if ip in net.net), None)
+
+    def describe_networks(self) -> str:
+        return ", ".join(f"{net.name} {net.net}" for net in self.nets) or "there is none"
+
+    def check(self, report: ProblemCollector) -> None:
+        self.check_networks(report)
+        self.check_addresses(report)
+        self.check_connectivity(report)
+
+    def check_networks(self, report: ProblemCollector) -> None:
+        links = self.top.record("links")
+        networks = self.top.record("networks")
+        for name, mark in networks.names.items():
+            if name in links.names:
+                report.say(
+                    mark, f"networks.{name} has the same name as a link", "remove it: a link already defines a network"
+                )
+        for one, other in combinations(self.nets, 2):
+            if one.net.overlaps(other.net):
+                report.say(
+                    other.mark,
+                    f"network {other.net} of {other.name} overlaps {one.net} of {one.name}, line {one.mark.line}",
+                    "give every link and network its own addresses",
+                )
+
+    def check_addresses(self, report: ProblemCollector) -> None:
+        """Check that every address is unique and in a network, and that a node has at most one address in
+        each network.
+        """
+        owners: dict[str, tuple[str, SourcePosition]] = {}
+        for node, spec in self.top.record("nodes").records():
+            for address, mark, _ in spec.value("addresses", ()):
+                if address.identity in owners:
+                    other, where = owners[address.identity]
+                    report.say(
+                        mark,
+                        f"address {address} of node {node} is already used by node {other} on line {where.line}",
+                        "give every node its own addresses",
+                    )
+                owners[address.identity] = (node, mark)
+                self.assign_address(node, address, mark, report)
+
+    def assign_address(self, node: str, address: str, mark: SourcePosition, report: ProblemCollector) -> None:
+        net = self.network_of(address)
+        if net is None:
+            if self.is_complete:
+                report.say(
+                    mark,
+                    f"address {address} of node {node} is in no link's network ({self.describe_networks()})",
+                    "correct it, or add its network under links or networks",
+                )
+            return
+        addresses = self.node_addresses.setdefault((node, net.name), [])
+        if addresses:
+            report.say(
+                mark,
+                f"node {node} has two addresses in network {net.name}, {addresses[0]} and {address}",
+                "keep only the address at which the node should be reached",
+            )
+        addresses.append(address)
+
+    def check_connectivity(self, report: ProblemCollector) -> None:
+        """Check that every two nodes share a link, and that there is more than one link."""
+        links = [net.name for net in self.nets if net.has_link]
+        nodes = {name: spec for name, spec in self.top.record("nodes").records() if "addresses" in spec}
+        node_links = {node: {link for link in links if (node, link) in self.node_addresses} for node in nodes}
+        for one, other in combinations(nodes, 2):
+            if links and self.is_complete and not node_links[one] & node_links[other]:
+                report.say(
+                    nodes[other]["addresses"].mark,
+                    f"nodes {one} and {other} have no link in common",
+                    "give both an address in one link's network",
+                )
+        if "links" in self.top:
+            heartbeat_links.check_redundancy(self.top, report, len(links))
+
+
+def check_votes(top: ParsedSection, report: ProblemCollector) -> None:
+    """Check that there are enough votes, and warn of an even number."""
+    check_quorum_devices(top, report)
+    nodes = top.record("nodes")
+    votes = count_votes(top) + ping_tie_breaker.is_configured(top.record("quorum"))
+    if not nodes or len(nodes) < len(nodes.names) or uses_zookeeper(top):
+        return
+    if votes == 0:
+        report.say(top["nodes"].key, "the cluster has no votes", "give a node a vote, or add a quorum disk or witness")
+    elif votes == 1 and len(nodes) > 1:
+        voter_names = [name for name, spec in nodes.records() if spec.value("votes", 1)]
+        voter_names += top.record("quorum").record("holders").names
+        report.say(
+            top["nodes"].key,
+            f"{voter_names[0]} has the only vote: when it fails, every group stops on every node",
+            "use three voting nodes, or two and a quorum disk or witness under quorum.holders",
+            WARNING,
+        )
+    elif votes == 2:
+        report.say(
+            top["nodes"].key,
+            "2 votes: when either fails, the other has no quorum and resets itself",
+            "add a second node"
+            if len(nodes) == 1
+            else "add a quorum disk or witness under quorum.holders, or a third node",
+            WARNING,
+        )
+    elif votes % 2 == 0:
+        report.say(
+            top["nodes"].key,
+            f"{votes} votes tolerate no more failures than {votes - 1}, and an even split has no quorum",
+            "add a quorum disk or witness under quorum.holders, or set 'votes: 0' on one node",
+            WARNING,
+        )

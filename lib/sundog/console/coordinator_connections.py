@@ -1,0 +1,162 @@
+"""Connections to a coordinator: through the local control socket, or through the console on its host.
+
+Both carry JSON lines.
+"""
+
+import asyncio
+import json
+import os
+import socket
+import ssl
+from contextlib import asynccontextmanager
+from typing import Any, AsyncIterator, Awaitable, Iterable, Mapping, TypeVar
+from urllib.parse import urlsplit
+
+from sundog.config.size_limits import MAX_MESSAGE_BYTES
+from sundog.errors import SundogError
+from sundog.json_types import Answer
+
+PORT = 3123
+MAX_LINE_BYTES = MAX_MESSAGE_BYTES
+CONNECT_TIMEOUT_S = 3.0
+
+T = TypeVar("T")
+Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
+
+
+class EndpointUnreachable(SundogError):
+    """No reply arrived."""
+
+
+class RequestNotSent(EndpointUnreachable):
+    """The request did not reach a coordinator, so it is safe to send it to another one."""
+
+
+async def wait_with_timeout(work: Awaitable[T], limit_s: float) -> T:
+    """Wait like `asyncio.wait_for`, which may lose a cancellation before Python 3.12."""
+    task = asyncio.ensure_future(work)
+    try:
+        await asyncio.wait({task}, timeout=limit_s)
+        if not task.done():
+            raise asyncio.TimeoutError
+        return task.result()
+    finally:
+        cancel_tasks([task])
+
+
+def cancel_tasks(tasks: "Iterable[asyncio.Future[Any]]") -> None:
+    """Cancel the tasks, and ignore their results and exceptions."""
+    for task in tasks:
+        task.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
+        task.cancel()
+
+
+class Endpoint:
+    """One way to reach a coordinator. `name` and `remedy` appear in error messages."""
+
+    name: str
+    remedy: str
+
+    async def connect(self) -> Streams:
+        raise NotImplementedError
+
+    async def send(self, line: bytes, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.write(line)
+
+    @asynccontextmanager
+    async def open(self, request: Mapping[str, Any]) -> AsyncIterator[asyncio.StreamReader]:
+        """Send the request, and yield the stream from which `next` reads the replies.
+
+        Raise `EndpointUnreachable` on failure.
+        """
+        try:
+            reader, writer = await wait_with_timeout(self.connect(), CONNECT_TIMEOUT_S)
+        except (OSError, asyncio.TimeoutError) as error:
+            raise RequestNotSent(f"{self.name} does not respond: {_describe_error(error)}", self.remedy) from None
+        try:
+            await self.send(json.dumps(request).encode() + b"\n", reader, writer)
+            yield reader
+        finally:
+            writer.transport.abort()
+
+    async def next(self, reader: asyncio.StreamReader) -> Answer:
+        """Read the next reply line. Raise `EndpointUnreachable` if the connection has closed."""
+        try:
+            answer = json.loads(await reader.readline())
+        except (OSError, ValueError):
+            answer = None
+        if not isinstance(answer, dict):
+            raise EndpointUnreachable(f"{self.name} has closed the connection", self.remedy)
+        return answer
+
+    async def ask(self, request: Mapping[str, Any], within_s: float) -> Answer:
+        """Send a request, and return the last line of the reply, with earlier lines under `entries` or `lines`.
+
+        Raise `EndpointUnreachable` on failure or timeout.
+        """
+        try:
+            return await wait_with_timeout(self._collect_reply(request), within_s)
+        except asyncio.TimeoutError:
+            raise EndpointUnreachable(f"{self.name} did not reply within {within_s:g} s", self.remedy) from None
+
+    async def _collect_reply(self, request: Mapping[str, Any]) -> Answer:
+        before: Answer = {"entries": []} if request["op"] == "log" else {}
+        async with self.open(request) as reader:
+            while "ok" not in (line := await self.next(reader)):
+                before.setdefault("entries" if "entry" in line else "lines", []).append(line.get("entry", line))
+        return {**before, **line}
+
+
+class LocalEndpoint(Endpoint):
+    name = "the coordinator"
+    remedy = "see 'svcs -x sundog/coordinator' on its host"
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+
+    async def connect(self) -> Streams:
+        return await asyncio.open_unix_connection(self.path, limit=MAX_LINE_BYTES)
+
+
+class RemoteEndpoint(Endpoint):
+    remedy = "see 'svcs -x sundog/console' on that host, and console.yaml on both hosts"
+
+    def __init__(self, url: str, cluster: str, token: str, trust: ssl.SSLContext) -> None:
+        self.name = str(url)
+        self._url = urlsplit(url)
+        self._cluster = cluster
+        self._token = token
+        self._trust = trust
+
+    async def connect(self) -> Streams:
+        return await asyncio.open_connection(
+            self._url.hostname, self._url.port or PORT, ssl=self._trust, limit=MAX_LINE_BYTES
+        )
+
+    async def send(self, line: bytes, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        # With HTTP/1.0 the body is not chunked, so it reads like the lines of the control socket.
+        writer.write(
+            f"POST /api/v1/relay/{self._cluster} HTTP/1.0\r\nHost: {self._url.netloc}\r\n"
+            f"Authorization: Bearer {self._token}\r\nContent-Type: application/json\r\n"
+            f"Content-Length: {len(line)}\r\n\r\n".encode()
+            + line
+        )
+        try:
+            head = await wait_with_timeout(reader.readuntil(b"\r\n\r\n"), 10 * CONNECT_TIMEOUT_S)
+            if head.split()[1:2] != [b"200"]:
+                refusal = await wait_with_timeout(self.next(reader), CONNECT_TIMEOUT_S)
+                raise RequestNotSent(f"{self.name}: {refusal.get('error')}", str(refusal.get("remedy", "")))
+        except (OSError, EOFError, asyncio.LimitOverrunError, asyncio.TimeoutError) as error:
+            raise EndpointUnreachable(f"{self.name} does not respond: {_describe_error(error)}", self.remedy) from None
+
+
+def _describe_error(error: Exception) -> str:
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"its certificate is not trusted by ca_file ({error.verify_message})"
+    if isinstance(error, socket.gaierror):
+        return "its name cannot be resolved"
+    if isinstance(error, (FileNotFoundError, ConnectionRefusedError)):
+        return "it is not running, or listens on another address"
+    if isinstance(error, OSError) and not isinstance(error, ssl.SSLError) and (error.errno or 0) > 0:
+        return os.strerror(error.errno or 0)
+    return str(error) or "timed out"

@@ -1,0 +1,72 @@
+"""Records an operator's consent to start a group on stale devices, with loss of data (rule 15).
+
+The consent names the devices and is valid for one start. `Ledger.with_groups` removes it when that start ends, whatever
+the result, or when the group is taken offline.
+"""
+
+from dataclasses import replace
+from typing import Optional
+
+from sundog.config.model import Group
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
+from sundog.core.messages.requests import AcceptDataLoss
+from sundog.core.placement import group_placement
+from sundog.core.recovery import failure_records
+
+
+def accept_data_loss(
+    request: AcceptDataLoss, ledger: Ledger, group: Optional[Group], nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    """Record the consent and start the group on the requested node, or refuse."""
+    if group is None:
+        return RequestOutcome(ledger, False, f"there is no group {request.group}", "sundog status lists the groups")
+    entry = ledger.groups.get(request.group, NEW_ENTRY)
+    if entry.state != OFFLINE or request.epoch != entry.epoch or not request.device_tags.keys() <= entry.devices.keys():
+        return RequestOutcome(
+            ledger,
+            False,
+            f"group {request.group} was started again while its devices were checked, so no loss was accepted",
+            f"see 'sundog explain {request.group}', and repeat the command if necessary",
+        )
+    records = {
+        resource: replace(record, accepted=request.device_tags.get(resource, ()))
+        for resource, record in entry.devices.items()
+    }
+    wanted = replace(
+        failure_records.clear_failures(entry, request.node), devices=records, wanted=ONLINE, target=request.node
+    )
+    accepted = ledger.with_group(request.group, wanted.with_causes(Cause(codes.ONLINE_REQUESTED)))
+    objection = group_placement.objection(group, request.node, without_preflight(nodes, accepted), accepted)
+    if objection is not None:
+        return RequestOutcome(
+            ledger,
+            False,
+            f"group {request.group} cannot start on {request.node}, so no loss was accepted: {objection}",
+            f"sundog explain {request.group}",
+        )
+    return RequestOutcome(accepted, True, f"group {request.group} starts on {request.node}")
+
+
+def without_preflight(nodes: group_placement.NodeConditions, ledger: Ledger) -> group_placement.NodeConditions:
+    """Return `nodes` without the preflight failure of the node where a loss was accepted.
+
+    That preflight has failed because of the same stale devices. The start itself finds any other problem, so no consent
+    is left over for a later situation.
+    """
+    accepted = {
+        (entry.target, name)
+        for name, entry in ledger.groups.items()
+        if entry.target and any(record.accepted for record in entry.devices.values())
+    }
+    if not accepted:
+        return nodes
+    return replace(
+        nodes,
+        not_ready={
+            node: {name: reason for name, reason in unfit.items() if (node, name) not in accepted}
+            for node, unfit in nodes.not_ready.items()
+        },
+    )

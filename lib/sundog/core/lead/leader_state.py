@@ -1,0 +1,267 @@
+"""The state that a node keeps only while it leads: open requests, the change in flight, backoffs and heartbeats that
+await a lease.
+
+The leader does not answer a heartbeat at once. It grants the lease only when a majority has acknowledged a probe that
+was sent after the heartbeat arrived (rule 3). Any later leader learns of that acknowledgement during its election, and
+waits for the lease to expire.
+"""
+
+from dataclasses import replace
+from typing import Iterable, Mapping, Optional
+
+from sundog.config.model import Cluster
+from sundog.core.lead import fencing, journal_entries, ledger_planner, vote_handover
+from sundog.core.lead.backoff import GroupBackoff
+from sundog.core.lead.condition_timer import Stopwatch
+from sundog.core.lead.fence_status import FenceTracker
+from sundog.core.lead.planning_types import Departure, LeaderView, PlanDraft
+from sundog.core.lead.split_brain import SplitBrainView
+from sundog.core.ledger import lease
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.member.membership import Membership
+from sundog.core.member.open_requests import OpenRequests
+from sundog.core.messages import request_codec
+from sundog.core.messages.effects import Effect, JournalMessage, Send
+from sundog.core.messages.events import FenceDone
+from sundog.core.messages.frames import Ask, Ballot, Elected, Grant, Heartbeat, LedgerIs, Told
+from sundog.core.messages.requests import QueryStandbys, RequestEnvelope
+from sundog.core.placement.manual_start import ColdStart
+from sundog.core.placement.node_load import LoadIndex
+from sundog.core.recovery import failure_records
+from sundog.core.vote.reconfiguration import VoterPresence
+
+#: Arrival time, node, boot ID and the heartbeat itself.
+PendingHeartbeat = tuple[float, str, str, Heartbeat]
+
+_MAX_REPLIES = 200
+_MISSED_BEATS = 3
+_RETRY_S = 60.0  # first retry of a group that has failed on all its nodes; doubles each time
+
+
+class Leadership:
+    """One term of this node as leader. Effects are appended to `out`.
+
+    `led_at` is the latest time at which another leader can have been acknowledged (rule 5). `early` has the heartbeats
+    from before the election. Those that arrived before the election's last write was sent get their leases at once
+    (rule 3), so that no owner has to wait for another probe.
+    """
+
+    def __init__(
+        self,
+        now: float,
+        me: str,
+        ballot: Ballot,
+        led_at: float,
+        asking: OpenRequests,
+        early: list[PendingHeartbeat],
+        out: list[Effect],
+    ) -> None:
+        self.me = me
+        self.ballot = ballot
+        self.elected_at = now
+        self.led_at = led_at
+        self.dirty = True  # an event may have changed the plan
+        self.plan_at = now
+        self._asking = asking
+        self._out = out
+        self._requests: dict[str, tuple[str, RequestEnvelope]] = {}
+        self.queries: list[tuple[str, RequestEnvelope]] = []  # requests that need no plan, each with its node
+        self._load: Optional[tuple[Cluster, LoadIndex]] = None
+        self._replies: dict[str, Told] = {}
+        self._pending: Optional[PlanDraft] = None
+        self._awaited: dict[str, float] = {}  # node -> when it last sent us a heartbeat, or was asked to
+        self._unanswered = early  # heartbeats that await a lease
+        self._learned: failure_records.FailureTimes = {}
+        self.proofs = FenceTracker()
+        self._in_use_backoff = GroupBackoff()
+        self._failover_backoff = GroupBackoff()
+        self._retry_backoff = GroupBackoff()
+        self._operator_placed: dict[str, tuple[int, float]] = {}
+        self._evidence = Stopwatch()
+        self._repaired = Stopwatch()
+        self._retimed_at = now
+        self._cold_start = ColdStart()
+        self._departures: dict[str, Departure] = {}
+        self._unchanged_inputs: list[object] = []
+        self.waits = ""  # the reason why a due change of the voters has to wait
+        self._outdated_nodes = ""  # the nodes that were logged as holding back the ledger format
+        self._leaving: dict[str, float] = {}  # node -> when it announced its shutdown
+
+    @property
+    def leaving(self) -> Mapping[str, float]:
+        return self._leaving
+
+    def view(self, now: float, cluster: Cluster, peers: Membership, fork: SplitBrainView) -> LeaderView:
+        if self._load is None or self._load[0] is not cluster:
+            self._load = (cluster, LoadIndex(cluster))
+        return LeaderView(
+            now,
+            self.me,
+            cluster,
+            peers,
+            self.elected_at,
+            self.led_at,
+            self.proofs,
+            fork,
+            self._leaving,
+            self._in_use_backoff,
+            self._failover_backoff,
+            self._retry_backoff,
+            self._operator_placed,
+            retimed_at=self._retimed_at,
+            cold_start=self._cold_start,
+            unchanged_inputs=self._unchanged_inputs,
+            load=self._load[1],
+            departures=self._departures,
+            evidence=self._evidence,
+            repaired=self._repaired,
+        )
+
+    def record_fence_result(self, now: float, event: FenceDone, timeout_s: float) -> None:
+        # A dead device is retried for ever, so log a repeated failure only once.
+        if event.ok or event.reason != self.proofs.status_of(event.node, event.boot_id).reason:
+            self._out.append(fencing.journal_entry(event))
+        self.proofs.record_result(now, event, timeout_s)
+        self.dirty = True
+
+    def repeat_announcement(self, now: float, others: Iterable[str], beat_s: float, version: int) -> None:
+        """Announce the election again to nodes that send us no heartbeats, because they may have missed it."""
+        for node in others:
+            if now > self._awaited.setdefault(node, now) + _MISSED_BEATS * beat_s:
+                self._awaited[node] = now
+                self._out.append(Send(node, Elected(self.ballot, version)))
+
+    def announce(self, others: Iterable[str], version: int) -> None:
+        """Announce the election to all nodes, and take over the requests that are open on this node."""
+        self._out += [Send(node, Elected(self.ballot, version)) for node in others]
+        for ask in self._asking.pending():
+            self.receive_request(self.me, ask)
+
+    # ---- requests
+
+    def receive_request(self, origin: str, ask: Ask) -> None:
+        """Queue a request for the next plan.
+
+        A repeated request gets its earlier reply, or is ignored while it is in flight.
+        """
+        envelope = request_codec.decode(ask)
+        reply = self._replies.get(envelope.id)
+        if reply is not None:
+            self._send_replies([(origin, reply)])
+        elif isinstance(envelope.request, QueryStandbys):
+            self.queries.append((origin, envelope))
+        elif self._pending is None or all(
+            pending_reply.ask != envelope.id for _, pending_reply in self._pending.replies
+        ):
+            self._requests.setdefault(envelope.id, (origin, envelope))
+            self.dirty = True
+
+    def answer_queries(self, view: LeaderView, ledger: Ledger) -> None:
+        asked = self.queries
+        self.queries = []
+        self._send_replies(
+            [(origin, ledger_planner.answer_standby_query(view, ledger, envelope)) for origin, envelope in asked]
+        )
+
+    def _send_replies(self, replies: list[tuple[str, Told]]) -> None:
+        for origin, reply in replies:
+            self._replies[reply.ask] = reply
+            if len(self._replies) > _MAX_REPLIES:
+                del self._replies[next(iter(self._replies))]
+            self._out += self._asking.handle_reply(reply) if origin == self.me else [Send(origin, reply)]
+
+    # ---- the ledger
+
+    def plan(
+        self,
+        now: float,
+        cluster: Cluster,
+        peers: Membership,
+        ledger: Ledger,
+        present: VoterPresence,
+        fork: SplitBrainView,
+        configured_s: float,
+    ) -> Optional[Ledger]:
+        """Return the ledger to propose now, or None if the chosen ledger needs no change."""
+        self.dirty = False
+        self._leaving = vote_handover.track_shutdowns(now, peers, self._leaving)
+        view = replace(self.view(now, cluster, peers, fork), configured_s=configured_s)
+        draft = ledger_planner.make_plan(view, ledger, self._requests, self._learned, present)
+        self._log_voter_wait(draft.waits)
+        self._log_outdated_nodes(draft.outdated_nodes)
+        self._requests = {}
+        self.plan_at = draft.wake_at
+        self._out += [*draft.effects, *draft.fences]
+        self.proofs.record_plan(now, draft.fences, draft.confirmed, draft.ordered, draft.refuted)
+        self._in_use_backoff.record_attempt(now, draft.stop_aborted)
+        self._failover_backoff.record_attempt(now, draft.failed_over, cluster.recovery.window_s)
+        self._retry_backoff.record_attempt(now, draft.failed, _RETRY_S)
+        self.dirty = bool(draft.ordered)
+        if draft.ledger.version == ledger.version:
+            self._send_replies(draft.replies)
+            return None
+        self._pending = draft
+        return draft.ledger
+
+    def _log_voter_wait(self, reason: str) -> None:
+        if reason and reason != self.waits:
+            self._out.append(
+                JournalMessage("VOTERS-WAIT", "warning", f"the change of the voters has to wait: {reason}", "", self.me)
+            )
+        self.waits = reason
+
+    def _log_outdated_nodes(self, nodes: str) -> None:
+        if nodes and not self._outdated_nodes:
+            self._out.append(
+                JournalMessage(
+                    "FORMAT-WAITS",
+                    "notice",
+                    f"{nodes}: not heard yet, or running an earlier version of Sundog. Until all nodes run this "
+                    "version, pools are not identified by GUID, and a stop is not aborted for a group that is in use",
+                    "",
+                    self.me,
+                )
+            )
+        self._outdated_nodes = self._outdated_nodes or nodes
+
+    def handle_chosen_ledger(self, now: float, before: Ledger, after: Ledger, others: Iterable[str]) -> None:
+        """Log a chosen change, reply to the requests that caused it, and send the ledger to all nodes."""
+        self.dirty = True
+        if after.timeouts != before.timeouts:
+            self._retimed_at = now
+        pending = self._pending
+        self._pending = None
+        self._out += journal_entries.describe_changes(before, after)
+        if pending is not None and pending.ledger == after:
+            self._send_replies(pending.replies)
+        self._out += [Send(node, LedgerIs(after, self.ballot)) for node in others]
+
+    # ---- leases
+
+    def receive_heartbeat(
+        self, now: float, node: str, boot_id: str, beat: Heartbeat, member: bool, ledger: Ledger
+    ) -> None:
+        """Queue a member's heartbeat for a lease.
+
+        Tell any other sender who the leader is, and send the ledger to a node that lags.
+        """
+        self._awaited[node] = now
+        if member:
+            self._unanswered.append((now, node, boot_id, beat))
+        else:
+            self.dirty = True
+            self._out.append(Send(node, Elected(self.ballot, ledger.version)))
+        if beat.version < ledger.version:
+            self._out.append(Send(node, LedgerIs(ledger, self.ballot)))
+
+    def pop_due_heartbeats(self, acknowledged_at: float) -> list[PendingHeartbeat]:
+        """Remove and return the heartbeats that have earned a lease, given the newest probe that a majority
+        acknowledged.
+        """
+        due = [pending for pending in self._unanswered if lease.may_grant(pending[0], acknowledged_at)]
+        if due:
+            self._unanswered = self._unanswered[len(due) :]
+        return due
+
+    def grant(self, node: str, beat: Heartbeat, version: int, lease_s: float) -> None:
+        self._out.append(Send(node, Grant(beat.seq, beat.sent_at, self.ballot, version, lease_s)))

@@ -1,0 +1,436 @@
+"""Computes the next ledger from the chosen ledger and the leader's view.
+
+The steps run in a fixed order. The leader admits nodes, changes the voters, evicts silent nodes and fences them. It
+then records the owners' reports and carries out operator requests. Last, it places offline groups, and begins
+failovers, failbacks and drains. Each step changes a draft, and all changes of one plan are proposed as one ledger
+version. This module keeps no state.
+"""
+
+from dataclasses import replace
+from typing import Mapping
+
+from sundog.config.model import Group
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.group import exclusive_resources, pool_device_records
+from sundog.core.lead import (
+    change_probation,
+    cluster_stop,
+    coordinator_detach,
+    data_loss_consent,
+    failback,
+    failover,
+    failure_clearing,
+    fencing,
+    forced_quorum,
+    group_starts,
+    maintenance,
+    node_removal,
+    operator_requests,
+    request_handlers,
+    split_brain,
+    strays,
+    timeout_change,
+    vote_handover,
+)
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, Ledger, Member
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.member import join, lease_expiry
+from sundog.core.messages.effects import Effect, JournalMessage, Send
+from sundog.core.messages.frames import Refused, Told
+from sundog.core.messages.query_replies import Findings
+from sundog.core.messages.requests import RequestEnvelope
+from sundog.core.placement import dependent_stops, group_placement, group_restarts, manual_start, state_transitions
+from sundog.core.placement.node_load import LoadIndex
+from sundog.core.recovery import failure_records
+from sundog.core.vote import ping_tie_breaker, reconfiguration, voters
+
+#: A node that has been silent for this fraction of the timeout gets no group. A new leader waits _SETTLE_BEATS
+#: heartbeat intervals before it places any group.
+_QUIET_FRACTION = 0.5
+_SETTLE_BEATS = 2
+_IDLE_PLAN_FRACTION = 0.5  # fraction of the timeout between two plans while nothing is pending
+_MAX_REQUEST_IDS = 16  # IDs of completed requests that the ledger keeps
+_FORMAT_WAIT_TIMEOUTS = 30  # timeouts after which the leader logs the nodes that hold back the ledger format
+
+
+def make_plan(
+    view: LeaderView,
+    ledger: Ledger,
+    asks: Mapping[str, tuple[str, RequestEnvelope]],
+    learned: failure_records.FailureTimes,
+    present: reconfiguration.VoterPresence,
+) -> PlanDraft:
+    """Return the draft of the next ledger. Its version is unchanged if there is nothing to change."""
+    draft = PlanDraft(ledger)
+    if not ledger.config_version:
+        draft.ledger = replace(ledger, config_version=1, config_digest=view.cluster.digest)
+    interrupted = view.cold_start.interrupted_groups(view.cluster, ledger, view.peers)
+    _admit_nodes(view, draft)
+    draft.ledger = forced_quorum.prune_written_off(draft.ledger)
+    present = _change_voters(view, draft, present)
+    _evict_silent_nodes(view, draft)
+    fencing.plan_fencing(view, draft)
+    _record_reports(view, draft)
+    # An absent node may return with an older configuration, so changed groups stay marked until all nodes are back.
+    away = any(node not in ledger.members or not ledger.members[node].joined for node in view.cluster.nodes)
+    draft.ledger = exclusive_resources.follow_configuration(view.cluster, draft.ledger, present.agreed and not away)
+    _expire_failures(view, draft, learned)
+    failure_clearing.update_failures(view, draft, ledger)
+    _reset_removed_groups(view, draft)
+    draft.ledger = maintenance.prune_maintenance(view.cluster, draft.ledger)
+    draft.ledger = split_brain.record_in_ledger(draft.ledger, view.me, view.fork)
+    _raise_format(view, draft)
+    _record_releases(view, draft)
+    strays.update_strays(view, draft, ledger)
+    draft.ledger = manual_start.hold_manual_groups(view.cluster, draft.ledger, set())
+    nodes = node_availability(view, draft.ledger)
+    before = draft.ledger
+    for origin, envelope in asks.values():
+        outcome = request_handlers.handle_request(envelope, view, draft, nodes, present)
+        if outcome.ledger is not draft.ledger:
+            request_ids = (*draft.ledger.recent_requests, envelope.id)[-_MAX_REQUEST_IDS:]
+            outcome = replace(outcome, ledger=replace(outcome.ledger, recent_requests=request_ids))
+        draft.ledger = dependent_stops.propagate_stops(view.cluster.groups, draft.ledger, outcome.ledger)
+        reply = Told(envelope.id, outcome.ok, outcome.text, outcome.remedy, outcome.findings, outcome.code)
+        draft.replies.append((origin, reply if ledger.format >= formats.THIRD else replace(reply, code="")))
+    if draft.ledger.config_version != before.config_version:
+        draft.ledger = failback.mark_reconfigured(view.cluster, draft.ledger)
+        view.operator_placed.clear()
+    if draft.ledger.members is not before.members or draft.ledger.maintenance is not before.maintenance:
+        nodes = node_availability(view, draft.ledger)
+    if draft.confirmed:
+        fencing.plan_fencing(view, draft)
+    draft.ledger = change_probation.update_probations(ledger, draft.ledger)
+    draft.ledger = group_restarts.advance_restarts(view.cluster.groups, ledger, draft.ledger)
+    draft.ledger = cluster_stop.stop_new_groups(view.cluster, draft.ledger)
+    draft.ledger = coordinator_detach.prune_detached(draft.ledger)
+    timeout_change.update_timeouts(view, draft, ledger, present.agreed, away)
+    settled_at = _placement_allowed_at(view, draft.ledger)
+    if view.now < settled_at:
+        draft.wake_at = min(draft.wake_at, settled_at)
+    else:
+        draft.ledger = manual_start.hold_manual_groups(view.cluster, draft.ledger, interrupted)
+        group_starts.start_due_groups(view, draft, data_loss_consent.without_preflight(nodes, draft.ledger))
+        _move_groups(view, draft, nodes)
+    draft.ledger = dependent_stops.order_stops(view.cluster.groups, ledger, draft.ledger)
+    draft.wake_at = min(draft.wake_at, view.now + _next_plan_delay_s(view, draft))
+    if draft.ledger.groups is not ledger.groups:
+        draft.ledger = failure_records.trim_details(draft.ledger)
+    draft.ledger = draft.ledger.reduced_to_format()
+    if draft.ledger is not ledger and draft.ledger != ledger:
+        draft.ledger = replace(draft.ledger, version=ledger.version + 1)
+    return draft
+
+
+def answer_standby_query(view: LeaderView, ledger: Ledger, envelope: RequestEnvelope) -> Told:
+    """Report the groups that have no standby.
+
+    Every `sundog status` asks this, so the reply uses the chosen ledger without a plan.
+    """
+    alone = group_placement.groups_without_standby(
+        view.cluster.groups.values(), node_availability(view, ledger), ledger
+    )
+    outcome = operator_requests.answer_query(envelope.request, ledger, Findings(alone))
+    return Told(envelope.id, True, outcome.text, findings=outcome.findings)
+
+
+def _placement_allowed_at(view: LeaderView, ledger: Ledger) -> float:
+    """Return when a new leader may place groups: once it has heard the live nodes, and no earlier leader's changes can
+    be unknown.
+    """
+    settled_at = view.elected_at + _SETTLE_BEATS * view.cluster.timing.beat_s
+    if view.cluster.arbiter is not None or any(
+        voters.ARBITER in voter_set for voter_set in voters.active_sets(ledger, {})
+    ):
+        # Changes that another leader made with the tie-breaker's vote are unknown here, so its leases must expire
+        # first.
+        settled_at = max(settled_at, view.led_at + ledger.wait_s(view.cluster.timing))
+    own = view.peers.peers[view.me].beat
+    if (
+        own is not None
+        and ledger.format >= formats.THIRD
+        and any(peer.beat is None for peer in view.peers.peers.values())
+    ):
+        started_at = view.peers.heard_since(view.me, own.boot_id)
+        settled_at = max(settled_at, forced_quorum.listens_until(started_at, view.cluster.timing.timeout_s))
+    return settled_at
+
+
+def _next_plan_delay_s(view: LeaderView, draft: PlanDraft) -> float:
+    """Return the seconds until the next plan: one heartbeat interval while anything is pending, otherwise longer.
+
+    Reports and known deadlines trigger a plan sooner.
+    """
+    ledger = draft.ledger
+    at_rest = (
+        not (draft.waits or ledger.next_voters or view.cluster.arbiter)
+        and all(member.joined for member in ledger.members.values())
+        and all(
+            cluster_stop.is_in_wanted_state(entry)
+            for name, entry in ledger.groups.items()
+            if entry.state != OFFLINE or name in view.cluster.groups
+        )
+    )
+    return _IDLE_PLAN_FRACTION * view.cluster.timing.timeout_s if at_rest else view.cluster.timing.beat_s
+
+
+def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeConditions:
+    """Return which nodes could take a group, as the leader sees them."""
+    timeout_s = view.cluster.timing.timeout_s
+    down: dict[str, str] = {}
+    unfit: dict[str, Mapping[str, str]] = {}
+    for node, peer in view.peers.peers.items():
+        member = ledger.members.get(node)
+        if member is None or not member.joined:
+            down[node] = "it is not in the cluster now"
+        elif view.proofs.barred_at(node, member.boot_id) is not None:
+            down[node] = "it is fenced from its disks until it reboots"
+        elif node != view.me and (
+            peer.beat is None or view.peers.heard_at(node, member.boot_id) < view.now - _QUIET_FRACTION * timeout_s
+        ):
+            down[node] = "the leader does not hear it"
+        elif (
+            node != view.me
+            and view.now >= view.peers.unresponsive_at(node, member.boot_id) - (1 - _QUIET_FRACTION) * timeout_s
+        ):
+            down[node] = "it does not hear the leader"
+        elif peer.beat is not None and peer.beat.unfit:
+            unfit[node] = peer.beat.unfit
+    waits = {
+        **_groups_active_elsewhere(view, ledger),
+        **split_brain.held_groups(view.cluster, view.me, view.fork),
+        **maintenance.held_groups(ledger, view.cluster.groups),
+    }
+    down.update(maintenance.unavailable_nodes(ledger, view.cluster.nodes))
+    down.update(node_removal.unavailable_nodes(view, ledger))
+    return group_placement.NodeConditions(
+        down, unfit, view.now < view.elected_at + timeout_s, waits, view.load or LoadIndex(view.cluster)
+    )
+
+
+def _groups_active_elsewhere(view: LeaderView, ledger: Ledger) -> dict[str, str]:
+    """Return the groups that must not start because a live node reports them as active, or may do so, each with the
+    reason.
+    """
+    waits: dict[str, str] = {}
+    for node, peer in view.peers.peers.items():
+        beat = peer.beat
+        if node != view.me and join.is_report_pending(view.now, node, ledger, view.peers, view.cluster.timing):
+            waits.update(dict.fromkeys(view.cluster.groups, f"{node} has not reported its active groups yet"))
+        if (
+            beat is not None
+            and not view.proofs.is_fenced(node, beat.boot_id)
+            and view.now < view.peers.last_frame_at(node, beat.boot_id) + view.cluster.timing.timeout_s
+        ):
+            waits.update(
+                {
+                    name: f"{node} reports it as {report.state}"
+                    for name, report in beat.groups.items()
+                    if report.state != "stopped" and ledger.groups.get(name, NEW_ENTRY).state == OFFLINE
+                }
+            )
+    return waits
+
+
+def _admit_nodes(view: LeaderView, draft: PlanDraft) -> None:
+    """Admit the boots that may join, refuse the others, and free the groups of the boots that they replace."""
+    beat_s = view.cluster.timing.beat_s
+    for node, peer in view.peers.peers.items():
+        beat = peer.beat
+        member = draft.ledger.members.get(node)
+        if (
+            beat is not None
+            and member is not None
+            and join.is_member(node, beat.boot_id, draft.ledger)
+            and beat.incarnation > member.incarnation
+        ):
+            draft.ledger = draft.ledger.with_member(node, replace(member, incarnation=beat.incarnation))
+        if member is None and view.cluster.digest != draft.ledger.config_digest:
+            continue  # the node may have been removed from the active configuration
+        if (
+            beat is None
+            or (node != view.me and beat.vote in ping_tie_breaker.DIVERGED)
+            or join.is_member(node, beat.boot_id, draft.ledger)
+            or view.now > view.peers.last_frame_at(node, beat.boot_id) + join.SILENT_BEATS * beat_s
+        ):
+            continue
+        decision = fencing.decide_join(view, draft.ledger, node, beat) or join.decide_join(
+            view.now, node, beat, draft.ledger, view.peers, view.cluster.timing
+        )
+        if isinstance(decision, Refused):
+            draft.effects += _refuse_join(view, draft.ledger, node, decision)
+        elif decision is None and view.now < view.peers.unresponsive_at(node, beat.boot_id):
+            if join.is_restored(node, beat.boot_id, beat.incarnation, draft.ledger):
+                draft.ledger = reconfiguration.with_distrusted(draft.ledger, {node: draft.ledger.voters.get(node, "")})
+            draft.ledger = draft.ledger.with_member(node, Member(beat.boot_id, beat.incarnation, beat.hostid))
+            for group, entry in draft.ledger.groups.items():
+                if entry.owner == node and entry.state != OFFLINE and entry.boot_id != beat.boot_id:
+                    draft.put(group, state_transitions.release_from_owner(entry, Cause(codes.NODE_REBOOTED, node)))
+
+
+def _refuse_join(view: LeaderView, ledger: Ledger, node: str, refused: Refused) -> list[Effect]:
+    # A node that is refused permanently exits and takes its vote along. Admit the other voters first, so that quorum
+    # remains.
+    if refused.fatal and view.now < _placement_allowed_at(view, ledger):
+        return []
+    if node != view.me:
+        return [Send(node, refused)]
+    return join.leave_cluster(node, refused) if refused.fatal else []
+
+
+def _change_voters(
+    view: LeaderView, draft: PlanDraft, present: reconfiguration.VoterPresence
+) -> reconfiguration.VoterPresence:
+    present = replace(
+        present,
+        leaving=frozenset(view.leaving),
+        handing_over=vote_handover.nodes_handing_over(view, draft.ledger),
+        devices=frozenset(view.cluster.holders),
+        nodes=frozenset(view.cluster.nodes),
+    )
+    step = reconfiguration.next_step(draft.ledger, node_removal.wanted_voters(view, draft.ledger), present)
+    draft.effects += vote_handover.journal_entries(draft.ledger, step.ledger, present.handing_over)
+    draft.ledger = step.ledger
+    draft.waits = step.waits
+    return replace(present, waits=step.waits)
+
+
+def _raise_format(view: LeaderView, draft: PlanDraft) -> None:
+    """Raise the ledger format to the newest that all nodes support.
+
+    This needs the active configuration, because a node that ours does not name might support less.
+    """
+    if draft.ledger.format < formats.NEWEST and view.cluster.digest == draft.ledger.config_digest:
+        known = view.formats_by_node()
+        draft.ledger = replace(draft.ledger, format=formats.agreed_format(draft.ledger.format, known.values()))
+        if view.now >= view.elected_at + _FORMAT_WAIT_TIMEOUTS * view.cluster.timing.timeout_s:
+            draft.outdated_nodes = ", ".join(sorted(node for node, newest in known.items() if newest < formats.NEWEST))
+
+
+def _record_releases(view: LeaderView, draft: PlanDraft) -> None:
+    """Record each node's release in the ledger.
+
+    Only the leader hears all of them, but every node's status shows them.
+    """
+    known = draft.ledger.releases
+    releases = {
+        node: known.get(node, "") if peer.beat is None else peer.beat.unfit.get(formats.RELEASE_KEY, "")
+        for node, peer in view.peers.peers.items()
+        if node in draft.ledger.members
+    }
+    if draft.ledger.format >= formats.SECOND and releases != known:
+        draft.ledger = replace(draft.ledger, releases=releases)
+
+
+def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
+    """Evict the members whose leases have expired (rule 5)."""
+    timeout_s = draft.ledger.wait_s(view.cluster.timing)
+    for node, member in draft.ledger.members.items():
+        if not member.joined or fencing.is_own_boot(view, node, member):
+            continue
+        barred_at = view.proofs.barred_at(node, member.boot_id)
+        heard_at = view.peers.heard_at(node, member.boot_id)
+        deaf_at = view.peers.unresponsive_at(node, member.boot_id)
+        if barred_at is not None or view.now >= deaf_at:
+            # None of its heartbeats since that time has earned a lease.
+            heard_at = min(heard_at, deaf_at, float("inf") if barred_at is None else barred_at)
+        if lease_expiry.check_leases_expired(view.now, heard_at, view.led_at, timeout_s) is not None:
+            draft.wake_at = min(draft.wake_at, lease_expiry.leases_expire_at(heard_at, view.led_at, timeout_s))
+            continue
+        if barred_at is not None:
+            reason = f"{node} is fenced from its disks, and its lease has run out"
+        elif view.now >= deaf_at:
+            reason = f"{node} no longer hears the leader, and its lease has run out"
+        else:
+            reason = f"{node} has been silent on all links for {timeout_s:g} s: its lease has run out"
+        # Incident reports of all versions parse "last heard N s ago" (core/cause/legacy.py).
+        since = (
+            f"last heard {view.now - heard_at:.3f} s ago"
+            if heard_at > view.elected_at - timeout_s
+            else "not heard since this leader was elected"
+        )
+        if not draft.ledger.is_detached(node, member.boot_id):
+            draft.effects.append(JournalMessage("NODE-DOWN", "warning", f"{reason}; {since}", "", node))
+        draft.ledger = draft.ledger.with_member(node, replace(member, joined=False))
+
+
+def _record_reports(view: LeaderView, draft: PlanDraft) -> None:
+    """Update each active group from its owner's newest heartbeat."""
+    for group, entry in draft.ledger.groups.items():
+        peer = view.peers.peers.get(entry.owner) if entry.owner is not None else None
+        if peer is None or peer.beat is None or entry.state == OFFLINE or peer.beat.boot_id != entry.boot_id:
+            continue
+        report = peer.beat.groups.get(group)
+        current = peer.beat.version == draft.ledger.version
+        if report is not None:
+            entry = pool_device_records.record_devices(entry, report, draft.ledger) if report.devices else entry
+            resets = state_transitions.should_self_fence(view.cluster.recovery.on_stop_failed)
+            draft.put(group, state_transitions.apply_report(entry, report, current, resets))
+            if entry.state == STOPPING and draft.entry(group).state == ONLINE:
+                draft.stop_aborted.add(group)
+            if (report.state, report.epoch) == ("online", entry.epoch):
+                draft.put(group, exclusive_resources.without_released(group, peer.beat, view.cluster, draft.ledger))
+        elif current and entry.state == STARTING and group in peer.beat.unfit:
+            # The owner knows of the assignment but cannot start the group, which would otherwise stay in this state for
+            # ever.
+            cause = Cause(codes.CANNOT_START, entry.owner or "", detail=peer.beat.unfit[group])
+            draft.put(group, state_transitions.begin_stop(entry, cause))
+
+
+def _expire_failures(view: LeaderView, draft: PlanDraft, learned: failure_records.FailureTimes) -> None:
+    for group, entry in draft.ledger.groups.items():
+        if entry.failures or learned:
+            draft.put(
+                group, failure_records.expire_failures(view.now, group, entry, learned, view.cluster.recovery.window_s)
+            )
+
+
+def _reset_removed_groups(view: LeaderView, draft: PlanDraft) -> None:
+    """Reset the groups that were removed from the configuration, in case they are added again.
+
+    Their epochs continue.
+    """
+    if view.cluster.digest == draft.ledger.config_digest:
+        for group, entry in draft.ledger.groups.items():
+            if group not in view.cluster.groups and entry.state == OFFLINE:
+                removed = replace(
+                    entry, wanted=cluster_stop.default_wanted_state(draft.ledger), failures=(), target=None
+                )
+                draft.put(group, removed.with_causes(Cause(codes.REMOVED)))
+
+
+def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.NodeConditions) -> None:
+    """Begin the failovers, node removals, failbacks and drains that are due for running groups."""
+    groups = view.cluster.groups
+    for group in groups.values():
+        before = draft.ledger
+        if before.maintenance and find_suspension(before.maintenance, group.name) is not None:
+            continue
+        failover.recover_group(view, draft, group, nodes)
+        if draft.entry(group.name).state == STARTING:
+            view.in_use_backoff.forget([group.name])  # the group did stop, so it is no longer in use
+        if not view.in_use_backoff.is_waiting(view.now, group.name):
+            _vacate_group(draft, group, nodes)
+            failback.fail_back(view, draft, group, nodes)
+        draft.ledger = dependent_stops.propagate_stops(groups, before, draft.ledger)
+    before = draft.ledger
+    maintenance.drain_nodes(view, draft, nodes)
+    draft.ledger = dependent_stops.propagate_stops(groups, before, draft.ledger)
+
+
+def _vacate_group(draft: PlanDraft, group: Group, nodes: group_placement.NodeConditions) -> None:
+    """Move a group off a node that is being removed, as soon as another node can run it."""
+    entry = draft.entry(group.name)
+    if entry.state == ONLINE and entry.owner in draft.vacated:
+        staying = replace(
+            nodes, down={**nodes.down, **dict.fromkeys(draft.vacated, "it is being removed from the cluster")}
+        )
+        target = group_placement.place_group(group, staying, draft.ledger).node
+        if target is not None:
+            draft.put(
+                group.name,
+                state_transitions.begin_stop(entry, Cause(codes.NODE_REMOVED, entry.owner or ""), target, True),
+            )

@@ -1,0 +1,232 @@
+"""Keeps a node within one generation of the ledger (rule 16; core/ledger/forced_quorum_generations.py).
+
+Each forced quorum begins a new generation. Every frame, and every block read from a quorum device, passes through this
+filter first. Anything from an earlier generation is ignored, and the sender of such a frame is sent our ledger.
+
+Any sign of a later generation ends this node's part in its own generation, and that fact is stored on disk. The node
+does not lead, vote or accept a lease until it has a chosen ledger of the later generation. It then discards its old
+state and joins like any node that has been away. The survivors of a forced quorum enter the new generation in the same
+way.
+"""
+
+from dataclasses import replace
+from typing import Optional
+
+from sundog.core.heartbeats import HeartbeatSender
+from sundog.core.lead.forced_quorum import Survivor
+from sundog.core.ledger import forced_quorum_generations
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.member.membership import NEVER
+from sundog.core.messages import events
+from sundog.core.messages.effects import Send
+from sundog.core.messages.frames import NO_BALLOT, Block, Blocks, Body, Elected, Grant, Heartbeat, LedgerIs, Write
+from sundog.core.shared_state import NodeState
+from sundog.core.vote import paxos, ping_tie_breaker, voters
+
+
+class GenerationFilter:
+    """Filters frames and blocks by generation, and moves the node from one generation to the next."""
+
+    def __init__(self, state: NodeState, heartbeats: HeartbeatSender) -> None:
+        self._state = state
+        self._heartbeats = heartbeats
+        self._voting = state.voting
+        self._confirmed_boots: set[tuple[str, str]] = (
+            set()
+        )  # (node, boot ID) pairs that have been seen in our generation
+        self._answered_at: dict[str, float] = {}  # node -> when it was last notified that the generations differ
+        self._entered_at: Optional[float] = None  # when this run of the coordinator began in the current generation
+
+    def start(self, now: float) -> None:
+        if self._entered_at is None:
+            self._entered_at = now
+
+    # ---- frames
+
+    def screen_frame(self, now: float, event: events.FrameReceived, body: Body) -> bool:
+        """Return whether the frame belongs to this node's generation. Any other frame is handled completely here."""
+        ours = self._state.ledger.generation
+        theirs = generation_of(body)
+        if theirs is None:
+            # This frame carries no generation. A reply to a write is safe, because it counts only for the ballot of
+            # that write.
+            return (
+                not self._voting.generation
+                or isinstance(body, Blocks)
+                or (event.sender, event.boot_id) in self._confirmed_boots
+            )
+        if forced_quorum_generations.supersedes(theirs, self._voting.generation):
+            self._leave_generation(now, theirs)
+        if forced_quorum_generations.is_outdated(theirs, self._voting.generation):
+            if theirs < ours and self._claim_reply_slot(now, event.sender):
+                self._state.out.append(
+                    Send(event.sender, LedgerIs(self._state.ledger, forced_quorum_generations.first_ballot(ours)))
+                )
+            return False
+        if self._voting.is_superseded:
+            if isinstance(body, LedgerIs):
+                self.enter(now, body.ledger)
+            elif self._claim_reply_slot(now, event.sender):
+                # the peer replies with its ledger
+                self._state.out.append(Send(event.sender, self._heartbeats.build_heartbeat(now)))
+            return False
+        if ours:
+            self._confirmed_boots.add((event.sender, event.boot_id))
+        return True
+
+    def _claim_reply_slot(self, now: float, node: str) -> bool:
+        """Return whether a reply may be sent now, and record it if so.
+
+        Each node gets at most one reply per heartbeat interval, because a ledger can take many datagrams.
+        """
+        if now < self._answered_at.get(node, NEVER) + self._state.timing.beat_s:
+            return False
+        self._answered_at[node] = now
+        return True
+
+    # ---- quorum devices
+
+    def screen_blocks(self, now: float, event: events.DiskReplied) -> events.DiskReplied:
+        """Return the result of a device read, with blocks of other generations reduced to their disk heartbeat."""
+        if not event.blocks:
+            return event
+        latest = forced_quorum_generations.ballot_generation(max(block.mbal for block in event.blocks))
+        if forced_quorum_generations.supersedes(latest, self._voting.generation):
+            self._leave_generation(now, latest)
+        if not self._voting.generation:
+            return event
+        for block in event.blocks:
+            if (
+                self._voting.is_superseded
+                and block.ledger is not None
+                and block.committed == block.version
+                and block.ledger.generation == self._voting.generation
+            ):
+                self.enter(now, block.ledger)
+        return replace(
+            event, blocks=tuple(_restrict_to_generation(block, self._state.ledger.generation) for block in event.blocks)
+        )
+
+    # ---- changing the generation
+
+    def _leave_generation(self, now: float, generation: int) -> None:
+        """Leave our generation because a later one exists. Its decisions and leases are no longer valid."""
+        state = self._state
+        self._voting.leave_generation(now, generation)
+        self._confirmed_boots.clear()
+        if state.following.has_lease(now):
+            # The survivors may already run these groups, and an orderly stop would write to their pools.
+            state.out += state.agent.self_fence("quorum was forced without it, and its groups may run on another node")
+        state.following.forget_leader(state.ledger.version)
+
+    def enter(self, now: float, ledger: Ledger) -> None:
+        """Continue from a chosen ledger of a later generation."""
+        state = self._state
+        forced = ledger.forced
+        assert forced is not None
+        self._leave_generation(now, forced.generation)
+        survives = forced.survivors.get(state.name) == state.boot.incarnation
+        survivors = ", ".join(sorted(forced.survivors))
+        if survives:
+            state.log(
+                "QUORUM-FORCED",
+                "warning",
+                f"{forced.by} has forced quorum: the cluster continues with {survivors}, from ledger "
+                f"{forced.version - 1}",
+            )
+        elif state.ledger.version:
+            state.log(
+                "QUORUM-SUPERSEDED",
+                "warning",
+                f"{forced.by} has forced quorum on {survivors}: {state.name} "
+                f"discards its ledger {state.ledger.version} and joins them",
+            )
+        self._voting.enter_generation(now, ledger, survives)
+        state.fork.yield_reason = ""
+        state.following.forget_leader(ledger.version)
+        state.peers.forget_ledgers(now, state.name)
+        state.adopt_ledger(ledger)
+        self._entered_at = self._heartbeats.next_at = now
+
+    def on_quorum_forced(self, now: float, event: events.QuorumForced) -> None:
+        ledger = event.ledger
+        if ledger.generation > self._voting.generation:
+            self.enter(now, ledger)
+            frame = LedgerIs(ledger, forced_quorum_generations.first_ballot(ledger.generation))
+            self._state.out += [Send(node, frame) for node in self._state.other_nodes()]
+
+    # ---- input for `sundog quorum force`
+
+    def build_survivor_report(self, now: float) -> Survivor:
+        """Return this node's state, as `sundog quorum force` needs it."""
+        state = self._state
+        voting = self._voting
+        timeout_s = state.timing.timeout_s
+        read = [block for disk in voting.disks.by_name.values() for block in disk.last_blocks.values()]
+        block = paxos.newest_block(
+            candidate for candidate in (*voting.blocks.values(), *read) if candidate.ledger is not None
+        )
+        led_at = max(now if self._entered_at is None else self._entered_at, state.following.seen_at, voting.leads_until)
+        heard = {
+            node: link
+            for node in state.other_nodes()
+            for link, at in sorted(state.peers.last_heard_by_link(node).items())
+            if at > now - timeout_s
+        }
+        return Survivor(
+            state.name,
+            state.boot.boot_id,
+            state.boot.incarnation,
+            voting.store_id,
+            state.digest,
+            timeout_s,
+            voting.generation,
+            state.ledger,
+            block,
+            state.leader or "",
+            max(0.0, now - led_at),
+            max(0.0, (state.following.lease_until or now) - now),
+            heard,
+            self._reachable_voters(now),
+        )
+
+    def _reachable_voters(self, now: float) -> dict[str, str]:
+        """Return the store ID of each voter that this node can reach without another node, including itself."""
+        state = self._state
+        voting = self._voting
+        store_ids = {
+            name: disk.store_id
+            for name, disk in voting.disks.by_name.items()
+            if disk.read_at is not None and disk.read_at > now - state.timing.timeout_s
+        }
+        if not voting.roll.distrust:
+            store_ids[state.name] = voting.store_id
+        if ping_tie_breaker.is_fresh(now, voting.arbiter.reached_at, state.timing.timeout_s):
+            store_ids[voters.ARBITER] = voters.PING
+        return store_ids
+
+
+def generation_of(body: Body) -> Optional[int]:
+    """Return the generation of a frame, or None if this kind of frame does not carry one."""
+    if isinstance(body, Heartbeat):
+        return body.generation
+    if isinstance(body, Write):
+        return forced_quorum_generations.ballot_generation(body.block.mbal)
+    if isinstance(body, (Grant, Elected)):
+        return forced_quorum_generations.ballot_generation(body.ballot)
+    return body.ledger.generation if isinstance(body, LedgerIs) else None
+
+
+def _restrict_to_generation(block: Block, generation: int) -> Block:
+    """Return the block without the parts that belong to another generation.
+
+    A slot keeps its writer's last ledger even after the writer has begun a ballot in a later generation.
+    """
+    begun_in = forced_quorum_generations.ballot_generation(block.mbal)
+    if forced_quorum_generations.is_outdated(begun_in, generation) or forced_quorum_generations.supersedes(
+        begun_in, generation
+    ):
+        return Block(block.writer, counter=block.counter)
+    if forced_quorum_generations.is_outdated(forced_quorum_generations.ballot_generation(block.bal), generation):
+        return replace(block, bal=NO_BALLOT, ledger=None, version=0, timeout_s=0.0)
+    return block

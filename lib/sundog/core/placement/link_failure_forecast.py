@@ -1,0 +1,96 @@
+"""Forecasts what happens to groups whose floating IP address is on a failed link.
+
+As in core/lead/failover.py, such a group fails over if another node could run it now, and otherwise stays where it is.
+"""
+
+from dataclasses import dataclass, replace
+from ipaddress import ip_address, ip_network
+from typing import Collection, Mapping
+
+from sundog.config.fields import Cidr
+from sundog.config.model import Cluster, LanLink
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, GroupEntry, Ledger
+from sundog.core.placement import group_placement, state_transitions
+from sundog.core.placement.constraints import NodeConditions
+from sundog.core.placement.node_load import LoadIndex
+
+
+@dataclass(frozen=True)
+class LostAddress:
+    """A group's address that a node can no longer serve."""
+
+    reason: str
+    fails_over: bool  # the resource has a health check, and its recovery settings allow a failover
+
+
+LostAddresses = Mapping[str, Mapping[str, LostAddress]]  # node -> group -> the address that the group loses there
+
+
+def find_lost_addresses(cluster: Cluster, failed: Collection[str]) -> LostAddresses:
+    """Find the addresses that each node loses.
+
+    `failed` lists links, and paths as NODE:LINK; other names are ignored.
+    """
+    configured = [
+        (name, resource, value.address)
+        for name, group in cluster.groups.items()
+        for resource in group.resources
+        for value in resource.param_values
+        if isinstance(value, Cidr)
+    ]
+    cut: dict[str, dict[str, LostAddress]] = {}
+    for link in cluster.links.values():
+        affected = [node for node in cluster.nodes if link.name in failed or f"{node}:{link.name}" in failed]
+        if not affected or not isinstance(link, LanLink):
+            continue
+        network = ip_network(link.network)
+        for name, resource, address in configured:
+            if ip_address(address) in network:
+                lost = LostAddress(
+                    f"its address {address} is on link {link.name}, which has failed",
+                    resource.watch.on and resource.steps.moves > 0,
+                )
+                for node in affected:
+                    if lost.fails_over or name not in cut.get(node, ()):
+                        cut.setdefault(node, {})[name] = lost
+    return cut
+
+
+def not_ready_nodes(nodes: NodeConditions, cut: LostAddresses) -> Mapping[str, Mapping[str, str]]:
+    """Return `NodeConditions.not_ready`, extended by the nodes that have lost a group's address."""
+    return {
+        **nodes.not_ready,
+        **{
+            node: {**nodes.not_ready.get(node, {}), **{name: address.reason for name, address in lost.items()}}
+            for node, lost in cut.items()
+        },
+    }
+
+
+def failover_entries(
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, cut: LostAddresses
+) -> dict[str, GroupEntry]:
+    """Return the new entries of the running groups that stop in order to fail over."""
+    nodes = replace(nodes, load=LoadIndex(cluster))
+    entries = {}
+    for name, group in cluster.groups.items():
+        entry = ledger.groups.get(name, NEW_ENTRY)
+        lost = cut.get(entry.owner or "", {}).get(name)
+        if lost is None or not lost.fails_over or entry.state not in (STARTING, ONLINE):
+            continue
+        target = next(
+            (
+                node
+                for node in group_placement.other_nodes(group, nodes, ledger)
+                if group_placement.objection(group, node, nodes, ledger) is None
+            ),
+            None,
+        )
+        if target is not None:
+            entries[name] = state_transitions.begin_stop(
+                entry, Cause(codes.OTHER, detail=f"on {entry.owner} {lost.reason}"), target
+            )
+            ledger = ledger.with_groups({name: entries[name]})
+    return entries

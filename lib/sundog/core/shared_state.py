@@ -1,0 +1,123 @@
+"""The state that the parts of a node share: configuration, ledger, vote, lease and the effects of the current step."""
+
+from dataclasses import replace
+from typing import Optional
+
+from sundog.config.model import Cluster
+from sundog.core.group.group_agent import GroupAgent
+from sundog.core.lead.leader_state import Leadership
+from sundog.core.lead.link_health import LinkMonitor
+from sundog.core.lead.split_brain import SplitBrainResolver
+from sundog.core.ledger import incarnation
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.member import join
+from sundog.core.member.follower import FollowerState
+from sundog.core.member.membership import Membership
+from sundog.core.member.open_requests import OpenRequests
+from sundog.core.messages import events
+from sundog.core.messages.effects import Deactivate, Effect, JournalMessage, VoteState
+from sundog.core.vote.voting import Voting
+
+
+class NodeState:
+    """Shared state of one node.
+
+    `configured` is the node's configuration, and `cluster` is the same with the timing that is currently active. These
+    two, `digest`, `timing`, `ledger`, `leadership` and `now` are reassigned, so other objects must not cache them. The
+    remaining attributes last as long as the coordinator runs.
+    """
+
+    def __init__(self, cluster: Cluster, name: str, boot: events.Boot, stored: VoteState) -> None:
+        self.name = name
+        self.boot = boot
+        self.configured = self.cluster = cluster
+        self.digest = cluster.digest
+        self.timing = cluster.timing
+        self.ledger: Ledger = stored.ledger
+        self.leadership: Optional[Leadership] = None
+        self.now = float("-inf")  # time of the last step
+        self.out: list[Effect] = []
+        self.links = LinkMonitor(name, cluster)
+        self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
+        self.peers.learn_ledger(self.ledger)
+        self.voting = Voting(cluster, name, boot, stored, self.peers, self.out)
+        self.fork = SplitBrainResolver(cluster, name)
+        self.agent = GroupAgent(
+            name,
+            boot.boot_id,
+            cluster,
+            incarnation.is_first_of_boot(boot.incarnation) or self.voting.roll.has_complete_history,
+        )
+        self.asking = OpenRequests(name, f"{boot.incarnation}.{boot.boot_id}")
+        self.following = FollowerState(stored.ledger.version, cluster.timing)
+        self._update_timing()
+
+    @property
+    def leader(self) -> Optional[str]:
+        """The leader, as far as this node knows."""
+        if self.voting.is_leading(self.now):
+            return self.name
+        return self.following.current_leader(self.now)
+
+    def log(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
+        """Add a journal entry to the effects of this step."""
+        self.out.append(JournalMessage(code, severity, text, group, node or self.name))
+
+    def other_nodes(self) -> list[str]:
+        return [node for node in self.peers.peers if node != self.name]
+
+    def is_member(self, node: str, boot_id: str) -> bool:
+        """Return whether this boot is a member by both the chosen and the proposed ledger.
+
+        Checking both keeps a node from getting a lease while its eviction is being chosen.
+        """
+        return join.is_member(node, boot_id, self.ledger) and join.is_member(
+            node, boot_id, self.voting.writer.own.ledger or self.ledger
+        )
+
+    def learn_ledger(self, ledger: Ledger) -> None:
+        """Adopt a chosen ledger if it is newer than ours."""
+        if ledger.version > self.ledger.version:
+            self.adopt_ledger(ledger)
+
+    def adopt_ledger(self, ledger: Ledger) -> None:
+        """Act on this chosen ledger from now on. A ledger of a later generation may have a lower version than ours."""
+        self.peers.learn_ledger(ledger)
+        self.ledger = ledger
+        self.agent.adopt_from_ledger(ledger)
+        self.voting.roll.learn_ledger(ledger)
+        self.following.note_version(ledger.version)
+        self.fork.learn_ledger(ledger)
+        self._update_timing()
+
+    def _update_timing(self) -> None:
+        if self.ledger.timing(self.configured) != self.timing:
+            self.configure(self.configured)
+
+    def configure(self, configured: Cluster) -> None:
+        """Activate a new configuration, or new timing, on this node."""
+        timing = self.ledger.timing(configured)
+        cluster = configured if timing == configured.timing else replace(configured, timing=timing)
+        self.configured = configured
+        self.cluster = cluster
+        self.digest = configured.digest
+        if timing != self.timing:
+            self.timing = timing
+            self.peers.retime(timing.timeout_s)
+            self.following.retime(self.now, timing)
+            self.voting.leader_seen_at = self.following.seen_at
+        self.peers.set_nodes(cluster.nodes)
+        self.links.configure(cluster)
+        self.fork.configure(cluster)
+        self.voting.configure(configured, cluster)
+        self.agent.set_configuration(cluster)
+        if self.leadership is not None:
+            self.leadership.dirty = True
+
+    def stop_groups_after_refusal(self, now: float, reason: str, remedy: str) -> None:
+        """Log that the cluster does not admit this node, and stop its groups. The stop is retried once per timeout."""
+        is_new, is_due = self.following.record_refusal(now, reason)
+        stops = self.agent.stop_all(reason, self.following.is_lease_in_doubt) if is_due else []
+        if is_new or any(isinstance(effect, Deactivate) for effect in stops):
+            self.log("REFUSED", "error", f"the cluster does not admit {self.name} yet: {reason}; {remedy}")
+        self.out += stops

@@ -1,0 +1,87 @@
+"""Looks up earlier configurations, and how long groups took to stop and start."""
+
+import os
+from functools import partial
+from typing import Iterable
+
+from sundog.config.membership_edits import nodes_removed_by_step
+from sundog.daemon.config.history import MAX_VERSIONS, VersionRecord
+from sundog.daemon.config_changes import versions
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.incident.start_stop_durations import GroupDurations
+
+
+async def group_durations(daemon: Daemon, groups: Iterable[str]) -> dict[str, GroupDurations]:
+    """Return how long each group took to stop and start, according to the cluster history."""
+    try:
+        durations = await daemon.child_runner.call(
+            "sundog.incident.start_stop_durations:read_durations",
+            groups=list(groups),
+            folder=os.path.dirname(daemon.journal.path),
+        )
+    except SundogError:  # an unreadable cluster history must not prevent a change
+        durations = {}
+    return {name: GroupDurations(*durations.get(name, ())) for name in groups}
+
+
+async def get_configuration(daemon: Daemon, version: int, here: bool = False) -> VersionRecord:
+    """Return `version`, `source` and `files` of a configuration. Raises SundogError.
+
+    Version 0 means the active configuration. If `here` is true, no other node is asked.
+    """
+    settlement = daemon.rollout
+    newest = daemon.node.ledger.config_version
+    version = version or newest
+    if version == settlement.version or not daemon.node.ledger.config_digest:
+        return {"version": newest, "source": settlement.cluster.source, "files": dict(settlement.cluster.files)}
+    record = None
+    if 0 < version <= newest:
+        record = await in_thread(daemon.loop, partial(settlement.history.get, version))
+        if record is None and not here:
+            answers = await daemon.peers.ask_all({"op": "export", "version": version, "here": True}, daemon.peers.up())
+            record = next((answer for answer in answers.values() if answer.get("ok")), None)
+    if record is None:
+        raise SundogError(
+            f"no node has configuration {version}; {newest} is active, and the last {MAX_VERSIONS} are kept",
+            "sundog rollback --list",
+        )
+    return {key: record[key] for key in ("version", "source", "files")}
+
+
+async def rollback_target(daemon: Daemon, version: int, base: int) -> int:
+    """Return `version`, or for 0 the version before `base`, but never an intermediate step. Raises SundogError."""
+    target = version or base - 1
+    if not version and await _was_rolled_back(daemon, target):
+        raise SundogError(
+            f"the previous configuration, {target}, has failed and was rolled back already",
+            "'sundog rollback --list' shows the versions; name the one that you want",
+        )
+    removed = await _nodes_removed_after(daemon, target) if 1 < target < base else []
+    if removed and version:
+        raise SundogError(
+            f"configuration {version} is only a step of the removal of {', '.join(removed)}",
+            f"roll back to {version - 1} or {version + 1}",
+        )
+    return target - 1 if removed else target
+
+
+async def _was_rolled_back(daemon: Daemon, version: int) -> bool:
+    summaries = await versions.list_versions(daemon, daemon.node.ledger.config_version, here=False)
+    return any(summary["undoes"] == version for summary in summaries)
+
+
+async def _nodes_removed_after(daemon: Daemon, version: int) -> list[str]:
+    """Return the nodes being removed if `version` is the intermediate step of a removal, and otherwise [].
+
+    Earlier versions of Sundog remove a node with two configurations.
+    """
+    try:
+        step = (await get_configuration(daemon, version))["source"]
+        if "votes: 0" not in step:
+            return []
+        before, after = [(await get_configuration(daemon, other))["source"] for other in (version - 1, version + 1)]
+    except SundogError:  # one of the versions is no longer stored
+        return []
+    return list(await in_thread(daemon.loop, partial(nodes_removed_by_step, before, step, after)))

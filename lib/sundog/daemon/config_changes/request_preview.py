@@ -1,0 +1,173 @@
+"""Previews a group request or a drain: which groups stop, how long that takes, and which processes would block it."""
+
+import asyncio
+from dataclasses import replace
+from graphlib import TopologicalSorter
+from typing import Any, Collection, Optional, Sequence
+
+from sundog.config.model import Cluster, Group
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.lead import maintenance, operator_requests
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.maintenance import find_suspension
+from sundog.core.messages.requests import GroupRequest, MoveGroup, OfflineGroup, OnlineGroup
+from sundog.core.placement.dependent_stops import propagate_stops
+from sundog.core.placement.forecast import run_forecast
+from sundog.core.placement.group_placement import ELIGIBLE_VERDICTS, NodeConditions, conditions_from_ledger, place_group
+from sundog.core.placement.node_load import LoadIndex
+from sundog.daemon.config_changes import past_versions_and_durations
+from sundog.daemon.config_changes.impact import owner
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.groups.stop_checks import CHECK_TIMEOUT_S, StopChecker
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.incident.start_stop_durations import GroupDurations
+
+PreviewFields = dict[str, Any]
+#: Each search for blocking processes starts processes on the group's node.
+_MAX_CONCURRENT = 4
+
+
+async def preview_request(daemon: Daemon, group: Group, request: str, node: str) -> PreviewFields:
+    """Preview a request by running the leader's rules on this node's ledger, with the leader's view of the nodes."""
+    verdicts = {item["node"]: item["verdict"] for item in (await daemon.explain(group.name))["candidates"]}
+    cluster = daemon.rollout.cluster
+    ledger = daemon.node.ledger
+    if cluster.groups.get(group.name) is not group:
+        raise SundogError("the configuration has just changed", "try again")
+    source = owner(ledger, group.name)
+    nodes = conditions_from_ledger(
+        cluster,
+        ledger,
+        {name: {group.name: verdict} for name, verdict in verdicts.items() if verdict not in ELIGIBLE_VERDICTS},
+    )
+    outcome = operator_requests.handle_group_request(_group_request(request, group.name, node), ledger, group, nodes)
+    requested = propagate_stops(cluster.groups, ledger, outcome.ledger)
+    async with daemon.forecast_lock:
+        before, after = await in_thread(
+            daemon.loop, lambda: [run_forecast(cluster, nodes, item)[0] for item in (ledger, requested)]
+        )
+    target = owner(after, group.name) if outcome.ok else source
+    refusal = None if outcome.ok else outcome.text
+    if outcome.ok and target is None and request != "offline":
+        refusal = after.groups[group.name].reason
+    others = [name for name in cluster.groups if name != group.name and owner(before, name) != owner(after, name)]
+    stopping = [group.name, *others] if target != source else others
+    times = await past_versions_and_durations.group_durations(daemon, [group.name, *others])
+    blockers = await _blockers_by_group(daemon, cluster, ledger, stopping)
+    return {
+        **_describe_move(group, source, target, times[group.name], blockers),
+        "request": request,
+        "refusal": refusal,
+        "others": [
+            _describe_move(cluster.groups[name], owner(ledger, name), owner(after, name), times[name], blockers)
+            for name in others
+        ],
+    }
+
+
+def _group_request(name: str, group: str, node: str) -> GroupRequest:
+    """Build the request for `name`, which is "move", "online" or "offline"."""
+    if name == "offline":
+        return OfflineGroup(group)
+    return OnlineGroup(group, node) if name == "online" else MoveGroup(group, node)
+
+
+async def preview_drain(daemon: Daemon, node: str, nodes: NodeConditions) -> list[PreviewFields]:
+    """Preview a drain. Return the node's groups in the order in which they would leave, then those that would stay."""
+    cluster = daemon.rollout.cluster
+    ledger = daemon.node.ledger
+    if node not in cluster.nodes:
+        raise SundogError(f"there is no node {node}", "sundog node list")
+    async with daemon.forecast_lock:
+        targets, stays = await in_thread(daemon.loop, lambda: simulate_drain(cluster, nodes, ledger, node))
+    times = await past_versions_and_durations.group_durations(daemon, targets)
+    blockers = await _blockers_by_group(daemon, cluster, ledger, targets)
+    return [
+        _describe_move(cluster.groups[name], node, target, times[name], blockers) for name, target in targets.items()
+    ] + [
+        {**_describe_move(cluster.groups[name], node, node, GroupDurations(), blockers), "refusal": reason}
+        for name, reason in stays.items()
+    ]
+
+
+def simulate_drain(
+    cluster: Cluster, nodes: NodeConditions, ledger: Ledger, node: str
+) -> tuple[dict[str, Optional[str]], dict[str, str]]:
+    """Return the target of each group that leaves the node, and the reason why each other group stays. Pure."""
+    nodes = replace(nodes, down={**nodes.down, node: "it is drained"}, load=LoadIndex(cluster))
+    local_groups = [name for name in cluster.groups if owner(ledger, name) == node]
+    targets: dict[str, Optional[str]] = {}
+    for _ in range(len(local_groups) + 1):
+        ledger = run_forecast(cluster, nodes, ledger)[0]
+        targets.update((name, owner(ledger, name)) for name in local_groups if owner(ledger, name) != node)
+        ledger = propagate_stops(
+            cluster.groups,
+            ledger,
+            maintenance.move_next_group(cluster, nodes, ledger, node, Cause(codes.DRAINED, node), lambda name: False),
+        )
+    return targets, {
+        name: "it is suspended"
+        if find_suspension(ledger.maintenance, name)
+        else place_group(cluster.groups[name], nodes, ledger).reasons
+        for name in local_groups
+        if name not in targets
+    }
+
+
+def _describe_move(
+    group: Group, source: Optional[str], target: Optional[str], times: GroupDurations, blockers: dict[str, list[str]]
+) -> PreviewFields:
+    stops = source not in (None, target)
+    starts = target not in (None, source)
+    order = list(TopologicalSorter({resource.name: resource.needs for resource in group.resources}).static_order())
+    return {
+        "group": group.name,
+        "from": source,
+        "to": target,
+        "refusal": None,
+        "others": [],
+        "stops": order[::-1] if stops else [],
+        "starts": order if starts else [],
+        "stop_s": times.stop_s if stops else None,
+        "start_s": times.start_s if starts else None,
+        "away_s": times.away_s if stops and starts else None,
+        "samples": len(times.starts),
+        "obstacles": blockers[group.name] if stops else [],
+    }
+
+
+async def _blockers_by_group(
+    daemon: Daemon, cluster: Cluster, ledger: Ledger, names: Collection[str]
+) -> dict[str, list[str]]:
+    semaphore = asyncio.Semaphore(_MAX_CONCURRENT)
+
+    async def blockers_of(name: str) -> list[str]:
+        async with semaphore:
+            return await blockers_on_node(daemon, cluster.groups[name], owner(ledger, name))
+
+    return dict(zip(names, await asyncio.gather(*map(blockers_of, names))))
+
+
+async def local_blockers(daemon: Daemon, group: Group, only: Sequence[str] = ()) -> list[str]:
+    """Return the processes that would block the stop of the group on this node, or of `only` these resources."""
+    if group.name not in daemon.execution.active():
+        return []
+    if only:
+        group = replace(group, resources=tuple(resource for resource in group.resources if resource.name in only))
+    result = await StopChecker(daemon.loop, daemon.execution.smf).check_before_stop(group)
+    return [*filter(None, [result.lost]), *result.holders]
+
+
+async def blockers_on_node(daemon: Daemon, group: Group, node: Optional[str], only: Sequence[str] = ()) -> list[str]:
+    """Return the blocking processes of the group on `node`. An unreachable node counts as a blocker."""
+    if node is None or node == daemon.name:
+        return await local_blockers(daemon, group, only)
+    try:
+        answer = await daemon.peers.ask(
+            node, {"op": "obstacles", "group": group.name, "resources": list(only)}, 2 * CHECK_TIMEOUT_S
+        )
+    except SundogError as error:
+        return [f"{node} could not be checked for blocking processes: {error.what}"]
+    return list(answer["obstacles"])

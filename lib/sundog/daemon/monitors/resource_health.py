@@ -1,0 +1,624 @@
+"""Tells monitord which health checks to run on this node, and turns their results into core events and status rows.
+
+The coordinator also works without monitord, and then logs a warning. Times are seconds on the loop's clock.
+"""
+
+import asyncio
+import contextlib
+from functools import partial
+from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional
+
+from sundog.config import start_stop_timeouts
+from sundog.config.model import Cluster, Group, Monitor, Resource
+from sundog.core.ledger import maintenance
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.timeouts import TimeoutMultiplier, effective_factor
+from sundog.core.messages.check_result import BAD, GOOD, CheckResult, failed_check
+from sundog.core.messages.events import (
+    Activated,
+    Configured,
+    Deactivated,
+    Event,
+    IdentitiesFound,
+    ResourceHealthy,
+    ResourceUnhealthy,
+    Restarted,
+)
+from sundog.core.recovery.actionable_monitors import HOST, actionable_monitors, unchanged_monitors
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.state_machine import ACTIVE
+from sundog.daemon.groups.state_machine_types import with_dependents
+from sundog.daemon.monitors import peer_comparison, specs_and_status_rows
+from sundog.daemon.monitors.first_result_times import FirstResultTimer
+from sundog.daemon.monitors.host_monitors import HostMonitors
+from sundog.daemon.monitors.monitord_liveness import MonitordLiveness
+from sundog.daemon.monitors.smf_restarts import SmfRestartLog, affected_checks
+from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING, status_row
+from sundog.daemon.monitors.verified_monitors import VerifiedMonitors
+from sundog.daemon.tasks import TaskSet, in_thread
+from sundog.errors import SundogError
+from sundog.incident.entry_fields import check_result_fields
+from sundog.json_types import Plain
+from sundog.monitord.monitor_keys import monitor_key
+from sundog.peer_requests import PeerClient
+from sundog.resource.parts.smf_instances import instance_properties
+
+MONITORD_MISSING = "health checks are not running on this node; run 'svcadm enable system/sundog/monitor'"
+#: Delay before a missing monitord is logged. One that was killed, or is not enabled yet, connects sooner.
+MISSING_AFTER_S = 60.0
+_ENABLE_DELAY_S = 1.0
+_ENABLE_RETRY_S = 60.0
+#: A failed health check is deferred at most this long while SMF runs a method: the method may hang in the kernel.
+METHOD_GRACE_S = 300.0
+_RECONSIDER_S = 1.0
+#: A failed health check waits at most this long for svcs to show whether a method is running.
+SVCS_GRACE_S = 2.0
+
+
+class OnlineRun(NamedTuple):
+    """A group that is online here. `run` distinguishes successive online periods within one epoch."""
+
+    group: Group
+    epoch: int
+    run: int
+    restart_runs: Mapping[str, int] = {}  # by resource or monitor: the run number of its last restart by SMF
+
+
+class ReportedFailure(NamedTuple):
+    """A resource failure that was reported to the core.
+
+    `by` names the failed check: the resource's own, or a monitor.
+    """
+
+    epoch: int
+    run: int
+    by: str
+    result: CheckResult
+
+    def is_same_failure(self, other: Optional["ReportedFailure"]) -> bool:
+        """Return whether `other` reports this failure already. A changed warning or identity is not a new failure."""
+        if other is None or (other.epoch, other.run, other.by) != (self.epoch, self.run, self.by):
+            return False
+        return (other.result.message, other.result.action) == (self.result.message, self.result.action)
+
+
+class HealthTracker:
+    """The health of the resources that are online on this node.
+
+    `ledger` returns the newest ledger that this node knows, and `submit` passes an event to the core. `look_if_older`
+    is the method of `GroupExecutor`; without it, the states of the last poll count as current.
+    """
+
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        node: str,
+        execution: GroupExecutor,
+        ledger: Callable[[], Ledger],
+        submit: Callable[[Event], None],
+        log: Callable[..., None],
+        look_if_older: Callable[[float, Callable[[], None]], bool] = lambda at, then: False,
+    ) -> None:
+        self._poll_if_older = look_if_older
+        self._loop = loop
+        self._node = node
+        self._execution = execution
+        self._ledger = ledger
+        self._submit = submit
+        self._log = log
+        self._online: dict[str, OnlineRun] = {}
+        self._runs = 0
+        self.liveness = MonitordLiveness(loop.time)
+        self._first_results = FirstResultTimer(node, loop.time, log)
+        self._smf_restarts = SmfRestartLog(loop.time, log)
+        self._results: dict[
+            tuple[str, str], tuple[int, CheckResult, float]
+        ] = {}  # run, result, and when the state began
+        self._failures: dict[tuple[str, str], ReportedFailure] = {}
+        self.good_at: dict[tuple[str, str], float] = {}  # when each check was last good, as far as reported
+        self._warned: dict[tuple[str, str], str] = {}
+        self._subscribers: list[asyncio.Event] = []
+        self._missing_timer: Optional[asyncio.TimerHandle] = None
+        self._is_missing = False
+        self._deferred: Optional[asyncio.TimerHandle] = None  # re-evaluates the deferred failures
+        self._changed_at = loop.time()  # when monitord last connected or disconnected
+        # by GROUP.MONITOR: durations of its last and slowest check
+        self.timings: Mapping[str, tuple[float, float]] = {}
+        self._maintenance: maintenance.MaintenanceRecords = {}
+        self._host_monitors: Optional[HostMonitors] = None
+        self.verified: Optional[VerifiedMonitors] = None
+        self._tasks = TaskSet(loop, "the recovery for a monitor")
+        self._comparisons: dict[tuple[str, str], "asyncio.Task[None]"] = {}
+
+    def attach(
+        self,
+        cluster: Cluster,
+        try_on: peer_comparison.MonitorTester,
+        condemn: Callable[[], None],
+        journal: Iterable[Mapping[str, Any]] = (),
+    ) -> None:
+        """Provide the means to test a monitor on other nodes and to reset this host, and set up the host monitors."""
+        self._try_on = try_on
+        self._host_monitors = HostMonitors(
+            self._loop, lambda: self._ledger().maintenance, self._log, self._tasks.start_task, condemn
+        )
+        self._host_monitors.recall(journal)
+        self._host_monitors.configure(cluster.monitors)
+
+    def attach_verified(self, cluster: Cluster, path: str, peers: PeerClient) -> None:
+        """Keep the record of which monitors have had a good result in this file, and share it with these nodes."""
+        self.verified = VerifiedMonitors(path, peers, self._tasks.start_task, self.notify_monitord)
+        self.verified.configure(cluster)
+
+    def is_verified(self, group: str, monitor: Monitor) -> bool:
+        return self.verified is not None and monitor_key(group, monitor) in self.verified.keys
+
+    # ---- the checks to run
+
+    def handle_event(self, event: Event) -> None:
+        """Update the checks after an event, and notify monitord at once if a group has come online or gone offline."""
+        if isinstance(event, (Restarted, Deactivated)):
+            self._online.pop(event.group, None)  # if the group is still online, a new run begins
+        self._update_online_groups()
+        if isinstance(event, Activated) and event.ok and event.group in self._online:
+            self._first_results.record_online(self._online[event.group].group)
+        if isinstance(event, Configured) and self.verified is not None:
+            self.verified.configure(event.cluster)
+        if isinstance(event, Configured) and self._host_monitors is not None:
+            self._host_monitors.configure(event.cluster.monitors)
+            for changed in self._subscribers:
+                changed.set()
+        if isinstance(event, Configured) or self._ledger().maintenance != self._maintenance:
+            self._evaluate_all()
+
+    def notify_monitord(self) -> None:
+        """Notify monitord that the result of `wanted` has changed, for example because of a timeout multiplier."""
+        for changed in self._subscribers:
+            changed.set()
+
+    def record_start(self, group: str, resource: str) -> None:
+        """Record that a start method begins.
+
+        In an online group, this means that SMF restarts a resource that has died.
+        """
+        if self.reset_checks(group, resource):
+            self._smf_restarts.record_start(self._online[group].group, self._online[group].run, resource)
+
+    def reset_checks(self, group: str, resource: str) -> bool:
+        """Reset the affected checks when a start method begins or ends, because the resources may need time to come up.
+
+        Return False if the resource is not part of an online group.
+        """
+        online = self._online.get(group)
+        if online is None or all(one.name != resource for one in online.group.resources):
+            return False
+        self._runs += 1
+        names = affected_checks(online.group, resource)
+        self._online[group] = online._replace(restart_runs={**online.restart_runs, **dict.fromkeys(names, self._runs)})
+        for name in names:
+            self._results.pop((group, name), None)
+            if (group, name) in self._comparisons:
+                self._comparisons.pop((group, name)).cancel()
+        for changed in self._subscribers:
+            changed.set()
+        self._forget_removed_checks(self._online[group])
+        return True
+
+    def record_withheld(self, group: str, resource: str) -> None:
+        """Record that SMF was refused the restart of a resource, which makes the resource unhealthy without a health
+        check.
+        """
+        if group in self._online:
+            self._evaluate(self._online[group], resource, "")
+
+    def _update_online_groups(self) -> None:
+        active = [track.checked_group for track in self._execution.tracks.values() if track.phase == ACTIVE]
+        if len(active) == len(self._online) and all(map(self._is_known, active)):
+            return
+        before = self._online
+        self._online = {}
+        for group in active:
+            old = before.get(group.name)
+            epoch = self._epoch(group.name)
+            if old is None or old.epoch != epoch:
+                self._runs += 1
+                old = OnlineRun(group, epoch, self._runs)
+            unchanged = unchanged_monitors(old.group.monitors, group.monitors)
+            for name in {monitor.name for monitor in group.monitors} - unchanged:
+                self._results.pop((group.name, name), None)
+            self._online[group.name] = old._replace(group=group)
+            self._forget_removed_checks(self._online[group.name])
+            for resource in list(self._execution.tracks[group.name].starts.withheld):
+                self.record_withheld(group.name, resource)
+        for changed in self._subscribers:
+            changed.set()
+        self._update_missing_timer()
+
+    def _forget_removed_checks(self, online: OnlineRun) -> None:
+        """Drop the results of checks that are no longer configured, so that they keep no resource unhealthy."""
+        group = online.group
+        track = self._execution.tracks[online.group.name]
+        for key in [key for key in self._results if key[0] == group.name and key[1] not in check_names(group)]:
+            del self._results[key]
+        counted = check_names(group) - {name for one in group.monitors for name in one.members}
+        # A resource that SMF has given up on is unhealthy without a check, and the core keeps one failure for both
+        # causes.
+        given_up = {track.names.get(fmri) for fmri in track.in_maintenance()}
+        for resource in group.resources:
+            failure = self._failures.get((group.name, resource.name))
+            checks = {resource.name, *(one.name for one in group.monitors if one.resource == resource.name)}
+            if failure is not None and failure.by not in checks & counted and resource.name not in given_up:
+                self._evaluate(online, resource.name, failure.by)
+
+    def _epoch(self, group: str) -> int:
+        entry = self._ledger().groups.get(group)
+        return entry.epoch if entry is not None else 0
+
+    def _is_known(self, group: Group) -> bool:
+        known = self._online.get(group.name)
+        # Groups that differ only in their health checks compare equal, so test for identity.
+        return known is not None and known.group is group and known.epoch == self._epoch(group.name)
+
+    def check_list(self) -> Plain:
+        """Return the checks to run, as the control operation `watched` reports them (docs/reference/control.md)."""
+        groups = {
+            name: {
+                "epoch": one.epoch,
+                **_run_fields(one),
+                "resources": {
+                    resource.name: _resource_spec(one.group, resource)
+                    for resource in one.group.resources
+                    if resource.watch.on
+                },
+                **({"monitors": self._specs(name, one.group.monitors)} if one.group.monitors else {}),
+            }
+            for name, one in self._online.items()
+        }
+        if self._host_monitors is not None and self._host_monitors.monitors:
+            groups[HOST] = {
+                "epoch": 0,
+                "run": 0,
+                "resources": {},
+                "monitors": self._specs(HOST, self._host_monitors.monitors),
+            }
+        verified = {"verified": sorted(self.verified.keys)} if self.verified and self.verified.keys else {}
+        return {"node": self._node, "groups": apply_timeout_multipliers(groups, self._ledger().stretches), **verified}
+
+    def _specs(self, group: str, monitors: tuple[Monitor, ...]) -> Plain:
+        specs = specs_and_status_rows.monitor_specs(monitors)
+        for one in monitors if self.verified is not None else ():
+            if one.name in specs:
+                specs[one.name]["question"] = monitor_key(group, one)
+        return specs
+
+    @contextlib.contextmanager
+    def subscribe(self, changed: asyncio.Event) -> Iterator[None]:
+        """Register a monitord connection. `changed` is set whenever the result of `wanted` changes."""
+        self._subscribers.append(changed)
+        self._handle_connection_change()
+        try:
+            yield
+        finally:
+            self._subscribers = [one for one in self._subscribers if one is not changed]
+            if not self._subscribers:
+                self._results.clear()
+                self.timings = {}
+                for comparison in self._comparisons.values():
+                    comparison.cancel()
+                if self._host_monitors is not None:
+                    self._host_monitors.forget()
+            self._handle_connection_change()
+
+    def _handle_connection_change(self) -> None:
+        self._changed_at = self._loop.time()
+        self.liveness.set_connected(bool(self._subscribers))
+        if self._subscribers and self._is_missing:
+            self._is_missing = False
+            self._log("MONITOR-BACK", "notice", "health checks are running again on this node")
+        self._update_missing_timer()
+
+    def _update_missing_timer(self) -> None:
+        """Run the timer for the warning while groups are online here and monitord is not connected."""
+        if self._subscribers or not self._online:
+            if self._missing_timer is not None:
+                self._missing_timer.cancel()
+            self._missing_timer = None
+        elif self._missing_timer is None and not self._is_missing:
+            self._missing_timer = self._loop.call_later(MISSING_AFTER_S, self._warn_missing)
+
+    def _warn_missing(self) -> None:
+        self._missing_timer = None
+        self._is_missing = True
+        self._log("MONITOR-MISSED", "warning", MONITORD_MISSING)
+
+    def close(self) -> None:
+        self._tasks.cancel()
+        if self._host_monitors is not None:
+            self._host_monitors.close()
+        if self._deferred is not None:
+            self._deferred.cancel()
+        if self._missing_timer is not None:
+            self._missing_timer.cancel()
+
+    # ---- check results
+
+    def record_result(self, group: str, epoch: int, resource: str, result: CheckResult) -> None:
+        """Record a result from monitord. `resource` is the name of a resource or of a monitor."""
+        self.liveness.record_result(group, resource)
+        if result.state == GOOD and self.verified is not None:
+            self.verified.record_good(result.definition_key)
+        if group == HOST and self._host_monitors is not None:
+            self._host_monitors.record_result(resource, result)
+        online = self._online.get(group)
+        if online is None or online.epoch != epoch:
+            return
+        key = (group, resource)
+        take = partial(self._accept_result, group, online.run, resource)
+        if key in self._comparisons:
+            self._comparisons.pop(key).cancel()
+        monitor = next((one for one in online.group.monitors if one.name == resource and one.compared), None)
+        others = [node for node in online.group.nodes if node != self._node]
+        if monitor is not None and result.state == BAD and others:
+            self._comparisons[key] = self._tasks.start_task(
+                peer_comparison.compare_with_peers(self._try_on, group, monitor, self._node, others, result, take)
+            )
+        else:
+            take(result)
+
+    def _accept_result(self, group: str, run: int, name: str, result: CheckResult) -> bool:
+        """Store a result. Return False if it is obsolete, because its resource no longer runs here or is being
+        restarted.
+        """
+        online = self._online.get(group)
+        track = self._execution.tracks.get(group)
+        if (
+            online is None
+            or online.run != run
+            or track is None
+            or track.phase != ACTIVE
+            or name not in check_names(online.group)
+        ):
+            return False
+        self._store_result(online, name, result)
+        self._update_combinations(online)
+        return True
+
+    def _update_combinations(self, online: OnlineRun) -> None:
+        for name, result in specs_and_status_rows.combined_results(
+            online.group.monitors,
+            self._maintenance,
+            online.group.name,
+            lambda member: self._last_result(online, member)[0],
+        ).items():
+            self._store_result(online, name, result)
+
+    def _store_result(self, online: OnlineRun, name: str, result: CheckResult) -> None:
+        key = online.group.name, name
+        before, since = self._last_result(online, name)
+        self._results[key] = (
+            online.run,
+            result,
+            since if before is not None and before.state == result.state else self._loop.time(),
+        )
+        self._warn(key, result)
+        if result.state == GOOD:
+            self._first_results.record_good(*key)
+        if result.identities and (before is None or before.identities != result.identities):
+            self._submit(IdentitiesFound(online.group.name, result.identities))
+        resource = next((one.resource for one in online.group.monitors if one.name == name), name)
+        self._evaluate(online, resource, name if result.state == GOOD else "")
+
+    def _evaluate_all(self) -> None:
+        """Re-evaluate all resources, because a suspension or the configuration has changed which results count."""
+        self._maintenance = self._ledger().maintenance
+        for online in list(self._online.values()):
+            self._update_combinations(online)
+            for resource in online.group.resources:
+                self._evaluate(online, resource.name, "")
+        if self._host_monitors is not None:
+            self._host_monitors.evaluate()
+
+    def _evaluate(self, online: OnlineRun, resource: str, good_check: str) -> None:
+        """Report to the core whether a resource's own check or one of its monitors makes it unhealthy.
+
+        `good_check` names the check that has just had a good result, if any.
+        """
+        key = online.group.name, resource
+        monitors = [
+            one.name
+            for one in actionable_monitors(online.group.monitors, self._maintenance, online.group.name)
+            if one.resource == resource
+        ]
+        results = ((by, self._last_result(online, by)[0]) for by in (resource, *monitors))
+        failure = next(
+            (
+                ReportedFailure(online.epoch, online.run, by, one)
+                for by, one in results
+                if one is not None and one.state == BAD
+            ),
+            None,
+        )
+        track = self._execution.tracks.get(online.group.name)
+        withheld = track.starts.withheld.get(resource) if track is not None else None
+        if withheld:
+            failure = ReportedFailure(online.epoch, online.run, resource, failed_check(withheld))
+        reported = self._failures.get(key)
+        if (
+            failure is not None
+            and not failure.is_same_failure(reported)
+            and not withheld
+            and self._is_deferred(online, resource, failure.by)
+        ):
+            if self._deferred is None:
+                self._deferred = self._loop.call_later(_RECONSIDER_S, self._evaluate_deferred)
+        elif failure is not None and not failure.is_same_failure(reported):
+            self._failures[key] = failure
+            self._submit(ResourceUnhealthy(*key, failure.result, failure.by if failure.by in monitors else ""))
+        elif failure is None and reported is not None and reported.by == good_check:
+            del self._failures[key]
+            if reported.epoch == online.epoch:
+                self._submit(ResourceHealthy(*key))
+
+    def failing_for_s(self, group: str, resource: str) -> float:
+        """Return the seconds since the check that makes a resource unhealthy was last good, or 0 if there is no such
+        check.
+        """
+        online = self._online.get(group)
+        failure = self._failures.get((group, resource))
+        if online is None or failure is None:
+            return 0.0
+        members = next((one.members for one in online.group.monitors if one.name == failure.by), ())
+        failing = [
+            name
+            for name in members or (failure.by,)
+            if (self._last_result(online, name)[0] or CheckResult("", "")).state == BAD
+        ]
+        now = self._loop.time()
+        return min((now - self.good_at.get((group, name), now) for name in failing), default=0.0)
+
+    def _is_deferred(self, online: OnlineRun, resource: str, check: str) -> bool:
+        """Return whether SMF is stopping or starting the resource or one of its dependencies, as after `svcadm
+        restart`.
+
+        The resource's checks are bound to fail then. Only a poll of SMF that began after the check failed can show
+        this.
+        """
+        group = online.group
+        track = self._execution.tracks.get(online.group.name)
+        if track is None:
+            return False
+        failed_at = self._last_result(online, check)[1]
+        failed_for_s = self._loop.time() - failed_at
+        if failed_for_s < SVCS_GRACE_S and self._poll_if_older(failed_at, self._evaluate_deferred):
+            return True
+        moving = {track.names.get(fmri) for fmri, seen in track.states.items() if seen.in_transition}
+        return any(
+            resource in with_dependents(group, one.name)
+            and failed_for_s < METHOD_GRACE_S + start_stop_timeouts.stop_s(one) + start_stop_timeouts.start_s(one)
+            for one in group.resources
+            if one.name in moving
+        )
+
+    def _evaluate_deferred(self) -> None:
+        if self._deferred is not None:
+            self._deferred.cancel()
+        self._deferred = None
+        for online in list(self._online.values()):
+            for resource in online.group.resources:
+                self._evaluate(online, resource.name, "")
+
+    def _last_result(self, online: OnlineRun, resource: str) -> tuple[Optional[CheckResult], float]:
+        """Return the last result of a check in the current run, and the time at which the check entered that state."""
+        run, result, since = self._results.get((online.group.name, resource), (0, None, 0.0))
+        return (result, since) if run == online.run else (None, 0.0)
+
+    def _warn(self, key: tuple[str, str], result: CheckResult) -> None:
+        kind = result.warning_key
+        if kind and kind != self._warned.get(key):
+            self._log(
+                "RESOURCE-WARNING",
+                "warning",
+                f"{key[1]}: {result.warning}",
+                group=key[0],
+                fields=check_result_fields(result.warning, resource=key[1]),
+            )
+        self._warned[key] = kind
+
+    def resource_rows(self, group: Group) -> Plain:
+        """Return the status rows by resource. For a group that is not online here, only disabled checks are listed."""
+        return {
+            one.name: self._row(group, one.name)
+            if one.watch.on
+            else {"state": OFF, "said": "its health check is off", "for_s": 0.0}
+            for one in group.resources
+            if not one.watch.on or group.name in self._online
+        }
+
+    def monitor_rows(self, group: Group) -> Plain:
+        """Return the status rows by monitor. `acts` is present, and false, if a bad result causes no recovery."""
+        acting = {one.name for one in actionable_monitors(group.monitors, self._maintenance, group.name)}
+        offline_row = {"state": OFF, "said": f"{group.name} is not online here", "for_s": 0.0}
+        return {
+            one.name: {
+                "type": one.type,
+                "resource": one.resource,
+                **({} if one.name in acting else {"acts": False}),
+                **(self._row(group, one.name) if group.name in self._online else offline_row),
+            }
+            for one in group.monitors
+        }
+
+    def _row(self, group: Group, name: str) -> Plain:
+        result, since = self._last_result(self._online[group.name], name)
+        if result is None:
+            result = CheckResult(WAITING, "" if self._subscribers else MONITORD_MISSING)
+            since = self._changed_at
+        return self.liveness.add_age(group.name, name, status_row(result, self._loop.time() - since))
+
+    @property
+    def failed_host_monitors(self) -> tuple[str, ...]:
+        """The names of the host monitors that have failed."""
+        return () if self._host_monitors is None else self._host_monitors.failed_monitors
+
+    def host_rows(self) -> Plain:
+        """Return the status rows of the host monitors."""
+        rows = (
+            {}
+            if self._host_monitors is None
+            else self._host_monitors.rows("" if self._subscribers else MONITORD_MISSING)
+        )
+        return {name: self.liveness.add_age(HOST, name, row) for name, row in rows.items()}
+
+
+def check_names(group: Group) -> set[str]:
+    """Return the names of the group's monitors and of its resources with a health check. The two never share a name."""
+    return {one.name for one in group.resources if one.watch.on} | {one.name for one in group.monitors}
+
+
+def apply_timeout_multipliers(groups: Plain, stretches: Mapping[str, TimeoutMultiplier]) -> Plain:
+    """Multiply the timeouts of all checks in `groups` in place, and return `groups`."""
+    for name, group in groups.items() if stretches else ():
+        for check in (*group["resources"].values(), *group.get("monitors", {}).values()):
+            for limit in check.keys() & {"within_s", "start_wait_s"}:
+                check[limit] *= effective_factor(stretches, name)
+    return groups
+
+
+def _run_fields(online: OnlineRun) -> Plain:
+    """Return the run numbers of a group.
+
+    `run` also grows with each SMF restart, because an earlier monitord reads only that.
+    """
+    if not online.restart_runs:
+        return {"run": online.run}
+    return {"run": max(online.restart_runs.values()), "first_run": online.run, "again": dict(online.restart_runs)}
+
+
+def _resource_spec(group: Group, resource: Resource) -> Plain:
+    params = {
+        name: text
+        for name, text in instance_properties(group, resource).items()
+        if text and name not in ("group", "resource")
+    }
+    return {
+        "type": resource.type,
+        "params": params,
+        "separator": resource.separator,
+        "every_s": resource.watch.every_s,
+        "within_s": resource.watch.within_s,
+        "needs": list(resource.needs),
+    }
+
+
+async def enable_monitord(loop: asyncio.AbstractEventLoop, enable: Callable[[], None]) -> None:
+    """Enable monitord once the coordinator has started.
+
+    Retry on failure: after an upgrade SMF may not have the manifest yet.
+    """
+    pause_s = _ENABLE_DELAY_S
+    while True:
+        await asyncio.sleep(pause_s)
+        with contextlib.suppress(SundogError):
+            await in_thread(loop, enable)
+            return
+        pause_s = _ENABLE_RETRY_S

@@ -1,0 +1,67 @@
+"""Builds the monitor specifications for monitord, the status rows, and the results of combined monitors. Pure."""
+
+from typing import Callable, Optional, Sequence
+
+from sundog.config.model import Monitor
+from sundog.core.ledger import maintenance
+from sundog.core.messages.check_result import BAD, UNKNOWN, CheckResult
+from sundog.json_types import Plain
+from sundog.method_args import encode_value, format_param
+from sundog.monitor.parts.any_all_results import combine_results
+
+#: States that only the status shows, besides those of a CheckResult.
+OFF = "off"
+WAITING = "waiting"
+
+
+def status_row(result: CheckResult, for_s: float) -> Plain:
+    """Return a result as the status shows it. `for_s` is how long the check has been in this state."""
+    return {
+        "state": result.state,
+        "said": result.message,
+        "for_s": round(for_s, 1),
+        **({"warning": result.warning} if result.warning else {}),
+        **({"unverified": True} if result.unverified else {}),
+    }
+
+
+def monitor_spec(monitor: Monitor) -> Plain:
+    """Return a monitor's definition as monitord receives it."""
+    params = {
+        name: encode_value(format_param(getattr(monitor.params, name))) for name in type(monitor.params).__annotations__
+    }
+    return {
+        "type": monitor.type,
+        "params": {name: text for name, text in params.items() if text},
+        "every_s": monitor.watch.every_s,
+        "within_s": monitor.watch.within_s,
+        "needs": [monitor.resource] if monitor.resource else [],
+        "tries": monitor.tries,
+        "start_wait_s": monitor.start_wait_s,
+        **({"zone": monitor.zone} if monitor.zone else {}),
+    }
+
+
+def monitor_specs(monitors: Sequence[Monitor]) -> Plain:
+    """Return the definitions by name, without the `any` and `all` monitors, which the coordinator computes."""
+    return {one.name: monitor_spec(one) for one in monitors if not one.members}
+
+
+def combined_results(
+    monitors: Sequence[Monitor],
+    entries: maintenance.MaintenanceRecords,
+    group: str,
+    result_of: Callable[[str], Optional[CheckResult]],
+) -> dict[str, CheckResult]:
+    """Return the result of each `any` and `all` monitor. A suspended member never counts as bad."""
+    suspended = maintenance.suspended_parts(entries, group)
+
+    def member(name: str) -> "tuple[str, str]":
+        one = result_of(name)
+        return (UNKNOWN, "") if one is None or (name in suspended and one.state == BAD) else (one.state, one.message)
+
+    return {
+        one.name: CheckResult(*combine_results(one, {name: member(name) for name in one.members}))
+        for one in monitors
+        if one.members
+    }

@@ -1,0 +1,76 @@
+"""Operations with which an operator changes the cluster."""
+
+import time
+
+from sundog.control.operation_table import EXPLAIN_REQUEST, BadRequest
+from sundog.core.ledger.maintenance import MaintenanceRecord
+from sundog.core.messages.query_replies import Findings, encode_findings
+from sundog.core.messages.request_codec import parse_command
+from sundog.core.messages.requests import AcceptIdentity, BeginMaintenance, EndMaintenance, QueryPlacement
+from sundog.daemon.operations import Answer, ClientCall, one_line
+from sundog.daemon.operations.backups import accept_pools_on_all_nodes
+from sundog.daemon.operations.suspension_wait import await_owners
+
+
+async def write_note(call: ClientCall, text: str, severity: str, group: str, by: str) -> Answer:
+    if not one_line(text):
+        raise BadRequest("there is no text to write")
+    message = f"{one_line(by) or 'a program'}: {one_line(text)}"
+    call.daemon.log("NOTE", severity, message, one_line(group))
+    return {"ok": True, "text": message}
+
+
+async def submit_request(call: ClientCall, request: str, group: str, node: str, by: str) -> Answer:
+    if request == EXPLAIN_REQUEST:
+        verdicts = (await call.daemon.request(QueryPlacement(group)))["verdicts"]
+        return {"ok": True, "text": encode_findings(request, Findings(verdicts))}
+    call.log_request(by, f"{request} {group} {node}", group)
+    if request != "accept":
+        note = await call.daemon.check_strays_before(request, group)
+        return _with_note(await call.daemon.request(parse_command(request, group, node)), note)
+    # The status does not show a group's resource identities, so a client cannot know whether there are any to forget.
+    before = call.daemon.node.ledger.groups.get(group)
+    reply = await call.daemon.request(AcceptIdentity(group))
+    released = await accept_pools_on_all_nodes(call, group)
+    return {**reply, "changed": released or bool(before and before.identities)}
+
+
+async def change_maintenance(
+    call: ClientCall, request: str, group: str, node: str, reason: str, by: str, for_s: int, fail_over: bool
+) -> Answer:
+    verb = "drain" if node and request == "suspend" else request
+    call.log_request(by, f"{verb} {f'node {node}' if node else group or 'the cluster'}", group)
+    now = int(time.time())
+    entry = MaintenanceRecord(
+        one_line(reason), one_line(by) or "a program", now, now + for_s if for_s else 0, fail_over
+    )
+    note = await call.daemon.check_strays_before(request, group)
+    if request == "resume":
+        return _with_note(await call.daemon.request(EndMaintenance(group, node, record=entry)), note)
+    reply = await call.daemon.request(BeginMaintenance(entry, group, node))
+    if not node:
+        await await_owners(call.daemon, group)
+    return _with_note(reply, note)
+
+
+def _with_note(reply: Answer, note: str) -> Answer:
+    return {**reply, "text": reply["text"] + note}
+
+
+async def fence_node(call: ClientCall, request: str, node: str, by: str) -> Answer:
+    call.log_request(by, f"{request} {node}")
+    return await call.daemon.fence(request, node)
+
+
+async def check_fence_devices(call: ClientCall, node: str, by: str) -> Answer:
+    call.log_request(by, f"fence-test {node}")
+    return await call.daemon.test_fence_devices(node)
+
+
+HANDLERS = {
+    "note": write_note,
+    "request": submit_request,
+    "maintain": change_maintenance,
+    "fence": fence_node,
+    "fence-test": check_fence_devices,
+}

@@ -1,0 +1,76 @@
+"""Operations that show and change the rights of users."""
+
+import pwd
+
+from sundog.control.operation_table import MANAGE, BadRequest
+from sundog.control.rights import AUTHORISATIONS
+from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.status.cluster_status import UnknownGroup
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.solaris import rbac
+from sundog.system.run import run
+from sundog.text import clean, shorten
+
+_PEER_TIMEOUT_S = 20.0
+
+
+async def get_rights(call: ClientCall) -> Answer:
+    return {"ok": True, "user": call.caller.user, "rights": call.caller.rights.plain()}
+
+
+async def change_rights(
+    call: ClientCall, user: str, groups: list[str], rights: list[str], remove: bool, here: bool, by: str
+) -> Answer:
+    daemon = call.daemon
+    if not rbac.is_user_name(user):
+        raise BadRequest(f"{shorten(user, 80)!r} is not a valid user name")
+    if set(rights) - set(AUTHORISATIONS):
+        raise BadRequest(f"valid rights are {', '.join(AUTHORISATIONS)}")
+    unknown = [name for name in groups if name not in daemon.rollout.cluster.groups]
+    if unknown and not remove:
+        raise UnknownGroup(f"there is no group {clean(unknown[0], 80)}", "see 'sundog group list'")
+    names = [*(AUTHORISATIONS[item] for item in rights), *(f"{AUTHORISATIONS[MANAGE]}/{item}" for item in groups)]
+    if names:
+        # support/anonymous/name_finder.py finds the user's name by this wording.
+        call.log_request(by, f"{'take from' if remove else 'give'} {user} {', '.join(names)}")
+    local, changed = await _change_local_rights(call, user, names, remove)
+    hosts = {daemon.name: local}
+    if not here:
+        request = {
+            "op": "allow",
+            "user": user,
+            "groups": list(groups),
+            "rights": list(rights),
+            "remove": remove,
+            "here": True,
+            "by": by,
+        }
+        for node, reply in (await daemon.peers.ask_all(request, within_s=_PEER_TIMEOUT_S)).items():
+            hosts[node] = reply["hosts"][node] if reply["ok"] else {"rights": None, "error": reply["error"]}
+            changed = changed or reply["ok"] and reply.get("changed", bool(names))  # An earlier version omits it.
+    return {"ok": True, "user": user, "hosts": dict(sorted(hosts.items())), "changed": changed}
+
+
+async def _change_local_rights(call: ClientCall, user: str, names: list[str], remove: bool) -> tuple[Answer, bool]:
+    """Change a user's authorisations on this host. Return the resulting rights, and whether anything changed."""
+
+    def change() -> bool:
+        try:
+            pwd.getpwnam(user)
+        except KeyError:
+            raise SundogError(f"there is no user {user}", f"useradd {user}") from None
+        return bool(names) and rbac.assign_authorisations(run, user, names, remove)
+
+    callers = call.control.callers
+    changed = False
+    try:
+        async with callers.change_lock:
+            changed = await in_thread(call.control.loop, change)
+        callers.clear_cache()
+        return {"rights": (await callers.identify(0, {"as_user": user})).rights.plain(), "error": ""}, changed
+    except SundogError as error:
+        return {"rights": None, "error": str(error)}, changed
+
+
+HANDLERS = {"rights": get_rights, "allow": change_rights}

@@ -1,0 +1,191 @@
+"""Determines which groups this node is ready to run.
+
+A preflight runs twice a minute, and each heartbeat reports its result to the leader.
+"""
+
+import asyncio
+import contextlib
+from concurrent.futures import Executor
+from dataclasses import replace
+from functools import partial
+from typing import Mapping, Optional, Sequence
+
+from sundog.config.model import Cluster, Resource
+from sundog.core.lead import vote_handover
+from sundog.core.messages.events import PreflightChecked
+from sundog.daemon.config.node_name_and_key import NodeIdentity
+from sundog.daemon.config.rollout import MAX_REASON
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.groups.failure_rechecks import FailureRechecker
+from sundog.daemon.groups.host_operations import HostOperations
+from sundog.daemon.groups.standby_warnings import StandbyWarnings
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.text import shorten_message
+
+PREFLIGHT_INTERVAL_S = 30.0
+_FIRST_PREFLIGHT_DELAY_S = 1.0
+
+
+class Readiness:
+    """Runs the preflights of this node. They use the slow thread, which a hanging ZFS pool may block."""
+
+    def __init__(self, daemon: Daemon, host: HostOperations, identity: NodeIdentity, slow_pool: Executor) -> None:
+        self.daemon = daemon
+        self.host = host
+        self.identity = identity
+        self.slow_pool = slow_pool
+        self.loop = daemon.loop
+        self.name = daemon.name
+        self.not_ready: dict[str, str] = {}  # group -> reason, from the last preflight
+        self.handed_over = False  # the coordinator is shutting down, so no group may be assigned to this node
+        self._standby = StandbyWarnings(daemon.log)
+        self._network_problems: dict[str, str] = {}  # network problems that were found during the running preflight
+        self._without_network: set[str] = set()  # groups that lacked their network at the last network change
+        self._preflight_timer: Optional[asyncio.TimerHandle] = None
+        self._rechecks = FailureRechecker(
+            self.loop,
+            self.name,
+            lambda: daemon.rollout.cluster,
+            lambda: daemon.node.ledger,
+            self._find_failing_groups,
+            self._bad_monitors,
+            daemon.submit,
+            self.recheck_groups,
+        )
+
+    def start(self) -> None:
+        self.loop.call_later(_FIRST_PREFLIGHT_DELAY_S, self.start_preflight)
+        self.daemon.start_task(self._rechecks.run())
+
+    def start_preflight(self) -> None:
+        self.daemon.start_task(self._run_preflight())
+
+    def network_changed(self) -> None:
+        self._rechecks.check_soon()
+        self.daemon.start_task(self._check_network())
+
+    def recheck_groups(self, groups: set[str]) -> None:
+        """Run the next preflight at once if any of these groups is not ready, because its problem seems to
+        be solved.
+        """
+        if groups & self.not_ready.keys():
+            self.start_preflight()
+
+    def _find_failing_groups(
+        self, cluster: Cluster, resources: Mapping[str, Sequence[Resource]], identities: Mapping[str, Mapping[str, str]]
+    ) -> set[str]:
+        return self.host.find_failing_groups(cluster, resources, identities) | (
+            resources.keys() & self.daemon.rollout.layout_errors.keys()
+        )
+
+    def _bad_monitors(self) -> tuple[str, ...]:
+        """Return the names of the failing host monitors and of the failing probes of `protection`."""
+        probes = (f"protection.{name}" for name, trouble in self.daemon.host_health.problems.items() if trouble.text)
+        return (*self.daemon.health_tracker.failed_host_monitors, *probes)
+
+    async def _run_preflight(self) -> None:
+        self.daemon.failfast_settings.configure(self.daemon.rollout.cluster.protection)
+        self._report_identity_problems(
+            await self.loop.run_in_executor(self.slow_pool, self.identity.problems, self.daemon.rollout.cluster)
+        )
+        self._network_problems = {}
+        not_ready = await self.loop.run_in_executor(
+            self.slow_pool,
+            self.host.find_unready_groups,
+            self._config_without_adoptable(),
+            self.name,
+            self.daemon.execution.active(),
+            self._resource_identities(),
+        )
+        self.not_ready = self._without_active_groups({**self._network_problems, **not_ready})
+        self._standby.record_check(self.not_ready, self.daemon.rollout.cluster.groups)
+        self.report()
+        if self._preflight_timer is not None:
+            self._preflight_timer.cancel()
+        self._preflight_timer = self.loop.call_later(PREFLIGHT_INTERVAL_S, self.start_preflight)
+
+    def _config_without_adoptable(self) -> Cluster:
+        """Return the configuration without the strays that a start would adopt, which a preflight would report as
+        problems.
+        """
+        cluster = self.daemon.rollout.cluster
+        adoptable = self.daemon.strays.register.adoptable()
+        if not adoptable:
+            return cluster
+        return replace(
+            cluster,
+            groups={
+                name: replace(
+                    group,
+                    resources=tuple(resource for resource in group.resources if (name, resource.name) not in adoptable),
+                )
+                for name, group in cluster.groups.items()
+            },
+        )
+
+    def _without_active_groups(self, problems: dict[str, str]) -> dict[str, str]:
+        """Drop the groups that began to start here during the check, which mistook their resources for leftovers."""
+        active = self.daemon.execution.active()
+        return {name: reason for name, reason in problems.items() if name not in active}
+
+    async def _check_network(self) -> None:
+        """Check only the network prerequisites, without waiting for the next preflight.
+
+        A failed switch takes down the links of several nodes, and a group must not fail over from one of them to the
+        next.
+        """
+        with contextlib.suppress(SundogError):
+            problems = self._without_active_groups(
+                await in_thread(
+                    self.loop,
+                    partial(
+                        self.host.find_groups_without_network,
+                        self._config_without_adoptable(),
+                        self.name,
+                        self.daemon.execution.active(),
+                    ),
+                )
+            )
+            self._network_problems.update(problems)
+            self.not_ready = {**problems, **self.not_ready}  # only the next preflight reports that a link is back
+            self.report()
+            before = self._without_network
+            self._without_network = set(problems)
+            self.recheck_groups(before - problems.keys())
+
+    def _report_identity_problems(self, problems: list[str]) -> None:
+        previous = self.daemon.identity_problem
+        self.daemon.identity_problem = "; ".join(problems)
+        if self.daemon.identity_problem not in ("", previous):
+            self.daemon.log("IDENTITY-WRONG", "error", self.daemon.identity_problem)
+        elif previous and not problems:
+            self.daemon.log("IDENTITY-RIGHT", "notice", "this host's name and key file match the cluster again")
+
+    def _resource_identities(self) -> dict[str, Mapping[str, str]]:
+        """Return the resource identities of each group."""
+        return {name: self.daemon.node.resource_identities(name) for name in self.daemon.node.ledger.groups}
+
+    def report(self) -> None:
+        """Report to the core which groups this node cannot run.
+
+        The report has the preflight's results. If the host is unhealthy, it also has every group that is not active
+        here.
+        """
+        host_problem = self.daemon.host_health.unready_reason
+        active = self.daemon.execution.active()
+        shutdown_mark = {}
+        if self.handed_over:
+            host_problem = vote_handover.SHUTDOWN_REASON
+            active = ()
+            shutdown_mark = {vote_handover.MARK: vote_handover.SHUTDOWN_REASON}
+        groups = self.daemon.rollout.cluster.groups if host_problem else {}
+        blocked = {
+            name: host_problem for name, group in groups.items() if self.name in group.nodes and name not in active
+        }
+        refused = {
+            name: f"its SMF instances cannot be set up: {shorten_message(cause, MAX_REASON)}"
+            for name, cause in self.daemon.rollout.layout_errors.items()
+            if name not in active
+        }
+        self.daemon.submit(PreflightChecked({**self.not_ready, **refused, **blocked, **shutdown_mark}))

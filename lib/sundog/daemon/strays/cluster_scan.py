@@ -1,0 +1,87 @@
+"""Has all nodes check for strays before a request starts groups that an operator may have worked on."""
+
+import asyncio
+from typing import Any, Mapping
+
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.strays.local_scan import StrayScanner
+from sundog.peer_requests import PeerClient
+
+#: Including the leader's reply, this stays within the 30 s that a client waits.
+CHECK_S = 6.0
+_REPLY_TIMEOUT_S = 8.0
+_RECORD_TIMEOUT_S = 3.0
+_POLL_S = 0.05
+_MAX_LISTED = 3
+
+
+class StraySurvey:
+    def __init__(self, daemon: Coordinator, scanner: StrayScanner, peers: PeerClient) -> None:
+        self._daemon = daemon
+        self._scanner = scanner
+        self._peers = peers
+
+    async def check_here(self, group: str) -> dict[str, Any]:
+        """Check one group on this host, or all groups for ""."""
+        names = [group] if group else list(self._daemon.rollout.cluster.groups)
+        targets = [target for target in self._scanner.targets(names) if not self._scanner.probes.is_suspect(*target)]
+        complete = await self._scanner.check(targets, CHECK_S)
+        failed = sorted(f"{name}.{one.name}" for name, one in targets if (name, one.name) in self._scanner.failed)
+        return {
+            "ok": True,
+            "strays": sorted(self._scanner.register.groups().intersection(names)),
+            "complete": complete,
+            "failed": failed,
+        }
+
+    async def check_before_request(self, request: str, group: str) -> str:
+        """Run `check_all` if the request lets groups start. `group` may be GROUP.RESOURCE."""
+        is_offline = self._daemon.node.ledger.groups.get(group, NEW_ENTRY).state == OFFLINE
+        if request in ("resume", "start-cluster") or (request == "online" and is_offline):
+            return await self.check_all(group.partition(".")[0])
+        return ""
+
+    async def check_all(self, group: str = "") -> str:
+        """Check all nodes, and wait until the ledger has their results. Return a note for the operator, or ""."""
+        daemon = self._daemon
+        if daemon.node.ledger.format < formats.THIRD or daemon.node.leader is None:
+            return ""
+        own, others = await asyncio.gather(
+            self.check_here(group),
+            self._peers.ask_all({"op": "check-strays", "group": group}, self._peers.up(), _REPLY_TIMEOUT_S),
+        )
+        replies = {daemon.name: own, **others}
+        until = daemon.loop.time() + _RECORD_TIMEOUT_S
+        while not self._is_recorded(replies) and daemon.loop.time() < until:
+            await asyncio.sleep(_POLL_S)
+        return "".join(f"; {note}" for note in self._notes(replies))
+
+    def _is_recorded(self, replies: Mapping[str, Mapping[str, Any]]) -> bool:
+        """Return whether, for each stray found, the ledger names its node or at least two nodes."""
+        entries = self._daemon.node.ledger.groups
+        for node, reply in replies.items():
+            for name in reply.get("strays", ()):
+                nodes = [stray.node for stray in entries.get(name, NEW_ENTRY).strays]
+                if node not in nodes and len(nodes) < 2:
+                    return False
+        return True
+
+    def _notes(self, replies: Mapping[str, Mapping[str, Any]]) -> list[str]:
+        entries = self._daemon.node.ledger.groups
+        members = self._daemon.members()
+        groups = sorted({name for reply in replies.values() for name in reply.get("strays", ())})
+        notes = [f"group {name} is {stray}" for name in groups for stray in entries.get(name, NEW_ENTRY).strays]
+        unchecked = sorted(node for node, reply in replies.items() if node in members and not reply.get("complete"))
+        if unchecked:
+            notes.append(f"no fresh check of {', '.join(unchecked)} came in time, so the last report counts")
+        for node, reply in sorted(replies.items()):
+            failed = reply.get("failed", ())
+            if failed:
+                more = f" and {len(failed) - _MAX_LISTED} more" if len(failed) > _MAX_LISTED else ""
+                notes.append(
+                    f"the check of {', '.join(failed[:_MAX_LISTED])}{more} failed on {node}, so a copy that was "
+                    "started there by hand may go unnoticed"
+                )
+        return notes

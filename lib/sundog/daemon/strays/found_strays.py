@@ -1,0 +1,143 @@
+"""The strays found on this host, and the reports about them that its heartbeats carry.
+
+The strays are stored in a file that a reboot removes, so that a restarted coordinator neither withdraws a report nor
+forgets that a pool was imported on two hosts. Times are seconds on the monotonic clock.
+"""
+
+import contextlib
+import json
+import os
+from typing import Callable, Mapping, NamedTuple, Optional
+
+from sundog.config.model import Group
+from sundog.core.ledger.ledger import truncate_reason
+from sundog.core.messages.frames import StrayReport
+from sundog.daemon.groups.state_machine_types import stop_order
+from sundog.kinds import Activity
+
+#: A stray that no check has confirmed for this long no longer blocks its group, unless it is writable storage: a pool
+#: whose disks hang cannot be checked, and writes again when they are back.
+UNCONFIRMED_S = 120.0
+#: Limits on the size of a heartbeat.
+_MAX_TEXTS = 16
+_LONGEST_TEXT = 220
+
+Key = tuple[str, str]  # group, resource
+
+
+class Sighting(NamedTuple):
+    """One stray. `overlapped` marks storage that another host may have written to since, so that this host's view is
+    stale.
+    """
+
+    activity: Activity
+    seen_at: float
+    overlapped: bool
+
+    @property
+    def adoptable(self) -> bool:
+        return self.activity.adoptable and not self.overlapped
+
+    def __str__(self) -> str:
+        if self.overlapped:
+            return (
+                f"{self.activity.what}; if another host has written to it since, reset this one at once with "
+                f"'uadmin 5 1', else: {self.activity.remedy}"
+            )
+        return f"{self.activity.what}; to stop it there: {self.activity.remedy}"
+
+
+class StrayRegister:
+    """`log` takes a journal entry: code, severity, text, group."""
+
+    def __init__(self, node: str, path: str, log: Callable[[str, str, str, str], None]) -> None:
+        self._node = node
+        self._path = path
+        self._log = log
+        self.sightings: dict[Key, Sighting] = {}
+        with contextlib.suppress(OSError, ValueError, TypeError), open(path, encoding="utf-8") as file:
+            self.sightings = {
+                (group, name): Sighting(Activity(*activity), float(seen_at), overlapped)
+                for group, name, activity, seen_at, overlapped in json.load(file)
+            }
+        self._saved = dict(self.sightings)
+
+    def record(self, now: float, key: Key, activity: Optional[Activity], is_contested: bool = False) -> None:
+        """Record the result of a check.
+
+        `is_contested` is true if another node owns the group or reports it as active.
+        """
+        group, name = key
+        before = self.sightings.get(key)
+        if activity is None:
+            if self.sightings.pop(key, None) is not None:
+                self._log("STRAY-GONE", "notice", f"{name} of group {group} is no longer active on {self._node}", group)
+            return
+        overlapped = (activity.writes and is_contested) or (before is not None and before.overlapped)
+        sighting = self.sightings[key] = Sighting(activity, now, overlapped)
+        if before is None or before.overlapped != overlapped:
+            self._log(
+                "STRAY-ACTIVE",
+                "error",
+                f"{name} of group {group} is active outside the cluster on "
+                f"{self._node}, which blocks a start elsewhere: {sighting}",
+                group,
+            )
+
+    def expire(self, now: float) -> None:
+        for (group, name), one in list(self.sightings.items()):
+            if now >= one.seen_at + UNCONFIRMED_S and not one.activity.writes:
+                del self.sightings[group, name]
+                self._log(
+                    "STRAY-EXPIRED",
+                    "warning",
+                    f"{self._node} has been unable to check {name} for "
+                    f"{UNCONFIRMED_S:g} s, so it no longer blocks group {group}; last seen: {one}",
+                    group,
+                )
+
+    def hand_over(self, key: Key) -> None:
+        """Remove a stray, because its group starts here and adopts the resource."""
+        one = self.sightings.pop(key, None)
+        if one is not None and one.adoptable:
+            self._log(
+                "STRAY-ADOPTED",
+                "notice",
+                f"group {key[0]} starts on {self._node} and adopts {key[1]}: {one.activity.what}",
+                key[0],
+            )
+
+    def groups(self) -> set[str]:
+        return {group for group, _ in self.sightings}
+
+    def problems(self, group: str) -> list[str]:
+        return [f"{name}: {one}" for (of_group, name), one in self.sightings.items() if of_group == group]
+
+    def adoptable(self) -> set[Key]:
+        return {key for key, one in self.sightings.items() if one.adoptable}
+
+    def reports(self, groups: Mapping[str, Group]) -> tuple[StrayReport, ...]:
+        """Return one report for each group.
+
+        Its text names the first resource to stop among those that prevent adoption.
+        """
+        reports = []
+        for count, group in enumerate(sorted(self.groups() & groups.keys())):
+            sightings = [
+                self.sightings[group, name] for name in stop_order(groups[group]) if (group, name) in self.sightings
+            ]
+            sightings.sort(key=lambda one: (not one.overlapped, one.adoptable))
+            if sightings:
+                text = truncate_reason(str(sightings[0]), _LONGEST_TEXT) if count < _MAX_TEXTS else ""
+                reports.append(StrayReport(group, all(one.adoptable for one in sightings), text))
+        return tuple(reports)
+
+    def save(self) -> None:
+        """Write the strays to the file if they have changed. The file is on tmpfs, so this does not block."""
+        if self.sightings == self._saved:
+            return
+        self._saved = dict(self.sightings)
+        with contextlib.suppress(OSError):
+            with open(f"{self._path}.new", "w", encoding="utf-8") as file:
+                json.dump([(*key, *one) for key, one in self.sightings.items()], file)
+            os.replace(f"{self._path}.new", self._path)

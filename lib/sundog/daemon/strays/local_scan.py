@@ -1,0 +1,246 @@
+"""Checks this host for strays, and reports them to the core.
+
+All groups that do not run here are checked every 10 s. A group is checked sooner when its state has changed, while it
+has a stray, and while its probes are not yet trusted. A failover never waits for a check.
+"""
+
+import asyncio
+import contextlib
+from functools import partial
+from itertools import count
+from typing import Any, Callable, Collection, Coroutine, Iterable, Optional
+
+from sundog.config.model import Group, Resource
+from sundog.core.group import pool_device_records
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
+from sundog.core.messages.events import StraysFound
+from sundog.core.messages.frames import StrayReport
+from sundog.core.placement.constraints import is_owner_lost
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.host_operations import HostOperations
+from sundog.daemon.groups.state_machine import IDLE
+from sundog.daemon.strays.found_strays import Key, StrayRegister
+from sundog.daemon.strays.probe_commands import StandbyProbes
+from sundog.daemon.strays.probe_trust import probe_key
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.kinds import Activity
+from sundog.resource import trait
+from sundog.resource.parts.activity_checks import has_activity_check, probe_command
+
+TICK_S = 1.0
+# Intervals, in ticks.
+_FULL_SCAN_TICKS = 10
+_STRAY_SCAN_TICKS = 2
+#: Ticks after a start elsewhere at which an unsettled probe runs. The server may need some time before it responds.
+_LEARNING_AT = (0, 1, 3, 6)
+
+Target = tuple[str, Resource]  # with the name of its group
+
+
+class StrayScanner:
+    """`changed` is called when the reports change."""
+
+    def __init__(self, daemon: Coordinator, host: HostOperations, probes: StandbyProbes, path: str) -> None:
+        self._daemon = daemon
+        self._host = host
+        self.probes = probes
+        self.register = StrayRegister(daemon.name, path, daemon.log)
+        self.changed: Callable[[], None] = lambda: None
+        #: Resources of groups that are active here, whose restart was refused because they run already.
+        self.refused: set[Key] = set()
+        self._reported: Optional[tuple[StrayReport, ...]] = None
+        self._is_started = False
+        self._states: dict[str, tuple[str, int, int]] = {}  # group -> state, epoch, first tick with them
+        self._began_at: dict[Key, float] = {}  # start time of the newest check
+        self._checking: set[Key] = set()  # the newest check has not finished
+        self._answered_at: dict[Key, float] = {}  # start time of the newest finished check
+        self.failed: set[Key] = set()  # the last check finished without a result
+
+    async def run(self) -> None:
+        self._is_started = True
+        for tick in count():
+            self.register.expire(self._daemon.loop.time())
+            self.report()
+            due = [target for target in self.targets(self._due_groups(tick)) if self._is_due(target, tick)]
+            self._begin_checks(due)
+            self.probes.notice_suspended_ends()
+            await self.probes.save()
+            await asyncio.sleep(TICK_S)
+
+    async def check(self, targets: list[Target], within_s: float) -> bool:
+        """Check these resources now, and report. Return False if a check is still running after `within_s`."""
+        checks = self._begin_checks(targets)
+        return not checks or not (await asyncio.wait(checks, timeout=within_s))[1]
+
+    def targets(self, groups: Iterable[str]) -> list[Target]:
+        """Return the resources of these groups that can be checked on this host now."""
+        configured = self._daemon.rollout.cluster.groups
+        targets = []
+        for group in (configured[name] for name in groups if name in configured):
+            targets += [
+                (group.name, one)
+                for one in group.resources
+                if self._is_checked(group, one) and self._is_stopped((group.name, one.name))
+            ]
+        return targets
+
+    def report(self) -> None:
+        """Drop the strays that the cluster has adopted or no longer checks, and submit any change to the core."""
+        groups = self._daemon.rollout.cluster.groups
+        for key in list(self.register.sightings):
+            group = groups.get(key[0])
+            if group is None or not any(one.name == key[1] and self._is_checked(group, one) for one in group.resources):
+                del self.register.sightings[key]
+            elif not self._is_stopped(key):
+                self.register.hand_over(key)
+        self.refused.intersection_update(self.register.sightings)
+        self.register.save()
+        reports = self.register.reports(groups)
+        before = self._reported
+        if self._is_started and reports != before:
+            self._reported = reports
+            self._daemon.submit(StraysFound(reports))
+            if reports or before:
+                self.changed()
+
+    def record_probe(self, group: str, one: Resource, runs: bool) -> None:
+        activity = Activity(f"the probe of {one.name} reports that it runs", "end its processes by hand")
+        self.register.record(self._daemon.loop.time(), (group, one.name), activity if runs else None)
+
+    # ---- what is due
+
+    def _due_groups(self, tick: int) -> set[str]:
+        groups = self._daemon.rollout.cluster.groups
+        entries = self._daemon.node.ledger.groups
+        due = self.register.groups() if tick % _STRAY_SCAN_TICKS == 0 else set()
+        for name, group in groups.items():
+            entry = entries.get(name, NEW_ENTRY)
+            if self._states.get(name, ())[:2] != (entry.state, entry.epoch):
+                self._states[name] = (entry.state, entry.epoch, tick)
+            age = tick - self._states[name][2]
+            is_learning = (
+                entry.state == ONLINE
+                and age in _LEARNING_AT
+                and any(
+                    probe_command(one) and (age == 0 or not self.probes.is_settled(name, one))
+                    for one in group.resources
+                )
+            )
+            if is_learning or (entry.state == OFFLINE and age == 0):
+                due.add(name)
+        if tick % _FULL_SCAN_TICKS:
+            return due
+        self.probes.trust.keep_only(
+            probe_key(name, one) for name, group in groups.items() for one in group.resources if probe_command(one)
+        )
+        return set(groups)
+
+    def _is_due(self, target: Target, tick: int) -> bool:
+        """Return whether a check is due. A probe runs no more often than on the owner, unless its result is needed."""
+        group, one = target
+        key = (group, one.name)
+        since_s = self._daemon.loop.time() - self._began_at.get(key, float("-inf"))
+        if key in self._checking or since_s < TICK_S / 2:
+            return False
+        is_needed = key in self.register.sightings or tick - self._states[group][2] in _LEARNING_AT
+        return is_needed or not probe_command(one) or since_s + TICK_S >= one.watch.every_s
+
+    def _is_checked(self, group: Group, one: Resource) -> bool:
+        if self._daemon.name in group.nodes:
+            return has_activity_check(one) or bool(probe_command(one))
+        # Before its first start a pool is known only by name, and a local pool of this host may have the same name.
+        has_run = bool(self._daemon.node.ledger.groups.get(group.name, NEW_ENTRY).epoch)
+        return has_run and has_activity_check(one) and bool(trait(one.type, "CLUSTER_WIDE"))
+
+    def _is_stopped(self, key: Key) -> bool:
+        """Return whether Sundog itself runs no part of the resource here."""
+        track = self._daemon.execution.tracks.get(key[0])
+        return key in self.refused or track is None or track.phase == IDLE
+
+    # ---- checks
+
+    def _begin_checks(self, targets: list[Target]) -> "list[asyncio.Future[None]]":
+        """Begin the checks. Each type gets its own thread, so that a hung pool delays no other check."""
+        by_type: dict[str, list[Target]] = {}
+        batches = [[target] for target in targets if probe_command(target[1])]
+        for target in targets:
+            if not probe_command(target[1]):
+                by_type.setdefault(target[1].type, []).append(target)
+        return [self._begin_batch(batch) for batch in (*batches, *by_type.values())]
+
+    def _begin_batch(self, batch: list[Target]) -> "asyncio.Future[None]":
+        began_at = self._daemon.loop.time()
+        ended = self._daemon.loop.create_future()
+        keys = [(group, one.name) for group, one in batch]
+        self._began_at.update(dict.fromkeys(keys, began_at))
+        self._checking.update(keys)
+
+        async def check(work: Coroutine[Any, Any, Collection[int]]) -> None:
+            answered: Collection[int] = ()
+            with contextlib.suppress(SundogError):  # no thread can be created
+                answered = await work
+            self.failed.update(keys)
+            self.failed.difference_update(keys[position] for position in answered)
+            self._checking.difference_update(key for key in keys if self._began_at[key] == began_at)
+            self.report()
+            ended.set_result(None)
+
+        self._daemon.start_task(check(self._check_batch(batch, began_at)))
+        return ended
+
+    async def _check_batch(self, batch: list[Target], began_at: float) -> Collection[int]:
+        """Run the checks, and return the positions of those that gave a result."""
+        daemon = self._daemon
+        entries = [daemon.node.ledger.groups.get(group, NEW_ENTRY) for group, _ in batch]
+        starts = [self._start_marker(group) for group, _ in batch]
+        group, one = batch[0]
+        if probe_command(one):
+            is_positive = await self.probes.run_limited(one)
+            if is_positive is not None and self._accepts(batch[0], starts[0], began_at):
+                if (group, one.name) in self.register.sightings:  # possibly recorded by an earlier coordinator
+                    self.probes.trust.believe(probe_key(group, one))
+                runs = self.probes.evaluate(group, one, is_positive)
+                if runs is not None:
+                    self.record_probe(group, one, runs)
+            return () if is_positive is None else (0,)
+        questions = [
+            (one, pool_device_records.identities_with_devices(entry)) for (_, one), entry in zip(batch, entries)
+        ]
+        results = await in_thread(daemon.loop, partial(self._host.check_activity, questions))
+        for position, activity in results.items():
+            group, one = batch[position]
+            if self._accepts(batch[position], starts[position], began_at):
+                self.register.record(daemon.loop.time(), (group, one.name), activity, self._is_contested(group))
+        return list(results)
+
+    def _start_marker(self, group: str) -> tuple[int, int]:
+        """Return a value that changes whenever the group is assigned to a node, or is started here."""
+        track = self._daemon.execution.tracks.get(group)
+        return self._daemon.node.ledger.groups.get(group, NEW_ENTRY).epoch, track.epoch if track else 0
+
+    def _accepts(self, target: Target, starts: tuple[int, int], began_at: float) -> bool:
+        """Return whether a result is still valid.
+
+        A check that overlapped a start may have seen the cluster's own copy.
+        """
+        group, one = target
+        key = (group, one.name)
+        configured = self._daemon.rollout.cluster.groups.get(group)
+        if (
+            configured is None
+            or one not in configured.resources
+            or starts != self._start_marker(group)
+            or not self._is_stopped(key)
+            or began_at < self._answered_at.get(key, began_at)
+        ):
+            return False
+        self._answered_at[key] = began_at
+        return True
+
+    def _is_contested(self, group: str) -> bool:
+        ledger = self._daemon.node.ledger
+        me = self._daemon.name
+        entry = ledger.groups.get(group, NEW_ENTRY)
+        has_other_owner = entry.state != OFFLINE and entry.owner != me and not is_owner_lost(entry, ledger)
+        return has_other_owner or any(stray.node != me for stray in entry.strays)

@@ -1,0 +1,69 @@
+"""Converts health evidence to and from the plain values that nodes exchange.
+
+Readers ignore fields of later versions.
+"""
+
+from typing import Any, Mapping
+
+from sundog.health.evidence import ClusterView, FenceTest, NodeReport
+from sundog.health.problem import Key, Problem
+from sundog.health.problem_codes import PROBLEM_TYPES
+from sundog.health.problem_start_times import Onset
+
+#: The exceptions that the readers raise for malformed values.
+MALFORMED = (AttributeError, IndexError, KeyError, OverflowError, TypeError, ValueError)
+
+
+def read_report(plain: Mapping[str, Any]) -> NodeReport:
+    """Reverse `NodeReport._asdict`."""
+    return NodeReport(
+        problems=tuple(_read_problem(one) for one in plain["problems"]),
+        reached=tuple(map(str, plain["reached"])),
+        unreached=tuple(map(str, plain["unreached"])),
+        silent_links=tuple((str(one[0]), str(one[1])) for one in plain["silent_links"]),
+        fence_tests=tuple(
+            FenceTest(str(one[0]), str(one[1]), str(one[2]), bool(one[3])) for one in plain["fence_tests"]
+        ),
+        resources={str(group): _texts(states) for group, states in plain["resources"].items()},
+        is_distrusted=bool(plain["is_distrusted"]),
+    )
+
+
+def _read_problem(fields: list[Any]) -> Problem:
+    code, name, node, message, remedy, group, planned = fields[:7]
+    problem = Problem(
+        str(code),
+        str(name),
+        str(node) if node else None,
+        str(message),
+        str(remedy),
+        str(group) if group else None,
+        bool(planned),
+    )
+    if problem.code not in PROBLEM_TYPES:
+        # A later version reported this code. This version cannot evaluate the problem, but must not hide it.
+        return problem._replace(code="report-missing", name=problem.node or problem.name)
+    return problem
+
+
+def read_view(plain: Mapping[str, Any]) -> ClusterView:
+    """Reverse `ClusterView._asdict`."""
+    return ClusterView(
+        tuple(map(str, plain["silent"])),
+        _texts(plain["lost_votes"]),
+        _texts(plain["no_standby"]),
+        tuple(map(str, plain["old_configuration"])),
+    )
+
+
+def write_onsets(onsets: Mapping[Key, Onset], now: float) -> list[list[Any]]:
+    """Encode start times as ages, because a monotonic time means nothing on another node."""
+    return [[*key, round(now - onset.at, 2), onset.since] for key, onset in onsets.items()]
+
+
+def read_onsets(rows: list[list[Any]], now: float) -> dict[Key, Onset]:
+    return {(str(row[0]), str(row[1]), str(row[2])): Onset(now - float(row[3]), int(row[4])) for row in rows}
+
+
+def _texts(plain: Mapping[str, Any]) -> dict[str, str]:
+    return {str(name): str(text) for name, text in plain.items()}

@@ -1,0 +1,66 @@
+"""Measures how long each group took to start and to stop, from the cluster history. Durations are in seconds."""
+
+from typing import Iterable, NamedTuple, Optional, Sequence
+
+from sundog.incident import history_files
+from sundog.incident.failover_timeline import NOTICED, PASSED_ON, STARTED, STOPPED, Entry, find_moves
+
+#: The number of recent moves to use. Older ones say little about the group as it is now.
+RECENT_MOVES = 20
+
+
+class GroupDurations(NamedTuple):
+    """The measured durations of one group.
+
+    `fencings` run from declaring the owner down until the group was reassigned.
+    """
+
+    starts: Sequence[float] = ()
+    stops: Sequence[float] = ()
+    fencings: Sequence[float] = ()
+
+    @property
+    def start_s(self) -> Optional[float]:
+        return median(self.starts)
+
+    @property
+    def stop_s(self) -> Optional[float]:
+        return median(self.stops)
+
+    @property
+    def away_s(self) -> Optional[float]:
+        """The expected downtime of a stop and a start.
+
+        A group that has never stopped is assumed to stop as fast as it starts.
+        """
+        if self.start_s is None:
+            return None
+        return round(self.start_s + (self.start_s if self.stop_s is None else self.stop_s), 3)
+
+
+def median(values: Sequence[float]) -> Optional[float]:
+    return round(sorted(values)[len(values) // 2], 3) if values else None
+
+
+def read_durations(folder: str, groups: Iterable[str]) -> dict[str, GroupDurations]:
+    """Measure the durations from the history in a directory. Raises ConfigProblem if there is no history."""
+    return measure_durations(history_files.read_history(folder), groups)
+
+
+def measure_durations(entries: Iterable[Entry], groups: Iterable[str]) -> dict[str, GroupDurations]:
+    own: dict[str, list[Entry]] = {name: [] for name in groups}
+    for entry in entries:
+        for name in own if entry["code"] == "NODE-DOWN" else own.keys() & {entry.get("group")}:
+            own[name].append(entry)
+    return {name: _durations_of_group(found, name) for name, found in own.items()}
+
+
+def _durations_of_group(entries: Sequence[Entry], group: str) -> GroupDurations:
+    past = find_moves(entries, group)[-RECENT_MOVES:]
+    return GroupDurations(
+        starts=[move.phases[-1].took_s for move in past if move.target and move.phases[-1].kind == STARTED],
+        stops=[phase.took_s for move in past for phase in move.phases if phase.kind == STOPPED],
+        fencings=[
+            move.phases[1].took_s for move in past if [phase.kind for phase in move.phases[:2]] == [NOTICED, PASSED_ON]
+        ],
+    )

@@ -1,0 +1,143 @@
+"""Replays a monitor's stored results with other settings, using the live rules of monitord/health_state.py. Pure.
+
+The history shows only what happened. If a real restart ended a series of bad results before the other settings would
+have acted, the outcome is UNDECIDED. A check slower than the other timeout counts as timed out.
+"""
+
+from collections import defaultdict
+from typing import Any, Iterable, NamedTuple, Optional
+
+from sundog.config.model import Monitor, Steps
+from sundog.core.recovery.restart_limit import RestartBudget
+from sundog.kinds import MONITORS, MOVE, RESTART
+from sundog.monitor import PATIENT
+from sundog.monitord import result_history
+from sundog.monitord.health_state import (
+    BAD,
+    GOOD,
+    PROBE,
+    SECONDARY,
+    UNKNOWN,
+    HealthState,
+    ProbeResult,
+    next_health_state,
+)
+from sundog.monitord.result_history import Sample
+
+UNDECIDED = "undecided"
+_WORST_LAST = (GOOD, UNKNOWN, BAD)
+
+
+class ReplayedFailure(NamedTuple):
+    time: float
+    why: str
+    decided: bool = True
+    node: str = ""
+
+
+class Replay:
+    """The replay of one host's results with one timeout and one number of tries."""
+
+    def __init__(self, within_s: float, tries: int) -> None:
+        self._within_s = within_s
+        self._tries = tries
+        self._health = HealthState()
+        self._failures: list[ReplayedFailure] = []
+        self._open: Optional[ReplayedFailure] = None
+
+    @property
+    def failures(self) -> list[ReplayedFailure]:
+        return self._failures + ([self._open] if self._open else [])
+
+    def add_sample(self, sample: Sample) -> None:
+        """Replay the next result. Results must be added in order."""
+        if sample.flags & result_history.FIRST:
+            self._failures = self.failures
+            self._open = None
+            self._health = HealthState()
+        before = self._health
+        hung = sample.answer == BAD and bool(sample.flags & result_history.PATIENT)
+        kind = SECONDARY if hung else before.next_check or PROBE
+        if sample.answer == GOOD and sample.took_s <= self._within_s:
+            kind = PROBE
+        result = self._to_result(sample, kind)
+        after = self._health = next_health_state(before, kind, result, self._tries)
+        if after.state == BAD and before.state != BAD:
+            self._failures.append(
+                ReplayedFailure(
+                    sample.at, result.text or _describe_bad_results(1 if kind == SECONDARY else self._tries)
+                )
+            )
+        if after.state == BAD or sample.answer == GOOD:
+            self._open = None
+        elif sample.answer == BAD and not sample.flags & (result_history.EXCUSED | result_history.STARVED):
+            seen = f"{sample.took_s:.0f} s of silence" if hung else _describe_bad_results(max(after.bad_count, 1))
+            self._open = ReplayedFailure(sample.at, f"the record ends after {seen}", False)
+
+    def _to_result(self, sample: Sample, kind: str) -> ProbeResult:
+        limit_s = self._within_s * (PATIENT if kind == SECONDARY else 1)
+        cut_off = bool(sample.flags & result_history.CUT_OFF)
+        state = UNKNOWN if cut_off else sample.answer
+        text = ""
+        # Durations are stored with three digits.
+        if sample.took_s > limit_s * (0.99 if cut_off else 1):
+            only_slow = sample.answer == UNKNOWN and (sample.flags & result_history.PATIENT or not cut_off)
+            state = BAD if kind == SECONDARY and not only_slow else UNKNOWN
+            text = f"no answer within {limit_s:g} s"
+        if state == BAD and sample.flags & result_history.EXCUSED:
+            state = UNKNOWN
+        return ProbeResult(state, text, starved=bool(sample.flags & result_history.STARVED))
+
+
+def _describe_bad_results(count: int) -> str:
+    return "a bad result" if count == 1 else f"{count} bad results in a row"
+
+
+def acting_monitor(monitor: Monitor, monitors: Iterable[Monitor]) -> tuple[Monitor, bool]:
+    """Return the monitor or combination whose recovery applies if `monitor` fails, and whether that failure alone is
+    enough.
+    """
+    combinations = [
+        (one, MONITORS.module(one.type).needed(one.params) >= len(one.members))
+        for one in monitors
+        if monitor.name in one.members
+    ]
+    return max(combinations, key=lambda pair: pair[1], default=(monitor, True))
+
+
+def predict_actions(
+    failures: Iterable[ReplayedFailure], steps: Steps, window_s: float, member_of: str = ""
+) -> list[dict[str, Any]]:
+    """Return each failure of all hosts with the recovery action that it would have caused, if a standby had been ready.
+
+    `member_of` names the combination that acts only when other members fail too.
+    """
+    unless = f"; {member_of} acts only if other members are bad too" if member_of else ""
+    budgets: defaultdict[str, RestartBudget] = defaultdict(RestartBudget)  # by node
+    moves: list[ReplayedFailure] = []
+    rows = []
+    for failure in sorted(failures):
+        moves = [old for old in moves if failure.time < old.time + window_s]
+        action = steps.final
+        if member_of or not failure.decided:
+            action = UNDECIDED
+        elif budgets[failure.node].take_restart(failure.time, steps):
+            action = RESTART
+        elif len(moves) < steps.moves:
+            action = MOVE
+            moves.append(failure)
+        rows.append({"time": failure.time, "node": failure.node, "why": failure.why + unless, "action": action})
+    return rows
+
+
+def plot_points(samples: Iterable[Sample], step_s: int) -> list[dict[str, Any]]:
+    """Return the longest duration and the worst result of each interval, so that a plot averages no peak away."""
+    steps: dict[int, tuple[float, int, int]] = {}
+    for one in samples:
+        at = int(one.at // step_s * step_s)
+        took_s, worst, count = steps.get(at, (0.0, 0, 0))
+        steps[at] = max(took_s, one.took_s), max(worst, _WORST_LAST.index(one.answer)), count + 1
+    return [
+        {"time": at, "took_s": round(took_s, 4), "state": _WORST_LAST[worst], "count": count}
+        for at, (took_s, worst, count) in steps.items()
+    ]

@@ -1,0 +1,156 @@
+"""The second host of a self-test, which runs `sundog trial --serve` over ssh. Requests and replies are lines of JSON.
+
+The remote side removes everything that it has created when the connection ends, for whatever reason.
+"""
+
+import contextlib
+import json
+import os
+import queue
+import select
+import shlex
+import signal
+import subprocess
+import threading
+from typing import Any, Callable, Optional
+
+from sundog.errors import SundogError
+from sundog.system.run import CommandResult
+from sundog.trial.cleanup import TrialFailed
+from sundog.trial.command_recorder import CommandRecorder, TrialInterrupted
+from sundog.trial.host_actions import CLEAN_COMMAND, TrialActions
+from sundog.trial.steps import Log
+
+COMMAND = ("/usr/sbin/sundog", "trial", "--serve")
+POLL_S = 0.1
+END = "end"
+
+
+class RemoteTrialHost:
+    """The client side. When `ended` reports that the operator has interrupted the test, the remote command is killed
+    too.
+    """
+
+    def __init__(self, host: str, ssh: str, ended: Callable[[], bool], log: Log) -> None:
+        self.host = host
+        self.name = host
+        self.ssh = ssh
+        self.ended = ended
+        self.log = log
+        self.buffer = b""
+        self.has_sent_end = False
+        # Ctrl-C goes to every process of the terminal. If ssh starts with SIGINT ignored, only this process handles it.
+        before = signal.signal(signal.SIGINT, signal.SIG_IGN)
+        try:
+            self.process = subprocess.Popen(
+                [*shlex.split(ssh), host, *COMMAND], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+            )
+        except OSError as error:
+            raise TrialFailed(f"{ssh} cannot be run: {error.strerror}", "give the command with --ssh COMMAND") from None
+        finally:
+            signal.signal(signal.SIGINT, before)
+        try:
+            self.name = str(self.do("facts")["name"])
+        except TrialFailed:
+            self.close()
+            raise
+
+    def do(self, name: str, **given: Any) -> Any:
+        """Run an action on the remote host, and return its result. Raises Ended, TrialFailed."""
+        self.send_request({"do": name, "given": given})
+        answer = json.loads(self.read_line())
+        self.log += [(self.name, CommandResult(tuple(done[0]), *done[1:])) for done in answer["commands"]]
+        if answer.get("ended") or self.ended():
+            raise TrialInterrupted
+        if "error" in answer:
+            raise TrialFailed(f"{self.host}: {answer['error']}", answer["remedy"], answer["said"])
+        return answer["answer"]
+
+    def send_request(self, request: dict[str, Any]) -> None:
+        assert self.process.stdin is not None
+        try:
+            self.process.stdin.write(json.dumps(request).encode() + b"\n")
+            self.process.stdin.flush()
+        except OSError:
+            raise self.connection_error() from None
+
+    def read_line(self) -> bytes:
+        assert self.process.stdout is not None
+        while b"\n" not in self.buffer:
+            if self.ended() and not self.has_sent_end:
+                self.has_sent_end = True
+                self.send_request({"do": END})
+            if not select.select([self.process.stdout], [], [], POLL_S)[0]:
+                continue
+            part = os.read(self.process.stdout.fileno(), 1 << 20)
+            if not part:
+                raise self.connection_error()
+            self.buffer += part
+        line, _, self.buffer = self.buffer.partition(b"\n")
+        return line
+
+    def connection_error(self) -> TrialFailed:
+        return TrialFailed(
+            f"{self.host} does not answer, or the connection was lost",
+            f"'{self.ssh} {self.host} {COMMAND[0]} --version' must work and log in as root; run '{CLEAN_COMMAND}' on "
+            "that host "
+            "to remove any leftovers",
+        )
+
+    def close(self) -> None:
+        """Close the connection, and wait until the remote side has cleaned up and exited."""
+        assert self.process.stdin is not None
+        with contextlib.suppress(OSError):
+            self.process.stdin.close()
+        self.process.wait()
+
+
+class TrialServer:
+    """The remote side, which runs the requested actions one at a time."""
+
+    def __init__(self, run: CommandRecorder, player: TrialActions) -> None:
+        self.run = run
+        self.player = player
+        self.requests: "queue.Queue[Optional[dict[str, Any]]]" = queue.Queue()
+
+    def serve(self, source: int, target: int) -> None:
+        """Serve requests until the connection ends, then remove everything that the self-test has created."""
+        threading.Thread(target=self.listen, args=(source,), daemon=True).start()
+        try:
+            for request in iter(self.requests.get, None):
+                if request["do"] == "clean":
+                    self.run.finish()
+                answer, commands = self.answer(request)
+                text = json.dumps({**answer, "commands": commands}).encode() + b"\n"
+                while text:
+                    text = text[os.write(target, text) :]
+        except OSError:
+            pass  # the client has disconnected
+        finally:
+            self.run.finish()
+            if self.player.begun:
+                self.player.do("clean")
+            self.player.made.close()
+
+    def listen(self, source: int) -> None:
+        buffer = b""
+        while part := os.read(source, 1 << 20):
+            *lines, buffer = (buffer + part).split(b"\n")
+            for request in map(json.loads, lines):
+                if request["do"] == END:
+                    self.run.end()
+                else:
+                    self.requests.put(request)
+        self.run.end()
+        self.requests.put(None)
+
+    def answer(self, request: dict[str, Any]) -> tuple[dict[str, Any], list[CommandResult]]:
+        try:
+            answer = {"answer": self.player.do(request["do"], **request["given"])}
+        except TrialInterrupted:
+            answer = {"ended": True}
+        except SundogError as error:
+            answer = {"error": error.what, "remedy": error.remedy, "said": error.said}
+        except OSError as error:
+            answer = {"error": str(error), "remedy": "", "said": None}
+        return answer, self.run.take()
