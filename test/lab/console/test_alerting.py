@@ -172,7 +172,7 @@ def test_the_other_node_sends_and_pings_while_the_leaders_alertd_hangs(observer,
         site.forget("pings")
         observer.until("critical", has=["group-unhealthy", ("alertd-down", "alertd", leader)])
         tested = site.lab.exec(leader, ["sundog", "alert", "test", "ops"])
-        assert f"alertd is not working on {leader}" in tested.stderr
+        assert f"alertd does not work on {leader}" in tested.stderr
         down = site.until_opened("", [follower])
         silent = site.until_opened("alertd-down", [follower])
         assert down["subject"].startswith("CRITICAL: [site] ") and "down" in down["kinds"]
