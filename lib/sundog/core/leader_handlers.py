@@ -119,7 +119,9 @@ class LeaderHandlers:
         wrong = join.unassigned_groups(self.name, own, self._state.ledger)
         if wrong:
             self._state.stop_groups_after_refusal(
-                now, f"{', '.join(wrong)} active on this node without being assigned to it", "they are being stopped"
+                now,
+                f"{self.name} has active groups that are not assigned to it: {', '.join(wrong)}",
+                "they are being stopped",
             )
 
     # ---- leases

@@ -139,7 +139,7 @@ class GenerationFilter:
                 "QUORUM-SUPERSEDED",
                 "warning",
                 f"{forced.by} has forced quorum on {survivors}: {state.name} "
-                f"discards its ledger {state.ledger.version} and joins them",
+                f"discards its ledger {state.ledger.version} and rejoins the cluster",
             )
         self._voting.enter_generation(now, ledger, survives)
         state.fork.yield_reason = ""

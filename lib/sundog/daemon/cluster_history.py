@@ -369,10 +369,11 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
                 or old_entry.cause.code == codes.WAITS_FOR_FENCE
             )
         ):
+            label = "" if entry.cause.code == codes.NODE_RETURNED else ", reason for the start"
             yield Line(
                 "GROUP-ONLINE",
                 "notice",
-                f"group {name} is online on {entry.owner}: {entry.reason}",
+                f"group {name} is online on {entry.owner}{label}: {entry.reason}",
                 name,
                 entry.owner or "",
                 entry.cause,

@@ -85,7 +85,7 @@ def _find_outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[P
             "group-stop-failed",
             name,
             owner,
-            f"group {name} failed to stop on {owner}: {entry.reason}",
+            f"group {name} is blocked on {owner}: {entry.reason}",
             f"remove the cause, then run 'sundog group clear {name}'",
             name,
         )

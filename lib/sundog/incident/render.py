@@ -297,7 +297,7 @@ def _describe_downtime(outcome: GroupOutcome) -> str:
     if outcome.state == OFF:
         return f"since {format_local_time(outcome.since)}"
     if outcome.away_s is None:
-        return f"noticed at {format_local_time(outcome.since)}, when this node rejoined"
+        return f"noticed at {format_local_time(outcome.since)} by a node that had just rejoined"
     if outcome.state == SERVES:
         return f"available since {format_local_time(outcome.since)}, downtime {format_duration(outcome.away_s)}"
     return f"downtime {format_duration(outcome.away_s)} so far"

@@ -306,7 +306,7 @@ def owner_down_warning(status: Status, group: Mapping[str, Any]) -> str:
 def describe_outage(group: Mapping[str, Any]) -> str:
     """Return why the group is fully or partly out of service, or ""."""
     if group["state"] == "stop-failed":
-        return f"does not stop on {group['owner']}: {formatting.format_reason(group)}"
+        return f"blocked on {group['owner']}: {formatting.format_reason(group)}"
     if group["state"] == "offline" and group.get("wanted") == "online":
         return f"offline: {formatting.format_reason(group) or 'no reason is known'}"
     details = (

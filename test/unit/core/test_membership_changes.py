@@ -71,7 +71,10 @@ def test_voters_are_not_all_replaced_while_a_node_has_never_started(
 
 def test_node_with_an_unassigned_active_group_is_not_removed_while_it_is_in_contact() -> None:
     answer = leader_reply(apply_request("n1", "n2"), state="online")
-    assert not answer.ok and "n3 cannot leave the cluster yet: web active there" in answer.text
+    assert (
+        not answer.ok
+        and "n3 cannot leave the cluster yet: it has active groups that are not assigned to it: web" in answer.text
+    )
     assert (
         leader_reply(apply_request("n1", "n2")).ok
         and leader_reply(apply_request("n1", "n2"), now=22.0, state="online").ok

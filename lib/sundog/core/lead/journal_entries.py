@@ -27,7 +27,7 @@ _STATE_ENTRIES: Mapping[str, tuple[str, str, str]] = {
     STARTING: ("ASSIGNED", "notice", "goes to {owner}"),
     STOPPING: ("STOPPING", "notice", "is stopping on {owner}"),
     OFFLINE: ("OFFLINE", "notice", "is offline"),
-    STOP_FAILED: ("BLOCKED", "error", "stays with {owner}"),
+    STOP_FAILED: ("BLOCKED", "error", "is blocked on {owner}"),
 }
 
 
@@ -229,13 +229,13 @@ def _format_voters(voters: Mapping[str, str]) -> str:
 
 def _join_entry(name: str, ledger: Ledger) -> JournalMessage:
     member = ledger.members[name]
-    return JournalMessage("JOINED", "notice", f"{name} is in the cluster, boot {member.boot_id[:8]}", "", name)
+    return JournalMessage("JOINED", "notice", f"{name} joined the cluster (boot ID {member.boot_id[:8]})", "", name)
 
 
 def _state_entry(name: str, entry: GroupEntry) -> JournalMessage:
     if entry.cause.code == codes.WAITS_FOR_FENCE:
         return _group_entry(
-            "WAITS-FOR-FENCE", "warning", f"group {name} stays with {entry.owner}: {entry.reason}", name, entry
+            "WAITS-FOR-FENCE", "warning", f"group {name} cannot fail over yet: {entry.reason}", name, entry
         )
     if entry.state == OFFLINE and entry.cause.code == codes.SUSPENDED:
         return _group_entry(

@@ -174,7 +174,7 @@ def _check_groups(
             return RequestOutcome(
                 ledger,
                 False,
-                f"group {name} failed to stop on {entry.owner}: {entry.reason}",
+                f"group {name} is blocked on {entry.owner}: {entry.reason}",
                 f"remove the cause, and run 'sundog group clear {name}'",
             )
         if find_suspension(ledger.maintenance, name) is not None:

@@ -205,7 +205,7 @@ def _check_removed_nodes_clean(view: LeaderView, ledger: Ledger, nodes: tuple[st
         unassigned = [] if beat is None or silent else join.unassigned_groups(node, beat, ledger)
         if unassigned or join.is_report_pending(view.now, node, ledger, view.peers, timing):
             reason = (
-                f"{', '.join(unassigned)} active there without being assigned to it"
+                f"it has active groups that are not assigned to it: {', '.join(unassigned)}"
                 if unassigned
                 else "it has not reported its active groups yet"
             )

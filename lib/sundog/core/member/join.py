@@ -196,7 +196,7 @@ def decide_join(
     unassigned = unassigned_groups(node, beat, ledger)
     if unassigned:
         return Refused(
-            f"{', '.join(unassigned)} active on {node} without being assigned to it",
+            f"{node} has active groups that are not assigned to it: {', '.join(unassigned)}",
             "they are being stopped; the node joins after that",
             False,
             beat.boot_id,

@@ -175,4 +175,4 @@ def violated_constraint(group: Group, load: LoadIndex) -> str:
         return ""
     transient = [name for name in load.groups_on[node] if load.entries[name].state in (OFFLINE, STOPPING)]
     reason = load.objection([group], node, transient)
-    return f"on {node} {reason}" if reason else ""
+    return f"it should not run on {node}: {reason}" if reason else ""
