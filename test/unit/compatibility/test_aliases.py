@@ -103,3 +103,27 @@ def test_the_product_does_not_name_an_old_path():
         if name in old_paths
     ]
     assert old_paths and found == []
+
+
+def test_star_import_binds_old_and_present_names():
+    run_python("from sundog.link.holder import *\nassert Passive is QuorumDeviceClient and '_import' not in dir()")
+
+
+def test_module_that_is_registered_while_its_successor_loads_has_the_names_of_the_successor():
+    """The `import` statement of a second thread takes this module from `sys.modules`, and keeps it."""
+    program = """
+import sys
+import sundog
+
+seen = []
+
+class Observer:
+    def find_spec(self, name, path, target=None):
+        if name == "sundog.quorum.device":
+            seen.append(sys.modules["sundog.link.holder"])
+
+sys.meta_path.insert(1, Observer())
+import sundog.link.holder as module
+assert seen[0].Passive is seen[0].QuorumDeviceClient is module.QuorumDeviceClient
+"""
+    run_python(program)
