@@ -81,7 +81,7 @@ class FrameHandlers:
         """Handle a frame from a node that is not, or is no longer, in our configuration.
 
         Either configuration may be the outdated one, and the ledger decides which. The sender may even be the leader,
-        if it joined the cluster while this node was away.
+        if it joined the cluster while this node was down or unreachable.
         """
         leadership = self._state.leadership
         ledger = self._state.ledger

@@ -96,7 +96,7 @@ class CheckStraysReply(Reply):
 class ProbeFactsReply(Reply):
     """The owner's knowledge of a probe command, for a standby."""
 
-    facts: Annotated[list[str], "What the nodes have learned about the probe."]
+    facts: Annotated[list[str], "The facts that the nodes have collected about the probe."]
     online: Annotated[bool, "True if the probe was run here, and found the resource online."]
 
 

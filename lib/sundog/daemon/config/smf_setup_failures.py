@@ -31,14 +31,14 @@ class LayoutReports:
     """
 
     def __init__(
-        self, settlement: ConfigRollout, peers: PeerClient, run: str, begin: Callable[[Coroutine[Any, Any, None]], None]
+        self, rollout: ConfigRollout, peers: PeerClient, run: str, begin: Callable[[Coroutine[Any, Any, None]], None]
     ) -> None:
-        self._rollout = settlement
+        self._rollout = rollout
         self._peers = peers
         self._incarnation = run
         self._start_task = begin
-        self._loop = settlement.loop
-        self._name = settlement.name
+        self._loop = rollout.loop
+        self._name = rollout.name
         self._reports: dict[str, LayoutReport] = {}
         self._sending = False
         self._changed = asyncio.Event()

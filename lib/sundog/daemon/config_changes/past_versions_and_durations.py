@@ -31,14 +31,14 @@ async def get_configuration(daemon: Daemon, version: int, here: bool = False) ->
 
     Version 0 means the active configuration. If `here` is true, no other node is asked.
     """
-    settlement = daemon.rollout
+    rollout = daemon.rollout
     newest = daemon.node.ledger.config_version
     version = version or newest
-    if version == settlement.version or not daemon.node.ledger.config_digest:
-        return {"version": newest, "source": settlement.cluster.source, "files": dict(settlement.cluster.files)}
+    if version == rollout.version or not daemon.node.ledger.config_digest:
+        return {"version": newest, "source": rollout.cluster.source, "files": dict(rollout.cluster.files)}
     record = None
     if 0 < version <= newest:
-        record = await in_thread(daemon.loop, partial(settlement.history.get, version))
+        record = await in_thread(daemon.loop, partial(rollout.history.get, version))
         if record is None and not here:
             answers = await daemon.peers.ask_all({"op": "export", "version": version, "here": True}, daemon.peers.up())
             record = next((answer for answer in answers.values() if answer.get("ok")), None)

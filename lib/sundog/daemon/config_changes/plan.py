@@ -64,15 +64,15 @@ class ChangePlan:
         """The reason why the change would be refused even if groups may stop for it."""
         return self.conflict or self.invalid or self.blocked
 
-    def updated(self, settlement: ConfigRollout) -> "ChangePlan":
+    def updated(self, rollout: ConfigRollout) -> "ChangePlan":
         """Return the plan for the present state of the cluster: this one, unless that state has changed."""
         if (
-            settlement.ledger() is self.ledger
-            and settlement.cluster is self.local_config
-            and _link_states(settlement, self.old, self.diff) == self.link_states
+            rollout.ledger() is self.ledger
+            and rollout.cluster is self.local_config
+            and _link_states(rollout, self.old, self.diff) == self.link_states
         ):
             return self
-        return _evaluate(settlement, self.old, self.new, self.base, self.diff, self.own_groups)
+        return _evaluate(rollout, self.old, self.new, self.base, self.diff, self.own_groups)
 
     def impacts(self, times: Mapping[str, GroupDurations]) -> list[impact.ImpactForecast]:
         """Forecast the effect on each group. This is slow in a large cluster, so call it in a thread."""
@@ -85,14 +85,14 @@ class ChangePlan:
 
 
 def make_plan(
-    settlement: ConfigRollout, old: Cluster, new: Cluster, base: Optional[int], own_groups: Collection[str] = ()
+    rollout: ConfigRollout, old: Cluster, new: Cluster, base: Optional[int], own_groups: Collection[str] = ()
 ) -> ChangePlan:
     """Plan a change. Refusals are recorded in the plan and not raised, so that a preview can show them."""
-    return _evaluate(settlement, old, new, base, settlement.difference(old, new), frozenset(own_groups))
+    return _evaluate(rollout, old, new, base, rollout.difference(old, new), frozenset(own_groups))
 
 
 async def submit(
-    settlement: ConfigRollout, plan: ChangePlan, in_steps: bool = False, stops_later: bool = False
+    rollout: ConfigRollout, plan: ChangePlan, in_steps: bool = False, stops_later: bool = False
 ) -> dict[str, Any]:
     """Ask the leader to activate the new configuration. Raises SundogError.
 
@@ -100,9 +100,9 @@ async def submit(
     an intermediate configuration. The reply then names them under `leaving`, and the change must be submitted again.
     `stops_later` says that the groups that change will have been stopped by then.
     """
-    bundle = await settlement.prepare(plan.new)
+    bundle = await rollout.prepare(plan.new)
     # No await may come between this check and the request: the leader takes this node's configuration as the base.
-    plan = plan.updated(settlement)
+    plan = plan.updated(rollout)
     if plan.invalid is not None:
         raise plan.invalid
     refused = operator_requests.refuse_if_active(
@@ -112,20 +112,20 @@ async def submit(
         raise ConfigProblem(refused.text, refused.remedy)
     leaving = plan.busy_nodes()
     if leaving and in_steps:
-        return {**await settlement.propose_removal_step(list(leaving)), "leaving": leaving}
-    return await settlement.propose(plan.new, plan.diff, bundle, plan.live_groups)
+        return {**await rollout.propose_removal_step(list(leaving)), "leaving": leaving}
+    return await rollout.propose(plan.new, plan.diff, bundle, plan.live_groups)
 
 
 def _evaluate(
-    settlement: ConfigRollout,
+    rollout: ConfigRollout,
     old: Cluster,
     new: Cluster,
     base: Optional[int],
     diff: ConfigDiff,
     own_groups: frozenset[str],
 ) -> ChangePlan:
-    ledger = settlement.ledger()
-    live_groups = settlement.live_groups(diff, new)
+    ledger = rollout.ledger()
+    live_groups = rollout.live_groups(diff, new)
     groups = impact.groups_to_stop(diff, ledger, live_groups)
     groups += impact.running_dependents(old, ledger, groups)
     resources = {name: resources_to_stop(old, new, name) for name in diff.partial if name in live_groups}
@@ -136,32 +136,32 @@ def _evaluate(
         diff=diff,
         own_groups=own_groups,
         ledger=ledger,
-        local_config=settlement.cluster,
-        link_states=_link_states(settlement, old, diff),
+        local_config=rollout.cluster,
+        link_states=_link_states(rollout, old, diff),
         live_groups=live_groups,
         groups_to_stop=tuple(groups),
         resources_to_stop=resources,
-        conflict=_find_conflict(settlement, ledger, own_groups),
-        invalid=_validate(settlement, new, base, diff),
+        conflict=_find_conflict(rollout, ledger, own_groups),
+        invalid=_validate(rollout, new, base, diff),
         blocked=_find_blocker(ledger, diff, groups, resources),
     )
 
 
-def _link_states(settlement: ConfigRollout, old: Cluster, diff: ConfigDiff) -> LinkStatesByNode:
+def _link_states(rollout: ConfigRollout, old: Cluster, diff: ConfigDiff) -> LinkStatesByNode:
     """Copy the states of the links, if the change depends on them. They are not in the ledger."""
     if not diff.heartbeat_sections:
         return {}
-    return {node: dict(settlement.link_states(node)) for node in old.nodes if node not in diff.going}
+    return {node: dict(rollout.link_states(node)) for node in old.nodes if node not in diff.going}
 
 
-def _find_conflict(settlement: ConfigRollout, ledger: Ledger, own_groups: Collection[str]) -> Optional[SundogError]:
+def _find_conflict(rollout: ConfigRollout, ledger: Ledger, own_groups: Collection[str]) -> Optional[SundogError]:
     """Return an error if another change has stopped a group.
 
     A change that overtook another would be verified against groups that are down only because of that other change.
     """
     for name, entry in ledger.groups.items():
-        is_own = name in own_groups and entry.restarter == settlement.name
-        if entry.restarter not in ("", group_restarts.LEADER) and name in settlement.cluster.groups and not is_own:
+        is_own = name in own_groups and entry.restarter == rollout.name
+        if entry.restarter not in ("", group_restarts.LEADER) and name in rollout.cluster.groups and not is_own:
             return SundogError(
                 f"another change is under way on {entry.restarter}, and has stopped group {name}",
                 f"wait until it ends ('sundog status --watch'), or cancel it with 'sundog group online {name}'",
@@ -169,10 +169,10 @@ def _find_conflict(settlement: ConfigRollout, ledger: Ledger, own_groups: Collec
     return None
 
 
-def _validate(settlement: ConfigRollout, new: Cluster, base: Optional[int], diff: ConfigDiff) -> Optional[SundogError]:
+def _validate(rollout: ConfigRollout, new: Cluster, base: Optional[int], diff: ConfigDiff) -> Optional[SundogError]:
     try:
-        settlement.check_base_version(base, new)
-        settlement.validate_change(diff, new)
+        rollout.check_base_version(base, new)
+        rollout.validate_change(diff, new)
     except SundogError as error:
         return error
     return None
