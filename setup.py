@@ -82,6 +82,8 @@ setup(
             "cryptography<52",
             "playwright>=1.50",
             "axe-playwright-python==0.1.8",
+            # Tests run the version that the package carries. Later ones have their own limit on compression pointers.
+            "dnspython==2.7.0",
             # The checkers are pinned: a new release must not fail a tree that has not changed.
             "ruff==0.17.8",
             "mkdocs==1.6.1",
