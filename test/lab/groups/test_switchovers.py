@@ -157,9 +157,15 @@ def test_pools_with_nested_mount_points_move_together(site: ServingSite) -> None
 
 def test_switchover_of_a_group_with_a_suspended_pool_completes(site: ServingSite) -> None:
     here, other = site.places("files")
-    site.lab.disk(here, "c0t2d0s0", "fail")
-    for order in (1, 2):
-        site.asked("files", order)
-    move(site, "files", other, "--no-wait")
-    site.serves("files", other, 90)
-    assert site.journal("SELF-FENCING")
+    # Keep the nested pools out of the failover that follows the reset. One zfs-fuse process serves all pools of a lab
+    # host, so a hung import of theirs would also stop the pool that this test is about.
+    site.sh(other, "sundog group offline deep")
+    try:
+        site.lab.disk(here, "c0t2d0s0", "fail")
+        for order in (1, 2):
+            site.asked("files", order)
+        move(site, "files", other, "--no-wait")
+        site.serves("files", other, 90)
+        assert site.journal("SELF-FENCING")
+    finally:
+        site.sh(other, "sundog group online deep --no-wait", check=False)
