@@ -171,7 +171,7 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
         entry.path for entry in plan.files if backup_staging.current_data(entry.path) not in (None, entry.data)
     ]
     plan.warnings += [
-        f"{entry.path} belongs to root, because this host lacks its owner {entry.owner}:{entry.group}"
+        f"{entry.path} belongs to root, because its owner {entry.owner}:{entry.group} does not exist on this host"
         for entry in plan.files
         if backup_staging.owner_ids(entry) is None
     ]

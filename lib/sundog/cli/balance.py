@@ -32,7 +32,7 @@ _RETRY_HINT = "no further switchover was started; 'sundog balance' shows the rem
 @json_option
 @pass_session
 def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
-    """Switch groups over to even out the load on the nodes.
+    """Move groups between nodes to balance the load.
 
     The command shows the planned switchovers, then runs them one at a time. Groups that violate a placement rule come
     first. The command stops at the first switchover that fails.

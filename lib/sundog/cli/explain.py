@@ -23,7 +23,9 @@ def command(session: Session, group: str) -> None:
     """
     explanation = session.control.explain(group)
     owner = f" on {explanation['owner']}" if explanation.get("owner") and explanation["state"] != "offline" else ""
-    reason = f": {formatting.format_reason(explanation)}" if explanation["why"] else ""
+    # The reason of a running group is usually a past event on another node, not its present condition.
+    separator = "; last event: " if explanation["state"] in ("online", "starting") else ": "
+    reason = f"{separator}{formatting.format_reason(explanation)}" if explanation["why"] else ""
     text = f"{explanation['group']} is {explanation['state']}{owner}{reason}"
     busy = explanation.get("doing") or explanation.get("waits_for_groups")
     moving = formatting.describe_progress(explanation["group"], explanation) if busy else ""

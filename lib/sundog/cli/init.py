@@ -107,7 +107,7 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
                 f"{PLACES.key}: {'created' if new_key else 'already exists, and is used as the cluster key'}",
                 f"{PLACES.file}: cluster {cluster}, node {node} at {', '.join(addresses)}",
                 *(str(problem) for problem in reading.problems if problem.severity == RISK),
-                f"next: '{start_command()}' starts it here,\n      'sundog invite' adds another node",
+                f"next: '{start_command()}' starts Sundog on this host,\n      'sundog invite' adds another node",
             )
         ),
         {

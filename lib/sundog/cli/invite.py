@@ -111,7 +111,7 @@ def accept_joiners(
         join_command = f"sundog join {addresses[0]}" + (f" --port {port}" if port != PORT else "")
         session.record_change(False)
         session.print_result(
-            f"On {describe_joiners(hosts)} to join cluster {cluster.name}, run this command within "
+            f"On {describe_joiners(hosts)} for cluster {cluster.name}, run this command within "
             f"{CODE_LIFETIME_S / 60:.0f} minutes:\n\n"
             f"    {join_command}\n\nand enter this code when it asks:\n\n    {join_code}\n\n"
             f"Waiting on TCP port {port} of {', '.join(addresses)}; Ctrl-C cancels.",
@@ -136,7 +136,7 @@ def accept_joiners(
 
 
 def describe_joiners(hosts: int) -> str:
-    return "the host that is" if hosts == 1 else f"the {hosts} hosts that are"
+    return "the new host" if hosts == 1 else f"the {hosts} new hosts"
 
 
 def wait_for_joiners(reception: Inviter, lasts_s: float) -> None:

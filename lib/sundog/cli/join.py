@@ -67,7 +67,7 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
 
     def confirm_join(offer: JoinOffer) -> bool:
         return yes or click.confirm(
-            f"Cluster {offer.cluster} has {', '.join(offer.nodes)}. Join it as {offer.node}, "
+            f"Cluster {offer.cluster} consists of {', '.join(offer.nodes)}. Add this host as {offer.node}, "
             f"at {', '.join(offer.addresses)}?"
         )
 
@@ -84,7 +84,7 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
     session.print_result(
         "\n".join(
             (
-                f"this host is {guest.name} of cluster {cluster.name}, at {', '.join(addresses)}",
+                f"this host is now node {guest.name} of cluster {cluster.name}, at {', '.join(addresses)}",
                 *(f"missing prerequisite: {text}" for text in missing),
                 f"next: {start_command()}",
             )

@@ -151,7 +151,7 @@ def check_votes(top: ParsedSection, report: ProblemCollector) -> None:
     elif votes % 2 == 0:
         report.say(
             top["nodes"].key,
-            f"{votes} votes tolerate no more failures than {votes - 1}, and an even split has no quorum",
+            f"the number of votes is even ({votes}): if the cluster splits in half, neither half has quorum",
             "add a quorum disk or witness under quorum.holders, or set 'votes: 0' on one node",
             WARNING,
         )

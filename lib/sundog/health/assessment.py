@@ -108,7 +108,7 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 "report-missing",
                 node,
                 node,
-                f"there is no health report of {node}: the leader runs an "
+                f"there is no health report from {node}: the leader runs an "
                 "earlier version of Sundog, which does not forward reports",
                 f"upgrade {evidence.leader}",
                 planned=True,
@@ -118,7 +118,7 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 "report-missing",
                 node,
                 node,
-                f"there is no current health report of {node}",
+                f"there is no current health report from {node}",
                 f"check that the nodes reach each other's TCP port: 'sundog status --from {node}'",
             )
         if view is not None and node in view.old_configuration and evidence.is_up(node):
@@ -135,7 +135,7 @@ def _layout_problems(evidence: Evidence) -> Iterator[Problem]:
     for node in {failure["node"] for failure in evidence.layout_failures}:
         failures = [failure for failure in evidence.layout_failures if failure["node"] == node]
         names = [failure["group"] for failure in failures if failure["group"]]
-        what = f"set up the SMF instances of {join_names(names)}" if names else "take the configuration"
+        what = f"set up the SMF instances of {join_names(names)}" if names else "apply the configuration"
         yield Problem(
             "layout-failed",
             node,

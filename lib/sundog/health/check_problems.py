@@ -103,7 +103,7 @@ def _problem_of_result(
             "check-unknown", name, node, f"{subject} has no result: {row.get('warning') or row['said']}", remedy
         )
     if state == "waiting" and row["for_s"] > check.watch.every_s + check.watch.within_s + _GRACE_S:
-        return Problem("check-unknown", name, node, f"{subject} has no result: the first one is overdue", remedy)
+        return Problem("check-unknown", name, node, f"{subject} has no result: its first check is overdue", remedy)
     if row.get("warning"):
         return Problem("check-warning", name, node, f"{subject} warns: {row['warning']}", remedy)
     return None

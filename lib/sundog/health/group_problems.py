@@ -177,7 +177,7 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
     for identity, devices in entry.devices.items():
         if devices.stale_since:
             pool = identity.partition(" ")[2]
-            remedy = f"bring the device back or replace it: 'zpool status {pool}'"
+            remedy = f"reconnect or replace the device; see 'zpool status {pool}'"
             if devices.accepted:
                 remedy += "; an operator has accepted the loss for the next start"
             elif entry.state == OFFLINE:

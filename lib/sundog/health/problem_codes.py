@@ -59,7 +59,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "link-lost": ProblemType(WARNING, "link", 15, "a heartbeat link does not work between nodes that are up"),
     "fence-device-failed": ProblemType(WARNING, "fence-device", 15, "a fence device failed its last test"),
     "no-standby": ProblemType(WARNING, "group", 60, "none of the group's other nodes could take it over"),
-    "stale-mirror": ProblemType(WARNING, "pool", 15, "a device of a redundant pool lacks recent writes"),
+    "stale-mirror": ProblemType(WARNING, "pool", 15, "a device of a redundant pool has missed recent writes"),
     "stray-resource": ProblemType(WARNING, "group", 15, "a resource is active on a node without a permit"),
     "group-needs-start": ProblemType(WARNING, "group", 60, "a group with `start: manual` waits for an operator"),
     "failure-recorded": ProblemType(WARNING, "group", 60, "a recent failure keeps the group off a node", incident=True),

@@ -69,7 +69,7 @@ def _vote_problems(evidence: Evidence, view: ClusterView, reports: Reports) -> I
                 name,
                 node,
                 f"{node} cannot reach {_describe_voter(evidence, name)}",
-                f"check the path from {node} to it; see 'sundog log --local' on {node}",
+                f"check the network or storage connection of {node}; see 'sundog log --local' on {node}",
             )
 
 

@@ -242,7 +242,10 @@ def _advice_for_failure(group: str, failure: Cause) -> str:
             f"its earlier results: 'sundog monitor answers {group}.{failure.monitor}'"
         )
     instances = fmris.resource_fmri("*", group, failure.resource or "*", fmris.ANY_SEPARATOR)
-    return f"on {failure.node}, read the resource's log file, which this command names: 'svcs -L \"{instances}\"'"
+    return (
+        f"on {failure.node}, read the resource's SMF log. To print its path, run this command as shown (svcs expands "
+        f"the pattern): 'svcs -L \"{instances}\"'"
+    )
 
 
 def _remedy(code: str) -> str:

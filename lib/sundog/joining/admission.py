@@ -129,8 +129,8 @@ def _choose_new_addresses(joiner: JoiningHost, cluster: Cluster) -> tuple[str, .
         ipaddress.ip_address(address) in ipaddress.ip_network(network) for address in chosen for network in links
     ):
         raise NotAdmitted(
-            f"{joiner.name} ({', '.join(joiner.addresses) or 'no address'}) is in no network that the "
-            f"cluster has a link on: {', '.join(links)}",
+            f"{joiner.name} ({', '.join(joiner.addresses) or 'no address'}) is not in any heartbeat network of the "
+            f"cluster: {', '.join(links)}",
             "give it an address there: ipadm create-addr",
         )
     for address in chosen:

@@ -98,7 +98,7 @@ class Inviter:
     def _admit(self, connection: JoinConnection, joiner: JoiningHost, key: str) -> None:
         missing = self._confirm_barrier.missing
         if missing:
-            self.report(f"{joiner.name} has connected; waiting for {missing} more to join")
+            self.report(f"{joiner.name} has connected; waiting for {missing} more host(s)")
             connection.send(waits=missing)
         self._confirm_barrier.wait(_CONFIRM_TIMEOUT_S, connection.check_alive)
         new = self._new

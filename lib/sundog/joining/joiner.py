@@ -59,7 +59,7 @@ def join_cluster(
     connection.send(joins=True)
     payload = connection.receive(_REPLY_TIMEOUT_S)
     if "waits" in payload:
-        report(f"Waiting for {printable_field(payload, 'waits')} more to join with this code; Ctrl-C cancels.")
+        report(f"Waiting for {printable_field(payload, 'waits')} more host(s) to join with this code; Ctrl-C cancels.")
         payload = connection.receive(_OTHER_JOINERS_TIMEOUT_S)
     if "source" not in payload:
         _require_ok(payload)

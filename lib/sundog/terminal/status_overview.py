@@ -258,7 +258,7 @@ def smf_setup_failure_lines(answer: Mapping[str, Any]) -> list[str]:
     return [
         f"{node} cannot set up the SMF instances of {abbreviate_names(names)}: {printable(cause)}"
         if names
-        else f"{node} cannot take the configuration: {printable(cause)}"
+        else f"{node} cannot apply the configuration: {printable(cause)}"
         for (node, cause), names in groups.items()
     ]
 

@@ -163,7 +163,7 @@ def test_the_problems_are_shown_with_their_remedies_as_text_and_in_japanese(wind
     show(
         with_problems(
             Problem("group-owner-down", MARKUP, "n1", f"group {MARKUP} may not be serving", f"see {MARKUP}", MARKUP),
-            Problem("layout-failed", "n1", "n1", "n1 cannot take the configuration: the disk is full", "free space"),
+            Problem("layout-failed", "n1", "n1", "n1 cannot apply the configuration: the disk is full", "free space"),
         )
     )
     rows = window.field("Problems").locator("tbody tr")
@@ -171,7 +171,7 @@ def test_the_problems_are_shown_with_their_remedies_as_text_and_in_japanese(wind
     expect(rows).to_have_text(
         [
             re.compile(f"critical.*{MARKUP} may not be serving.*see {MARKUP}"),
-            re.compile("warning.*n1 cannot take the configuration: the disk is full.*free space"),
+            re.compile("warning.*n1 cannot apply the configuration: the disk is full.*free space"),
         ]
     )
     expect(window.chip("n1", MARKUP)).to_contain_text("down")

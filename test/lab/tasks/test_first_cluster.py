@@ -105,7 +105,7 @@ def remove_and_add_fourth_node(site: Site) -> None:
     typed(
         "n4",
         join,
-        "Code: \nCluster shop has n1, n2, n3. Join it as n4, at 10.0.0.4, 192.168.7.4? [y/N]: y",
+        "Code: \nCluster shop consists of n1, n2, n3. Add this host as n4, at 10.0.0.4, 192.168.7.4? [y/N]: y",
         CODE.findall(inviting.text.replace("\r", ""))[0],
     )
     assert "n4 has joined" in inviting.run().text

@@ -94,7 +94,7 @@ def test_reinstalled_host_replaces_its_node(site: Site) -> None:
     inviting = Terminal(site.lab, Step("n1", replace, ""), "").run()
     join = join.replace("10.0.0.", f"10.{NET}.0.")
     assert join in inviting.text
-    answers = f"Code: \nCluster site has n1. Join it as n2, at 10.{NET}.0.2, 192.168.{NET}.2? [y/N]: y"
+    answers = f"Code: \nCluster site consists of n1. Add this host as n2, at 10.{NET}.0.2, 192.168.{NET}.2? [y/N]: y"
     joining = Terminal(site.lab, Step("n2", join, answers), CODE.findall(inviting.text.replace("\r", ""))[0]).run()
     assert joining.process.returncode == 0 and enable in joining.text, joining.text
     assert "n2 is replaced" in inviting.run().text and inviting.process.returncode == 0

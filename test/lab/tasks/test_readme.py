@@ -29,7 +29,7 @@ ANSWERS = """Name of the cluster: shop
   192.168.7.0/24 (net1, 192.168.7.1) [Y/n]: y
 Quorum disk that all nodes can reach, or '-' for none [-]: /dev/rdsk/c0t5d0s6
 Code: \n\
-Cluster shop has n1. Join it as n2, at 10.0.0.2, 192.168.7.2? [y/N]: y"""
+Cluster shop consists of n1. Add this host as n2, at 10.0.0.2, 192.168.7.2? [y/N]: y"""
 #: The later version gives the type zpool a parameter, which its start method writes to a file.
 NEW_PARAMETER = """
 _start = start

@@ -68,7 +68,7 @@ def check_adding_a_resource_that_the_owner_cannot_set_up(good: Site, text: str) 
     servers = good.sh("n2", f"svcs -Hp {APP}").splitlines()[1:]
     good.lab.exec("n1", ["/bin/sh", "-c", "cat > /var/tmp/more.yaml"], input=text.replace("      app: ", more))
     done = good.lab.exec("n1", ["/usr/sbin/sundog", "apply", "/var/tmp/more.yaml"], check=False, timeout=120)
-    assert done.returncode == 1 and "n2 cannot take the configuration" in " ".join(done.stderr.split()), done
+    assert done.returncode == 1 and "n2 cannot apply the configuration" in " ".join(done.stderr.split()), done
     before = good.pid("n2")
     good.sh("n2", f"svcadm restart {COORDINATOR}")
     good.until(

@@ -17,7 +17,7 @@ ASK = (
     "see its earlier results: 'sundog monitor answers db.page'"
 )
 LOG = (
-    "on n3, read the resource's log file, which this command names: "
+    "on n3, read the resource's SMF log. To print its path, run this command as shown (svcs expands the pattern): "
     "'svcs -L \"svc:/system/sundog/resource/*:db[,.]%s\"'"
 )
 

@@ -134,7 +134,7 @@ def test_failure_soon_after_another_joins_its_incident_and_a_later_one_does_not(
     assert (soon.groups[0].away_s, later.groups[0].away_s, soon.id, later.id) == (10, 5, "100", "300")
     assert render.render_headline(later) == "resource db of db failed on n1; db recovered on n1"
     assert render.incident_kinds(later) == {"well"}
-    assert render.next_steps(later)[0].startswith("on n1, read the resource's log file, which this command names")
+    assert render.next_steps(later)[0].startswith("on n1, read the resource's SMF log")
 
 
 def test_incident_of_an_unhealthy_group_stays_open_until_it_recovers() -> None:

@@ -63,9 +63,9 @@ def test_status_shows_unhealthy_and_unchecked_resources_and_progress(coordinator
         mail=group(doing="restarting", waits_for="db stops", since_s=900.0),
         ftp=group(state="starting", since_s=3.1),
     )
-    coordinator.status["waits"] = "not heard yet: n3"
+    coordinator.status["waits"] = "no contact yet with n3"
     lines = [" ".join(line.split()) for line in sundog("status")[1].splitlines()]
-    assert lines[1] == "not heard yet: n3"
+    assert lines[1] == "no contact yet with n3"
     web = next(line for line in lines if line.startswith("web online"))
     assert web.startswith(
         "web online 2 min n1 2/3 (db unhealthy: pg_isready: no answer, log has no health check) chosen: first in"
@@ -152,7 +152,7 @@ def test_explain_shows_a_reason_for_every_node(coordinator: Coordinator, sundog:
         "candidates": [{"node": "n2", "verdict": "down since 12:03:10"}, {"node": "n1", "verdict": "chosen"}],
     }
     _, out, _ = sundog("explain", "web")
-    assert out.splitlines()[0] == "web is online on n1: n2 was switched off"
+    assert out.splitlines()[0] == "web is online on n1; last event: n2 was switched off"
     assert "n2    down since 12:03:10" in out
     assert json.loads(sundog("explain", "web", "--json")[1]) == coordinator.explained
     assert coordinator.asked[-1] == {"op": "explain", "group": "web"}
@@ -246,7 +246,7 @@ def test_wait_ends_if_no_node_can_run_the_group(
     accept_and_change(coordinator, {"wanted": "online"})
     code, _, err = sundog("group", "online", "web", "--timeout", "1h")
     assert code == 1
-    assert "web stays offline, no node can run it (n1: down since 12:03:10)" in err
+    assert "web stays offline, no node can run it: n1 (down since 12:03:10)" in err
 
 
 def test_timeout_has_its_own_exit_status(coordinator: Coordinator, sundog: Sundog) -> None:

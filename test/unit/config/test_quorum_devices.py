@@ -83,7 +83,10 @@ def test_ensemble_is_the_only_voter() -> None:
             ENSEMBLE + "quorum: {holders: {w1: {type: witness, address: 10.9.0.9}}}\n",
             "error: quorum.holders cannot be combined",
         ),
-        (ENSEMBLE.replace("'10.9.0.2:2181', ", ""), "warning: 2 ZooKeeper servers tolerate no more failures than 1"),
+        (
+            ENSEMBLE.replace("'10.9.0.2:2181', ", ""),
+            "warning: the number of ZooKeeper servers is even (2): the last one adds no fault tolerance",
+        ),
         (ENSEMBLE.replace("10.9.0.2:2181", "10.9.0.1:2181"), "error: zookeeper.servers lists a server twice"),
         (ENSEMBLE.replace("10.9.0.2:2181", "zk2:2181"), "it is neither IPv4 nor IPv6"),
         (ENSEMBLE.replace("10.9.0.2:2181", "10.9.0.2"), "it has no port"),
@@ -156,7 +159,9 @@ def test_partition_may_have_a_different_path_on_each_node() -> None:
     assert list(made.heartbeat_disks) == ["d2"] and made.heartbeat_disks["d2"].on("n2") == "/dev/rdsk/c3t5d0s5"
     # Controller numbers can be swapped, because each host assigns its own.
     crossed = "}, d2: {type: disk, devices: {n1: /dev/rdsk/c3t5d0s6, n2: /dev/rdsk/c1t5d0s6}}}}\n"
-    assert messages(DEVICES.replace("}}}}\n", "}" + crossed) % EACH).startswith("c.yaml:2:1: warning: 4 votes")
+    assert messages(DEVICES.replace("}}}}\n", "}" + crossed) % EACH).startswith(
+        "c.yaml:2:1: warning: the number of votes is even (4)"
+    )
     same = cluster(DEVICES % EACH.replace("c3", "c1"))
     assert dict(same.holders) == {"d1": DiskHolder("d1", "/dev/rdsk/c1t5d0s6")}
 

@@ -79,7 +79,7 @@ def test_group_without_a_ready_standby_is_reported_with_a_reason_for_each_node()
     unfit = {"n3": {"web": "no pool tank"}}
     assert group_placement.groups_without_standby(
         [WEB], group_placement.NodeConditions({"n2": "it is away"}, unfit), runs
-    ) == {"web": "n2: it is away; n3: no pool tank"}
+    ) == {"web": "n2 (it is away); n3 (no pool tank)"}
     assert group_placement.groups_without_standby([WEB], group_placement.NodeConditions({}, unfit), runs) == {}
     assert (
         group_placement.groups_without_standby([replace(WEB, nodes=("n1",))], group_placement.NodeConditions(), runs)
@@ -319,9 +319,12 @@ def test_a_move_names_its_target_and_begins_with_the_stop() -> None:
 def test_a_move_to_a_node_that_is_down_is_refused_with_the_reason_and_changes_nothing() -> None:
     before = ledger(replace(OWNED, state=ONLINE))
     outcome = operator_requests.handle_group_request(
-        ask("move", "n3"), before, WEB, group_placement.NodeConditions({"n3": "the leader does not hear it"})
+        ask("move", "n3"),
+        before,
+        WEB,
+        group_placement.NodeConditions({"n3": "the leader receives no heartbeats from it"}),
     )
-    assert not outcome.ok and outcome.ledger is before and "does not hear" in outcome.text and outcome.remedy
+    assert not outcome.ok and outcome.ledger is before and "no heartbeats" in outcome.text and outcome.remedy
 
 
 @given(
@@ -462,8 +465,8 @@ def test_removed_node_does_not_justify_a_forced_import(removed: bool) -> None:
 def test_reason_of_an_unplaced_group_keeps_each_node_name_and_remedy() -> None:
     verdicts = {"n1": f"first {'x' * 400} export it", "n2": "down", "n3": f"third {'y' * 400} reset it"}
     why = group_placement.Placement(None, tuple(group_placement.Candidate(*one) for one in verdicts.items())).reasons
-    assert len(why) == 300 and [(part[:9], part[-8:]) for part in why.split("; ")] == [
-        ("n1: first", "xport it"),
-        ("n2: down", "n2: down"),
-        ("n3: third", "reset it"),
+    assert len(why) == 300 and [(part[:9], part[-10:]) for part in why.split("; ")] == [
+        ("n1 (first", "export it)"),
+        ("n2 (down)", "n2 (down)"),
+        ("n3 (third", " reset it)"),
     ]

@@ -57,7 +57,7 @@ def test_reason_for_not_starting_is_dropped_when_the_group_starts() -> None:
     site = Site().run(0.1)
     for name in NODES:
         site.submit(name, PreflightChecked({"web": "the pool's disks are not there"}))
-    assert site.run(4.0).web.reason == "no node can run it: n1, n2, n3: the pool's disks are not there"
+    assert site.run(4.0).web.reason == "no node can run it: n1, n2, n3 (the pool's disks are not there)"
     site.submit("n2", PreflightChecked({}))
     site.run(0.5).complete_transitions()
     assert (site.web.state, site.web.reason) == ("online", "n2 can run it now")

@@ -278,7 +278,7 @@ def test_unhealthy_group_stays_until_another_node_is_ready() -> None:
     assert (site.web.state, site.web.owner) == (
         "online",
         "n1",
-    ) and "no failover: n2: the pool's disks" in site.web.reason
+    ) and "no failover: n2 (the pool's disks" in site.web.reason
     assert not site.nodes_with_effect(Deactivate) and not site.nodes_with_effect(Restart)
     site.submit("n3", PreflightChecked({}))
     assert site.run(1.0).web.owner == "n3"

@@ -81,7 +81,7 @@ def test_a_change_goes_through_both_sets_and_ends_with_the_new_one() -> None:
 
 def test_a_change_waits_for_the_configuration_the_newcomer_and_a_majority_and_says_so() -> None:
     assert "configuration" in step(LEDGER, ("a", "b"), answering=ABC, agreed=False).waits
-    assert "not heard yet: d" in step(LEDGER, ("b", "c", "d"), answering=ABC).waits
+    assert "no contact yet with d" in step(LEDGER, ("b", "c", "d"), answering=ABC).waits
     assert "silent: b, c" in step(LEDGER, ("a", "b"), answering={"a": "1"}).waits
 
 

@@ -207,9 +207,9 @@ def test_peer_without_the_code_neither_receives_nor_supplies_anything(
         (
             {"addresses": ("172.16.0.2",)},
             0.0,
-            r"n2 \(172.16.0.2\) is in no network that the cluster has a link on: 10.0.0",
+            r"n2 \(172.16.0.2\) is not in any heartbeat network of the cluster: 10.0.0",
         ),
-        ({"addresses": ()}, 0.0, r"n2 \(no address\) is in no network"),
+        ({"addresses": ()}, 0.0, r"n2 \(no address\) is not in any heartbeat network"),
         ({"addresses": ("10.0.0.2; rm",)}, 0.0, r"is not an address"),
     ],
 )
@@ -277,7 +277,7 @@ def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, 
     first: list[Any] = []
     n2 = threading.Thread(target=lambda: first.append(site.join()))
     n2.start()
-    wait_for(lambda: "n2 has connected; waiting for 1 more to join" in told)
+    wait_for(lambda: "n2 has connected; waiting for 1 more host(s)" in told)
     with pytest.raises(NotJoined):
         site.join(replace(N2, name="n4", hostid="4", addresses=("10.0.0.4",)), agrees=lambda offer: False)
     assert not first and site.left == ["key"], "a host that cancels does not dismiss the others"
@@ -305,7 +305,7 @@ def test_host_that_disconnects_while_waiting_for_others_can_join_again(
     wait_for(lambda: any("did not join" in text for text in site.told))
     waiting = threading.Thread(target=lambda: pytest.raises(NotJoined, site.join))
     waiting.start()
-    wait_for(lambda: site.told.count("n2 has connected; waiting for 1 more to join") == 2)
+    wait_for(lambda: site.told.count("n2 has connected; waiting for 1 more host(s)") == 2)
     site.reception.give_up(5)
     waiting.join(5)
     assert not waiting.is_alive() and site.left == []

@@ -155,10 +155,10 @@ def placement_failure(explanation: Mapping[str, Any]) -> Optional[GoalOutcome]:
     candidates: list[Mapping[str, str]] = explanation["candidates"]
     if explanation["state"] != "offline" or any(candidate["verdict"] in ("chosen", "fits") for candidate in candidates):
         return None
-    reasons = "; ".join(f"{candidate['node']}: {candidate['verdict']}" for candidate in candidates)
+    reasons = "; ".join(f"{candidate['node']} ({candidate['verdict']})" for candidate in candidates)
     return GoalOutcome(
         False,
-        f"{explanation['group']} stays offline, no node can run it ({reasons})",
+        f"{explanation['group']} stays offline, no node can run it: {reasons}",
         f"it starts automatically as soon as one can, unless you run 'sundog group offline {explanation['group']}'; "
         f"see 'sundog explain {explanation['group']}' and 'sundog log'",
         cause_codes.NO_NODE,

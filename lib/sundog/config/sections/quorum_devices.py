@@ -290,7 +290,7 @@ def check_servers(spec: ParsedSection, report: ProblemCollector) -> None:
     elif servers and len(servers) % 2 == 0:
         report.say(
             spec["servers"].mark,
-            f"{len(servers)} ZooKeeper servers tolerate no more failures than {len(servers) - 1}",
+            f"the number of ZooKeeper servers is even ({len(servers)}): the last one adds no fault tolerance",
             "use an ensemble of 3 or 5 servers",
             WARNING,
         )

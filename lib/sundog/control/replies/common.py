@@ -20,7 +20,7 @@ class ErrorReply(TypedDict):
     remedy: Annotated[str, "The next step; may be empty."]
     code: NotRequired[Annotated[str, "The error code, for programs. Only an earlier release omits it."]]
     fields: NotRequired[Annotated[Plain, "Data that belongs to the code."]]
-    denied: NotRequired[Annotated[bool, "True if the caller lacks the right."]]
+    denied: NotRequired[Annotated[bool, "True if the caller does not have the right."]]
     withheld: NotRequired[Annotated[bool, "True if a permit is withheld, and the SMF instance must stay disabled."]]
 
 
@@ -74,7 +74,7 @@ class LayoutFailure(TypedDict):
     """A node that cannot set up SMF instances."""
 
     node: Annotated[str, "The node."]
-    group: Annotated[Optional[str], "The group; null if the node cannot take the configuration at all."]
+    group: Annotated[Optional[str], "The group; null if the node cannot apply the configuration at all."]
     cause: Annotated[str, "The reason, for people."]
 
 

@@ -139,7 +139,9 @@ def _choose_failover_target(
         return None, f"it has reached its failover limit of {steps.moves} (recovery.moves)"
     objections_by_node = [(node, group_placement.objection(group, node, nodes, draft.ledger)) for node in others]
     target = next((node for node, reason in objections_by_node if reason is None), None)
-    return target, "; ".join(f"{node}: {reason}" for node, reason in objections_by_node if reason is not None)
+    return target, "; ".join(
+        group_placement.describe_verdict([node], reason) for node, reason in objections_by_node if reason is not None
+    )
 
 
 def _check_host_reset(

@@ -223,7 +223,7 @@ def _detach_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
 
 def _format_voters(voters: Mapping[str, str]) -> str:
     return ", ".join(
-        f"{name} ({store_id})" if store_id else f"{name} (not heard yet)" for name, store_id in sorted(voters.items())
+        f"{name} ({store_id})" if store_id else f"{name} (no contact yet)" for name, store_id in sorted(voters.items())
     )
 
 

@@ -216,7 +216,8 @@ class Leadership:
                 JournalMessage(
                     "FORMAT-WAITS",
                     "notice",
-                    f"{nodes}: not heard yet, or running an earlier version of Sundog. Until all nodes run this "
+                    f"{nodes}: no heartbeat received yet, or running an earlier version of Sundog. Until all nodes "
+                    "run this "
                     "version, pools are not identified by GUID, and a stop is not aborted for a group that is in use",
                     "",
                     self.me,

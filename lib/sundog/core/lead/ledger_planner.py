@@ -191,12 +191,12 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
         elif node != view.me and (
             peer.beat is None or view.peers.heard_at(node, member.boot_id) < view.now - _QUIET_FRACTION * timeout_s
         ):
-            down[node] = "the leader does not hear it"
+            down[node] = "the leader receives no heartbeats from it"
         elif (
             node != view.me
             and view.now >= view.peers.unresponsive_at(node, member.boot_id) - (1 - _QUIET_FRACTION) * timeout_s
         ):
-            down[node] = "it does not hear the leader"
+            down[node] = "it receives no heartbeats from the leader"
         elif peer.beat is not None and peer.beat.unfit:
             unfit[node] = peer.beat.unfit
     waits = {
@@ -341,16 +341,16 @@ def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
             draft.wake_at = min(draft.wake_at, lease_expiry.leases_expire_at(heard_at, view.led_at, timeout_s))
             continue
         if barred_at is not None:
-            reason = f"{node} is fenced from its disks, and its lease has run out"
+            reason = f"{node} is fenced from its disks, and its lease has expired"
         elif view.now >= deaf_at:
-            reason = f"{node} no longer hears the leader, and its lease has run out"
+            reason = f"{node} no longer receives the leader's heartbeats, and its lease has expired"
         else:
-            reason = f"{node} has been silent on all links for {timeout_s:g} s: its lease has run out"
+            reason = f"no heartbeat from {node} on any link for {timeout_s:g} s, so its lease has expired"
         # Incident reports of all versions parse "last heard N s ago" (core/cause/legacy.py).
         since = (
             f"last heard {view.now - heard_at:.3f} s ago"
             if heard_at > view.elected_at - timeout_s
-            else "not heard since this leader was elected"
+            else "no heartbeat received since this leader was elected"
         )
         if not draft.ledger.is_detached(node, member.boot_id):
             draft.effects.append(JournalMessage("NODE-DOWN", "warning", f"{reason}; {since}", "", node))

@@ -88,14 +88,16 @@ class LinkMonitor:
         peer, link = peer_link
         if at > now - self.patience_s:
             if self.lost.pop(peer_link, None) is not None:
-                yield JournalMessage("LINK-BACK", "notice", f"{self.me} hears {peer} on link {link} again", "", peer)
+                yield JournalMessage(
+                    "LINK-BACK", "notice", f"{self.me} receives heartbeats from {peer} on link {link} again", "", peer
+                )
         elif alive and peer_link not in self.lost and now - (self._began_at or now) > self.patience_s:
             self.lost[peer_link] = at
             since = f"for {now - at:.1f} s" if at > NEVER else "since this daemon started"
             yield JournalMessage(
                 "LINK-LOST",
                 "warning",
-                f"{self.me} has not heard {peer} on link {link} {since}; it hears it on another",
+                f"{self.me} has received no heartbeat from {peer} on link {link} {since}; another link still works",
                 "",
                 peer,
             )

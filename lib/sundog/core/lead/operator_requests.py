@@ -364,9 +364,10 @@ def _switch_over(
     reasons = [(node, group_placement.objection(group, node, nodes, ledger)) for node in others]
     target = next((node for node, reason in reasons if reason is None), None)
     if target is None:
-        return _refuse_placement(
-            request, ledger, "; ".join(f"{node}: {reason}" for node, reason in reasons) or "it has no other node"
-        )
+        if request.node:
+            return _refuse_placement(request, ledger, reasons[0][1] or "")
+        verdicts = "; ".join(group_placement.describe_verdict([node], reason or "") for node, reason in reasons)
+        return _refuse_placement(request, ledger, verdicts or "its 'nodes' list has no other node")
     is_shutdown = isinstance(request, HandOverGroup)
     cause = Cause(codes.SHUTDOWN, entry.owner or "") if is_shutdown else Cause(codes.MOVE_REQUESTED, target)
     new = replace(state_transitions.begin_stop(entry, cause, target, graceful), wanted=ONLINE)
@@ -446,10 +447,11 @@ def _refuse_unknown(
 def _refuse_placement(
     request: Union[OnlineGroup, MoveGroup, HandOverGroup], ledger: Ledger, reason: str
 ) -> RequestOutcome:
+    target = request.node or "any other node"
     return RequestOutcome(
         ledger,
         False,
-        f"group {request.group} cannot go there: {reason}",
+        f"group {request.group} cannot run on {target}: {reason}",
         f"see 'sundog explain {request.group}'; standby nodes are checked again every 30 s",
         code=_maintenance_or(codes.CANNOT_PLACE, request.group, request.node, ledger),
     )

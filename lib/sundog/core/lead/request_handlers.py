@@ -183,7 +183,7 @@ def _check_node_versions(view: LeaderView, ledger: Ledger, nodes: tuple[str, ...
     return RequestOutcome(
         ledger,
         False,
-        f"{', '.join(old)}: not heard yet, or running an earlier version",
+        f"{', '.join(old)}: no heartbeat received yet, or running an earlier version",
         "wait for the entry FORMAT in 'sundog log'; remove a node that will not return first",
     )
 

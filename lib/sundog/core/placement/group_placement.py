@@ -48,7 +48,16 @@ class Placement:
         nodes: dict[str, list[str]] = {}
         for candidate in self.candidates:
             nodes.setdefault(candidate.verdict, []).append(candidate.node)
-        return join_reasons([f"{', '.join(names)}: {verdict}" for verdict, names in nodes.items()])
+        return join_reasons([describe_verdict(names, verdict) for verdict, names in nodes.items()])
+
+
+def describe_verdict(nodes: Iterable[str], verdict: str) -> str:
+    """Return text such as "n2, n3 (data: no such pool)".
+
+    Clauses after a semicolon follow the parentheses, because each clause is translated separately.
+    """
+    problem, separator, rest = verdict.partition("; ")
+    return f"{', '.join(nodes)} ({problem}){separator}{rest}"
 
 
 def with_current_owner(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candidate]:

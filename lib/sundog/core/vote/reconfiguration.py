@@ -84,7 +84,7 @@ def next_step(ledger: Ledger, wanted: tuple[str, ...], present: VoterPresence) -
     if ledger.forced is not None and ARBITER not in ledger.voters and len(goal) < len(wanted):
         # Next to a single node, the tie-breaker would be a second required vote.
         goal = without_voters(goal, (ARBITER,))
-    waits = f"not heard yet: {', '.join(awaited)}" if awaited else ""
+    waits = f"no contact yet with {', '.join(awaited)}" if awaited else ""
     if goal == ledger.voters:
         return ReconfigurationStep(ledger, waits)
     if not present.agreed:

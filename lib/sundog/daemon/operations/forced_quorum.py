@@ -100,7 +100,7 @@ def _refusal_error(objection: ForceRefusal, lost: Sequence[str]) -> NotPermitted
         )
     if objection.cause == forced_quorum.STILL_HEARD:
         return NotPermitted(
-            f"{node} is not lost: {objection.seen_by} still hears it on link {objection.link}",
+            f"{node} is not lost: {objection.seen_by} still receives its heartbeats on link {objection.link}",
             f"repair the network to {node}, or power it off and run the command again",
         )
     if objection.cause == forced_quorum.HOLDS_LEASE:

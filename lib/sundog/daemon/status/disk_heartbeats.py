@@ -108,8 +108,8 @@ class DiskHeartbeatWatch:
         self.log(
             "LINK-LOST",
             "warning",
-            f"{self.node.name} has not seen the disk heartbeat of {peer} on link {link} {silent}, but hears it on "
-            f"another link; look for DISK-FAILED in 'sundog log' on {peer}, and check that both nodes use the same "
+            f"{self.node.name} has not seen the disk heartbeat of {peer} on link {link} {silent}, but another link "
+            f"still works; look for DISK-FAILED in 'sundog log' on {peer}, and check that both nodes use the same "
             "partition",
             "",
             peer,

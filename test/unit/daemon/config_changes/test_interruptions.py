@@ -107,7 +107,7 @@ def test_a_group_that_could_not_start_again_is_not_restarted(what):
 def test_drain_matches_its_preview():
     shop = Shop(3, a=ONE, b={**ONE, "together": ["a"]}, c=ONE, d={"nodes": ["n1"]}, e={"nodes": ["n2"], **ONE})
     targets, stays = simulate_drain(shop.cluster, NodeConditions(), shop.nodes["n2"].ledger, "n1")
-    assert list(targets.items()) == [("c", "n2"), ("a", "n3"), ("b", "n3")] and stays == {"d": "n1: it is drained"}
+    assert list(targets.items()) == [("c", "n2"), ("a", "n3"), ("b", "n3")] and stays == {"d": "n1 (it is drained)"}
     shop.ask(BeginMaintenance(PATCHING, node="n1"))
     shop.run(4.0)
     assert {name: shop.entry(name).owner for name in shop.stopped} == targets
@@ -124,7 +124,7 @@ def test_leader_reports_groups_without_standby_at_once(asker):
     assert alone("first") == {}
     shop.ask(MoveGroup("web", "n2"))
     shop.run(2.0)
-    assert alone("second") == {"db": "n2: not enough cpu is free"}
+    assert alone("second") == {"db": "n2 (not enough cpu is free)"}
 
 
 def test_drain_spares_partner_of_blocked_group_until_requested_again():
