@@ -31,7 +31,7 @@ from pathlib import Path
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
-from sundog.core.lead import group_starts  # noqa: E402
+from sundog.core.lead import start_and_retry_groups  # noqa: E402
 from sundog.core.lead.planning_types import LeaderView, PlanDraft  # noqa: E402
 from sundog.core.ledger import formats  # noqa: E402
 from sundog.core.member.membership import Membership  # noqa: E402
@@ -78,7 +78,7 @@ def placement_ms(cluster, ledger, lost=0):
     ledger = large_cluster.without(ledger, down)
     peers = Membership(cluster.nodes, 2.0)
     return cpu_ms(
-        lambda: group_starts.start_due_groups(
+        lambda: start_and_retry_groups.start_due_groups(
             LeaderView(0.0, "n32", cluster, peers, 0.0, 0.0), PlanDraft(ledger), NodeConditions(down)
         )
     )

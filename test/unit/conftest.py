@@ -6,7 +6,7 @@ import pytest
 
 from sundog.daemon import main
 from sundog.resource import zone
-from sundog.resource.parts import smb_server
+from sundog.resource.parts import smb_server_state
 from sundog.solaris.net import address_conflicts
 from sundog.solaris.storage import pool_disk_cache
 from unit.replies import checked_replies
@@ -18,7 +18,7 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     folder = tmp_path_factory.getbasetemp() / "notes"
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pool_disk_cache, "CACHE_DIRECTORY", str(folder / "pools"))
-        patch.setattr(smb_server, "DIRECTORY", str(folder / "smb"))
+        patch.setattr(smb_server_state, "DIRECTORY", str(folder / "smb"))
         patch.setattr(address_conflicts, "CACHE_DIRECTORY", str(folder / "addresses"))
         patch.setattr(zone, "LOCK_DIR", str(folder.parent))
         patch.setattr(main, "reset_host", lambda how: None)

@@ -9,13 +9,13 @@ import tempfile
 import time
 from typing import Optional
 
-from sundog.backup import coordinator_state, envelope, included_files, user_rights
+from sundog.backup import envelope, included_files, ledger_and_vote_files, user_attr_rights
 from sundog.backup.contents import CONSOLE, CREDENTIAL, KEY, SCRIPT, BackupContents, HostFile
 from sundog.config.install import DIRECTORY, sync_directory, write_failure_hint
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.net.key_files import load_key
-from sundog.resource.parts import pool_keys, restored_pools, zone_requirements
+from sundog.resource.parts import first_import_after_restore, pool_keys, zone_requirements
 from sundog.secret.store import SecretStore
 from sundog.solaris.host import Host
 from sundog.version import VERSION
@@ -59,7 +59,7 @@ def gather_contents(cluster: Cluster, author: str, host: Host) -> BackupContents
         files=dict(cluster.files),
         host_files=tuple(files),
         secrets=secrets,
-        rights=user_rights.read_rights(),
+        rights=user_attr_rights.read_rights(),
         pools=pools,
         omitted=omitted,
     )
@@ -140,10 +140,10 @@ def _pools(cluster: Cluster, omitted: dict[str, str]) -> dict[str, str]:
     """Return the GUID of each configured pool, by name."""
     known: dict[str, str] = {}
     with contextlib.suppress(SundogError):
-        ledger = coordinator_state.stored_ledger()
+        ledger = ledger_and_vote_files.stored_ledger()
         for entry in ledger.groups.values() if ledger is not None else ():
             known.update(entry.identities)
-    pending = restored_pools.pending_pools()
+    pending = first_import_after_restore.pending_pools()
     pools = {}
     for group in cluster.groups.values():
         for pool in group.pools:

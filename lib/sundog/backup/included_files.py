@@ -10,7 +10,7 @@ from sundog.backup.contents import CONSOLE, CREDENTIAL, KEY, SCRIPT
 from sundog.config.fields import Command
 from sundog.config.install import DIRECTORY
 from sundog.config.model import Cluster
-from sundog.resource.parts import exec_programs
+from sundog.resource.parts import exec_program_checks
 from sundog.secret.credential_files import credential_files, walk_settings
 
 CONSOLE_SETTINGS = f"{DIRECTORY}/console.yaml"
@@ -77,7 +77,7 @@ def command_paths(cluster: Cluster) -> dict[str, bool]:
 
 
 def _paths_of_command(command: str) -> Iterator[tuple[str, bool]]:
-    for program in exec_programs.find_programs([command]):
+    for program in exec_program_checks.find_programs([command]):
         yield os.path.normpath(program), True
     for match in _PATH.finditer(command):
         before = command[: match.start()]

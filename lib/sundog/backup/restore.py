@@ -6,11 +6,16 @@ import os
 from dataclasses import dataclass, field
 from typing import Callable, Collection, Optional
 
-from sundog.backup import coordinator_state, included_files, old_votes, verify
-from sundog.backup import staging as backup_staging
-from sundog.backup import user_rights as backup_user_rights
+from sundog.backup import (
+    clear_quorum_devices,
+    included_files,
+    ledger_and_vote_files,
+    restore_staging,
+    user_attr_rights,
+    verify,
+)
+from sundog.backup.clear_quorum_devices import StaleQuorumDevice
 from sundog.backup.contents import CONSOLE, KEY, HostFile
-from sundog.backup.old_votes import StaleQuorumDevice
 from sundog.backup.verify import Backup
 from sundog.config import install
 from sundog.config.load import parse
@@ -18,7 +23,7 @@ from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.peer_requests import PeerClient
 from sundog.resource import parameters
-from sundog.resource.parts import restored_pools
+from sundog.resource.parts import first_import_after_restore
 from sundog.secret.store import SecretStore
 from sundog.system.run import Run
 
@@ -72,8 +77,8 @@ def make_plan(
     cluster = backup.cluster
     has_key = verify.require_same_cluster(
         backup,
-        backup_staging.current_data(os.path.join(install.DIRECTORY, install.FILE)),
-        backup_staging.current_data(cluster.key_file),
+        restore_staging.current_data(os.path.join(install.DIRECTORY, install.FILE)),
+        restore_staging.current_data(cluster.key_file),
     )
     verify.require_inactive(coordinator_runs, run)
     plan = RestorePlan(backup, verify.node_name(cluster, options.force), cluster)
@@ -82,24 +87,24 @@ def make_plan(
     _plan_files(plan, has_key)
     if plan.votes == RESET and backup.key is not None:
         step("checking that no cluster uses the quorum devices")
-        survey = old_votes.QuorumDeviceSurvey(
+        survey = clear_quorum_devices.QuorumDeviceSurvey(
             cluster, plan.node, backup.key, backup.data_by_path(), options.force, cleanup
         )
         survey.inspect_all()
         plan.holders = survey.stale
-        plan.holders_snapshot = old_votes.require_idle(survey.stale)
+        plan.holders_snapshot = clear_quorum_devices.require_idle(survey.stale)
         plan.warnings += survey.warnings + _outdated_backup_warnings(plan)
     plan.warnings += [
-        backup_user_rights.describe_missing(user_rights)
+        user_attr_rights.describe_missing(user_rights)
         for user_rights in backup.contents.rights
-        if not backup_user_rights.has_account(user_rights.user)
+        if not user_attr_rights.has_account(user_rights.user)
     ]
     return plan
 
 
 def _decide_on_votes(plan: RestorePlan, wanted: str) -> None:
     try:
-        has_own_votes = coordinator_state.stored_ledger() is not None
+        has_own_votes = ledger_and_vote_files.stored_ledger() is not None
     except SundogError:
         if wanted != RESET:
             raise SundogError(
@@ -166,20 +171,20 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
     for file in files:
         if included_files.is_system(os.path.realpath(os.path.dirname(file.path))):
             raise SundogError(f"{file.path} leads into a system directory on this host", "remove the symbolic link")
-    plan.files = [entry for entry in files if not backup_staging.is_in_place(entry)]
+    plan.files = [entry for entry in files if not restore_staging.is_in_place(entry)]
     plan.replaced = [
-        entry.path for entry in plan.files if backup_staging.current_data(entry.path) not in (None, entry.data)
+        entry.path for entry in plan.files if restore_staging.current_data(entry.path) not in (None, entry.data)
     ]
     plan.warnings += [
         f"{entry.path} belongs to root, because its owner {entry.owner}:{entry.group} does not exist on this host"
         for entry in plan.files
-        if backup_staging.owner_ids(entry) is None
+        if restore_staging.owner_ids(entry) is None
     ]
 
 
 def _outdated_backup_warnings(plan: RestorePlan) -> list[str]:
     """Return warnings about changes since the backup that the old ledger reveals."""
-    ledger = coordinator_state.newest_ledger(
+    ledger = ledger_and_vote_files.newest_ledger(
         (), *(holder.ledger for holder in plan.holders if holder.ledger is not None)
     )
     if ledger is None:
@@ -198,22 +203,22 @@ def _outdated_backup_warnings(plan: RestorePlan) -> list[str]:
 def execute_plan(plan: RestorePlan, run: Run, record_change: Callable[[bool], None]) -> None:
     """Carry out the plan. Failures that leave the rest usable are added to the plan's warnings. Raises SundogError."""
     contents = plan.backup.contents
-    with backup_staging.Staging() as staging:
+    with restore_staging.Staging() as staging:
         staging.add(plan.files)
-        old_votes.require_unchanged(plan.holders, plan.holders_snapshot)
+        clear_quorum_devices.require_unchanged(plan.holders, plan.holders_snapshot)
         for holder in plan.holders:
             holder.clear()
             record_change(True)
         try:
-            record_change(restored_pools.pending_pools() != dict(contents.pools))
-            restored_pools.mark_pending(contents.pools)
+            record_change(first_import_after_restore.pending_pools() != dict(contents.pools))
+            first_import_after_restore.mark_pending(contents.pools)
             if plan.votes == RESET:
-                record_change(coordinator_state.move_votes_aside())
+                record_change(ledger_and_vote_files.move_votes_aside())
         except OSError as error:
             raise SundogError(f"{error.filename}: {error.strerror}", "correct that, then repeat the restore") from None
         record_change(bool(SecretStore().apply(contents.secrets)))
         record_change(bool(plan.files))
         staging.commit()
-    changed, failures = backup_user_rights.grant(run, contents.rights)
+    changed, failures = user_attr_rights.grant(run, contents.rights)
     record_change(changed)
     plan.warnings += failures

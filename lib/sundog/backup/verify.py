@@ -5,7 +5,7 @@ import re
 import socket
 from typing import Collection, NamedTuple, Optional
 
-from sundog.backup import envelope, included_files, user_rights
+from sundog.backup import envelope, included_files, user_attr_rights
 from sundog.backup.contents import KEY, BackupContents, from_json
 from sundog.backup.envelope import BadBackup
 from sundog.config.install import DIRECTORY, FILE, path_inside
@@ -81,7 +81,7 @@ def _check_entries(contents: BackupContents, cluster: Cluster, path: str) -> Non
     strays += sorted(contents.files.keys() - cluster.files.keys()) + sorted(contents.pools.keys() ^ pools)
     if strays:
         raise BadBackup(f"{path} has an entry outside the allowed places: {shorten(strays[0], 200)!r}", _GENUINE)
-    if not all(map(user_rights.is_valid, contents.rights)):
+    if not all(map(user_attr_rights.is_valid, contents.rights)):
         raise BadBackup(f"{path} grants rights that are not Sundog's", _GENUINE)
 
 

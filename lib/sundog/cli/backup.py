@@ -80,7 +80,7 @@ def _load_configuration(session: Session, warnings: list[str]) -> "Cluster":
 
 
 def _record_in_audit_log(session: Session, path: str) -> None:
-    from sundog.backup.audit import record
+    from sundog.backup.offline_audit_log import record
 
     try:
         session.control.ask(op="backup-written", file=path, by=current_user_label())

@@ -11,7 +11,7 @@ from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option
 from sundog.config.fields import BadValue
 from sundog.config.install import FILE, PRIVATE_MODE, path_inside, write_atomically
 from sundog.config.load import parse, read_text_file
-from sundog.config.overlay import Overlay
+from sundog.config.rename_overlay import Overlay
 from sundog.errors import ConfigProblem
 from sundog.resource import parameters
 from sundog.terminal import formatting

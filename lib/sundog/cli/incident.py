@@ -12,7 +12,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import queries, render
 from sundog.incident.history_files import DIRECTORY
 from sundog.language import localise
-from sundog.support.journal_queries import report_skipped
+from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
 
 #: If the coordinator has not updated the history files within this time, they are read as they are.

@@ -14,7 +14,7 @@ from sundog.joining import host_discovery
 from sundog.joining.cluster_init import init_cluster
 from sundog.joining.initial_config import InitialConfig
 from sundog.joining.node_paths import NodePaths
-from sundog.solaris.global_zone import require_global_zone
+from sundog.solaris.global_zone_check import require_global_zone
 from sundog.system.run import run
 
 PLACES = NodePaths()

@@ -11,7 +11,7 @@ from sundog.errors import SundogError
 from sundog.joining import host_discovery, invitation_code
 from sundog.joining.admission import JoiningHost
 from sundog.joining.inviter import Inviter, load_key_text
-from sundog.joining.inviting_cluster import InvitingCluster
+from sundog.joining.inviter_cluster_access import InvitingCluster
 from sundog.joining.json_connection import PORT
 from sundog.joining.listener import InvitationListener, PortInUse
 from sundog.joining.node_paths import NodePaths

@@ -13,7 +13,7 @@ from sundog.joining.joiner import JoinOffer, join_cluster
 from sundog.joining.joiner_connect import connect_to_inviter
 from sundog.joining.json_connection import PORT
 from sundog.joining.node_paths import NodePaths
-from sundog.solaris.global_zone import require_global_zone
+from sundog.solaris.global_zone_check import require_global_zone
 from sundog.solaris.host import Host
 from sundog.system.log import sanitize
 from sundog.system.run import run

@@ -15,7 +15,7 @@ from sundog.errors import SundogError
 from sundog.incident import journal_entries
 from sundog.incident.journal_entries import SEVERITIES, EntryFilter
 from sundog.language import localise as local_words
-from sundog.support import journal_queries
+from sundog.support import fetch_journal_entries
 from sundog.terminal import formatting
 
 _MAX_NAMES = 10000
@@ -149,9 +149,11 @@ def command(
         grep,
         tuple(hosts),
     )
-    source = journal_queries.read_local_journal if local else journal_queries.read_cluster_journal
+    source = fetch_journal_entries.read_local_journal if local else fetch_journal_entries.read_cluster_journal
     selected = (
-        journal_queries.read_journal_files(files, lines, choice) if files else source(session, lines, follow, choice)
+        fetch_journal_entries.read_journal_files(files, lines, choice)
+        if files
+        else source(session, lines, follow, choice)
     )
     printed = 0
     with until_interrupted():

@@ -163,7 +163,7 @@ def _other_owner(session: Session, group: str) -> str:
 def _test_from_file(file: str, wanted: str) -> Plain:
     """Run the monitor `wanted` from a configuration file in this process. Raises ConfigProblem."""
     from sundog.config.load import require_valid, validate_file
-    from sundog.monitord import monitor_keys, single_check
+    from sundog.monitord import check_fingerprints, single_check
     from sundog.resource import parameters
 
     cluster = require_valid(validate_file(file, parameters()))
@@ -171,14 +171,14 @@ def _test_from_file(file: str, wanted: str) -> Plain:
     monitors.update({("", member.name): member for member in cluster.monitors})
     group, name = recovery_suspension.resolve_name(wanted, list(monitors), "monitor", file)
     members = [monitors[group, member] for member in monitors[group, name].members or (name,)]
-    verified = monitor_keys.read_verified()
+    verified = check_fingerprints.read_verified()
     results = {
         member.name: single_check.check_once(
             member.type,
             member.params,
             member.watch.within_s,
             member.zone,
-            monitor_keys.monitor_key(group, member) in verified,
+            check_fingerprints.monitor_key(group, member) in verified,
         )
         for member in members
     }

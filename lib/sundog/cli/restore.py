@@ -63,8 +63,8 @@ def command(
       sundog restore /root/shop.backup --list
       sundog restore /root/shop.backup --passphrase-file /root/passphrase --dry-run --json
     """
-    from sundog.backup import audit, envelope, restore, verify
-    from sundog.solaris.global_zone import require_global_zone
+    from sundog.backup import envelope, offline_audit_log, restore, verify
+    from sundog.solaris.global_zone_check import require_global_zone
     from sundog.system.run import run
 
     if keep_votes and reset_votes:
@@ -97,7 +97,7 @@ def command(
                 _confirm(session, plan)
             verify.require_inactive(session.control.running() is not None, run)
             restore.execute_plan(plan, run, session.record_change)
-            audit.record(
+            offline_audit_log.record(
                 "RESTORED",
                 "; ".join([f"{current_user_label()} has restored this host from {origin}", *_describe_actions(plan)]),
             )
@@ -130,7 +130,7 @@ def command(
 
 def _describe_losses(plan: "RestorePlan") -> list[str]:
     """Describe the files and votes of this node that the restore replaces."""
-    from sundog.backup.staging import REPLACED_SUFFIX
+    from sundog.backup.restore_staging import REPLACED_SUFFIX
 
     losses = [f"replace {path}, and keep the old file as {path}{REPLACED_SUFFIX}" for path in plan.replaced]
     if plan.discards_own_votes:

@@ -106,7 +106,7 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
 
 def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool) -> dict[str, Any]:
     """Change the secret while no coordinator runs. The coordinator distributes it when it starts."""
-    from sundog.backup.audit import record
+    from sundog.backup.offline_audit_log import record
     from sundog.cli.local import config_file
     from sundog.secret.credential_files import check_against
     from sundog.secret.store import SecretStore

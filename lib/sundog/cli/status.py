@@ -18,7 +18,7 @@ from sundog.cli.parts.command_context import (
 from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
-from sundog.support import peer_queries
+from sundog.support import direct_peer_queries
 from sundog.system.log import sanitize
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import render_overview
@@ -64,7 +64,7 @@ def command(session: Session, groups: Sequence[str], watch: bool, every: bool, n
     if node:
         if watch or local:
             raise click.UsageError("--from cannot be combined with --watch or --local")
-        status = filter_status(peer_queries.fetch_status(node), groups)
+        status = filter_status(direct_peer_queries.fetch_status(node), groups)
         session.print_result(render_overview(status, {}, formatting.terminal_size(), every, remote=True), status)
         return 0
     if not watch:
@@ -108,7 +108,7 @@ def show_once(session: Session, groups: Sequence[str], every: bool, local: bool)
             raise
         return NO_DAEMON
     reason = f"{status['node']} is out of the cluster; 'sundog status --local' shows its own view"
-    if local or peer_queries.is_in_cluster(status) or not show_from_peer(session, groups, reason, every):
+    if local or direct_peer_queries.is_in_cluster(status) or not show_from_peer(session, groups, reason, every):
         shown = filter_status(status, groups)
         text = format_status(session, shown, every)
         if groups and not local:
@@ -127,7 +127,7 @@ def format_resource_section(session: Session, groups: Sequence[str]) -> str:
 
 def show_from_peer(session: Session, groups: Sequence[str], reason: str, every: bool) -> bool:
     """Print the status from a node that is in the cluster. Return False if no such node responds."""
-    status = peer_queries.fetch_member_status(session.path)
+    status = direct_peer_queries.fetch_member_status(session.path)
     if status is not None:
         session.close()
         click.echo(sanitize(f"sundog: {reason}"), err=True)

@@ -12,7 +12,7 @@ from sundog.control.client import NoDaemon, Refused
 from sundog.incident import queries
 from sundog.incident.failover_timeline import PHASE_KINDS, GroupMove, TimelinePhase, TimelineStep, from_plain
 from sundog.incident.history_files import DIRECTORY
-from sundog.support.journal_queries import report_skipped
+from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
 
 COLUMNS = ("WHEN", "FROM", "TO", *(kind.upper() for kind in PHASE_KINDS), "AWAY", "WHY")

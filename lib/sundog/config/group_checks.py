@@ -6,7 +6,7 @@ Each check reports all problems that it finds.
 import ipaddress
 from typing import Callable, Iterator, NamedTuple, Sequence
 
-from sundog.config import nested_shares
+from sundog.config import nested_share_warnings
 from sundog.config.fields import BadValue, Cidr, Command, Field, FileName, Fmri, ZoneName, quoted
 from sundog.config.implied_dependencies import implied_uses
 from sundog.config.schema import COMMON_RESOURCE_KEYS
@@ -60,7 +60,7 @@ def check(top: ParsedSection, topology: Topology, fetch: Fetch, report: ProblemC
     check_exclusive(top, report)
     check_partitions(top, report)
     check_implied_dependencies(top, texts, report)
-    nested_shares.check_nesting(top, mount_points(top), all_dependencies, report)
+    nested_share_warnings.check_nesting(top, mount_points(top), all_dependencies, report)
     if not single_mode.is_single_mode(top):
         check_floating_addresses(top, topology, texts, report)
         check_unfenced_storage(top, report)

@@ -21,10 +21,10 @@ from sundog.config.sections import (
     cluster_links,
     fencing,
     heartbeat_links,
+    host_protection,
     monitors,
     ping_tie_breaker,
     placement,
-    protection,
     quorum_devices,
     recovery,
     single_mode,
@@ -120,7 +120,7 @@ def validate(
             return ValidationResult(None, (Problem(ERROR, name, SourcePosition(1, 1), error.what, error.remedy),))
         check_votes(top, report)
         ping_tie_breaker.check(top, report)
-        protection.check(top, report)
+        host_protection.check(top, report)
         recovery.check(top, report)
         monitors.check(top, report)
         alerts.check(top, report)
@@ -202,7 +202,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         ),
         arbiter=ping_tie_breaker.build(top.record("quorum")),
         on_double_owner=model_value(top.value("on_double_owner", Cluster.on_double_owner)),
-        protection=protection.build(top.record("protection"), timing.timeout_s),
+        protection=host_protection.build(top.record("protection"), timing.timeout_s),
         fence=fencing.build_levels(top),
         networks={name: model_value(found.value) for name, found in top.record("networks").items()},
         cluster_links=cluster_links.build(top.record("cluster_links")),

@@ -21,7 +21,7 @@ from sundog.core.messages.frames import (
     Told,
     Write,
 )
-from sundog.core.shared_state import NodeState
+from sundog.core.node_state import NodeState
 from sundog.core.vote import ping_tie_breaker
 
 

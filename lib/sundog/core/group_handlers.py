@@ -8,7 +8,7 @@ from sundog.core.group import permits
 from sundog.core.group.failfast_deadline import FailfastDeadline
 from sundog.core.member import join
 from sundog.core.messages import events
-from sundog.core.shared_state import NodeState
+from sundog.core.node_state import NodeState
 
 
 class GroupHandlers:

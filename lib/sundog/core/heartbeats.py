@@ -8,7 +8,7 @@ from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.member import join
 from sundog.core.messages.effects import Send, SendEmptyFrame
 from sundog.core.messages.frames import Heartbeat, StrayReport
-from sundog.core.shared_state import NodeState
+from sundog.core.node_state import NodeState
 
 
 class HeartbeatSender:

@@ -9,8 +9,8 @@ from sundog.core.ledger import forced_quorum_generations, formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
 from sundog.core.messages.frames import Heartbeat
-from sundog.core.shared_state import NodeState
-from sundog.core.vote.reconfiguration import VoterPresence
+from sundog.core.node_state import NodeState
+from sundog.core.vote.voter_changes import VoterPresence
 
 _FIRST_PROBE_BEATS = 0.25  # heartbeat intervals from an election to the leader's next probe
 _MAX_EARLY_HEARTBEATS = 64  # two heartbeats from each of 32 nodes

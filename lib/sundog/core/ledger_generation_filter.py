@@ -20,7 +20,7 @@ from sundog.core.member.membership import NEVER
 from sundog.core.messages import events
 from sundog.core.messages.effects import Send
 from sundog.core.messages.frames import NO_BALLOT, Block, Blocks, Body, Elected, Grant, Heartbeat, LedgerIs, Write
-from sundog.core.shared_state import NodeState
+from sundog.core.node_state import NodeState
 from sundog.core.vote import paxos, ping_tie_breaker, voters
 
 

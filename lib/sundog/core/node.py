@@ -26,9 +26,9 @@ from sundog.core.messages import events
 from sundog.core.messages.effects import DiscardVoteFile, Effect, Send, Store, VoteState
 from sundog.core.messages.frames import Ask, Heartbeat
 from sundog.core.messages.requests import OfflineGroup, OnlineGroup, RequestEnvelope
+from sundog.core.node_state import NodeState
 from sundog.core.placement import group_placement
 from sundog.core.placement.group_placement import Placement
-from sundog.core.shared_state import NodeState
 
 _DISK_LINK_PREFIX = "disk:"  # a disk heartbeat is recorded as traffic on the link with this prefix
 

@@ -14,7 +14,7 @@ from sundog.config.install import sync_directory, temp_path, write_atomically, w
 from sundog.core.ledger import incarnation
 from sundog.core.messages.effects import VoteState
 from sundog.core.vote.voters import AFTER_LOSS_SUFFIX
-from sundog.daemon.disk_reserve import DISK_FULL_ERRNOS
+from sundog.daemon.disk_space_reserve import DISK_FULL_ERRNOS
 from sundog.daemon.vote_store import VoteStore
 from sundog.errors import ConfigProblem, SundogError
 

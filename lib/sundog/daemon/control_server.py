@@ -27,10 +27,10 @@ from sundog.control.rights import (
 )
 from sundog.daemon.caller_rights import CallerDirectory, is_root
 from sundog.daemon.event_loop import Daemon
-from sundog.daemon.health_reports.internal_errors import InternalError
+from sundog.daemon.health_reports.exception_guard import InternalError
 from sundog.daemon.operations import Answer, ClientCall, load_handlers, one_line
-from sundog.daemon.rate_limits import RateLimited, RateLimiter
 from sundog.daemon.tasks import TaskSet
+from sundog.daemon.user_request_rate_limits import RateLimited, RateLimiter
 from sundog.errors import SundogError
 from sundog.journal.writer import JournalWriter
 from sundog.resource.parts.smf_instances import group_zones

@@ -15,12 +15,12 @@ from sundog.daemon.config.smf_setup_failures import LayoutReports
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.requested_restarts import RequestedRestarts
-from sundog.daemon.monitors.resource_health import HealthTracker
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
-from sundog.daemon.quorum.devices import QuorumDevices
 from sundog.daemon.quorum.pinger import Pinger
+from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.daemon.timestamps.node_state_times import NodeTimestamps

@@ -32,31 +32,31 @@ from sundog.daemon.failback_windows import FailbackWindows
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.durations import MethodDurations
 from sundog.daemon.groups.execution import GroupExecutor
-from sundog.daemon.groups.pool_devices import PoolDeviceRecorder
+from sundog.daemon.groups.pool_device_tracking import PoolDeviceRecorder
 from sundog.daemon.groups.requested_restarts import RequestedRestarts
-from sundog.daemon.handover import vote_handover
-from sundog.daemon.handover.detach import Reattacher, can_exit_detached
-from sundog.daemon.handover.group_handover import hand_over_groups
+from sundog.daemon.handover import keep_quorum_at_shutdown
+from sundog.daemon.handover.detach_leaving_groups_running import Reattacher, can_exit_detached
+from sundog.daemon.handover.move_groups_at_shutdown import hand_over_groups
 from sundog.daemon.health_reports.aggregator import HealthAggregator
+from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
 from sundog.daemon.health_reports.exchange import HealthExchange
-from sundog.daemon.health_reports.internal_errors import HEALTH, HISTORY, InternalErrors
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.maintenance_expiry import MaintenanceExpiry
-from sundog.daemon.methods.host_services import HostServices
+from sundog.daemon.methods.host_service_restarts import HostServices
 from sundog.daemon.methods.permits import Permits
 from sundog.daemon.methods.suspensions import Suspensions
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
-from sundog.daemon.monitors.resource_health import HealthTracker
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.offload.child_process import ChildRunner
+from sundog.daemon.offload.monitor_history_and_tests import MonitorQueries
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
-from sundog.daemon.protection.final_log import FinalLog
 from sundog.daemon.protection.host_health import HostHealth
-from sundog.daemon.quorum.devices import QuorumDevices
+from sundog.daemon.protection.log_transfer_before_reset import FinalLog
 from sundog.daemon.quorum.pinger import Pinger
+from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.remote_events.service import RemoteEventService
-from sundog.daemon.rpc.child_process import ChildRunner
 from sundog.daemon.rpc.leader_requests import LeaderClient
-from sundog.daemon.rpc.monitor_queries import MonitorQueries
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.status.cluster_status import build_status, explain_group
 from sundog.daemon.status.disk_heartbeats import DiskHeartbeatWatch
@@ -477,7 +477,7 @@ class Daemon:
             self._effects.is_disarmed = True  # failfast stays as an earlier run left it
         self.failfast_settings.set_shutdown_deadline(None)
         await self.failfast_settings.wait_for_acknowledgement(_FAILFAST_TIMEOUT_S)
-        await vote_handover.keep_voting_while_needed(self)
+        await keep_quorum_at_shutdown.keep_voting_while_needed(self)
 
     async def _stop_and_disarm(self) -> None:
         await self.execution.stop_all()

@@ -15,7 +15,7 @@ from sundog.control.client import Refused
 from sundog.control.operation_table import UNKNOWN_OP
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.cluster_history import HistoryRecorder
-from sundog.daemon.health_reports.internal_errors import HISTORY, InternalErrors
+from sundog.daemon.health_reports.exception_guard import HISTORY, InternalErrors
 from sundog.daemon.history_store import HistoryStore, bucket_of, total_digest
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError

@@ -26,7 +26,7 @@ from sundog.core.messages.events import Boot
 from sundog.core.node import Node
 from sundog.daemon.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
 from sundog.daemon.config import manual_edits
-from sundog.daemon.config.bundle import Bundle, BundleStore, ConfigStoreError
+from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore, ConfigStoreError
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.secret_replication import SecretReplicator
@@ -39,7 +39,7 @@ from sundog.daemon.event_loop import Daemon
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
-from sundog.daemon.groups.pool_devices import PoolDeviceRecorder
+from sundog.daemon.groups.pool_device_tracking import PoolDeviceRecorder
 from sundog.daemon.groups.state_machine_types import DISABLED, OFFLINE
 from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.health_reports.disk_space import DiskSpaceMonitor
@@ -48,19 +48,19 @@ from sundog.daemon.health_reports.local_report import LocalReportBuilder
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
-from sundog.daemon.monitors import resource_health
+from sundog.daemon.monitors import monitord_bridge
+from sundog.daemon.offload.child_process import ChildRunner
+from sundog.daemon.offload.monitor_history_and_tests import MonitorQueries
 from sundog.daemon.protection.deadline_clock import DeadlineClockPolicy
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
-from sundog.daemon.protection.final_log import FinalLog
 from sundog.daemon.protection.host_health import HostHealth
-from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
-from sundog.daemon.quorum.devices import QuorumDevices, worker_factory
+from sundog.daemon.protection.log_transfer_before_reset import FinalLog
+from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.daemon.quorum.pinger import Pinger
+from sundog.daemon.quorum.worker_manager import QuorumDevices, worker_factory
 from sundog.daemon.remote_events.service import RemoteEventService
-from sundog.daemon.rpc.child_process import ChildRunner
-from sundog.daemon.rpc.monitor_queries import MonitorQueries
 from sundog.daemon.rpc.peer_relay import PeerRelay
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.shutdown import Shutdown
@@ -75,13 +75,13 @@ from sundog.directories import PRIVATE, make_directory, make_files_private, make
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.host_reset import reset_host
 from sundog.journal.audit_journal import AuditedJournal
-from sundog.monitord import monitor_keys
+from sundog.monitord import check_fingerprints
 from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor_limit
 from sundog.peer_requests import PeerClient
 from sundog.resource.parts.smf_sync import SmfSyncFailed
 from sundog.secret.store import SecretStore
-from sundog.solaris.global_zone import require_global_zone
+from sundog.solaris.global_zone_check import require_global_zone
 from sundog.solaris.smf import UNFINISHED
 from sundog.system import spawner
 from sundog.system.lock import SingleInstanceLock
@@ -247,7 +247,7 @@ class DaemonRun:
         self.daemon.start(adopted)
         self.daemon.start_task(self.daemon.strays.run())
         self.daemon.start_task(self.shutdown.follow_host_shutdown())
-        self.daemon.start_task(resource_health.enable_monitord(self.loop, self.host.enable_monitor))
+        self.daemon.start_task(monitord_bridge.enable_monitord(self.loop, self.host.enable_monitor))
         self.daemon.start_task(self.daemon.pools.watch())
         self.daemon.failfast_settings.poll()
         self.daemon.host_health.start()
@@ -470,7 +470,7 @@ class DaemonRun:
         daemon.monitor_queries = MonitorQueries(
             loop, self.name, daemon.peers.ask_all, daemon.health_tracker.is_verified
         )
-        daemon.health_tracker.attach_verified(cluster, os.path.join(paths.var, monitor_keys.FILE), daemon.peers)
+        daemon.health_tracker.attach_verified(cluster, os.path.join(paths.var, check_fingerprints.FILE), daemon.peers)
         daemon.health_tracker.attach(
             cluster, daemon.monitor_queries.test_on_nodes, deadline.condemn, self.journal.last(1000)
         )

@@ -9,7 +9,7 @@ from concurrent.futures import Executor
 from sundog.config import start_stop_timeouts
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.groups.host_operations import HostOperations
-from sundog.daemon.handover.group_handover import await_current_ledger, run_unless_reenabled
+from sundog.daemon.handover.move_groups_at_shutdown import await_current_ledger, run_unless_reenabled
 from sundog.daemon.standby_readiness import Readiness
 from sundog.errors import SundogError
 

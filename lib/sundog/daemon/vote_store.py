@@ -14,7 +14,7 @@ from typing import Optional
 
 from sundog.config.install import sync_directory, write_failure_hint
 from sundog.core.messages.effects import VoteState
-from sundog.daemon.disk_reserve import DiskReserve
+from sundog.daemon.disk_space_reserve import DiskReserve
 from sundog.errors import ConfigProblem, SundogError
 from sundog.net.codec import FrameError, pack, unpack
 from sundog.system.log import log

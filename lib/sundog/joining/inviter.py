@@ -8,10 +8,10 @@ import time
 from typing import Callable
 
 from sundog.errors import SundogError
-from sundog.joining import state_transfer
+from sundog.joining import secrets_and_pools_transfer
 from sundog.joining.admission import JoiningHost, check_clock, parse_joining_host
 from sundog.joining.barrier import JoinBarrier
-from sundog.joining.inviting_cluster import InvitingCluster
+from sundog.joining.inviter_cluster_access import InvitingCluster
 from sundog.joining.json_connection import MAX_SHORT_MESSAGE_BYTES, JoinConnection, JoinConnectionLost
 from sundog.net.key_files import load_key
 
@@ -108,7 +108,7 @@ class Inviter:
                 key=key,
                 source=new.source,
                 files=dict(new.files),
-                **state_transfer.collect_state(self.home.places),
+                **secrets_and_pools_transfer.collect_state(self.home.places),
             )
             if connection.receive(_STAGE_TIMEOUT_S, MAX_SHORT_MESSAGE_BYTES).get("ok") is not True:
                 raise JoinConnectionLost(f"{joiner.name} cannot store the files")

@@ -7,7 +7,7 @@ from typing import Any, Callable
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
-from sundog.joining import state_transfer
+from sundog.joining import secrets_and_pools_transfer
 from sundog.joining.admission import JoiningHost
 from sundog.joining.config_install import StagedInstall
 from sundog.joining.json_connection import JoinConnection, JoinConnectionLost, printable_field
@@ -89,7 +89,7 @@ def join_cluster(
         staged.abort()
         raise
     staged.commit()
-    state_transfer.store_state(payload, places)
+    secrets_and_pools_transfer.store_state(payload, places)
     return cluster
 
 

@@ -5,7 +5,7 @@ from typing import Callable, Optional, Sequence
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
 from sundog.joining.admission import JoiningHost, NotAdmitted, missing_addresses
-from sundog.joining.inviting_cluster import InvitingCluster
+from sundog.joining.inviter_cluster_access import InvitingCluster
 from sundog.joining.node_paths import LocalCoordinator, NodePaths
 from sundog.solaris.host import Host
 

@@ -74,7 +74,7 @@ class CheckSpec(NamedTuple):
     start_wait_s: Optional[float] = None
     zone: str = ""
     separator: str = fmris.COMMA  # in the name of the resource's instance
-    question: str = ""  # the monitor's key (monitord/monitor_keys.py); an earlier coordinator sends none
+    question: str = ""  # the monitor's key (monitord/check_fingerprints.py); an earlier coordinator sends none
 
     @property
     def subject(self) -> tuple[str, Mapping[str, str], str]:

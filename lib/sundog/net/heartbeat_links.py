@@ -16,10 +16,10 @@ from sundog.config.model import Cluster, NodeSpec, SerialLink
 from sundog.config.sections import heartbeat_links
 from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import Body, Refused, Write
-from sundog.net.cluster_ids import ClusterIdSelector
 from sundog.net.codec import BodyPacker, FrameError
 from sundog.net.fragments import split_body
 from sundog.net.frame import NO_SESSION, Frame, claimed_cluster_id, decode_frame, encode_frame
+from sundog.net.frame_cluster_id import ClusterIdSelector
 from sundog.net.receive_pacing import ReceivePacer
 from sundog.net.replay_filter import FIRST, GREET, NEW, PeerRun, ReplayFilter
 from sundog.net.serial_link import SerialLine
@@ -354,7 +354,7 @@ class HeartbeatLinks:
             self._reschedule_poll()
 
     def send_final_log(self, kind: str, packed: bytes) -> None:
-        """Send final log lines to every node, bypassing the core (daemon/protection/final_log.py).
+        """Send final log lines to every node, bypassing the core (daemon/protection/log_transfer_before_reset.py).
 
         `packed` must fit into one datagram.
         """

@@ -391,23 +391,23 @@ def second_look(host: Host, params: Params) -> State:
 
 def known(host: Host, params: Params) -> dict[str, str]:
     """Return where the commands' programs are stored, so that standbys can check for them."""
-    from sundog.resource.parts import exec_programs
+    from sundog.resource.parts import exec_program_checks
 
-    return exec_programs.program_locations(host, (params.start, params.stop, params.probe))
+    return exec_program_checks.program_locations(host, (params.start, params.stop, params.probe))
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
     """Check that the program of the start command is executable. Raises ConfigProblem."""
-    from sundog.resource.parts import exec_programs
+    from sundog.resource.parts import exec_program_checks
 
-    exec_programs.require_executable(params.start)
+    exec_program_checks.require_executable(params.start)
 
 
 def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Check that the user and the programs exist. Programs on the group's own pool are not required."""
-    from sundog.resource.parts import exec_programs
+    from sundog.resource.parts import exec_program_checks
 
-    problems = exec_programs.program_problems((params.start, params.stop, params.probe), known)
+    problems = exec_program_checks.program_problems((params.start, params.stop, params.probe), known)
     try:
         look_up_user(params.user)
     except ConfigProblem as error:

@@ -13,7 +13,7 @@ from sundog.config.fields import AbsPath, Fmri
 from sundog.errors import SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.resource import service
-from sundog.resource.parts import share_operations, smb_server
+from sundog.resource.parts import share_operations, smb_server_state
 from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
 from sundog.solaris import smf
 from sundog.solaris.host import Host
@@ -106,7 +106,7 @@ def share_directory(host: Host, path: str, options: str) -> None:
         shares.share(host.run, "nfs", path, options=options)
         return
     except shares.NestedShare:
-        nested = smb_server.nested_shares(host.run, path)
+        nested = smb_server_state.nested_shares(host.run, path)
         if not nested:
             raise
     with contextlib.ExitStack() as afterwards:

@@ -10,7 +10,7 @@ from sundog.config.fields import Field, Fmri
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.resource import nfs_share, service
-from sundog.resource.parts import share_operations, smb_server
+from sundog.resource.parts import share_operations, smb_server_state
 from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
 from sundog.solaris.host import Host
 from sundog.solaris.storage import shares
@@ -20,7 +20,7 @@ EXAMPLE = "{type: smb-share, path: /shop/files, name: files}"
 STARTING = "is being shared"
 STOPPING = "is being unshared"
 
-SERVER = smb_server.SERVER
+SERVER = smb_server_state.SERVER
 
 
 class ShareName(Field):
@@ -41,7 +41,7 @@ class ShareName(Field):
 
     @property
     def refusal(self) -> str:
-        return "the SMB server has a built-in share of that name" if self.lower() in smb_server.BUILT_IN else ""
+        return "the SMB server has a built-in share of that name" if self.lower() in smb_server_state.BUILT_IN else ""
 
     @property
     def identity(self) -> str:
@@ -68,10 +68,10 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     with nfs_share.share_lock():
         listed = share_operations.find_share("smb", params.path, params.name)
         if listed is None or not listed.name:
-            server_started_at = smb_server.server_start_time(host.run)
+            server_started_at = smb_server_state.server_start_time(host.run)
             shares.share(host.run, "smb", params.path, params.name, params.options or "")
             if is_transient(params):
-                smb_server.save_start_time(params.name, server_started_at)
+                smb_server_state.save_start_time(params.name, server_started_at)
 
 
 def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
@@ -91,17 +91,17 @@ def is_transient(params: Params) -> bool:
 def stop(host: Host, params: Params) -> None:
     """Remove the share from the share table and from the server. Raises ShareUnchanged, CommandFailed."""
     with nfs_share.share_lock():
-        in_server = is_transient(params) or bool(smb_server.load_start_time(params.name))
+        in_server = is_transient(params) or bool(smb_server_state.load_start_time(params.name))
         if share_operations.find_share("smb", params.path, params.name) is not None:
             shares.unshare(host.run, "smb", params.path)
         if in_server and service.read_state(host, service.Params(Fmri(SERVER))).state in service.RUNNING_STATES:
-            smb_server.remove_from_server(host.run, params.path, params.name)
-        smb_server.delete_start_time(params.name)
+            smb_server_state.remove_from_server(host.run, params.path, params.name)
+        smb_server_state.delete_start_time(params.name)
 
 
 def probe(host: Host, params: Params) -> State:
     state = share_operations.check_share(host, "smb", SERVER, params.path, params.name)
-    if state.condition is Condition.ONLINE and smb_server.has_lost_share(host.run, params.name):
+    if state.condition is Condition.ONLINE and smb_server_state.has_lost_share(host.run, params.name):
         return State(Condition.OFFLINE, f"the SMB server has restarted, and no longer has the share {params.name}")
     if state.condition is not Condition.ONLINE and nfs_share.is_share_changing():
         return State(Condition.UNKNOWN, f"{state.detail} while another share starts or stops")
@@ -110,8 +110,8 @@ def probe(host: Host, params: Params) -> State:
 
 def keep(host: Host, params: Params) -> None:
     """Record the server's start time for a share that an earlier version created."""
-    if is_transient(params) and not smb_server.load_start_time(params.name):
-        smb_server.save_start_time(params.name, smb_server.server_start_time(host.run))
+    if is_transient(params) and not smb_server_state.load_start_time(params.name):
+        smb_server_state.save_start_time(params.name, smb_server_state.server_start_time(host.run))
 
 
 def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:

@@ -10,7 +10,7 @@ from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CARRIED, Activity, Condition, Permit, Problem, State
-from sundog.resource.parts import zone_edits, zone_file, zone_vnics
+from sundog.resource.parts import manual_zonecfg_edits, zone_file, zone_vnic_cleanup
 from sundog.resource.parts.zone_attach import (
     ATTACH_TIMEOUT_S,
     MARK_TIMEOUT_S,
@@ -98,7 +98,7 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
         configure_zone(host, params, existing)
     if state not in (*INACTIVE_STATES, "ready"):
         raise ZoneFailed(f"zone {params.zone} is {state}", state_remedy(params.zone, state))
-    with zone_edits.accept_brand_changes(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone)):
+    with manual_zonecfg_edits.accept_brand_changes(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone)):
         if state in ("configured", "unavailable"):
             attach_zone(host, params.zone, permit)
         zones.run_zoneadm(host.run, params.zone, "boot", timeout_s=BOOT_TIMEOUT_S)
@@ -182,9 +182,9 @@ def configure_zone(host: Host, params: Params, existing: Optional[zones.Zone]) -
         return
     for what, remedy in zone_file.find_errors(text):
         raise ConfigProblem(f"zone {params.zone}: {what}", remedy)
-    zone_edits.delete_baseline(copy)
+    manual_zonecfg_edits.delete_baseline(copy)
     if existing is not None:
-        zone_vnics.delete_vnics(
+        zone_vnic_cleanup.delete_vnics(
             host, params.zone, config_versions(params)
         )  # the brand would reuse a VNIC of the old configuration unchanged
         zones.delete_config(host.run, params.zone)
@@ -225,7 +225,7 @@ def stop(host: Host, params: Params) -> None:
     existing = zones.list_zones(host.run).get(params.zone)
     if existing is not None and existing.state not in ("configured", "unavailable", "incomplete"):
         take_down(host, params, existing)
-    zone_vnics.delete_vnics(host, params.zone, config_versions(params))
+    zone_vnic_cleanup.delete_vnics(host, params.zone, config_versions(params))
 
 
 def take_down(host: Host, params: Params, existing: zones.Zone) -> None:
@@ -321,7 +321,7 @@ def came_up(host: Host, params: Params) -> bool:
     """
     existing = zones.list_zones(host.run).get(params.zone)
     if is_inactive(params.zone, existing):
-        zone_vnics.delete_vnics(host, params.zone, config_versions(params))
+        zone_vnic_cleanup.delete_vnics(host, params.zone, config_versions(params))
     if (
         existing is not None
         and existing.state == "installed"
@@ -340,14 +340,14 @@ def tidy(host: Host, params: Params) -> None:
     text = read_config(params)
     previous = zone_file.read_text(os.path.join(CONFIG_COPIES_DIR, params.zone))
     new_admins = text is not None and previous is not None and zone_file.admins(text) != zone_file.admins(previous)
-    if not new_admins and not zone_vnics.find_vnics(host, params.zone, config_versions(params)):
+    if not new_admins and not zone_vnic_cleanup.find_vnics(host, params.zone, config_versions(params)):
         return
     with zone_lock(params.zone, wait=False) as has_lock:
         if not has_lock:
             return
         existing = zones.list_zones(host.run).get(params.zone)
         if is_inactive(params.zone, existing):
-            zone_vnics.delete_vnics(host, params.zone, config_versions(params))
+            zone_vnic_cleanup.delete_vnics(host, params.zone, config_versions(params))
         if new_admins and existing is not None and existing.state == "configured":
             configure_zone(host, params, existing)
 
@@ -371,12 +371,12 @@ def probe(host: Host, params: Params) -> State:
 def manual_edit_warning(host: Host, params: Params) -> str:
     """Return a warning if the zone was changed by hand with zonecfg, or else ""."""
     copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
-    if not zone_edits.is_edited(host, params.zone, copy):
+    if not manual_zonecfg_edits.is_edited(host, params.zone, copy):
         return ""
     return (
         f"zone {params.zone} was changed with zonecfg on this host, and would move without the change: add it to "
         f"{params.config} and run 'sundog apply', or undo it; 'zonecfg -z {params.zone} export | diff "
-        f"{copy}{zone_edits.EXPORT_SUFFIX} -' shows it"
+        f"{copy}{manual_zonecfg_edits.EXPORT_SUFFIX} -' shows it"
     )
 
 
@@ -541,7 +541,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         problems += [parent] if parent is not None else []
     problems += zone_requirements.requirement_problems(host, params.zone, known, text)
     if is_inactive(params.zone, existing):
-        problems += zone_vnics.leftover_problems(host, params.zone, config_versions(params))
+        problems += zone_vnic_cleanup.leftover_problems(host, params.zone, config_versions(params))
     if existing is not None and existing.state not in INACTIVE_STATES:
         problems.append(
             Problem(

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Mapping, NamedTuple, Optional, Sequ
 from sundog.config.fields import PoolName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, accept
-from sundog.resource.parts import pool_mount_check, pool_mounting, restored_pools
+from sundog.resource.parts import first_import_after_restore, pool_mount_check, pool_mounting
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, zfs, zpool
 from sundog.system.log import log
@@ -68,7 +68,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
     Raises PoolInUse, PoolNotFound, PoolForeign, PoolSuspended, PoolStale, PoolDiverged, PlaceTaken, CommandFailed.
     """
-    permit = restored_pools.checked_permit(host, params.pool, permit)
+    permit = first_import_after_restore.checked_permit(host, params.pool, permit)
     guid = permit.known.get(identity_key(params), "")
     imported = zpool.list_imported(host.run).get(params.pool)
     if imported is None:
@@ -380,7 +380,7 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
         if failed.done.timed_out:
             return problems
         raise
-    problems += restored_pools.import_problems(params.pool, listed, known)
+    problems += first_import_after_restore.import_problems(params.pool, listed, known)
     return [
         *problems,
         *listing_problems(params, listed, known.get(identity_key(params), "")),

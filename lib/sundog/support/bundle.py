@@ -141,7 +141,7 @@ def list_parts(session: DiagnosticClient) -> list[BundlePart]:
 
 def cluster_log(session: DiagnosticClient) -> str:
     from sundog.incident.journal_entries import RECENT_ENTRIES, EntryFilter
-    from sundog.support.journal_queries import read_cluster_journal
+    from sundog.support.fetch_journal_entries import read_cluster_journal
 
     return "".join(
         json.dumps(entry) + "\n" for entry in read_cluster_journal(session, RECENT_ENTRIES, False, EntryFilter())

@@ -12,7 +12,7 @@ from sundog.solaris import os_release
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
 from sundog.solaris.zone import zones
-from sundog.trial import address, coordinator, pool, zone
+from sundog.trial import address, failover_through_coordinator, pool, zone
 from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
 from sundog.trial.command_recorder import CommandRecorder
 from sundog.version import VERSION
@@ -36,7 +36,7 @@ class TrialActions:
         self.made = CreatedObjects(folder)
         self.pool, self.zone = pool.TrialPool(self.host, self.made), zone.TrialZone(self.host, self.made)
         self.address = address.TrialAddress(self.host, self.made)
-        self.coordinator = coordinator.TrialCoordinator(run, self.made)
+        self.coordinator = failover_through_coordinator.TrialCoordinator(run, self.made)
         self.begun = False
         run.hopeless = lambda: self.disk_full_error() is not None
         self.things: dict[str, Thing] = {"pool": self.pool, "zone": self.zone, "address": self.address}
@@ -76,7 +76,7 @@ class TrialActions:
             "sundog": VERSION,
             "hostid": self.host.hostid(),
             "groups": running_groups(self.run),
-            "coordinator_obstacle": coordinator.unavailable_reason(self.run),
+            "coordinator_obstacle": failover_through_coordinator.unavailable_reason(self.run),
         }
 
     def do_open(self) -> None:
@@ -241,7 +241,7 @@ class TrialActions:
         """Remove one object by name. Raises SundogError, OSError."""
         self.remove(self.coordinator if thing == "coordinator" else self.things[thing])
 
-    def remove(self, thing: Union[Thing, coordinator.TrialCoordinator]) -> None:
+    def remove(self, thing: Union[Thing, failover_through_coordinator.TrialCoordinator]) -> None:
         """Remove one object, unless a full disk prevents it. Raises SundogError, OSError."""
         stuck = None if thing is self.address else self.disk_full_error()
         if stuck is not None:  # each command would hang for minutes

@@ -13,7 +13,7 @@ from sundog.directories import is_own_file
 from sundog.errors import SundogError
 from sundog.kinds import Condition, Permit
 from sundog.resource import zone as resource
-from sundog.resource.parts import zone_edits
+from sundog.resource.parts import manual_zonecfg_edits
 from sundog.resource.parts.zone_attach import release_zone
 from sundog.resource.parts.zone_file import ZoneFile
 from sundog.solaris.host import Host
@@ -140,7 +140,7 @@ class TrialZone:
                     release_zone(self.host, NAME, get_brand(existing.brand))
             zones.delete_config(self.host.run, NAME)
         logs = [path for pattern in LOGS for path in glob.glob(pattern) if is_own_file(path)]
-        zone_edits.delete_baseline(f"{resource.CONFIG_COPIES_DIR}/{NAME}")
+        manual_zonecfg_edits.delete_baseline(f"{resource.CONFIG_COPIES_DIR}/{NAME}")
         for path in (FILE, f"{resource.CONFIG_COPIES_DIR}/{NAME}", *logs):
             if os.path.lexists(path):
                 os.unlink(path)

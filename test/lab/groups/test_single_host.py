@@ -10,7 +10,7 @@ pytestmark = pytest.mark.lab
 #: Runs many monitors in one process. A command for each would take most of the test's time.
 RUN_MONITORS = """import json, sys
 sys.path.insert(0, "/usr/lib/sundog/lib")
-from sundog.monitord.child_process_queries import tried
+from sundog.monitord.history_and_test_queries import tried
 print(json.dumps([tried(spec) for spec in json.load(sys.stdin)]))
 """
 

@@ -20,7 +20,7 @@ from sundog.core.ledger.ledger import ONLINE, Ledger
 from sundog.core.ledger.maintenance import find_drain
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.vote import voters
-from sundog.health import assessment, check_problems, core_evidence
+from sundog.health import assessment, core_evidence, health_check_problems
 from sundog.health.evidence import Evidence, FenceTest, NodeReport
 from sundog.health.problem import Problem, overall_health
 from sundog.health.problem_codes import OK
@@ -168,7 +168,7 @@ def _report(world: "World", machine: "Machine") -> NodeReport:
             }
             for resource in states
         }
-        problems += check_problems.find_group_check_problems(
+        problems += health_check_problems.find_group_check_problems(
             node.cluster.groups[group], name, node.ledger, states, rows, 0.0
         )
     tests = tuple(

@@ -14,11 +14,10 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_TIMEOUT_S = (
-    5.0  # as daemon/event_loop.py waits for the leader's replies, and daemon/handover/vote_handover.py for the ledger
-)
+# as daemon/event_loop.py waits for the leader's replies, and daemon/handover/keep_quorum_at_shutdown.py for the ledger
+_TIMEOUT_S = 5.0
 _POLL_S = 0.05
-_REPLY_TIMEOUTS = 2  # in L, as in daemon/handover/vote_handover.py
+_REPLY_TIMEOUTS = 2  # in L, as in daemon/handover/keep_quorum_at_shutdown.py
 
 
 class ShutdownFaults:
@@ -87,8 +86,8 @@ class ShutdownFaults:
         self.later(_POLL_S, lambda: self._await_groups_stopped(machine, run, until))
 
     def _hand_over_vote(self, machine: "Machine", run: int) -> None:
-        """Keep voting until no other node needs this vote or there is no leader, as daemon/handover/vote_handover.py
-        does.
+        """Keep voting until no other node needs this vote or there is no leader, as
+        daemon/handover/keep_quorum_at_shutdown.py does.
         """
         if not self._is_same_run(machine, run):
             self._report_preflight(machine)

@@ -22,7 +22,7 @@ from sundog.core.messages.requests import (
     StartCluster,
     StopCluster,
 )
-from sundog.health import check_problems, group_problems, redundancy
+from sundog.health import group_problems, health_check_problems, redundancy
 from sundog.health.problem import overall_health
 
 SETTLES_S = 8.0
@@ -187,7 +187,7 @@ def nothing(*_: object) -> tuple[()]:
         (
             [
                 (group_problems, "find_group_problems"),
-                (check_problems, "find_group_check_problems"),
+                (health_check_problems, "find_group_check_problems"),
                 (redundancy, "_standby_problems"),
             ],
             group_fails_everywhere,

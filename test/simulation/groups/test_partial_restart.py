@@ -8,7 +8,7 @@ from simulation.groups.test_added_resources import site
 from simulation.groups.test_configurations import take_offline
 from simulation.world_builder import with_address
 from sundog.config.fields import Cidr
-from sundog.core.lead import change_probation
+from sundog.core.lead import config_change_probation
 from sundog.core.ledger import formats
 from sundog.core.messages.requests import BeginProbation, EndProbation
 
@@ -93,7 +93,7 @@ def test_both_groups_get_their_new_resources_despite_a_fault_during_the_change(s
 
 def failed_on_probation():
     world = site(1)
-    mark = change_probation.make_mark("n3", world.machines["n3"].node.ledger.config_version)
+    mark = config_change_probation.make_mark("n3", world.machines["n3"].node.ledger.config_version)
     assert world.await_reply(world.submit(BeginProbation(("a",), mark), at="n3")).ok
     world.failing.add(("n1", "a", "start"))
     world.ask("restart", "a", at="n3")

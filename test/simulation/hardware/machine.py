@@ -79,7 +79,7 @@ class Machine(SimulatedHost):
         return not self._effects
 
     def is_compatible_with(self, other: "Machine") -> bool:
-        """Return whether the two hosts accept each other's frames, as net/cluster_ids.py decides."""
+        """Return whether the two hosts accept each other's frames, as net/frame_cluster_id.py decides."""
         return self.timing.timeout_s == other.timing.timeout_s or any(
             machine.node is not None and machine.node.ledger.timeouts is not None for machine in (self, other)
         )
@@ -226,8 +226,8 @@ class Machine(SimulatedHost):
         self.leased_by = node._following.leased_by
 
     def _attach(self, node: Node) -> None:
-        """Ask to attach as daemon/handover/detach.py does: once this run has armed failfast, until the ledger records
-        it.
+        """Ask to attach as daemon/handover/detach_leaving_groups_running.py does: once this run has armed failfast,
+        until the ledger records it.
         """
         if (
             node.ledger.is_detached(self.name, self.boot_id)

@@ -89,7 +89,7 @@ class Mirror:
             half.reported_s = 0.0
 
     def accept_loss(self, group: str, node: str, at: str = "") -> Optional[str]:
-        """Accept data loss as daemon/operations/stale_devices.py does.
+        """Accept data loss as daemon/operations/accept_data_loss.py does.
 
         Return the request's key, or None if there is no loss.
         """
@@ -138,7 +138,7 @@ class Mirror:
         half.is_accepted = False
 
     def check(self, machine: "Machine", group: str) -> None:
-        """Check the pool's devices as daemon/groups/pool_devices.py does."""
+        """Check the pool's devices as daemon/groups/pool_device_tracking.py does."""
         node = machine.node
         if node is None or self.owner is not machine or node.ledger.format < formats.THIRD:
             return

@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 
-from sundog.backup import old_votes
+from sundog.backup import clear_quorum_devices
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Block
@@ -28,7 +28,7 @@ def cleanup():
 
 def survey(cleanup, holder, force=()):
     cluster = Cluster("shop", "", dict.fromkeys(NODES), {}, {}, holders={holder.name: holder})
-    found = old_votes.QuorumDeviceSurvey(cluster, "n1", KEY, {}, force, cleanup)
+    found = clear_quorum_devices.QuorumDeviceSurvey(cluster, "n1", KEY, {}, force, cleanup)
     found.inspect_all()
     return found
 
@@ -56,11 +56,11 @@ def test_an_old_ledger_is_cleared_unless_it_is_written_to(cleanup, tmp_path, kin
     old_life = node.store_id
     stale = survey(cleanup, holder).stale
     assert [one.ledger.version for one in stale] == [7]
-    before = old_votes.snapshot(stale)
-    old_votes.require_unchanged(stale, before)
+    before = clear_quorum_devices.snapshot(stale)
+    clear_quorum_devices.require_unchanged(stale, before)
     node.exchange(block(3))
     with pytest.raises(SundogError, match="is in use"):
-        old_votes.require_unchanged(stale, before)
+        clear_quorum_devices.require_unchanged(stale, before)
     stale[0].clear()
     assert node.exchange(None) == () and node.store_id != old_life
 

@@ -9,7 +9,7 @@ import pytest
 from sundog.control.rights import Denied, Rights, check_permission, filter_reply
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.groups.state_machine_types import InstanceStatus
-from sundog.daemon.operations import resources
+from sundog.daemon.operations import resource_list_and_restart
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.coordinator import group, status
 from unit.daemon import test_three_nodes
@@ -145,5 +145,5 @@ def test_a_stopped_resource_is_not_listed_with_its_last_good_check(state, checke
     daemon = SimpleNamespace(node=SimpleNamespace(ledger=Ledger()))
     web = SimpleNamespace(name="web", resources=[SimpleNamespace(name="app", type="exec", needs=())])
     seen = {"resources": {"app": state}, "watch": {"app": {"state": checked, "said": "696"}}}
-    (row,) = resources._resource_rows(daemon, web, "n1", seen)
+    (row,) = resource_list_and_restart._resource_rows(daemon, web, "n1", seen)
     assert (row["state"], row["health"], row["said"]) == (state, shown, "696" if shown else "")

@@ -10,7 +10,7 @@ import pytest
 
 from sundog.control import client
 from sundog.control.rights import Denied, Rights, check_permission
-from sundog.daemon import control_server, rate_limits
+from sundog.daemon import control_server, user_request_rate_limits
 from unit.control.fake_daemon import UIDS, coordinator, install_users
 from unit.daemon.test_three_nodes import run_on_three_nodes
 
@@ -85,7 +85,9 @@ def test_request_explain_is_not_journalled_or_counted_as_an_action(tmp_path, mon
         return {"ok": True, "text": "", "verdicts": {"n1": "chosen"}}
 
     counted = []
-    monkeypatch.setattr(rate_limits.RateLimiter, "count_request", lambda self, user, rights, name: counted.append(name))
+    monkeypatch.setattr(
+        user_request_rate_limits.RateLimiter, "count_request", lambda self, user, rights, name: counted.append(name)
+    )
     monkeypatch.setattr(control_server, "peer_uid", lambda connection: UIDS["reader"])
     with coordinator(tmp_path) as desk:
         install_users(monkeypatch)

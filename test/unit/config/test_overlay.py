@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.cli.main import run
-from sundog.config.overlay import Overlay
+from sundog.config.rename_overlay import Overlay
 from sundog.errors import ConfigProblem
 from unit.two_nodes import WITNESS
 

@@ -18,7 +18,7 @@ from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness_config import WitnessConfig
 from sundog.config.witness_config import validate as examine_witness
 from sundog.daemon import start
-from sundog.daemon.quorum.devices import worker_factory
+from sundog.daemon.quorum.worker_manager import worker_factory
 from sundog.errors import ConfigProblem
 from sundog.support.host.prerequisites import check_quorum_device
 from unit.two_nodes import TWO, WITNESS, cluster, read

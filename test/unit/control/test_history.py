@@ -18,7 +18,7 @@ from sundog.incident import journal_entries
 from sundog.incident.correlate import format_timestamp
 from sundog.incident.failover_timeline import STARTED, GroupMove, TimelinePhase, with_steps
 from sundog.journal import writer as journal
-from sundog.support import journal_queries, peer_queries
+from sundog.support import direct_peer_queries, fetch_journal_entries
 from unit.daemon.test_three_nodes import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
@@ -68,8 +68,8 @@ def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path
         for wrong in ({"lines": -1}, {"since": "soon"}, {"since": "999999999h"}, {"until": "0001-01-01T00:00+10:00"}):
             assert not (await one.ask(op="journal", **wrong))["ok"]
 
-        monkeypatch.setattr(journal_queries, "POLL_S", 0.02)
-        followed = journal_queries.read_cluster_journal(
+        monkeypatch.setattr(fetch_journal_entries, "POLL_S", 0.02)
+        followed = fetch_journal_entries.read_cluster_journal(
             Session(one.smf.control), 1, True, journal_entries.EntryFilter(codes=("NOTE",))
         )
         assert "Backup of n1" in (await asyncio.to_thread(next, followed))["text"]
@@ -78,8 +78,8 @@ def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path
             assert text in (await asyncio.to_thread(next, followed))["text"]
 
         await three.kill()
-        monkeypatch.setattr(peer_queries, "can_query_peers", lambda control: True)
-        monkeypatch.setattr(peer_queries, "TIMEOUT_S", 20)
+        monkeypatch.setattr(direct_peer_queries, "can_query_peers", lambda control: True)
+        monkeypatch.setattr(direct_peer_queries, "TIMEOUT_S", 20)
         monkeypatch.setattr(peer_requests, "load_peer_client", lambda path: three.run.daemon.peers)
         monkeypatch.setattr(journal_entries, "JOURNAL", os.path.join(three.paths.var, "journal"))
         assert (await sundog(three, "log", "--grep", "backup"))[1].count("Backup") == 3
@@ -146,8 +146,8 @@ def test_log_continues_after_the_clocks_are_set_back(tmp_path, sundog, monkeypat
         await wait_until_settled(cluster)
         one, two, _ = cluster.machines
         await two.ask(op="note", text="before")
-        monkeypatch.setattr(journal_queries, "POLL_S", 0.02)
-        followed = journal_queries.read_cluster_journal(
+        monkeypatch.setattr(fetch_journal_entries, "POLL_S", 0.02)
+        followed = fetch_journal_entries.read_cluster_journal(
             Session(one.smf.control), 1, True, journal_entries.EntryFilter(codes=("NOTE",))
         )
         before = await asyncio.to_thread(next, followed)

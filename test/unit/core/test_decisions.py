@@ -34,7 +34,7 @@ from sundog.core.messages.requests import LeaderRequest
 from sundog.core.placement import group_placement, state_transitions
 from sundog.core.recovery import failure_records
 from sundog.core.vote import leader_time_limits, voters
-from sundog.core.vote.reconfiguration import VoterPresence
+from sundog.core.vote.voter_changes import VoterPresence
 
 DIED = Cause(RESOURCE_FAILED, detail="died")
 SILENT = Cause(OTHER, detail="n1 was silent")

@@ -5,7 +5,7 @@ import pytest
 from sundog.core.lead.operator_requests import answer_query
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.member.open_requests import OpenRequests
+from sundog.core.member.pending_operator_requests import OpenRequests
 from sundog.core.messages.frames import Told
 from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.request_codec import parse_command

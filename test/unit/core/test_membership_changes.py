@@ -12,7 +12,7 @@ from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member.membership import Membership
 from sundog.core.messages.frames import GroupReport, Heartbeat, Told
 from sundog.core.messages.requests import ApplyConfiguration, RequestEnvelope
-from sundog.core.vote.reconfiguration import VoterPresence
+from sundog.core.vote.voter_changes import VoterPresence
 from unit.core.instant_cluster import CLUSTER, NODES
 
 STORE_IDS = {"n1": "a", "n2": "a"}

@@ -9,16 +9,16 @@ from sundog.core.ledger import incarnation
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member import join
 from sundog.core.messages.frames import Block
-from sundog.core.vote import reconfiguration, voters
+from sundog.core.vote import voter_changes, voters
 from sundog.core.vote.paxos import merge_blocks, required_sets
-from sundog.core.vote.reconfiguration import VoterPresence
+from sundog.core.vote.voter_changes import VoterPresence
 
 ABC = {"a": "1", "b": "1", "c": "1"}
 LEDGER = Ledger(4, 1, "d", voters=ABC)
 
 
-def step(ledger: Ledger, wanted: tuple[str, ...], **present: object) -> reconfiguration.ReconfigurationStep:
-    return reconfiguration.next_step(ledger, wanted, VoterPresence(**present))  # type: ignore[arg-type]
+def step(ledger: Ledger, wanted: tuple[str, ...], **present: object) -> voter_changes.ReconfigurationStep:
+    return voter_changes.next_step(ledger, wanted, VoterPresence(**present))  # type: ignore[arg-type]
 
 
 def test_response_with_another_store_id_is_not_a_vote() -> None:
@@ -107,9 +107,9 @@ def test_last_node_does_not_depend_on_a_quorum_disk_until_another_node_returns()
 
 
 def test_configuration_with_silent_voters_is_refused_unless_they_are_new() -> None:
-    assert "silent: b" in (reconfiguration.check_configuration(LEDGER, ("a", "b"), {"a": "1", "c": "1"}) or "")
-    assert reconfiguration.check_configuration(LEDGER, ("a", "d", "e"), {"a": "1"}) is None
-    assert reconfiguration.check_configuration(LEDGER, ("a", "b", "c"), {}) is None
+    assert "silent: b" in (voter_changes.check_configuration(LEDGER, ("a", "b"), {"a": "1", "c": "1"}) or "")
+    assert voter_changes.check_configuration(LEDGER, ("a", "d", "e"), {"a": "1"}) is None
+    assert voter_changes.check_configuration(LEDGER, ("a", "b", "c"), {}) is None
 
 
 def test_voter_keeps_the_newer_ledger_and_the_higher_ballot_of_a_writer() -> None:

@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from sundog.daemon import disk_reserve
+from sundog.daemon import disk_space_reserve
 
 
 def contents(folder):
@@ -15,9 +15,9 @@ def contents(folder):
 
 @pytest.fixture
 def filled(tmp_path):
-    space = disk_reserve.DiskReserve(str(tmp_path), lambda text: None)
+    space = disk_space_reserve.DiskReserve(str(tmp_path), lambda text: None)
     space.fill()
-    for number in range(1, disk_reserve.PIECE_COUNT + 1):
+    for number in range(1, disk_space_reserve.PIECE_COUNT + 1):
         os.utime(tmp_path / f"reserve.{number}", (number, number))
     return space
 
@@ -28,14 +28,16 @@ def test_running_coordinator_rewrites_every_piece(tmp_path, filled, monkeypatch)
 
     async def sleep(seconds):
         rounds.append(seconds)
-        if sum(rounds) >= disk_reserve.PIECE_COUNT * 3600:
+        if sum(rounds) >= disk_space_reserve.PIECE_COUNT * 3600:
             raise asyncio.CancelledError
 
     monkeypatch.setattr(asyncio, "sleep", sleep)
     with pytest.raises(asyncio.CancelledError):
         asyncio.run(filled.keep_filled())
     present = contents(tmp_path)
-    assert present.keys() == snapshot.keys() and {len(one) for one in present.values()} == {disk_reserve.PIECE_BYTES}
+    assert present.keys() == snapshot.keys() and {len(one) for one in present.values()} == {
+        disk_space_reserve.PIECE_BYTES
+    }
     assert not set(present.values()) & set(snapshot.values())
 
 
@@ -44,6 +46,6 @@ def test_newest_piece_is_released_first(tmp_path, filled, monkeypatch):
         if (tmp_path / "reserve.4").exists():
             raise OSError(errno.ENOSPC, "No space left on device")
 
-    monkeypatch.setattr(disk_reserve, "_PAUSE_S", 0)
+    monkeypatch.setattr(disk_space_reserve, "_PAUSE_S", 0)
     filled.write(attempt)
     assert sorted(contents(tmp_path)) == ["reserve.1", "reserve.2", "reserve.3"]

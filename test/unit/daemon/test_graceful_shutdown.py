@@ -14,7 +14,7 @@ from sundog.core.messages.effects import SetDeadline
 from sundog.daemon.effect_handlers import EffectRunner
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.groups.state_machine import InstanceStatus
-from sundog.daemon.handover import group_handover
+from sundog.daemon.handover import move_groups_at_shutdown
 from sundog.errors import SundogError
 from unit.core.earlier_leader import forget_requests
 from unit.daemon import test_three_nodes
@@ -279,7 +279,7 @@ def test_last_node_keeps_its_group_when_the_others_are_disabled_in_turn(
 
 
 def test_shutdown_waits_for_a_group_with_blocking_processes(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(group_handover, "_FIRST_RETRY_S", 0.3)
+    monkeypatch.setattr(move_groups_at_shutdown, "_FIRST_RETRY_S", 0.3)
 
     async def scene(cluster: ThreeNodes) -> None:
         node = await wait_until_online(cluster, "n1")

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from sundog.core.messages.frames import LedgerIs
-from sundog.daemon.handover import group_handover
+from sundog.daemon.handover import move_groups_at_shutdown
 from sundog.net.heartbeat_links import HeartbeatLinks
 from unit.daemon.test_graceful_shutdown import wait_until_online
 from unit.daemon.test_three_nodes import ThreeNodes, run_on_three_nodes
@@ -37,7 +37,7 @@ def test_drain_ends_when_its_time_expires(tmp_path: Any, monkeypatch: pytest.Mon
 def test_disabled_coordinator_keeps_running_for_a_suspended_group_that_may_fail_over(
     tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(group_handover, "_FIRST_RETRY_S", 0.3)
+    monkeypatch.setattr(move_groups_at_shutdown, "_FIRST_RETRY_S", 0.3)
 
     async def scene(cluster: ThreeNodes) -> None:
         one = await wait_until_online(cluster, "n1")

@@ -15,8 +15,8 @@ from sundog.config.model import DiskHolder
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import STARTING
 from sundog.daemon.boot_identity import load_stored_state
-from sundog.daemon.config.bundle import BundleStore
-from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
+from sundog.daemon.config.bundle_store_and_transfer import BundleStore
+from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.vote_store import VoteStore
 from sundog.journal.writer import JournalWriter
 from sundog.net.key_files import load_key

@@ -1,6 +1,6 @@
 """The order in which voters may shut down, when one or all of them are stopped."""
 
-from sundog.daemon.handover.vote_handover import ShutdownView, is_vote_needed, shutdown_round
+from sundog.daemon.handover.keep_quorum_at_shutdown import ShutdownView, is_vote_needed, shutdown_round
 
 THREE = {"n1": "a", "n2": "b", "n3": "c"}
 DISK = {"n1": "a", "n2": "b", "disk1": "d"}

@@ -7,7 +7,7 @@ import pytest
 from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
-from sundog.health import check_problems, evidence_codec
+from sundog.health import evidence_codec, health_check_problems
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem
 
@@ -43,7 +43,7 @@ def paused(*names):
     ],
 )
 def test_the_problems_of_an_online_group(state, page, maintenance, online_s, expected):
-    found = check_problems.find_group_check_problems(
+    found = health_check_problems.find_group_check_problems(
         WEB, "n1", paused(*maintenance), {"app": state}, {"page": page}, online_s
     )
     assert [(one.code, one.planned) for one in found] == expected
@@ -60,7 +60,7 @@ def test_the_problems_of_an_online_group(state, page, maintenance, online_s, exp
 )
 def test_the_problems_of_a_monitor_of_the_host(state, maintenance, expected):
     cluster = Cluster("shop", "key", {}, {}, {}, monitors=(PAGE,))
-    found = check_problems.find_host_monitor_problems(cluster, "n1", paused(*maintenance), {"page": row(state)})
+    found = health_check_problems.find_host_monitor_problems(cluster, "n1", paused(*maintenance), {"page": row(state)})
     assert [(one.code, one.planned) for one in found] == expected
 
 

@@ -5,7 +5,7 @@ import threading
 from types import SimpleNamespace
 
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.health_reports.internal_errors import InternalErrors
+from sundog.daemon.health_reports.exception_guard import InternalErrors
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
 from sundog.journal.writer import make_entry

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from sundog.cli import invite, join
 from sundog.cli.main import run, sundog
-from sundog.joining import authentication, host_discovery, inviting_cluster
+from sundog.joining import authentication, host_discovery, inviter_cluster_access
 from sundog.joining.node_paths import NodePaths
 
 KEY = "c3Vu" * 10 + "c3U=\n"
@@ -33,7 +33,7 @@ def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Nod
     monkeypatch.setattr(authentication, "ROUNDS", 1000)
     monkeypatch.setattr(invite, "PLACES", first)
     monkeypatch.setattr(join, "PLACES", second)
-    monkeypatch.setattr(inviting_cluster, "local_node_name", lambda: "n1")
+    monkeypatch.setattr(inviter_cluster_access, "local_node_name", lambda: "n1")
     monkeypatch.setattr(
         host_discovery, "local_node_name", lambda: "n2" if threading.current_thread().name == "n2" else "n1"
     )

@@ -12,10 +12,10 @@ import pytest
 from sundog.config.load import validate_file
 from sundog.control.client import Control
 from sundog.errors import SundogError
-from sundog.joining import authentication, invitation_code, inviting_cluster, listener
+from sundog.joining import authentication, invitation_code, inviter_cluster_access, listener
 from sundog.joining.admission import JoiningHost, NotAdmitted, parse_joining_host
 from sundog.joining.inviter import Inviter
-from sundog.joining.inviting_cluster import InvitingCluster
+from sundog.joining.inviter_cluster_access import InvitingCluster
 from sundog.joining.joiner import JoinOffer, NotJoined, join_cluster
 from sundog.joining.joiner_connect import JoinHandshakeFailed, connect_to_inviter
 from sundog.joining.json_connection import JoinConnectionLost
@@ -76,7 +76,7 @@ class Site(NamedTuple):
 def site(tmp_path: Path, paper: TemporaryCertificate, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
     monkeypatch.setattr(authentication, "ROUNDS", 1000)
     monkeypatch.setattr(listener, "_FAILURE_DELAY_S", 0.0)
-    monkeypatch.setattr(inviting_cluster, "local_node_name", lambda: "n1")
+    monkeypatch.setattr(inviter_cluster_access, "local_node_name", lambda: "n1")
     etc = tmp_path / "n1"
     other = tmp_path / "n2"
     etc.mkdir()

@@ -10,7 +10,7 @@ from typing import Iterator
 
 import pytest
 
-from sundog.backup import old_votes
+from sundog.backup import clear_quorum_devices
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.messages.frames import Block
@@ -310,8 +310,8 @@ def test_only_the_ledger_for_the_next_ballot_is_kept() -> None:
 
 
 def test_a_restore_deletes_the_old_ledger_unless_it_is_written_to(nodes: Nodes) -> None:
-    def stale(cleanup: ExitStack) -> list[old_votes.StaleQuorumDevice]:
-        survey = old_votes.QuorumDeviceSurvey(
+    def stale(cleanup: ExitStack) -> list[clear_quorum_devices.StaleQuorumDevice]:
+        survey = clear_quorum_devices.QuorumDeviceSurvey(
             Cluster("shop", "", {}, {}, {}, holders={"zookeeper": nodes.holder}), "n1", KEY, {}, (), cleanup
         )
         survey.inspect_all()

@@ -4,7 +4,7 @@ import pytest
 
 from sundog.kinds import Permit
 from sundog.resource import zpool
-from sundog.resource.parts import restored_pools
+from sundog.resource.parts import first_import_after_restore
 from unit.resource.test_pool_identity import AWAY, NOTHING, OLD, OURS, POOL, import_listing
 from unit.scripted import host
 
@@ -15,8 +15,8 @@ UNEXPORTED = WHOLE[1].replace(" config:", " status: The pool was last accessed b
 
 @pytest.fixture(autouse=True)
 def pending(tmp_path, monkeypatch):
-    monkeypatch.setattr(restored_pools, "DIRECTORY", str(tmp_path / "restored"))
-    restored_pools.mark_pending({"tank": OURS})
+    monkeypatch.setattr(first_import_after_restore, "DIRECTORY", str(tmp_path / "restored"))
+    first_import_after_restore.mark_pending({"tank": OURS})
 
 
 def imports(listing, permit=FORCED):
@@ -40,10 +40,10 @@ def test_the_first_import_is_by_guid_and_never_forced():
     ],
 )
 def test_a_doubtful_pool_is_refused(listing):
-    with pytest.raises(restored_pools.PoolUnverified):
+    with pytest.raises(first_import_after_restore.PoolUnverified):
         imports(listing)
 
 
 def test_a_pool_that_the_new_ledger_knows_is_like_any_other():
     assert imports((0, UNEXPORTED, ""), FORCED._replace(known={"pool tank": OURS})) == [f"-f {OURS} tank"]
-    assert restored_pools.pending_pools() == {}
+    assert first_import_after_restore.pending_pools() == {}

@@ -16,7 +16,7 @@ from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import dependencies
-from sundog.core.lead import change_probation, fence_requests
+from sundog.core.lead import config_change_probation, fence_requests
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes, formats, state_change_causes
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
@@ -62,7 +62,9 @@ def _decide_recovery(
     finding = report.finding
     assert entry.owner is not None
     if entry.probation:
-        return entry.with_causes(*state_change_causes.unhealthy_causes(entry.owner, finding, change_probation.REASON))
+        return entry.with_causes(
+            *state_change_causes.unhealthy_causes(entry.owner, finding, config_change_probation.REASON)
+        )
     host_fault = report.cause == failure_causes.HOST_FAULT
     needed = None if host_fault or action == RESET else dependencies.first_failing(group, draft.ledger)
     if needed is not None:

@@ -19,7 +19,7 @@ from sundog.core.lead.split_brain import SplitBrainView
 from sundog.core.ledger import lease
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
-from sundog.core.member.open_requests import OpenRequests
+from sundog.core.member.pending_operator_requests import OpenRequests
 from sundog.core.messages import request_codec
 from sundog.core.messages.effects import Effect, JournalMessage, Send
 from sundog.core.messages.events import FenceDone
@@ -28,7 +28,7 @@ from sundog.core.messages.requests import QueryStandbys, RequestEnvelope
 from sundog.core.placement.manual_start import ColdStart
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
-from sundog.core.vote.reconfiguration import VoterPresence
+from sundog.core.vote.voter_changes import VoterPresence
 
 #: Arrival time, node, boot ID and the heartbeat itself.
 PendingHeartbeat = tuple[float, str, str, Heartbeat]

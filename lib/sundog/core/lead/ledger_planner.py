@@ -14,8 +14,8 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import exclusive_resources, pool_device_records
 from sundog.core.lead import (
-    change_probation,
     cluster_stop,
+    config_change_probation,
     coordinator_detach,
     data_loss_consent,
     failback,
@@ -23,12 +23,12 @@ from sundog.core.lead import (
     failure_clearing,
     fencing,
     forced_quorum,
-    group_starts,
     maintenance,
     node_removal,
     operator_requests,
     request_handlers,
     split_brain,
+    start_and_retry_groups,
     strays,
     timeout_change,
     vote_handover,
@@ -42,10 +42,16 @@ from sundog.core.messages.effects import Effect, JournalMessage, Send
 from sundog.core.messages.frames import Refused, Told
 from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.requests import RequestEnvelope
-from sundog.core.placement import dependent_stops, group_placement, group_restarts, manual_start, state_transitions
+from sundog.core.placement import (
+    dependent_stops,
+    group_placement,
+    manual_start,
+    pending_restart_marks,
+    state_transitions,
+)
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
-from sundog.core.vote import ping_tie_breaker, reconfiguration, voters
+from sundog.core.vote import ping_tie_breaker, voter_changes, voters
 
 #: A node that has been silent for this fraction of the timeout gets no group. A new leader waits _SETTLE_BEATS
 #: heartbeat intervals before it places any group.
@@ -61,7 +67,7 @@ def make_plan(
     ledger: Ledger,
     asks: Mapping[str, tuple[str, RequestEnvelope]],
     learned: failure_records.FailureTimes,
-    present: reconfiguration.VoterPresence,
+    present: voter_changes.VoterPresence,
 ) -> PlanDraft:
     """Return the draft of the next ledger. Its version is unchanged if there is nothing to change."""
     draft = PlanDraft(ledger)
@@ -103,8 +109,8 @@ def make_plan(
         nodes = node_availability(view, draft.ledger)
     if draft.confirmed:
         fencing.plan_fencing(view, draft)
-    draft.ledger = change_probation.update_probations(ledger, draft.ledger)
-    draft.ledger = group_restarts.advance_restarts(view.cluster.groups, ledger, draft.ledger)
+    draft.ledger = config_change_probation.update_probations(ledger, draft.ledger)
+    draft.ledger = pending_restart_marks.advance_restarts(view.cluster.groups, ledger, draft.ledger)
     draft.ledger = cluster_stop.stop_new_groups(view.cluster, draft.ledger)
     draft.ledger = coordinator_detach.prune_detached(draft.ledger)
     timeout_change.update_timeouts(view, draft, ledger, present.agreed, away)
@@ -113,7 +119,7 @@ def make_plan(
         draft.wake_at = min(draft.wake_at, settled_at)
     else:
         draft.ledger = manual_start.hold_manual_groups(view.cluster, draft.ledger, interrupted)
-        group_starts.start_due_groups(view, draft, data_loss_consent.without_preflight(nodes, draft.ledger))
+        start_and_retry_groups.start_due_groups(view, draft, data_loss_consent.without_preflight(nodes, draft.ledger))
         _move_groups(view, draft, nodes)
     draft.ledger = dependent_stops.order_stops(view.cluster.groups, ledger, draft.ledger)
     draft.wake_at = min(draft.wake_at, view.now + _next_plan_delay_s(view, draft))
@@ -264,7 +270,7 @@ def _admit_nodes(view: LeaderView, draft: PlanDraft) -> None:
             draft.effects += _refuse_join(view, draft.ledger, node, decision)
         elif decision is None and view.now < view.peers.unresponsive_at(node, beat.boot_id):
             if join.is_restored(node, beat.boot_id, beat.incarnation, draft.ledger):
-                draft.ledger = reconfiguration.with_distrusted(draft.ledger, {node: draft.ledger.voters.get(node, "")})
+                draft.ledger = voter_changes.with_distrusted(draft.ledger, {node: draft.ledger.voters.get(node, "")})
             draft.ledger = draft.ledger.with_member(node, Member(beat.boot_id, beat.incarnation, beat.hostid))
             for group, entry in draft.ledger.groups.items():
                 if entry.owner == node and entry.state != OFFLINE and entry.boot_id != beat.boot_id:
@@ -282,8 +288,8 @@ def _refuse_join(view: LeaderView, ledger: Ledger, node: str, refused: Refused) 
 
 
 def _change_voters(
-    view: LeaderView, draft: PlanDraft, present: reconfiguration.VoterPresence
-) -> reconfiguration.VoterPresence:
+    view: LeaderView, draft: PlanDraft, present: voter_changes.VoterPresence
+) -> voter_changes.VoterPresence:
     present = replace(
         present,
         leaving=frozenset(view.leaving),
@@ -291,7 +297,7 @@ def _change_voters(
         devices=frozenset(view.cluster.holders),
         nodes=frozenset(view.cluster.nodes),
     )
-    step = reconfiguration.next_step(draft.ledger, node_removal.wanted_voters(view, draft.ledger), present)
+    step = voter_changes.next_step(draft.ledger, node_removal.wanted_voters(view, draft.ledger), present)
     draft.effects += vote_handover.journal_entries(draft.ledger, step.ledger, present.handing_over)
     draft.ledger = step.ledger
     draft.waits = step.waits

@@ -19,7 +19,7 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, Ledger, trun
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import ApplyConfiguration, PrepareRemoval
 from sundog.core.placement import group_placement
-from sundog.core.vote import reconfiguration, voters
+from sundog.core.vote import voter_changes, voters
 
 #: Stands for the configuration without the nodes, whose digest is not known before it is applied.
 _PENDING_DIGEST = "pending"
@@ -59,7 +59,7 @@ def prepare_removal(
     view: LeaderView,
     draft: PlanDraft,
     nodes: group_placement.NodeConditions,
-    present: reconfiguration.VoterPresence,
+    present: voter_changes.VoterPresence,
     refused: Optional[RequestOutcome],
 ) -> RequestOutcome:
     """Take the next step of a removal. The reply's text says what the nodes still have; it is empty when they can be
@@ -145,11 +145,11 @@ def _check_votes(
     going: Sequence[str],
     view: LeaderView,
     ledger: Ledger,
-    present: reconfiguration.VoterPresence,
+    present: voter_changes.VoterPresence,
 ) -> Optional[RequestOutcome]:
     """Check the remaining voters, and the final request as it will be judged when the nodes are empty."""
     left = tuple(name for name in voters.configured_names(view.cluster) if name not in going)
-    reason = reconfiguration.check_configuration(ledger, left, present.answering)
+    reason = voter_changes.check_configuration(ledger, left, present.answering)
     if reason is not None:
         return RequestOutcome(
             ledger,
@@ -157,7 +157,7 @@ def _check_votes(
             f"without {', '.join(going)} the cluster would have no quorum: {reason}",
             "see 'sundog quorum status'; bring the silent voters back, or add others first",
         )
-    emptied = replace(ledger, groups={}, voters=reconfiguration.without_voters(ledger.voters, going), next_voters={})
+    emptied = replace(ledger, groups={}, voters=voter_changes.without_voters(ledger.voters, going), next_voters={})
     apply = ApplyConfiguration(_PENDING_DIGEST, nodes=request.remaining, voters=request.voters, changes_members=True)
     final = operator_requests.apply_configuration(apply, base_digest, emptied, present)
     return None if final.ok else final

@@ -2,7 +2,7 @@
 
 The node stays in the configuration and in the ledger, so a host that returns from an old backup is still recognised.
 The vote of the old installation is revoked, because the new one does not remember what the old one acknowledged. The
-new installation has a new store ID, which core/vote/reconfiguration.py adds by an ordinary change of the voters.
+new installation has a new store ID, which core/vote/voter_changes.py adds by an ordinary change of the voters.
 """
 
 from dataclasses import replace
@@ -14,7 +14,7 @@ from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.requests import ReplaceNode
 from sundog.core.recovery import failure_records
-from sundog.core.vote import reconfiguration, voters
+from sundog.core.vote import voter_changes, voters
 
 
 def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledger: Ledger) -> RequestOutcome:
@@ -36,7 +36,7 @@ def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledge
     if voters.ARBITER not in ledger.voters:
         # The ping tie-breaker needs both nodes among the voters. With it, the old store ID is revoked when the new host
         # joins.
-        ledger = reconfiguration.with_distrusted(ledger, {node: ledger.voters.get(node, voters.NO_STORE)})
+        ledger = voter_changes.with_distrusted(ledger, {node: ledger.voters.get(node, voters.NO_STORE)})
     ledger = ledger.with_groups(
         {name: failure_records.clear_failures(entry, node) for name, entry in ledger.groups.items() if entry.failures}
     )

@@ -34,9 +34,15 @@ from sundog.core.messages.requests import (
     RestartGroup,
     UnknownRequest,
 )
-from sundog.core.placement import constraints, dependent_stops, group_placement, group_restarts, state_transitions
+from sundog.core.placement import (
+    constraints,
+    dependent_stops,
+    group_placement,
+    pending_restart_marks,
+    state_transitions,
+)
 from sundog.core.recovery import failure_records
-from sundog.core.vote import reconfiguration, voters
+from sundog.core.vote import voter_changes, voters
 
 
 @dataclass(frozen=True)
@@ -94,7 +100,7 @@ def _split_batch(batch: BatchRequest) -> list[GroupRequest]:
 
 
 def apply_configuration(
-    request: ApplyConfiguration, base_digest: str, ledger: Ledger, present: reconfiguration.VoterPresence
+    request: ApplyConfiguration, base_digest: str, ledger: Ledger, present: voter_changes.VoterPresence
 ) -> RequestOutcome:
     """Activate a configuration, or refuse it. The sender has compared it with the one of `base_digest`."""
     if request.digest == ledger.config_digest:
@@ -117,7 +123,7 @@ def apply_configuration(
     )
     if refused is not None:
         return refused
-    reason = reconfiguration.check_configuration(ledger, request.voters, present.answering) if request.voters else None
+    reason = voter_changes.check_configuration(ledger, request.voters, present.answering) if request.voters else None
     if reason is not None:
         return RequestOutcome(
             ledger,
@@ -154,7 +160,7 @@ def apply_configuration(
 
 
 def could_start_second_cluster(
-    request: ApplyConfiguration, ledger: Ledger, present: reconfiguration.VoterPresence
+    request: ApplyConfiguration, ledger: Ledger, present: voter_changes.VoterPresence
 ) -> bool:
     """Return whether a new node would find no voter that knows the ledger.
 
@@ -240,7 +246,7 @@ def _take_offline(
         new = new.with_causes(requested)
     if request.restarter and ledger.format >= formats.SECOND:
         new = (
-            group_restarts.begin_restart(entry, request.restarter)
+            pending_restart_marks.begin_restart(entry, request.restarter)
             if entry.wanted == ONLINE or entry.restarter
             else entry
         )
@@ -270,7 +276,9 @@ def _restart(
             f"sundog group online {name}",
             code=_maintenance_or(codes.WRONG_STATE, name, "", ledger),
         )
-    later = group_placement.place_group(group, nodes, ledger.with_group(name, group_restarts.request_start(entry)))
+    later = group_placement.place_group(
+        group, nodes, ledger.with_group(name, pending_restart_marks.request_start(entry))
+    )
     if later.node is None:
         return RequestOutcome(
             ledger,
@@ -287,7 +295,7 @@ def _restart(
             f"sundog group move {name}",
         )
     return RequestOutcome(
-        ledger.with_group(name, group_restarts.begin_restart(entry, group_restarts.LEADER)),
+        ledger.with_group(name, pending_restart_marks.begin_restart(entry, pending_restart_marks.LEADER)),
         True,
         f"group {name} restarts on {later.node}",
     )

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from typing import Any, Callable, Mapping, Optional, Union
 
 from sundog.core.lead import (
-    change_probation,
     cluster_stop,
+    config_change_probation,
     coordinator_detach,
     data_loss_consent,
     failure_clearing,
@@ -69,7 +69,7 @@ from sundog.core.messages.requests import (
     VacateNodes,
 )
 from sundog.core.placement import group_placement
-from sundog.core.vote import reconfiguration
+from sundog.core.vote import voter_changes
 
 
 @dataclass(frozen=True)
@@ -79,7 +79,7 @@ class RequestContext:
     view: LeaderView
     draft: PlanDraft
     nodes: group_placement.NodeConditions
-    present: reconfiguration.VoterPresence
+    present: voter_changes.VoterPresence
     base_digest: str  # as in RequestEnvelope
 
     @property
@@ -92,7 +92,7 @@ def handle_request(
     view: LeaderView,
     draft: PlanDraft,
     nodes: group_placement.NodeConditions,
-    present: reconfiguration.VoterPresence,
+    present: voter_changes.VoterPresence,
 ) -> RequestOutcome:
     """Run the handler of a request, unless the ledger shows that the request was carried out before."""
     if envelope.id in draft.ledger.recent_requests:
@@ -151,7 +151,7 @@ def _apply_configuration(request: ApplyConfiguration, context: RequestContext) -
 
 
 def _change_probation(request: Union[BeginProbation, EndProbation], context: RequestContext) -> RequestOutcome:
-    return RequestOutcome(change_probation.begin_or_end(request, context.ledger), True, "")
+    return RequestOutcome(config_change_probation.begin_or_end(request, context.ledger), True, "")
 
 
 def _check_new_members(nodes: tuple[str, ...], context: RequestContext) -> Optional[RequestOutcome]:

@@ -1,7 +1,7 @@
 """Decides when a node that is shutting down may exit, and hands its vote over first if necessary.
 
 A node announces its shutdown in its heartbeats. While other nodes run groups, it may exit only if they keep quorum
-without it. If they would not, the voters first change to those that respond and stay (core/vote/reconfiguration.py).
+without it. If they would not, the voters first change to those that respond and stay (core/vote/voter_changes.py).
 Disabling one coordinator after another therefore never costs a serving node its lease, and the last node still has the
 quorum that it needs for an orderly stop.
 """
@@ -14,7 +14,7 @@ from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, JournalMessage
 from sundog.core.messages.requests import QueryShutdown
-from sundog.core.vote import reconfiguration, voters
+from sundog.core.vote import voter_changes, voters
 
 #: The reason why a node that shuts down takes no group. Heartbeats carry it for each group and under MARK, which also
 #: covers a node that is in no group's node list. Nodes of all versions compare this text, so it must not change.
@@ -73,12 +73,12 @@ def nodes_handing_over(view: LeaderView, ledger: Ledger) -> frozenset[str]:
 
 
 def answer_shutdown_query(
-    request: QueryShutdown, view: LeaderView, ledger: Ledger, present: reconfiguration.VoterPresence
+    request: QueryShutdown, view: LeaderView, ledger: Ledger, present: voter_changes.VoterPresence
 ) -> RequestOutcome:
     """Return the reason why the node may not exit yet, as the text of the reply. An empty text lets it exit."""
     others = _lease_holders(view, ledger) - {request.node}
     going = (view.leaving.keys() - others) | {request.node}
-    staying = reconfiguration.without_voters(present.answering, going)
+    staying = voter_changes.without_voters(present.answering, going)
     if request.node not in ledger.detached and any(
         entry.owner == request.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()
     ):

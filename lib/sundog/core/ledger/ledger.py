@@ -136,10 +136,11 @@ class GroupEntry:
     # fails back only to the nodes in `failback_nodes`.
     reconfigured: bool = field(default=False, metadata=formats.IN_SECOND)
     failback_nodes: tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
-    # If the group is offline only for a restart: the node that will start it again (core/placement/group_restarts.py).
+    # If the group is offline only for a restart: the node that will start it again
+    # (core/placement/pending_restart_marks.py).
     restarter: str = field(default="", metadata=formats.IN_SECOND)
     # NODE/VERSION while that node's coordinator verifies that configuration version. Recovery waits meanwhile
-    # (core/lead/change_probation.py).
+    # (core/lead/config_change_probation.py).
     probation: str = field(default="", metadata=formats.IN_THIRD)
     # Node -> the number of failures there that were cleared recently because their cause was gone
     # (core/lead/failure_clearing.py).

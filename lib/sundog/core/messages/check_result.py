@@ -23,7 +23,7 @@ class CheckResult:
     action: str = RESTART  # a RecoveryAction; a third-party type may give its plain string
     warning: str = ""
     identities: Mapping[str, str] = field(default_factory=dict)  # the resource's identity: "pool tank" -> GUID
-    definition_key: str = ""  # the key of the monitor's definition (monitord/monitor_keys.py)
+    definition_key: str = ""  # the key of the monitor's definition (monitord/check_fingerprints.py)
     unverified: bool = False  # a new monitor that has had no good result, and so starts no recovery yet
 
     @property

@@ -149,7 +149,7 @@ class BeginProbation:
     """Hold back the recovery of these groups while a configuration change is verified."""
 
     groups: tuple[str, ...]
-    mark: str  # identifies the change: change_probation.make_mark
+    mark: str  # identifies the change: config_change_probation.make_mark
 
 
 @dataclass(frozen=True)

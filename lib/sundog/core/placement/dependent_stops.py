@@ -11,7 +11,7 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_suspension
-from sundog.core.placement import constraints, group_restarts, state_transitions
+from sundog.core.placement import constraints, pending_restart_marks, state_transitions
 
 
 def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
@@ -36,7 +36,7 @@ def propagate_stops(groups: Mapping[str, Group], before: Ledger, ledger: Ledger)
                 cause = entry.cause if entry.cause.code in codes.PLANNED else Cause(codes.FOLLOWS_PARTNER, group=name)
                 new = state_transitions.begin_stop(old, cause, entry.target, entry.graceful)
             elif other in rules.before and entry.restarter:
-                new = group_restarts.begin_restart(old, group_restarts.LEADER)
+                new = pending_restart_marks.begin_restart(old, pending_restart_marks.LEADER)
             elif other in rules.before and (entry.wanted != ONLINE or entry.cause.code == codes.DEPENDENCY_OFFLINE):
                 new = state_transitions.begin_stop(
                     old, Cause(codes.DEPENDENCY_OFFLINE, group=name), None, entry.graceful

@@ -3,9 +3,9 @@
 On a quorum disk the node writes its block, whose counter is its disk heartbeat (PULSE). A device that is reached over
 the network carries no heartbeat, because it would add nothing to the network links that fail with it. A witness is only
 read, so that the leader's counter is known to within one interval (WATCH). The first candidates
-(`candidate_order.WATCHERS`) read a ZooKeeper ensemble in the same way, so that they need not begin to watch it when the
-leader has died. The other nodes of a large cluster read it once at the start, and then only while they hear no leader
-(WAIT).
+(`election_staggering.WATCHERS`) read a ZooKeeper ensemble in the same way, so that they need not begin to watch it when
+the leader has died. The other nodes of a large cluster read it once at the start, and then only while they hear no
+leader (WAIT).
 
 Reading late is safe. A candidate writes before it reads. If the leader's counter differs from the last value seen,
 however long ago, it counts as having advanced at the time of the read. The leader then cannot be challenged for another

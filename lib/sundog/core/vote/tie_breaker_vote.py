@@ -10,8 +10,8 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.messages.frames import Block
 from sundog.core.vote import leader_time_limits, paxos, ping_tie_breaker, voters
+from sundog.core.vote.lost_vote_store_detection import StoreIds
 from sundog.core.vote.paxos import PREPARING, WRITING, PaxosWriter, Promise, SentWrite
-from sundog.core.vote.store_ids import StoreIds
 from sundog.core.vote.voter_view import VoterView
 
 

@@ -7,7 +7,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, JournalMessage, VoteState
 from sundog.core.messages.events import Boot
-from sundog.core.vote import candidate_order, device_polling, ping_tie_breaker, voters
+from sundog.core.vote import device_polling, election_staggering, ping_tie_breaker, voters
 from sundog.core.vote.paxos import PaxosWriter
 from sundog.core.vote.quorum_devices import DeviceViews
 
@@ -52,20 +52,22 @@ class VoterView:
         self.disks.set_devices(sorted({*cluster.holders, *cluster.heartbeat_disks, *earlier}))
         # The nodes that have a vote in the ledger or in the configuration.
         self._voting_nodes = named.union(voters.configured_names(cluster)).intersection(nodes)
-        watches = self.name in candidate_order.candidate_order(nodes, self._voting_nodes)[: candidate_order.WATCHERS]
+        watches = (
+            self.name in election_staggering.candidate_order(nodes, self._voting_nodes)[: election_staggering.WATCHERS]
+        )
         self.idle = {
             name: device_polling.WATCH if watches and device.idle == device_polling.WAIT else device.idle
             for name, device in {**cluster.retired, **cluster.holders}.items()
         }
-        self.stagger_s = cluster.timing.timeout_s * candidate_order.stagger_fraction(
+        self.stagger_s = cluster.timing.timeout_s * election_staggering.stagger_fraction(
             self.name, nodes, self._voting_nodes, voters.is_any_required(self.voter_sets(), nodes)
         )
 
     def heartbeat_recipients(self, turn: int) -> list[str]:
         """Return the possible candidates that receive the heartbeat of this turn (see
-        `candidate_order.heartbeat_recipients`).
+        `election_staggering.heartbeat_recipients`).
         """
-        return candidate_order.heartbeat_recipients(self.other_candidates(), turn)
+        return election_staggering.heartbeat_recipients(self.other_candidates(), turn)
 
     def other_candidates(self) -> list[str]:
         """Return the other possible candidates: the voting nodes, or all nodes if quorum devices alone make

@@ -1,7 +1,7 @@
 """This node's part in elections and replication, as a voter, a candidate and the leader.
 
 Every node is a voter for the others (core/vote/acceptor.py). When it has heard no leader for the length of a promise,
-and its turn has come (core/vote/candidate_order.py), it becomes a candidate and runs phase 1 of Disk Paxos
+and its turn has come (core/vote/election_staggering.py), it becomes a candidate and runs phase 1 of Disk Paxos
 (core/vote/paxos.py). It gives its own promise last, when the others' promises would complete a majority. An isolated
 node therefore never raises the ballot in its own store, and can still vote for the leader when it returns.
 
@@ -22,10 +22,10 @@ from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, Send, VoteState, WriteDisk
 from sundog.core.messages.events import Boot, DiskReplied
 from sundog.core.messages.frames import Ballot, Block, Blocks, Write
-from sundog.core.vote import candidate_order, device_polling, leader_time_limits, paxos, voters
+from sundog.core.vote import device_polling, election_staggering, leader_time_limits, paxos, voters
 from sundog.core.vote.acceptor import Acceptor
+from sundog.core.vote.lost_vote_store_detection import StoreIds
 from sundog.core.vote.paxos import IDLE, PREPARING, WRITING, PaxosWriter, Promise, SentWrite
-from sundog.core.vote.store_ids import StoreIds
 from sundog.core.vote.tie_breaker_vote import ArbiterVote
 from sundog.core.vote.voter_view import VoterView
 
@@ -66,7 +66,7 @@ class Voting:
         self._acceptor: Optional[Acceptor] = None
         self._refused: set[str] = set()
         self._overtaken = False  # a voter that refused us has promised a higher ballot
-        self._turn = candidate_order.CandidacyTimer(cluster.timing)
+        self._turn = election_staggering.CandidacyTimer(cluster.timing)
         self._renewed_at = float("-inf")  # when we last began a new ballot while leading
         self.leader_seen_at = float("-inf")  # when the node last heard of another leader
         self.leads_until = float("-inf")

@@ -14,7 +14,7 @@ from sundog.config.install import EDITED_SUBDIR, FILE, install, resolve_file
 from sundog.config.load import load, parse
 from sundog.config.model import Cluster
 from sundog.config.validation_errors import ConfigError
-from sundog.daemon.config.bundle import Bundle, BundleStore
+from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore
 
 
 def load_active_config(

@@ -38,9 +38,16 @@ from sundog.core.messages.effects import FetchConfig
 from sundog.core.messages.events import Configured, Event
 from sundog.core.messages.requests import ApplyConfiguration, LeaderRequest, VacateNodes
 from sundog.core.vote import voters
-from sundog.daemon.config.bundle import Bundle, BundleServer, BundleStore, FetchFailed, fetch_bundle, store_error
+from sundog.daemon.config.bundle_store_and_transfer import (
+    Bundle,
+    BundleServer,
+    BundleStore,
+    FetchFailed,
+    fetch_bundle,
+    store_error,
+)
+from sundog.daemon.config.heartbeat_change_checks import LinkStates, check_heartbeat_change
 from sundog.daemon.config.history import ConfigHistory
-from sundog.daemon.config.link_changes import LinkStates, check_heartbeat_change
 from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
 from sundog.daemon.groups.config_change_stops import ResourcePauser
 from sundog.daemon.groups.execution import GroupExecutor, LogFunction

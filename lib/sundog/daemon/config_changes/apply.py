@@ -6,14 +6,14 @@ import asyncio
 from functools import partial
 from typing import Collection, Mapping, Optional
 
-from sundog.core.lead import change_probation, operator_requests
+from sundog.core.lead import config_change_probation, operator_requests
 from sundog.daemon.config import smf_setup_failures
-from sundog.daemon.config_changes import impact, request_preview, versions
+from sundog.daemon.config_changes import group_request_preview, impact, version_list_sync
 from sundog.daemon.config_changes.group_restart import GroupRestart
 from sundog.daemon.config_changes.plan import ChangePlan, submit
 from sundog.daemon.config_changes.resource_starts import wait_for_resources
 from sundog.daemon.config_changes.verification import Verification
-from sundog.daemon.config_changes.versions import ChangeOrigin
+from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
@@ -46,7 +46,7 @@ class ConfigChange:
         self.verification: Verification = Verification(daemon, undone.verification.ignored if undone else {})
         if plan.conflict is not None:
             raise plan.conflict
-        self._failures = {name: change_probation.failure_keys(ledger.groups[name]) for name in plan.live_groups}
+        self._failures = {name: config_change_probation.failure_keys(ledger.groups[name]) for name in plan.live_groups}
         refusal = None if stop else operator_requests.refuse_if_active(plan.resources_to_stop, ledger)
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
@@ -115,7 +115,9 @@ class ConfigChange:
             )
             raise
         if self.plan.new.digest != previous_digest and not reply.get("leaving"):
-            await versions.record_version(daemon, reply["version"], self.plan.new.digest, str(self.plan.diff), origin)
+            await version_list_sync.record_version(
+                daemon, reply["version"], self.plan.new.digest, str(self.plan.diff), origin
+            )
         return reply
 
     async def finish(self, version: int) -> Answer:
@@ -134,7 +136,7 @@ class ConfigChange:
         replaced = [name for name in self.plan.diff.changed if name not in self.plan.live_groups or name in cleared]
         await restart.prepare_start(version, {*replaced, *self.plan.own_groups.intersection(restart.original_nodes)})
         for name in cleared:
-            self._failures[name] &= change_probation.failure_keys(self.daemon.node.ledger.groups[name])
+            self._failures[name] &= config_change_probation.failure_keys(self.daemon.node.ledger.groups[name])
         return await self._start_and_verify(version)
 
     async def abandon(self) -> None:
@@ -149,7 +151,7 @@ class ConfigChange:
         whole group.
         """
         for name, resources in {} if self._is_removal_step else self.plan.resources_to_stop.items():
-            blockers = await request_preview.blockers_on_node(
+            blockers = await group_request_preview.blockers_on_node(
                 self.daemon, self.plan.old.groups[name], impact.owner(self.daemon.node.ledger, name), resources
             )
             if blockers:

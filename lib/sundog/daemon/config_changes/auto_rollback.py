@@ -5,7 +5,7 @@ The coordinator does this, so the rollback also happens if the operator's termin
 
 from sundog.daemon.config_changes.apply import ConfigChange
 from sundog.daemon.config_changes.plan import make_plan
-from sundog.daemon.config_changes.versions import ChangeOrigin
+from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
 

@@ -1,7 +1,7 @@
 """Takes groups offline for a change, and starts them again where they ran, whether or not the change is accepted.
 
 The coordinator does this, so that an operator's control-C or a lost connection leaves no group offline. If the
-coordinator dies, the leader starts the groups (core/placement/group_restarts.py).
+coordinator dies, the leader starts the groups (core/placement/pending_restart_marks.py).
 """
 
 import asyncio

@@ -8,7 +8,7 @@ from sundog.config.model import Cluster, Group
 from sundog.config.text_diff import unified_diff
 from sundog.core.lead import cluster_stop, failback, maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.placement import group_restarts
+from sundog.core.placement import pending_restart_marks
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.forecast import run_forecast, run_forecast_with_stops
 from sundog.incident.start_stop_durations import GroupDurations
@@ -78,7 +78,7 @@ def forecast_impacts(
     }
     entries = failback.mark_reconfigured(old, ledger).groups
     freed.update(
-        (name, group_restarts.request_start(entries[name]))
+        (name, pending_restart_marks.request_start(entries[name]))
         for name in (*displaced, *stopped, *waiting)
         if entries[name].wanted == ONLINE
     )

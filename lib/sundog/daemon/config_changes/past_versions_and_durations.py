@@ -6,7 +6,7 @@ from typing import Iterable
 
 from sundog.config.membership_edits import nodes_removed_by_step
 from sundog.daemon.config.history import MAX_VERSIONS, VersionRecord
-from sundog.daemon.config_changes import versions
+from sundog.daemon.config_changes import version_list_sync
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -68,7 +68,7 @@ async def rollback_target(daemon: Daemon, version: int, base: int) -> int:
 
 
 async def _was_rolled_back(daemon: Daemon, version: int) -> bool:
-    summaries = await versions.list_versions(daemon, daemon.node.ledger.config_version, here=False)
+    summaries = await version_list_sync.list_versions(daemon, daemon.node.ledger.config_version, here=False)
     return any(summary["undoes"] == version for summary in summaries)
 
 

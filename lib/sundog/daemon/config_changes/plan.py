@@ -18,7 +18,7 @@ from sundog.config.model import Cluster
 from sundog.core.lead import operator_requests
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.placement import group_restarts
+from sundog.core.placement import pending_restart_marks
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes import impact
 from sundog.daemon.config_changes.node_removal import check_fenced
@@ -161,7 +161,7 @@ def _find_conflict(rollout: ConfigRollout, ledger: Ledger, own_groups: Collectio
     """
     for name, entry in ledger.groups.items():
         is_own = name in own_groups and entry.restarter == rollout.name
-        if entry.restarter not in ("", group_restarts.LEADER) and name in rollout.cluster.groups and not is_own:
+        if entry.restarter not in ("", pending_restart_marks.LEADER) and name in rollout.cluster.groups and not is_own:
             return SundogError(
                 f"another change is under way on {entry.restarter}, and has stopped group {name}",
                 f"wait until it ends ('sundog status --watch'), or cancel it with 'sundog group online {name}'",

@@ -1,7 +1,7 @@
 """Verifies that the groups that were healthy before a change are healthy after it.
 
-During the verification the groups are on probation (core/lead/change_probation.py): a group that fails is neither
-restarted nor moved.
+During the verification the groups are on probation (core/lead/config_change_probation.py): a group that fails is
+neither restarted nor moved.
 """
 
 import asyncio
@@ -11,12 +11,12 @@ from typing import Any, Collection, Iterable, Mapping, Optional
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
-from sundog.core.lead import change_probation
+from sundog.core.lead import config_change_probation
 from sundog.core.ledger import formats, state_change_causes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import BeginProbation, EndProbation
-from sundog.daemon.config_changes import group_health
+from sundog.daemon.config_changes import group_health_verdict
 from sundog.daemon.event_loop import Daemon
 from sundog.errors import NotPermitted
 
@@ -75,9 +75,9 @@ class Verification:
         return cls(
             daemon,
             {
-                name: group_health.unknown_checks(statuses.get(name, {})) - edited[name]
+                name: group_health_verdict.unknown_checks(statuses.get(name, {})) - edited[name]
                 for name in online
-                if group_health.is_healthy(statuses.get(name, {}))
+                if group_health_verdict.is_healthy(statuses.get(name, {}))
             },
         )
 
@@ -87,7 +87,7 @@ class Verification:
         In a partly upgraded cluster there is no probation, and recovery works as usual.
         """
         if self._progress and self._daemon.node.ledger.format >= formats.THIRD:
-            self._mark = change_probation.make_mark(self._daemon.name, base_version)
+            self._mark = config_change_probation.make_mark(self._daemon.name, base_version)
             await self._daemon.request(BeginProbation(tuple(self.ignored), self._mark))
 
     async def end(self) -> None:
@@ -107,7 +107,7 @@ class Verification:
     def record_existing_failures(self) -> None:
         """Remember the current failures, so that they are not blamed on the coming start."""
         for name, progress in self._progress.items():
-            progress.failures = change_probation.failure_keys(self._entry(name))
+            progress.failures = config_change_probation.failure_keys(self._entry(name))
 
     async def wait_for_result(self, new: Cluster, started: Collection[str]) -> dict[str, str]:
         """Wait until all groups are healthy, and return {}. As soon as one fails, return the reasons by group.
@@ -140,7 +140,7 @@ class Verification:
         entry = self._entry(name)
         progress = self._progress[name]
         now = self._daemon.loop.time()
-        progress.failures &= change_probation.failure_keys(entry)
+        progress.failures &= config_change_probation.failure_keys(entry)
         for failure in entry.failures:
             if (failure.node, failure.count) not in progress.failures:
                 return entry.reason if entry.restarter else f"failed on {failure.node}: {failure.reason}"
@@ -158,7 +158,7 @@ class Verification:
         confirm_s = _CONFIRM_TIMEOUTS * self._daemon.cluster.timing.timeout_s
         return problem if now >= (progress.problem_since or now) + confirm_s else ""
 
-    def _check_owner_status(self, group: Group, status: group_health.OwnerStatus, has_started: bool) -> str:
+    def _check_owner_status(self, group: Group, status: group_health_verdict.OwnerStatus, has_started: bool) -> str:
         """Return why the group has failed according to its owner, or "". Stop tracking a group that has passed."""
         entry = self._entry(group.name)
         progress = self._progress[group.name]
@@ -167,7 +167,7 @@ class Verification:
             return ""
         if progress.online_at is None and all(state == ONLINE for state in status.get("resources", {}).values()):
             progress.online_at = now
-        result = group_health.evaluate_group(
+        result = group_health_verdict.evaluate_group(
             group, status, now - (progress.online_at or now), has_started, progress.ignored
         )
         if result.failure:
@@ -183,7 +183,7 @@ class Verification:
         return ""
 
 
-async def _fetch_owner_statuses(daemon: Daemon, groups: Iterable[str]) -> dict[str, group_health.OwnerStatus]:
+async def _fetch_owner_statuses(daemon: Daemon, groups: Iterable[str]) -> dict[str, group_health_verdict.OwnerStatus]:
     """Return the owner's status of each online group whose owner replies.
 
     It is empty if the owner's version is too old.

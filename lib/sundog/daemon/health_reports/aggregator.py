@@ -14,9 +14,9 @@ from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeRepo
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.health_reports.internal_errors import HEALTH, InternalErrors
+from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
+from sundog.daemon.health_reports.groups_without_standby_cache import StandbySearch
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
-from sundog.daemon.health_reports.standby_cache import StandbySearch
 from sundog.daemon.status.quorum import explain_no_leader
 from sundog.health import assessment, core_evidence, evidence_codec
 from sundog.health.assessment import Assessment

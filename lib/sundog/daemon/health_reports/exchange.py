@@ -12,7 +12,7 @@ from typing import Any, Callable, NamedTuple
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.health_reports.aggregator import REFRESH_S, HealthAggregator
-from sundog.daemon.health_reports.internal_errors import HEALTH, InternalErrors
+from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
 from sundog.health import evidence_codec
 from sundog.health.problem import Problem
 from sundog.peer_requests import PeerClient

@@ -8,7 +8,7 @@ from sundog.core.vote import voters
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.state_machine import ACTIVE, RESTARTING
 from sundog.daemon.health_reports import disk_space
-from sundog.health import check_problems, core_evidence
+from sundog.health import core_evidence, health_check_problems
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem, sort_worst_first
 from sundog.text import clean
@@ -101,7 +101,9 @@ class LocalReportBuilder:
                 else {}
             )
             online_s = daemon.group_timestamps.status_fields(now, name)["since_s"] or 0.0
-            yield from check_problems.find_group_check_problems(group, self._name, ledger, states, rows, online_s)
+            yield from health_check_problems.find_group_check_problems(
+                group, self._name, ledger, states, rows, online_s
+            )
 
     def _interruption_problem(self, group: str, phase: str) -> Problem:
         """Return the problem of a group whose owner restarts a resource or pauses it for a change.
@@ -141,7 +143,7 @@ class LocalReportBuilder:
         daemon = self._daemon
         name = self._name
         if self._is_checking():
-            yield from check_problems.find_host_monitor_problems(
+            yield from health_check_problems.find_host_monitor_problems(
                 daemon.rollout.cluster, name, daemon.node.ledger, daemon.health_tracker.host_rows()
             )
         reasons = [

@@ -58,8 +58,8 @@ class Suspensions:
     def _write_holds(self, held: set[str]) -> None:
         """Update the hold files.
 
-        Only newly suspended instances get a file, because daemon/methods/host_services.py removes a hold to let an
-        operator start the service.
+        Only newly suspended instances get a file, because daemon/methods/host_service_restarts.py removes a hold to let
+        an operator start the service.
         """
         try:
             self.holds.keep_only(held)

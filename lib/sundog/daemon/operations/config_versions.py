@@ -1,7 +1,7 @@
 """Operations on the list of configuration versions."""
 
 from sundog.daemon.config.history import VersionSummary
-from sundog.daemon.config_changes import past_versions_and_durations, versions
+from sundog.daemon.config_changes import past_versions_and_durations, version_list_sync
 from sundog.daemon.operations import Answer, ClientCall
 
 
@@ -19,7 +19,7 @@ async def list_versions(call: ClientCall, here: bool, previous: bool) -> Answer:
         "version": newest,
         "here": daemon.rollout.version,
         **target,
-        "versions": await versions.list_versions(daemon, newest, here),
+        "versions": await version_list_sync.list_versions(daemon, newest, here),
     }
 
 
@@ -27,7 +27,7 @@ async def receive_summary(
     call: ClientCall, version: int, time: int, change: str, author: str, comment: str, digest: str, undoes: int
 ) -> Answer:
     summary = VersionSummary(version, time, change, author, comment, digest, original=True, undoes=undoes)
-    await versions.store_summary(call.daemon, summary)
+    await version_list_sync.store_summary(call.daemon, summary)
     return {"ok": True}
 
 

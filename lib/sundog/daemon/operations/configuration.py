@@ -9,7 +9,7 @@ from sundog.daemon.config_changes.apply import ConfigChange
 from sundog.daemon.config_changes.auto_rollback import roll_back_change
 from sundog.daemon.config_changes.node_removal import NodeRemoval, RemovalDeadline
 from sundog.daemon.config_changes.plan import ChangePlan, make_plan
-from sundog.daemon.config_changes.versions import ChangeOrigin
+from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.tasks import in_thread

@@ -19,9 +19,9 @@ from sundog.core.ledger import maintenance
 from sundog.core.messages.check_result import UNKNOWN
 from sundog.core.messages.requests import BeginMaintenance, EndMaintenance
 from sundog.daemon.monitors.specs_and_status_rows import OFF
+from sundog.daemon.offload.monitor_history_and_tests import EXTRA_TIME_S
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.operations.suspension_wait import await_owners
-from sundog.daemon.rpc.monitor_queries import EXTRA_TIME_S
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.monitord import result_replay, single_check
 
@@ -128,7 +128,7 @@ async def list_monitors(call: ClientCall, group: str, here: bool) -> Answer:
 
 
 def _result_location(call: ClientCall, group: str, monitor: Monitor, since_s: int) -> dict[str, Any]:
-    """Return the location of the monitor's stored results, as arguments for monitord/child_process_queries.py."""
+    """Return the location of the monitor's stored results, as arguments for monitord/history_and_test_queries.py."""
     _check_range("since_s", since_s, 1, YEAR_S)
     if monitor.members:
         raise BadRequest(

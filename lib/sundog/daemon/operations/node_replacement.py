@@ -3,7 +3,7 @@
 import asyncio
 
 from sundog.core.messages.requests import ReplaceNode
-from sundog.daemon.config_changes import versions
+from sundog.daemon.config_changes import version_list_sync
 from sundog.daemon.config_changes.node_removal import has_current_leader
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
@@ -37,7 +37,9 @@ async def replace_node(call: ClientCall, node: str, dry_run: bool, by: str, comm
     deadline = daemon.loop.time() + _LEDGER_TIMEOUT_S
     while daemon.node.ledger.config_version == version and daemon.loop.time() < deadline:
         await asyncio.sleep(_POLL_S)
-    await versions.record_version(daemon, version + 1, daemon.rollout.cluster.digest, f"node replaced: {node}", origin)
+    await version_list_sync.record_version(
+        daemon, version + 1, daemon.rollout.cluster.digest, f"node replaced: {node}", origin
+    )
     await daemon.rollout.save_to_history()
     return {**reply, "version": version + 1}
 

@@ -8,7 +8,7 @@ from sundog.core.messages.query_replies import Findings, encode_findings
 from sundog.core.messages.request_codec import parse_command
 from sundog.core.messages.requests import AcceptIdentity, BeginMaintenance, EndMaintenance, QueryPlacement
 from sundog.daemon.operations import Answer, ClientCall, one_line
-from sundog.daemon.operations.backups import accept_pools_on_all_nodes
+from sundog.daemon.operations.backup_and_restore_support import accept_pools_on_all_nodes
 from sundog.daemon.operations.suspension_wait import await_owners
 
 

@@ -4,7 +4,7 @@ import asyncio
 
 from sundog.config.model import Group
 from sundog.control.operation_table import BadRequest
-from sundog.daemon.config_changes import node_checks, past_versions_and_durations, preflight, request_preview
+from sundog.daemon.config_changes import group_request_preview, node_checks, past_versions_and_durations, preflight
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import SundogError
@@ -13,7 +13,7 @@ REHEARSAL_TIMEOUT_S = 50.0
 
 
 async def preview_request(call: ClientCall, group: str, request: str, node: str) -> Answer:
-    result = await request_preview.preview_request(call.daemon, _require_group(call, group), request, node)
+    result = await group_request_preview.preview_request(call.daemon, _require_group(call, group), request, node)
     rights = call.caller.rights
     others = [other for other in result["others"] if rights.read or other["group"] in rights.groups]
     return {"ok": True, "preview": {**result, "others": others}}
@@ -22,7 +22,7 @@ async def preview_request(call: ClientCall, group: str, request: str, node: str)
 async def find_blockers(call: ClientCall, group: str, resources: list[str]) -> Answer:
     return {
         "ok": True,
-        "obstacles": await request_preview.local_blockers(call.daemon, _require_group(call, group), resources),
+        "obstacles": await group_request_preview.local_blockers(call.daemon, _require_group(call, group), resources),
     }
 
 

@@ -9,7 +9,7 @@ import threading
 from contextlib import contextmanager
 from typing import Iterator
 
-from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
+from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.quorum.device import QuorumDeviceFailed, QuorumDeviceRefused
 
 

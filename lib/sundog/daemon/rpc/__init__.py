@@ -1,1 +1,1 @@
-"""Carries requests to the leader, from other nodes, and to child processes."""
+"""Carries requests to the leader, and from other nodes."""

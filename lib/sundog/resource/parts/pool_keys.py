@@ -7,7 +7,7 @@ import os
 from typing import Iterator, Mapping
 
 from sundog.kinds import Problem
-from sundog.resource.parts import exec_programs, zone_requirements
+from sundog.resource.parts import exec_program_checks, zone_requirements
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
 from sundog.system.log import log
@@ -17,7 +17,7 @@ FILE_SCHEME = "file://"
 
 def identity_key(pool: str) -> str:
     """Return the key under which the ledger records the key files. Like programs, they must exist on every host."""
-    return exec_programs.identity_key(f"keys of pool {pool}")
+    return exec_program_checks.identity_key(f"keys of pool {pool}")
 
 
 def load_keys(host: Host, pool: str) -> bool:

@@ -13,7 +13,14 @@ import pytest
 from sundog.config.install import install, restrict_permissions
 from sundog.config.load import validate_file
 from sundog.config.model import Cluster
-from sundog.daemon.config.bundle import Bundle, BundleServer, BundleStore, FetchFailed, fetch_bundle, unpack_bundle
+from sundog.daemon.config.bundle_store_and_transfer import (
+    Bundle,
+    BundleServer,
+    BundleStore,
+    FetchFailed,
+    fetch_bundle,
+    unpack_bundle,
+)
 from sundog.errors import ConfigProblem
 from sundog.net.tcp import node_tls
 from sundog.net.tcp.certificate import create_certificate, unverified_client_context
@@ -268,7 +275,7 @@ def test_prune_ignores_errors(tmp_path):
 
 
 def test_server_listens_on_address_that_becomes_available_later(tmp_path, monkeypatch):
-    monkeypatch.setattr("sundog.daemon.config.bundle._BIND_RETRY_S", 0.02)
+    monkeypatch.setattr("sundog.daemon.config.bundle_store_and_transfer._BIND_RETRY_S", 0.02)
 
     async def scene() -> None:
         server = make_server(tmp_path)

@@ -5,7 +5,7 @@ import pytest
 from sundog.config.diff import diff
 from sundog.config.load import parse
 from sundog.core.ledger.ledger import Ledger
-from sundog.daemon.config.link_changes import check_heartbeat_change
+from sundog.daemon.config.heartbeat_change_checks import check_heartbeat_change
 from sundog.errors import ConfigProblem
 from unit.daemon.test_three_nodes import SOURCE, Task
 

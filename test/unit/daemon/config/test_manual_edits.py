@@ -6,7 +6,7 @@ from typing import Any, Callable
 
 import pytest
 
-from sundog.daemon.config.bundle import Bundle, BundleStore
+from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore
 from sundog.daemon.config.manual_edits import load_active_config
 from unit.daemon.test_three_nodes import SOURCE, Task, ThreeNodes, run_on_three_nodes
 

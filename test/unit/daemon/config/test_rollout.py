@@ -14,7 +14,7 @@ from sundog.config.membership_edits import without_node
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.messages.effects import FetchConfig
 from sundog.daemon.config import rollout
-from sundog.daemon.config.bundle import Bundle, BundleStore
+from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes.plan import make_plan, submit
 from sundog.errors import ConfigProblem, SundogError

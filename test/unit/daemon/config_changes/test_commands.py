@@ -8,7 +8,7 @@ import pytest
 from sundog.cli.main import run
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control
-from sundog.daemon.config.bundle import ConfigStoreError
+from sundog.daemon.config.bundle_store_and_transfer import ConfigStoreError
 from sundog.daemon.config_changes import group_restart, preflight
 from sundog.daemon.groups.state_machine_types import InstanceStatus
 from sundog.errors import SundogError
@@ -132,7 +132,7 @@ def test_every_node_lists_the_same_versions_with_author_and_comment(play, monkey
         for missed in (cluster.tmp_path / "n2/var/configurations").glob("2*"):
             missed.unlink()
         (cluster.tmp_path / "n2/var/configurations/3.summary").write_text('{"version": "damaged"}')
-        monkeypatch.setattr("sundog.daemon.config_changes.versions._PEER_TIMEOUT_S", 25.0)
+        monkeypatch.setattr("sundog.daemon.config_changes.version_list_sync._PEER_TIMEOUT_S", 25.0)
         await ann.run_json("rollback", "--list", on="n1")
         lists = [(await ann.run_json("rollback", "--list", on=node))["versions"] for node in ("n1", "n2", "n3")]
         assert lists[0] == lists[1] == lists[2]

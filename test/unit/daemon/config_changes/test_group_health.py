@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.daemon.config_changes.group_health import evaluate_group, is_healthy, unknown_checks
+from sundog.daemon.config_changes.group_health_verdict import evaluate_group, is_healthy, unknown_checks
 from unit.daemon.config_changes.test_impact import OLD, cluster
 
 WEB = cluster(OLD.replace("/bin/app}}", "/bin/app}}, monitors: {port: {type: tcp, host: 10.0.0.9, port: 80}}")).groups[

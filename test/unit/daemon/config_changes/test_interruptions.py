@@ -21,7 +21,7 @@ from sundog.core.messages.requests import (
     StopCluster,
 )
 from sundog.core.placement.constraints import NodeConditions
-from sundog.daemon.config_changes.request_preview import simulate_drain
+from sundog.daemon.config_changes.group_request_preview import simulate_drain
 from unit.core.instant_cluster import CLUSTER, effects_of
 from unit.core.test_maintenance import PATCHING, Site
 

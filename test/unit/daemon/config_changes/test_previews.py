@@ -11,7 +11,7 @@ from sundog.cli.parts.dry_run import format_preview
 from sundog.config.diff import diff
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.placement.forecast import stable_ledger
-from sundog.daemon.config_changes import preflight, request_preview
+from sundog.daemon.config_changes import group_request_preview, preflight
 from sundog.daemon.config_changes.impact import forecast_impacts
 from sundog.daemon.config_changes.plan import make_plan
 from sundog.errors import ConfigProblem
@@ -52,7 +52,9 @@ def test_preview_names_related_groups_and_their_blocking_processes(text, asked, 
         configured = cluster(text)
         return "\n".join(
             format_preview(
-                await request_preview.preview_request(mock_daemon_on_n2(configured), configured.groups["db"], asked, "")
+                await group_request_preview.preview_request(
+                    mock_daemon_on_n2(configured), configured.groups["db"], asked, ""
+                )
             )
         )
 

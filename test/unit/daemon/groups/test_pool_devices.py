@@ -13,7 +13,7 @@ from sundog.config.model import Group, Resource
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.pool_devices import PoolDevices, join_tags
-from sundog.daemon.groups.pool_devices import PoolDeviceRecorder
+from sundog.daemon.groups.pool_device_tracking import PoolDeviceRecorder
 from sundog.daemon.groups.state_machine import GroupStateMachine
 from sundog.resource import zpool
 from sundog.solaris.storage import pool_disk_cache

@@ -2,7 +2,7 @@
 
 import pytest
 
-from sundog.daemon.health_reports.internal_errors import HEALTH, HISTORY, InternalErrors
+from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
 from sundog.errors import SundogError
 
 

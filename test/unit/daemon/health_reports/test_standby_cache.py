@@ -9,7 +9,7 @@ import pytest
 from sundog.core.ledger.ledger import ONLINE, GroupEntry
 from sundog.core.placement import group_placement
 from sundog.core.placement.constraints import NodeConditions
-from sundog.daemon.health_reports.standby_cache import StandbySearch
+from sundog.daemon.health_reports.groups_without_standby_cache import StandbySearch
 from unit.control.test_history import wait_until_settled
 from unit.core import large_cluster
 from unit.daemon.test_three_nodes import run_on_three_nodes

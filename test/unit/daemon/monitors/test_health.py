@@ -14,7 +14,7 @@ from sundog.core.messages.check_result import CheckResult, failed_check
 from sundog.core.messages.events import Activated, IdentitiesFound, ResourceHealthy, ResourceUnhealthy, Restarted, Tick
 from sundog.daemon.groups.state_machine import ACTIVATING, ACTIVE, IDLE, GroupStateMachine
 from sundog.daemon.groups.state_machine_types import MAINTENANCE, ONLINE, InstanceStatus
-from sundog.daemon.monitors.resource_health import METHOD_GRACE_S, HealthTracker
+from sundog.daemon.monitors.monitord_bridge import METHOD_GRACE_S, HealthTracker
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 

@@ -6,9 +6,9 @@ import asyncio
 import time
 
 from sundog.config.load import validate
-from sundog.daemon.monitors.verified_monitors import VerifiedMonitors
+from sundog.daemon.monitors.first_good_result_records import VerifiedMonitors
 from sundog.daemon.tasks import TaskSet
-from sundog.monitord.monitor_keys import monitor_key, read_verified
+from sundog.monitord.check_fingerprints import monitor_key, read_verified
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 

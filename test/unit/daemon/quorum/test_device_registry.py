@@ -5,8 +5,8 @@ from dataclasses import replace
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.frames import Block
-from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
-from sundog.daemon.quorum.devices import QuorumDevices
+from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
+from sundog.daemon.quorum.worker_manager import QuorumDevices
 
 
 def cluster(**devices: str) -> Cluster:

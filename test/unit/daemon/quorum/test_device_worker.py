@@ -10,7 +10,7 @@ from typing import Any, Callable, Optional
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.events import DiskReplied
 from sundog.core.messages.frames import Block
-from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
+from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.quorum.device_worker import QuorumDeviceWorker
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
@@ -169,7 +169,7 @@ import asyncio, threading
 from sundog.core.messages.effects import WriteDisk
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.daemon.quorum.device_worker import QuorumDeviceWorker
-from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
+from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.quorum.device import QuorumDeviceClient
 
 class Hangs(QuorumDeviceClient):

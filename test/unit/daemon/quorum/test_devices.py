@@ -14,8 +14,8 @@ from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.events import DiskReplied
 from sundog.core.messages.frames import Block
 from sundog.daemon.quorum.device_worker import QuorumDeviceWorker
-from sundog.daemon.quorum.devices import QuorumDevices
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
+from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.quorum.disk.client import QuorumDiskClient
 
 KEY = bytes(32)

@@ -23,7 +23,7 @@ _CHILD_COMMAND = (
     "-I",
     os.path.join(os.path.dirname(version.__file__), "launch.py"),
     "-m",
-    "sundog.daemon.rpc.child_main",
+    "sundog.daemon.offload.call_function_main",
 )
 
 

@@ -15,7 +15,7 @@ from sundog.core.ledger.ledger import OFFLINE
 from sundog.core.messages.requests import QueryShutdown
 from sundog.core.vote import voters
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.handover.group_handover import hand_over_groups
+from sundog.daemon.handover.move_groups_at_shutdown import hand_over_groups
 from sundog.errors import NotPermitted
 
 _ROUND_TIMEOUTS = 1.2  # times timing.timeout: after that, a node that has exited is known to be silent

@@ -1,4 +1,4 @@
-"""The process that daemon/rpc/child_process.py starts.
+"""The process that daemon/offload/child_process.py starts.
 
 Its argument is MODULE:FUNCTION, and its standard input holds the function's keyword arguments as JSON.
 """

@@ -1,4 +1,4 @@
-"""Runs the functions of monitord/child_process_queries.py for the coordinator, and runs monitor tests on other
+"""Runs the functions of monitord/history_and_test_queries.py for the coordinator, and runs monitor tests on other
 nodes.
 """
 
@@ -7,7 +7,7 @@ from typing import Any, Awaitable, Callable, Mapping, Sequence
 
 from sundog.config.model import Monitor
 from sundog.daemon.monitors.specs_and_status_rows import monitor_spec
-from sundog.daemon.rpc.child_process import ChildRunner
+from sundog.daemon.offload.child_process import ChildRunner
 from sundog.errors import SundogError
 from sundog.json_types import Plain
 
@@ -40,9 +40,11 @@ class MonitorQueries:
         self._runners: dict[str, ChildRunner] = {}
 
     async def run(self, kind: str, within_s: float = 0.0, **arguments: Any) -> Plain:
-        """Call the function of monitord/child_process_queries.py that `kind` names. Raises SundogError."""
+        """Call the function of monitord/history_and_test_queries.py that `kind` names. Raises SundogError."""
         runner = self._runners.setdefault(kind, ChildRunner(self._loop))
-        return await runner.call(f"sundog.monitord.child_process_queries:{kind}", within_s + EXTRA_TIME_S, **arguments)
+        return await runner.call(
+            f"sundog.monitord.history_and_test_queries:{kind}", within_s + EXTRA_TIME_S, **arguments
+        )
 
     async def test(self, monitor: Monitor, verified: bool = False) -> Plain:
         return await self.run("tried", monitor.watch.within_s, spec=monitor_spec(monitor), verified=verified)

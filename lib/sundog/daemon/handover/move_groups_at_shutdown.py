@@ -2,7 +2,7 @@
 
 If the host shuts down, all groups stop. If only the coordinator is disabled, nothing is forced: a group with blocking
 processes stays online, and the coordinator keeps running, reports what it waits for, and retries. Suspended groups keep
-running without a coordinator (detach.py).
+running without a coordinator (detach_leaving_groups_running.py).
 """
 
 import asyncio
@@ -16,7 +16,7 @@ from sundog.core.ledger.ledger import ONLINE, STARTING, STOP_FAILED, STOPPING, G
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import HandOverGroup
 from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.handover.detach import can_exit_detached, detach
+from sundog.daemon.handover.detach_leaving_groups_running import can_exit_detached, detach
 from sundog.errors import NotPermitted
 
 _REPLY_TIMEOUT_S = 5.0

@@ -11,7 +11,7 @@ from sundog.core.messages.requests import QueryFitness, QueryLinks, QueryQuorum
 from sundog.core.placement import survivor_forecast, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import voters
-from sundog.daemon.config_changes import request_preview
+from sundog.daemon.config_changes import group_request_preview
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import NotPermitted
 
@@ -43,7 +43,7 @@ async def plan_balance(call: ClientCall) -> Answer:
 async def preview_drain(call: ClientCall, node: str) -> Answer:
     return {
         "ok": True,
-        "previews": await request_preview.preview_drain(call.daemon, node, await _query_node_readiness(call)),
+        "previews": await group_request_preview.preview_drain(call.daemon, node, await _query_node_readiness(call)),
     }
 
 

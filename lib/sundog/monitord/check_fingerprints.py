@@ -1,7 +1,7 @@
 """Computes the key that identifies a monitor's check, and reads which keys are verified on this host.
 
 A check is verified once it has had a good result. From then on, a server that lacks the page, share or table has lost
-it. Before that, the name may be mistyped. daemon/monitors/verified_monitors.py keeps the record.
+it. Before that, the name may be mistyped. daemon/monitors/first_good_result_records.py keeps the record.
 """
 
 import contextlib

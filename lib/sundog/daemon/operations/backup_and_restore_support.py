@@ -1,5 +1,5 @@
 """The coordinator's part in backups, and in accepting the pools of a restored cluster
-(resource/parts/restored_pools.py).
+(resource/parts/first_import_after_restore.py).
 """
 
 from functools import partial
@@ -7,7 +7,7 @@ from functools import partial
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.resource.parts import restored_pools
+from sundog.resource.parts import first_import_after_restore
 
 
 async def log_backup(call: ClientCall, file: str, by: str) -> Answer:
@@ -31,9 +31,12 @@ async def accept_local_pools(call: ClientCall, group: str) -> Answer:
     configured = call.daemon.rollout.cluster.groups.get(group)
     pools = configured.pools if configured else ()
     try:
-        return {"ok": True, "changed": await in_thread(call.daemon.loop, partial(restored_pools.release, pools))}
+        return {
+            "ok": True,
+            "changed": await in_thread(call.daemon.loop, partial(first_import_after_restore.release, pools)),
+        }
     except OSError as error:
-        raise SundogError(f"{restored_pools.DIRECTORY}: {error.strerror}") from None
+        raise SundogError(f"{first_import_after_restore.DIRECTORY}: {error.strerror}") from None
 
 
 HANDLERS = {"backup-written": log_backup, "accept-restored": accept_local_pools}

@@ -11,7 +11,7 @@ from typing import Union
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.messages.requests import BeginProbation, EndProbation
-from sundog.core.placement import group_restarts
+from sundog.core.placement import pending_restart_marks
 
 #: The reason why an unhealthy group does not fail over.
 REASON = "a change of the configuration is being verified"
@@ -73,7 +73,7 @@ def _is_attended(probation: str, before: Ledger, ledger: Ledger) -> bool:
 def _end_probation(entry: GroupEntry) -> GroupEntry:
     """End the probation. If it kept the group offline, the leader now starts the group."""
     waits = entry.restarter == _node_of_mark(entry.probation)
-    return replace(entry, probation="", restarter=group_restarts.LEADER if waits else entry.restarter)
+    return replace(entry, probation="", restarter=pending_restart_marks.LEADER if waits else entry.restarter)
 
 
 def _node_of_mark(probation: str) -> str:

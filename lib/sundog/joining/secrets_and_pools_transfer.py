@@ -6,19 +6,24 @@ from typing import Any
 
 from sundog.errors import SundogError
 from sundog.joining.node_paths import NodePaths
-from sundog.resource.parts import restored_pools
+from sundog.resource.parts import first_import_after_restore
 from sundog.secret.store import SecretStore, parse_updates
 
 
 def collect_state(places: NodePaths) -> dict[str, Any]:
     """Return the state to send to a joining host. Raises SundogError."""
-    return {"secrets": SecretStore(places.etc, places.var).updates(), "restored": restored_pools.pending_pools()}
+    return {
+        "secrets": SecretStore(places.etc, places.var).updates(),
+        "restored": first_import_after_restore.pending_pools(),
+    }
 
 
 def store_state(payload: dict[str, Any], places: NodePaths) -> None:
     """Store the received state. A host of an earlier version sends none. Raises SundogError."""
     SecretStore(places.etc, places.var).apply(parse_updates(payload.get("secrets", {})))
     try:
-        restored_pools.mark_pending({str(pool): str(guid) for pool, guid in payload.get("restored", {}).items()})
+        first_import_after_restore.mark_pending(
+            {str(pool): str(guid) for pool, guid in payload.get("restored", {}).items()}
+        )
     except OSError as error:
         raise SundogError(f"{error.filename}: {error.strerror}", "run it as root") from None

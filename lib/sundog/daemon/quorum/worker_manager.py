@@ -7,7 +7,7 @@ from typing import Callable, Collection
 from sundog.config.model import Cluster, PassiveHolder, Timing, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import WriteDisk
-from sundog.daemon.quorum.device_registry import QuorumDeviceRegistry
+from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.quorum.device_worker import LogFunction, QuorumDeviceWorker, ResultCallback
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.quorum.device import QuorumDeviceClient

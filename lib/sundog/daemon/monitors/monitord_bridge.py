@@ -29,17 +29,17 @@ from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.monitors import peer_comparison, specs_and_status_rows
+from sundog.daemon.monitors.first_good_result_records import VerifiedMonitors
 from sundog.daemon.monitors.first_result_times import FirstResultTimer
 from sundog.daemon.monitors.host_monitors import HostMonitors
 from sundog.daemon.monitors.monitord_liveness import MonitordLiveness
 from sundog.daemon.monitors.smf_restarts import SmfRestartLog, affected_checks
 from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING, status_row
-from sundog.daemon.monitors.verified_monitors import VerifiedMonitors
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.incident.entry_fields import check_result_fields
 from sundog.json_types import Plain
-from sundog.monitord.monitor_keys import monitor_key
+from sundog.monitord.check_fingerprints import monitor_key
 from sundog.peer_requests import PeerClient
 from sundog.resource.parts.smf_instances import instance_properties
 

@@ -1,4 +1,4 @@
-"""Records which monitors have had a good result, on disk and on every node (monitord/monitor_keys.py).
+"""Records which monitors have had a good result, on disk and on every node (monitord/check_fingerprints.py).
 
 The node that sees a good result sends the monitor's key to the other nodes, until each has confirmed it. A coordinator
 that starts with unverified monitors also asks each other node once. The record is not in the ledger, whose size is
@@ -14,7 +14,7 @@ from sundog.config.install import write_atomically
 from sundog.config.model import Cluster
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.monitord.monitor_keys import is_per_host, monitor_key, read_verified
+from sundog.monitord.check_fingerprints import is_per_host, monitor_key, read_verified
 from sundog.peer_requests import PeerClient
 
 #: The pause between attempts to save and to reach other nodes doubles from the first value up to the second.

@@ -13,7 +13,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
 from sundog.core.member.follower import FollowerState
 from sundog.core.member.membership import Membership
-from sundog.core.member.open_requests import OpenRequests
+from sundog.core.member.pending_operator_requests import OpenRequests
 from sundog.core.messages import events
 from sundog.core.messages.effects import Deactivate, Effect, JournalMessage, VoteState
 from sundog.core.vote.voting import Voting

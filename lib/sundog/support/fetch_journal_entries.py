@@ -12,7 +12,7 @@ from sundog.control.operation_table import UNKNOWN_OP
 from sundog.incident import journal_entries
 from sundog.incident.entry_parser import SkippedData
 from sundog.incident.journal_entries import MAX_LINES, RECENT_ENTRIES, Entry, EntryFilter, NoJournal
-from sundog.support import peer_queries
+from sundog.support import direct_peer_queries
 from sundog.support.coordinator_client import DiagnosticClient
 from sundog.terminal import formatting
 
@@ -94,7 +94,7 @@ def read_journal_files(paths: Sequence[str], lines: int, choice: EntryFilter) ->
 def _read_without_coordinator(
     session: DiagnosticClient, lines: int, choice: EntryFilter, error: NoDaemon
 ) -> dict[str, Any]:
-    answers = peer_queries.query_all_peers(session.path, {**choice.request(lines), "here": True})
+    answers = direct_peer_queries.query_all_peers(session.path, {**choice.request(lines), "here": True})
     name = os.uname().nodename.split(".")[0]
     try:
         own = [

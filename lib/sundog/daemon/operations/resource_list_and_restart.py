@@ -12,7 +12,7 @@ from sundog.core.cause import codes, legacy
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.check_result import GOOD
-from sundog.daemon.config_changes import request_preview
+from sundog.daemon.config_changes import group_request_preview
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.groups.state_machine_types import with_dependents
@@ -91,7 +91,7 @@ async def restart_resource(call: ClientCall, group: str, resource: str, wait_s: 
         )
     _require_idle_here(daemon, group, resource)
     affected = _affected_part(_require_group(daemon, group), resource)
-    blockers = await request_preview.local_blockers(daemon, affected)
+    blockers = await group_request_preview.local_blockers(daemon, affected)
     if blockers:
         raise NotPermitted(
             f"{group}.{resource} is in use, and was not restarted: {'; '.join(blockers)}",

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Callable, Collection, Mapping, Optional
 
-from sundog.backup.coordinator_state import newest_ledger
+from sundog.backup.ledger_and_vote_files import newest_ledger
 from sundog.config.install import write_synced
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.ledger import Ledger
