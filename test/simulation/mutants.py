@@ -29,7 +29,7 @@ _LIKELY = {
     "lead/fencing": "fencing",
     "lead/fence_requests": "fencing",
     "vote/voters": "voters",
-    "vote/reconfiguration": "voters",
+    "vote/voter_changes": "voters",
     "vote/ping_tie_breaker": "arbiter",
     "vote/tie_breaker_vote": "arbiter",
     "lead/split_brain": "arbiter",

@@ -256,6 +256,6 @@ MUTATIONS: tuple[Mutation, ...] = (
         ),
     ),
     *of("placement/scheduler", ("entry.state == OFFLINE and entry.wanted == ONLINE", "entry.wanted == ONLINE")),
-    *of("lead/group_starts", ("draft.ledger.chosen_alone_by == view.me and", "False and")),
+    *of("lead/start_and_retry_groups", ("draft.ledger.chosen_alone_by == view.me and", "False and")),
     *of("lead/failback", ("least_s * (1 << again)", "least_s")),
 )

@@ -45,7 +45,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("self._stop_own_unassigned_groups(now)", ""),
     ),
     *of(
-        "shared_state",
+        "node_state",
         ("if is_due else []", ""),
         ("and join.is_member(node, boot_id, self.voting.writer.own.ledger or self.ledger)", "and True"),
         ("if ledger.version > self.ledger.version:\n    self.adopt_ledger", "if True:\n    self.adopt_ledger"),

@@ -24,7 +24,7 @@ MUTATIONS: tuple[Mutation, ...] = (
             "and not removes_arbiter",
             "",
             "defence in depth: the change is proposed only while the other node responds "
-            "(reconfiguration._check_arbiter_change)",
+            "(voter_changes._check_arbiter_change)",
         ),
         ("return ledger if ledger.chosen_alone_by == me else replace", "return ledger if True else replace"),
         (

@@ -77,7 +77,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("self.promises = {}", "pass"),
     ),
     *of(
-        "vote/store_ids",
+        "vote/lost_vote_store_detection",
         (
             'self.suspects.get(voter) == store_id != ""',
             "False",
@@ -120,7 +120,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ),
     ),
     *of(
-        "vote/reconfiguration",
+        "vote/voter_changes",
         ("or _check_arbiter_change(ledger.voters, goal, present.answering)", ""),
         (
             "for name in wanted}))",
@@ -145,7 +145,7 @@ MUTATIONS: tuple[Mutation, ...] = (
         ("if goal.keys() != ledger.voters.keys() else None", "if False else None"),
     ),
     *of(
-        "vote/candidate_order",
+        "vote/election_staggering",
         ("if place >= len(voting) and needed:", "if False:"),
         ("WATCHERS = 2", "WATCHERS = 0"),
         ("self.ready_at = max(self.ready_at, now + _YIELD_BEATS * self._beat_s)", "pass"),
