@@ -55,7 +55,7 @@ def closing_message(cluster: str, incident: str, number: int, opened: Mapping[st
 
     `opened` has the `headline` and `groups` that were sent.
     """
-    headline = clean(f"incident {incident} is closed: {opened['headline']}", _LONGEST_HEADLINE)
+    headline = clean(f"incident {incident} is closed; the earlier alert said: {opened['headline']}", _LONGEST_HEADLINE)
     text = (
         f"{headline}\n\nIt is no longer in the incident history, and no open incident concerns its groups.\n"
         "See 'sundog health' and 'sundog incident list'.\n"

@@ -27,7 +27,9 @@ def find_group_check_problems(
     not_online = {
         name: state for name, state in states.items() if state != "online" and name not in frozen and not is_suspended
     }
-    failures = [f"{name} is {state}" for name, state in not_online.items() if state in _STOPPED_STATES]
+    failures = [
+        f"resource {name} is in the SMF state {state}" for name, state in not_online.items() if state in _STOPPED_STATES
+    ]
     checks: list[Union[Resource, Monitor]] = [*group.resources, *group.monitors]
     for check in (one for one in checks if one.name in rows):
         row = rows[check.name]

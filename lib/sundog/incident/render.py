@@ -166,11 +166,10 @@ def render_report(incident_json: Mapping[str, Any], translate: Callable[[str], s
     `translate` is called with each phrase separately, because the catalogues have separate phrases.
     """
     planned = incident_json["asked"]
-    lines = (
-        [translate(f"{incident_json['leaderless']} has no quorum, and its groups have stopped. Last known state:")]
-        if incident_json["leaderless"]
-        else []
-    )
+    lines = []
+    if incident_json["leaderless"]:
+        heading = ". Last known state:" if incident_json["groups"] or incident_json["nodes"] else ""
+        lines.append(translate(f"{incident_json['leaderless']} has no quorum, and its groups have stopped{heading}"))
     lines += [
         f"{translate(f'{item.group} {_describe_outcome_before_reason(item, planned)}')}, "
         f"{translate(_describe_downtime(item))}"
@@ -300,7 +299,10 @@ def _describe_downtime(outcome: GroupOutcome) -> str:
     if outcome.state == OFF:
         return f"since {format_local_time(outcome.since)}"
     if outcome.away_s is None:
-        return f"noticed at {format_local_time(outcome.since)} by a node that had just rejoined"
+        return (
+            f"downtime unknown (recorded later, at {format_local_time(outcome.since)}, by a node that had just "
+            "rejoined)"
+        )
     if outcome.state == SERVES:
         return f"available since {format_local_time(outcome.since)}, downtime {format_duration(outcome.away_s)}"
     return f"downtime {format_duration(outcome.away_s)} so far"

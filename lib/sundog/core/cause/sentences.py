@@ -6,7 +6,8 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause, Causes
 
 #: Code -> template. {finding} is "RESOURCE: monitor MONITOR: DETAIL" without the empty parts, and {note} is ": DETAIL"
-#: or nothing. A ledger of format 1 or 2 stores the wording of legacy.py instead, so the catalogues translate both.
+#: or nothing. {check} is "monitor MONITOR of resource RESOURCE: DETAIL" if the cause has both names, else {finding}.
+#: A ledger of format 1 or 2 stores the wording of legacy.py instead, so the catalogues translate both.
 TEMPLATES: Mapping[str, str] = {
     codes.NONE: "",
     codes.OTHER: "{detail}",
@@ -38,11 +39,11 @@ TEMPLATES: Mapping[str, str] = {
     codes.SHUTDOWN: "coordinator shutdown on {node}",
     codes.SHUTDOWN_NO_NODE: "coordinator shutdown on {node}, and no other node can run it",
     # Failures, recovery and stops.
-    codes.UNHEALTHY: "health check failed on {node}: {finding}",
-    codes.FAILOVER: "health check failed on {node}: {finding}",
-    codes.FINAL_STOP: "health check failed on {node}: {finding}; final action: stop the group",
-    codes.FINAL_RESET: "health check failed on {node}: {finding}; final action: reset the host",
-    codes.FAILED: "failed on {node}: {finding}",
+    codes.UNHEALTHY: "health check failed on {node}: {check}",
+    codes.FAILOVER: "health check failed on {node}: {check}",
+    codes.FINAL_STOP: "health check failed on {node}: {check}; final action: stop the group",
+    codes.FINAL_RESET: "health check failed on {node}: {check}; final action: reset the host",
+    codes.FAILED: "failed on {node}: {check}",
     codes.NO_FAILOVER: "no failover: {detail}",
     codes.RECOVERED: "recovered after a failed health check",
     codes.RETRIED: "retried after it failed on all its nodes",
@@ -72,7 +73,12 @@ def render_cause(cause: Cause) -> str:
     if template is None:
         return f"{cause.code}{note}"
     finding = f"{cause.resource}: {render_check_result(cause)}" if cause.resource else render_check_result(cause)
-    return template.format(node=cause.node, group=cause.group, detail=cause.detail, note=note, finding=finding)
+    check = (
+        f"monitor {cause.monitor} of resource {cause.resource}{note}" if cause.monitor and cause.resource else finding
+    )
+    return template.format(
+        node=cause.node, group=cause.group, detail=cause.detail, note=note, finding=finding, check=check
+    )
 
 
 def render_reason(causes: Causes) -> str:
