@@ -57,8 +57,9 @@ def closing_message(cluster: str, incident: str, number: int, opened: Mapping[st
     """
     headline = clean(f"incident {incident} is closed; the earlier alert said: {opened['headline']}", _LONGEST_HEADLINE)
     text = (
-        f"{headline}\n\nIt is no longer in the incident history, and no open incident concerns its groups.\n"
-        "See 'sundog health' and 'sundog incident list'.\n"
+        f"{headline}\n\nThe incident is closed because it is no longer in the incident history.\n"
+        "No other incident is open for its groups, but that does not prove that they are online.\n"
+        "To check, run 'sundog health' and 'sundog incident list'.\n"
     )
     facts = {**_plain_facts(incident, headline, wall, wall), "kinds": [render.WELL], "severity": "notice"}
     return Message(cluster, incident, number, (render.WELL,), "notice", headline, text, facts)

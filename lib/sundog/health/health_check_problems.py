@@ -81,7 +81,7 @@ def find_host_monitor_problems(
         remedy = f"run 'sundog monitor test {name} --node {node}'"
         if row["state"] == "bad" and name not in frozen and name not in members:
             yield Problem(
-                "host-monitor-failed", name, node, f"host monitor {name} failed on {node}: {row['said']}", remedy
+                "host-monitor-failed", name, node, f"host monitor '{name}' failed on {node}: {row['said']}", remedy
             )
             continue
         problem = _problem_of_result(name, node, monitor, row, remedy)

@@ -299,10 +299,7 @@ def _describe_downtime(outcome: GroupOutcome) -> str:
     if outcome.state == OFF:
         return f"since {format_local_time(outcome.since)}"
     if outcome.away_s is None:
-        return (
-            f"downtime unknown (recorded later, at {format_local_time(outcome.since)}, by a node that had just "
-            "rejoined)"
-        )
+        return f"downtime unknown (the reporting node was out of the cluster until {format_local_time(outcome.since)})"
     if outcome.state == SERVES:
         return f"available since {format_local_time(outcome.since)}, downtime {format_duration(outcome.away_s)}"
     return f"downtime {format_duration(outcome.away_s)} so far"

@@ -65,7 +65,7 @@ def test_lost_node_and_the_failover_of_its_group_are_one_incident() -> None:
 def test_rejoining_node_lists_missed_incidents_without_durations() -> None:
     _, missed, _ = recorded("returned")
     assert missed.late and missed.groups[0].away_s is None
-    assert "by a node that had just rejoined" in render.render_text(missed)
+    assert "the reporting node was out of the cluster" in render.render_text(missed)
 
 
 def test_unplaceable_group_and_lost_quorum_are_reported_while_they_last() -> None:

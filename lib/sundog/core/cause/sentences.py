@@ -74,7 +74,7 @@ def render_cause(cause: Cause) -> str:
         return f"{cause.code}{note}"
     finding = f"{cause.resource}: {render_check_result(cause)}" if cause.resource else render_check_result(cause)
     check = (
-        f"monitor {cause.monitor} of resource {cause.resource}{note}" if cause.monitor and cause.resource else finding
+        f"monitor '{cause.monitor}' of resource {cause.resource}{note}" if cause.monitor and cause.resource else finding
     )
     return template.format(
         node=cause.node, group=cause.group, detail=cause.detail, note=note, finding=finding, check=check
