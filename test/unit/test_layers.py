@@ -28,6 +28,7 @@ core:          config
 secret:        config
 solaris:       config failfast system
 health:        config core
+replication:   config net solaris system
 incident:      codes config core
 net:           config core secret system
 resource:      config control core dns_messages solaris system

@@ -1,0 +1,284 @@
+"""The messages between a coordinator and the replication service of its host, and their JSON form.
+
+The service subscribes to the control operation `replica-duties`, and receives the whole `DutyList` at every change.
+It sends its whole `ServiceReport` with `replica-report` after each round, and at least once a second.
+
+A round is identified by the GUID of its snapshot of the top dataset; 0 means none. Times are readings of this host's
+`time.monotonic()`. Readers ignore unknown fields, because the two programs are upgraded one after the other.
+"""
+
+import dataclasses
+from dataclasses import dataclass
+from enum import Enum
+from functools import lru_cache
+from typing import Any, Optional, TypeVar, Union, get_args, get_origin, get_type_hints
+
+SERVICE_FMRI = "svc:/system/sundog/replication:default"
+
+Message = TypeVar("Message")
+
+
+class ReplicaRole(str, Enum):
+    SOURCE = "source"  # this node has the newest data, and sends it
+    STANDBY = "standby"  # this node receives from `Duty.source`
+    NONE = "none"  # neither: this node is about to start the group, or no source is known
+
+
+@dataclass(frozen=True)
+class ReplicaPeer:
+    """Another node of the group. Its `addresses` are tried in order."""
+
+    node: str
+    addresses: tuple[str, ...]
+    port: int
+
+
+@dataclass(frozen=True)
+class FinalRequest:
+    """The group has stopped here: take a last round now, and send it to `nodes`. Each stop has its own `token`."""
+
+    token: str
+    nodes: tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class Duty:
+    """What this node does for the replica of one group.
+
+    A standby accepts a stream only from `source`, and only at `epoch`. With the role NONE, the service sends and
+    receives nothing, but still reports its copy.
+    """
+
+    group: str
+    resource: str
+    dataset: str
+    role: ReplicaRole
+    source: str  # "" if no source is known
+    epoch: int
+    peers: tuple[ReplicaPeer, ...] = ()
+    addresses: tuple[str, ...] = ()  # this node's own addresses, on which a standby listens
+    port: int = 0
+    base: int = 0  # the round from which the source began
+    every_s: float = 1.0
+    max_loss_s: float = 0.0
+    limit: int = 0  # bytes a second; 0 for no limit
+    active: bool = False  # the dataset is in use here, so rounds follow the schedule
+    final: Optional[FinalRequest] = None
+    paused: bool = False  # no scheduled rounds; a final round and a SYNC task are still carried out
+
+
+class TaskKind(str, Enum):
+    SYNC = "sync"  # on the source: take a round now, and finish when `nodes` have acknowledged it or have failed
+    VERIFY = "verify"  # on the source: compare the copies of `nodes` with the last round that each has acknowledged
+    DISCARD = "discard"  # on any node: destroy the kept dataset `name`
+    RELEASE = "release"  # on any node: the resource was removed, so remove Sundog's holds and snapshots
+
+
+@dataclass(frozen=True)
+class ReplicaTask:
+    """A single job. It is listed until its result is reported, and the service carries out each `id` once."""
+
+    id: str
+    kind: TaskKind
+    group: str
+    dataset: str
+    nodes: tuple[str, ...] = ()
+    name: str = ""
+
+
+@dataclass(frozen=True)
+class DutyList:
+    """Everything that the service has to do. `node` is the name of this node in `cluster`."""
+
+    cluster: str = ""
+    node: str = ""
+    duties: tuple[Duty, ...] = ()
+    tasks: tuple[ReplicaTask, ...] = ()
+
+
+class FaultCode(str, Enum):
+    """Why replication fails."""
+
+    UNREACHABLE = "unreachable"  # no connection to the peer's service, or it broke or stalled
+    REFUSED = "refused"  # the peer does not accept this source or epoch yet
+    NO_POOL = "no-pool"
+    NO_DATASET = "no-dataset"
+    FOREIGN_DATA = "foreign-data"  # the standby has other data under the dataset's name
+    MIXED_PLATFORMS = "mixed-platforms"  # the hosts have different stream formats
+    NO_SPACE = "no-space"
+    BUSY = "busy"
+    GIVEN_UP = "given-up"  # the source no longer keeps a base for this standby, which needs a full copy
+    DIFFERS = "differs"  # a verification found a difference
+    FAILED = "failed"  # anything else; see the detail
+
+
+@dataclass(frozen=True)
+class ReplicationFault:
+    """A failure with its cause. `detail` and `remedy` are only displayed."""
+
+    code: FaultCode
+    detail: str = ""
+    remedy: str = ""
+
+
+class CopyState(str, Enum):
+    UNKNOWN = "unknown"  # not read yet, or the pool is unavailable
+    NONE = "none"  # the dataset does not exist
+    FOREIGN = "foreign"  # the dataset exists without any round; so does the original before its first start
+    PARTIAL = "partial"  # the first copy is not complete
+    COMPLETE = "complete"  # `CopyReport.round` is complete
+
+
+@dataclass(frozen=True)
+class KeptDataset:
+    """Data that was set aside in place of being overwritten. Only an operator discards it."""
+
+    name: str
+    used: Optional[int] = None  # bytes
+    created: Optional[int] = None  # seconds since 1970
+
+
+@dataclass(frozen=True)
+class CopyReport:
+    """This node's own copy."""
+
+    state: CopyState = CopyState.UNKNOWN
+    round: int = 0  # the last complete round
+    ancestors: tuple[int, ...] = ()  # earlier rounds that this copy descends from, newest first
+    was_source: bool = False  # the copy was last used as the source, so it may have writes beyond `round`
+    kept: tuple[KeptDataset, ...] = ()
+    fault: Optional[ReplicationFault] = None
+
+
+@dataclass(frozen=True)
+class FullCopyProgress:
+    sent: int  # bytes
+    total: Optional[int] = None  # estimated
+
+
+@dataclass(frozen=True)
+class StandbyReport:
+    """What the source knows of one standby.
+
+    `round` is the last round that the standby has acknowledged as durable, `taken_at` the time just before its
+    snapshot, and `epoch` that of the duty under which it was taken.
+    """
+
+    node: str
+    round: int = 0
+    taken_at: Optional[float] = None
+    epoch: int = 0
+    bytes_behind: Optional[int] = None
+    full_copy: Optional[FullCopyProgress] = None
+    fault: Optional[ReplicationFault] = None
+
+
+@dataclass(frozen=True)
+class FinalResult:
+    """The outcome of a `FinalRequest`, once each of its nodes has the round or has failed. `nodes` have it."""
+
+    token: str
+    round: int = 0
+    nodes: tuple[str, ...] = ()
+    fault: Optional[ReplicationFault] = None
+
+
+@dataclass(frozen=True)
+class ReplicaReport:
+    """The state of one duty. `role`, `source` and `epoch` are those of the duty that the service has put into
+    effect.
+    """
+
+    group: str
+    dataset: str
+    role: ReplicaRole
+    source: str
+    epoch: int
+    copy: CopyReport = CopyReport()
+    standbys: tuple[StandbyReport, ...] = ()
+    final: Optional[FinalResult] = None
+
+
+@dataclass(frozen=True)
+class TaskOutcome:
+    """The outcome of a task for one node. It has succeeded if there is no fault."""
+
+    node: str
+    fault: Optional[ReplicationFault] = None
+    round: int = 0
+    differences: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class TaskResult:
+    """The result of a task. The service reports it for as long as the task is listed."""
+
+    id: str
+    outcomes: tuple[TaskOutcome, ...] = ()
+
+
+@dataclass(frozen=True)
+class ServiceReport:
+    replicas: tuple[ReplicaReport, ...] = ()
+    results: tuple[TaskResult, ...] = ()
+
+
+def encode_message(message: Any) -> Any:
+    """Convert a message, or a part of one, to the values of JSON."""
+    if isinstance(message, Enum):
+        return message.value
+    if isinstance(message, tuple):
+        return [encode_message(item) for item in message]
+    if dataclasses.is_dataclass(message):
+        return {field.name: encode_message(getattr(message, field.name)) for field in dataclasses.fields(message)}
+    return message
+
+
+def decode_message(message_class: type[Message], plain: Any) -> Message:
+    """Reverse `encode_message`. Raise ValueError, which names the field, if `plain` is malformed."""
+    message: Message = _decode(message_class, plain, message_class.__name__)
+    return message
+
+
+@lru_cache(maxsize=None)
+def _field_types(message_class: type) -> dict[str, Any]:
+    return get_type_hints(message_class)
+
+
+def _decode(kind: Any, plain: Any, where: str) -> Any:
+    if get_origin(kind) is Union:
+        return None if plain is None else _decode(get_args(kind)[0], plain, where)
+    if get_origin(kind) is tuple:
+        if not isinstance(plain, list):
+            raise ValueError(f"{where} is not a list")
+        return tuple(_decode(get_args(kind)[0], item, where) for item in plain)
+    if issubclass(kind, Enum):
+        return _decode_member(kind, plain, where)
+    if hasattr(kind, "__dataclass_fields__"):
+        return _decode_object(kind, plain, where)
+    if type(plain) is kind or (kind is float and type(plain) is int):
+        return kind(plain)
+    raise ValueError(f"{where} is not of type {kind.__name__}")
+
+
+def _decode_member(kind: type[Enum], plain: Any, where: str) -> Enum:
+    for member in kind:
+        if member.value == plain:
+            return member
+    if kind is FaultCode:  # a cause of a later version is still a failure
+        return FaultCode.FAILED
+    raise ValueError(f"{where} has the unknown value {plain!r}")
+
+
+def _decode_object(kind: type, plain: Any, where: str) -> Any:
+    if not isinstance(plain, dict):
+        raise ValueError(f"{where} is not an object")
+    fields = {
+        name: _decode(field_type, plain[name], f"{where}.{name}")
+        for name, field_type in _field_types(kind).items()
+        if name in plain
+    }
+    try:
+        return kind(**fields)
+    except TypeError as error:
+        raise ValueError(f"{where} lacks a field: {error}") from error
