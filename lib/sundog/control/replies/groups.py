@@ -4,6 +4,7 @@ from typing import Annotated, Optional, TypedDict
 
 from sundog.control.replies.common import CheckStatus, MonitorStatus, Reply, StateCause, TextReply
 from sundog.control.replies.optional import NotRequired
+from sundog.control.replies.replicas import ReplicaStatus
 
 
 class GroupTimes(TypedDict):
@@ -75,6 +76,7 @@ class GroupExtras(TypedDict):
         Annotated[float, "The configured timeouts for one stop and one start, added up; absent if zero."]
     ]
     start_error: NotRequired[Annotated[str, "The reason why a resource of the running group is in SMF maintenance."]]
+    replica: NotRequired[Annotated[ReplicaStatus, "The group's replicated dataset; absent if it has none."]]
 
 
 class GroupStatus(GroupPlacement, GroupExtras):
@@ -173,8 +175,19 @@ class StaleDevices(TypedDict):
     last_written: Annotated[str, "The time of their last write, in UTC."]
 
 
+class ReplicaLoss(TypedDict):
+    """The writes that a start on an outdated replica loses."""
+
+    dataset: Annotated[str, "The replicated dataset."]
+    source: Annotated[Optional[str], "The node that has newer data; null if unknown."]
+    at_most_s: Annotated[Optional[float], "An upper bound on the lost period, in seconds; null if unknown."]
+
+
 class AcceptLossReply(Reply):
     """The data loss that was accepted, or would be."""
 
     node: Annotated[Optional[str], "The node on which the group starts; null if there is no loss to accept."]
-    stale: Annotated[list[StaleDevices], "The devices on which it starts. If empty, nothing was changed."]
+    stale: Annotated[
+        list[StaleDevices], "The devices on which it starts. If empty, and without `replica`, nothing was changed."
+    ]
+    replica: NotRequired[Annotated[ReplicaLoss, "Only if it starts on a replica that is not in step: the loss."]]

@@ -1,0 +1,104 @@
+"""Replies about replicated datasets."""
+
+from typing import Annotated, Optional, TypedDict
+
+from sundog.control.replies.common import Reply
+from sundog.json_types import Plain
+
+
+class ReplicaFaultInfo(TypedDict):
+    """The reason why replication fails."""
+
+    code: Annotated[
+        str,
+        "`unreachable`, `refused`, `no-pool`, `no-dataset`, `foreign-data`, `mixed-platforms`, `no-space`, `busy`, "
+        "`given-up`, `differs`, `no-service` (the replication service does not report) or `failed`.",
+    ]
+    detail: Annotated[str, "The problem, for people."]
+    remedy: Annotated[str, "The next step; may be empty."]
+
+
+class FullCopyInfo(TypedDict):
+    """A full copy in progress."""
+
+    sent_bytes: Annotated[int, "The bytes sent so far."]
+    total_bytes: Annotated[Optional[int], "The estimated size; null if unknown."]
+
+
+class KeptDatasetInfo(TypedDict):
+    """Data that was set aside in place of being overwritten."""
+
+    name: Annotated[str, "The dataset."]
+    used_bytes: Annotated[Optional[int], "Its size; null if unknown."]
+    created: Annotated[Optional[str], "The time at which it was set aside, in UTC; null if unknown."]
+
+
+class ReplicaCopyStatus(TypedDict):
+    """The copy of a replicated dataset on one node."""
+
+    role: Annotated[str, "`source`, `standby`, or `none` while no source is known."]
+    state: Annotated[str, "`complete`, `partial`, `none`, `foreign` (data that was never replicated) or `unknown`."]
+    in_step: Annotated[bool, "True if the group may start on this standby without an operator's consent."]
+    lag_s: Annotated[
+        Optional[float], "For a standby: the age of its newest data in seconds, 0 if it has all data; null if unknown."
+    ]
+    lag_bytes: Annotated[Optional[int], "For a standby: the bytes that it does not have; null if unknown."]
+    full_copy: Annotated[Optional[FullCopyInfo], "The progress of a full copy to this standby; null without one."]
+    cause: Annotated[Optional[ReplicaFaultInfo], "The reason why replication to or on this node fails; null if none."]
+    kept: Annotated[list[KeptDatasetInfo], "The datasets that this node keeps until an operator discards them."]
+    age_s: Annotated[Optional[float], "The age of the node's own report (`state`, `kept`); null without one."]
+
+
+class ReplicaStatus(TypedDict):
+    """The replicated dataset of a group."""
+
+    group: Annotated[str, "The group."]
+    resource: Annotated[str, "The resource of type `zfs-replica`."]
+    dataset: Annotated[str, "The dataset."]
+    every_s: Annotated[float, "The interval between rounds."]
+    max_loss_s: Annotated[
+        float, "The most that an automatic failover may lose; 0 if only an operator may accept a loss."
+    ]
+    source: Annotated[Optional[str], "The node with the newest data; null if unknown."]
+    active: Annotated[bool, "True if the group runs on the source, so that the data changes."]
+    paused: Annotated[bool, "True if an operator has paused the rounds."]
+    in_step: Annotated[list[str], "The standbys on which the group may start without an operator's consent."]
+    copies: Annotated[dict[str, ReplicaCopyStatus], "The copy on each node of the group."]
+    age_s: Annotated[
+        Optional[float], "The age of the source's report (lags, full copies and their causes); null without one."
+    ]
+
+
+class ReplicasReply(Reply):
+    """Lists replicated datasets."""
+
+    replicas: Annotated[list[ReplicaStatus], "The replicas."]
+    unreached: Annotated[dict[str, str], "The error for each node that did not reply; its last report is used."]
+
+
+class ReplicaOutcome(TypedDict):
+    """The result of a request for the copy on one node."""
+
+    node: Annotated[str, "The node."]
+    cause: Annotated[Optional[ReplicaFaultInfo], "The reason for a failure; null after success."]
+    differences: Annotated[list[str], "For `replica-verify`: the differences from the source, for people."]
+
+
+class ReplicaTaskReply(Reply):
+    """The result of `replica-sync`, `replica-verify` or `replica-discard`."""
+
+    node: Annotated[str, "The node that carried out the request."]
+    result: Annotated[str, "`done`, `failed`, or `running` if `wait_s` has passed."]
+    outcomes: Annotated[list[ReplicaOutcome], "The result for each node concerned; empty while it is running."]
+
+
+class ReplicaDutiesReply(Reply):
+    """The work of this node's replication service."""
+
+    duties: Annotated[Plain, "The duties and tasks, in an internal format."]
+
+
+class ReplicaExchangeReply(Reply):
+    """This node's report on its replicas, for another node."""
+
+    message: Annotated[str, "The report, as JSON."]
