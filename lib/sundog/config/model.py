@@ -291,6 +291,16 @@ class Rules:
 
 
 @dataclass(frozen=True)
+class ReplicaSpec:
+    """What the core needs to know of a group's replicated dataset."""
+
+    resource: str
+    dataset: str
+    every_s: float
+    max_loss_s: float  # 0: only an operator may accept a loss
+
+
+@dataclass(frozen=True)
 class Group:
     name: str
     nodes: tuple[str, ...]  # in order of preference
@@ -299,6 +309,7 @@ class Group:
     # Like `Resource.watch`, these fields do not affect what runs.
     monitors: tuple[Monitor, ...] = field(default=(), compare=False)
     rules: Rules = field(default_factory=Rules, compare=False)
+    replica: Optional[ReplicaSpec] = field(default=None, compare=False, repr=False)  # derived from `resources`
 
     @property
     def instance(self) -> str:

@@ -302,6 +302,9 @@ class Node:
     def on_strays_found(self, now: float, event: events.StraysFound) -> None:
         self._heartbeats.strays = event.reports
 
+    def on_replicas_reported(self, now: float, event: events.ReplicasReported) -> None:
+        """Do nothing: no group is replicated yet."""
+
     def on_clock_jumped(self, now: float, event: events.ClockJumped) -> None:
         self._state.log("CLOCK-JUMPED", "warning", clock_jumps.describe_jump(self.name, event.by_s))
         self._following.handle_clock_jump()

@@ -10,6 +10,7 @@ from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Ballot, Block, Body
 from sundog.core.messages.query_replies import Findings
+from sundog.core.messages.replicas import ReplicaOrder, ReplicaPermit
 
 
 @dataclass(frozen=True)
@@ -35,6 +36,7 @@ class Permit:
     reason: str  # for the journal: the evidence that no other node runs the group
     # as in events.IdentitiesFound; a resource with another identity is refused
     identities: Mapping[str, str] = field(default_factory=dict)
+    replica: Optional[ReplicaPermit] = None  # None: no replicated dataset may be taken over
 
 
 class Send(NamedTuple):
@@ -205,6 +207,16 @@ class DiscardVoteFile:
     reason: str
 
 
+@dataclass(frozen=True)
+class SetReplicaOrders:
+    """Give the replication service its orders, which replace all earlier ones. ReplicasReported reports its state.
+
+    A coordinator gives its first orders only when a leader has confirmed that its ledger is current.
+    """
+
+    orders: tuple[ReplicaOrder, ...]
+
+
 Effect = Union[
     Send,
     SendEmptyFrame,
@@ -222,4 +234,5 @@ Effect = Union[
     JournalMessage,
     ExitMisconfigured,
     DiscardVoteFile,
+    SetReplicaOrders,
 ]

@@ -9,6 +9,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.check_result import CheckResult
 from sundog.core.messages.frames import Block, Body, StrayReport
+from sundog.core.messages.replicas import ReplicaStatus
 from sundog.core.messages.requests import LeaderRequest
 
 
@@ -258,6 +259,13 @@ class QuorumForced:
     ledger: Ledger
 
 
+@dataclass(frozen=True)
+class ReplicasReported:
+    """The replication service's report on all its groups, which replaces the previous one."""
+
+    statuses: tuple[ReplicaStatus, ...]
+
+
 Event = Union[
     Tick,
     FrameReceived,
@@ -284,4 +292,5 @@ Event = Union[
     PingTargetsReached,
     DevicesChecked,
     QuorumForced,
+    ReplicasReported,
 ]

@@ -14,6 +14,7 @@ from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.query_replies import Findings
+from sundog.core.messages.replicas import ReplicaBeat
 
 Ballot = tuple[int, str]  # (number, node and store ID); ballots are ordered, and no two nodes share one
 NO_BALLOT: Ballot = (0, "")
@@ -135,6 +136,7 @@ class Heartbeat:
     generation: int = field(
         default=0, metadata=formats.IN_THIRD
     )  # of the sender's ledger (forced_quorum_generations.py)
+    replicas: tuple[ReplicaBeat, ...] = field(default=(), metadata=formats.IN_THIRD)
 
 
 @dataclass(frozen=True)

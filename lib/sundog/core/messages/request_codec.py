@@ -171,7 +171,15 @@ _ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
     requests.ClearFailures: lambda request: Ask("", "clear", request.group, request.node),
     requests.AcceptIdentity: lambda request: Ask("", "accept", request.group),
     requests.AcceptDataLoss: lambda request: Ask(
-        "", "accept-loss", request.group, request.node, str(request.epoch), extends=request.device_tags
+        "",
+        "accept-replica-loss" if request.replica else "accept-loss",
+        request.group,
+        request.node,
+        str(request.epoch),
+        extends=request.device_tags,
+    ),
+    requests.PauseReplica: lambda request: Ask(
+        "", "replica-pause" if request.paused else "replica-resume", request.group
     ),
     requests.OnlineGroups: lambda request: _encode_batch("online-each", request.nodes, request.restarter),
     requests.OfflineGroups: lambda request: _encode_batch(
@@ -249,6 +257,11 @@ _DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
     "clear": lambda ask: requests.ClearFailures(ask.group, ask.node),
     "accept": lambda ask: requests.AcceptIdentity(ask.group),
     "accept-loss": lambda ask: requests.AcceptDataLoss(ask.group, ask.node, _decode_number(ask.digest), ask.extends),
+    "accept-replica-loss": lambda ask: requests.AcceptDataLoss(
+        ask.group, ask.node, _decode_number(ask.digest), ask.extends, replica=True
+    ),
+    "replica-pause": lambda ask: requests.PauseReplica(ask.group),
+    "replica-resume": lambda ask: requests.PauseReplica(ask.group, paused=False),
     "online-each": lambda ask: requests.OnlineGroups(_decode_batch(ask), restarter=ask.digest),
     "offline-each": lambda ask: requests.OfflineGroups(tuple(_decode_batch(ask)), restarter=ask.digest),
     "clear-each": lambda ask: requests.ClearGroups(_decode_batch(ask), restarter=ask.digest),

@@ -73,12 +73,21 @@ class AcceptIdentity:
 
 @dataclass(frozen=True)
 class AcceptDataLoss:
-    """Start a group once on stale devices."""
+    """Start a group once on stale devices, or on a replica that may lack more than `max_loss`."""
 
     group: str
     node: str  # the node that sees the devices
     epoch: int  # the group's epoch at which they were found stale
     device_tags: Mapping[str, tuple[str, ...]]  # "pool NAME" -> the tags of the accepted devices
+    replica: bool = False  # the consent covers the node's copy of the replicated dataset
+
+
+@dataclass(frozen=True)
+class PauseReplica:
+    """Stop the scheduled rounds of a replicated group, or resume them."""
+
+    group: str
+    paused: bool = True
 
 
 # ---- many groups, in one change of the ledger
@@ -330,6 +339,7 @@ LeaderRequest = Union[
     GroupRequest,
     BatchRequest,
     AcceptDataLoss,
+    PauseReplica,
     StopCluster,
     StartCluster,
     OpenFailbackWindow,

@@ -1,0 +1,86 @@
+"""The ledger's record of a replicated dataset, which says where a group's data is (rules 17 to 21).
+
+The record changes when a group starts or stops, and when a standby falls behind or catches up; never with each round. A
+round is identified by the GUID of its snapshot, and 0 means none.
+"""
+
+from dataclasses import dataclass, field, replace
+from typing import Final, Mapping
+
+#: The limits that keep the records within the slot of a quorum disk, and the reports within a few datagrams.
+MAX_REPLICATED_GROUPS = 64
+MAX_REPLICA_NODES = 8
+
+# The values of `ReplicaRecord.basis`: the evidence on which the group was last started on `source`.
+ON_SOURCE: Final = "source"  # the node had the newest data already
+ON_FINAL: Final = "final"  # it has the final round, so nothing is lost
+ON_IN_STEP: Final = "in-step"  # it was in step, so at most `max_loss` is lost
+ON_CONSENT: Final = "accepted"  # an operator accepted the loss
+#: In place of a basis: the source was removed, replaced or restored, so no comparison of copies can find its data.
+SOURCE_GONE: Final = "gone"
+
+
+@dataclass(frozen=True)
+class ReplicaRecord:
+    """Where the data of one replicated group is."""
+
+    dataset: str
+    max_loss_s: float  # the bound that `in_step` stands for
+    source: str = ""  # the node with the newest data; empty if that is not known
+    base: int = 0  # a round that the source had when it became the source; 0 if unknown
+    basis: str = ""
+    is_original: bool = False  # the source's dataset may not have any round yet
+    in_step: tuple[str, ...] = ()  # the standbys that lack at most `max_loss_s` of writes, and so may take over
+    following: tuple[str, ...] = ()  # the standbys that receive rounds, and so can be the target of a switchover
+    carried: tuple[str, ...] = ()  # the standbys that had every write when this epoch began
+    # While the group is offline: the standbys that have every write, each with its final round.
+    final: Mapping[str, int] = field(default_factory=dict)
+    is_final_over: bool = False  # while the group is offline: its start no longer waits for a final round
+    paused: bool = False  # an operator has stopped the scheduled rounds
+    accepted: str = ""  # the node on which an operator has accepted a loss, for the next start only
+
+    def has_every_write(self, node: str) -> bool:
+        """Return whether the node can start the offline group without any loss."""
+        return node == self.source or node in self.final
+
+    def without_standby(self, node: str) -> "ReplicaRecord":
+        """Return the record in which the node's copy counts for nothing."""
+        return replace(
+            self,
+            in_step=_without(self.in_step, node),
+            following=_without(self.following, node),
+            carried=_without(self.carried, node),
+            final={name: guid for name, guid in self.final.items() if name != node},
+        )
+
+    def started_on(self, node: str) -> "ReplicaRecord":
+        """Return the record for a new epoch, in which the node is the source.
+
+        The other nodes that could have started the group stay in step for now, so that the group can still go there if
+        this start fails. core/replica/lag_bound.py decides how long that lasts.
+        """
+        complete = {self.source, *self.final} - {"", node}
+        return replace(
+            self,
+            source=node,
+            base=self.base if node == self.source else self.final.get(node, 0),
+            basis=self._basis_for(node),
+            is_original=self.is_original and node in (self.source, self.accepted),
+            in_step=tuple(sorted({*complete, *self.in_step} - {node})) if self.max_loss_s else (),
+            following=(),
+            carried=tuple(sorted(complete)) if self.has_every_write(node) else (),
+            final={},
+            is_final_over=False,
+            accepted="",
+        )
+
+    def _basis_for(self, node: str) -> str:
+        if node == self.source:
+            return ON_SOURCE
+        if node in self.final:
+            return ON_FINAL
+        return ON_CONSENT if node == self.accepted else ON_IN_STEP
+
+
+def _without(nodes: tuple[str, ...], node: str) -> tuple[str, ...]:
+    return tuple(name for name in nodes if name != node)

@@ -1,0 +1,131 @@
+"""The core's messages about replicated datasets: to and from the replication service, in permits, and in heartbeats.
+
+A round is identified by the GUID of its snapshot, and 0 means none. Times (`*_at`) are readings of this host's
+monotonic clock.
+"""
+
+from dataclasses import dataclass, field
+from typing import Final, Mapping, Optional
+
+# The values of `ReplicaOrder.role`.
+SOURCE: Final = "source"
+STANDBY: Final = "standby"
+NO_ROLE: Final = "none"  # no source is known, or this node is taking the dataset over
+
+# The values of `LocalCopy.state`.
+UNKNOWN: Final = "unknown"
+MISSING: Final = "none"  # the dataset does not exist
+FOREIGN: Final = "foreign"  # it exists without any round, as the original does before its first start
+INCOMPLETE: Final = "partial"  # its first copy is not complete
+COMPLETE: Final = "complete"
+
+#: The number of earlier rounds that a heartbeat names for a comparison of copies.
+MAX_ANCESTORS = 16
+
+
+@dataclass(frozen=True)
+class ReplicaOrder:
+    """What this node's replication service has to do for one group."""
+
+    group: str
+    role: str
+    source: str  # empty if no source is known
+    epoch: int
+    peers: tuple[str, ...] = ()  # the group's other nodes, and a source that is no longer among them
+    base: int = 0
+    is_active: bool = False  # the dataset is in use here, so rounds follow the schedule
+    is_paused: bool = False
+    is_catching_up: bool = False  # a switchover waits, so each round follows the last at once
+    final_token: str = ""  # if set, the group has stopped: take a last round now, and send it to `final_nodes`
+    final_nodes: tuple[str, ...] = ()
+
+    def accepts_stream(self, sender: str, epoch: int) -> bool:
+        """Return whether this node may receive a round that `sender` has taken at `epoch` (rule 20)."""
+        return self.role == STANDBY and (sender, epoch) == (self.source, self.epoch)
+
+
+@dataclass(frozen=True)
+class LocalCopy:
+    """A node's own copy of a dataset."""
+
+    state: str = UNKNOWN
+    round: int = 0  # the last complete round
+    # The pool itself records that the copy was taken over, and has received nothing since. It may have later writes
+    # than `round`.
+    was_source: bool = False
+    created: int = 0  # when `round` was taken, in seconds since 1970; 0 if unknown. It is only displayed
+    ancestors: tuple[int, ...] = ()  # the earlier rounds that the copy descends from, newest first
+
+
+@dataclass(frozen=True)
+class AcknowledgedRound:
+    """The last round that one standby has acknowledged as durable."""
+
+    taken_at: Optional[float] = None  # just before the round's snapshot; None if the standby has acknowledged none
+    epoch: int = 0  # of the order under which the round was taken
+    bytes_behind: Optional[int] = None
+    fault: str = ""  # a short code, such as "no-space", while replication to this standby fails
+
+
+@dataclass(frozen=True)
+class FinalOutcome:
+    """The result of a final round, once each of its nodes has the round or has failed. `nodes` have it."""
+
+    token: str
+    round: int = 0
+    nodes: tuple[str, ...] = ()
+    fault: str = ""  # a short code
+
+
+@dataclass(frozen=True)
+class ReplicaStatus:
+    """The service's report on one group. `source` and `epoch` are those of the order that it has put into effect."""
+
+    group: str
+    dataset: str
+    source: str
+    epoch: int
+    copy: LocalCopy = LocalCopy()
+    standbys: Mapping[str, AcknowledgedRound] = field(default_factory=dict)
+    final: Optional[FinalOutcome] = None
+
+
+@dataclass(frozen=True)
+class ReplicaPermit:
+    """What a start method needs to know to take a replicated dataset over.
+
+    The method must refuse a dataset without a complete round unless `is_original`. It must roll back to the last
+    complete round unless the pool itself records that the copy was taken over (`LocalCopy.was_source`). The ledger
+    cannot decide that: it names a node as the source before the node's takeover has succeeded.
+    """
+
+    dataset: str
+    base: int  # the copy must have this round or descend from it if `basis` is ON_FINAL; otherwise a hint, or 0
+    basis: str  # as in ledger.replicas.ReplicaRecord
+    was_source: bool  # the ledger named this node as the source before this start
+    is_original: bool  # the dataset may be without any round
+
+
+@dataclass(frozen=True)
+class StandbyLag:
+    """How far one standby is behind the sender of a heartbeat, when that was sent."""
+
+    lag_s: Optional[float]  # the age of its last round of this epoch; None if it has none
+    peak_s: float = 0.0  # the lag that is expected just before its next acknowledgement
+    bytes_behind: Optional[int] = None
+    fault: str = ""
+
+
+@dataclass(frozen=True)
+class ReplicaBeat:
+    """The part of a heartbeat about one replicated group. `epoch` is the group's epoch in the sender's ledger."""
+
+    group: str
+    epoch: int
+    copy: Optional[LocalCopy] = None  # None unless the service has reported it under the current order
+    is_active: bool = False  # the group is, or may be, active on the sender
+    active_s: Optional[float] = None  # it has been active for at most this long; None if unknown
+    lags: Mapping[str, StandbyLag] = field(default_factory=dict)
+    final: Mapping[str, int] = field(default_factory=dict)  # the standbys that have a final round, and its GUID
+    is_final_over: bool = False  # the first final round of this stop has succeeded, failed or timed out
+    final_fault: str = ""
