@@ -49,6 +49,7 @@ nav:
   - Configuration reference:
       - reference/configuration.md
       - reference/resources.md
+      - reference/scripts.md
       - reference/placement.md
       - reference/monitors.md
       - reference/service-monitors.md

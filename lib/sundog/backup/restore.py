@@ -20,6 +20,7 @@ from sundog.backup.verify import Backup
 from sundog.config import install
 from sundog.config.load import parse
 from sundog.config.model import Cluster
+from sundog.config.script_files import file_bytes
 from sundog.errors import SundogError
 from sundog.peer_requests import PeerClient
 from sundog.resource import parameters
@@ -165,9 +166,8 @@ def _plan_files(plan: RestorePlan, has_key: bool) -> None:
         )
     # cluster.yaml comes last, so that an interrupted restore leaves a fresh host unconfigured.
     for path, text in install.files_to_write(plan.cluster.source, plan.cluster.files, install.DIRECTORY).items():
-        files.append(
-            HostFile(path, "configuration", install.PRIVATE_MODE, str(os.geteuid()), str(os.getegid()), text.encode())
-        )
+        mode = install.file_mode(install.DIRECTORY, path)
+        files.append(HostFile(path, "configuration", mode, str(os.geteuid()), str(os.getegid()), file_bytes(text)))
     for file in files:
         if included_files.is_system(os.path.realpath(os.path.dirname(file.path))):
             raise SundogError(f"{file.path} leads into a system directory on this host", "remove the symbolic link")

@@ -14,6 +14,7 @@ from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_s
 from sundog.cli.parts.comment_option import comment_option
 from sundog.config.install import DIRECTORY, files_to_write, install
 from sundog.config.model import Cluster
+from sundog.config.script_files import file_bytes
 from sundog.control.client import START_COMMAND, NoDaemon, Refused
 from sundog.errors import ConfigProblem
 from sundog.json_types import Plain
@@ -125,7 +126,7 @@ def is_installed(cluster: Cluster, directory: str) -> bool:
     """Return whether the directory already holds exactly this configuration."""
     try:
         return all(
-            Path(path).read_bytes() == text.encode()
+            Path(path).read_bytes() == file_bytes(text)
             for path, text in files_to_write(cluster.source, cluster.files, directory).items()
         )
     except OSError:

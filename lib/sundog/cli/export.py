@@ -9,9 +9,10 @@ import click
 from sundog.cli.parts import completion, config_change, export_version_comment
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue
-from sundog.config.install import FILE, PRIVATE_MODE, path_inside, write_atomically
+from sundog.config.install import FILE, file_mode, path_inside, write_atomically
 from sundog.config.load import parse, read_text_file
 from sundog.config.rename_overlay import Overlay
+from sundog.config.script_files import file_bytes
 from sundog.errors import ConfigProblem
 from sundog.resource import parameters
 from sundog.terminal import formatting
@@ -106,7 +107,7 @@ def write_files(directory: str, texts: Mapping[str, str], force: bool) -> list[s
     try:
         for path, text in paths.items():
             os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
-            write_atomically(path, text.encode(), PRIVATE_MODE)
+            write_atomically(path, file_bytes(text), file_mode(directory, path))
     except OSError as error:
         raise Failed(f"{error.filename or directory}: {error.strerror}", "name another directory") from error
     return list(paths)

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field, replace
 from typing import Mapping, Union
 
-from sundog.config.model import Cluster, DiskLink, Group, LanLink, Monitor, Rules, SerialLink, Steps, Watch
+from sundog.config.model import Cluster, DiskLink, Group, LanLink, Monitor, Resource, Rules, SerialLink, Steps, Watch
 
 Link = Union[LanLink, Monitor, SerialLink, DiskLink]
 
@@ -86,6 +86,8 @@ def diff(old: Cluster, new: Cluster) -> ConfigDiff:
         "alerts": old.alerts != new.alerts,
         "networks": old.networks != new.networks,
         "fence": old.fence != new.fence,
+        "scripts": _script_texts(old) != _script_texts(new),
+        "clusterpro": old.clusterpro != new.clusterpro,
     }
     return ConfigDiff(
         added=tuple(name for name in new.groups if name not in old.groups),
@@ -113,7 +115,7 @@ def resources_to_stop(old: Cluster, new: Cluster, name: str) -> list[str]:
         resource.name
         for resource in before
         if resource not in after
-        or any(value in old.files and old.files[value] != new.files.get(value) for value in resource.param_values)
+        or any(old.files[file] != new.files.get(file) for file in _files_read_at_start(old, resource))
     }
     while True:
         dependents = {resource.name for resource in before if stopping.intersection(resource.needs)} - stopping
@@ -124,6 +126,15 @@ def resources_to_stop(old: Cluster, new: Cluster, name: str) -> list[str]:
 
 def _check_and_recovery_settings(group: Group) -> Mapping[str, tuple[Watch, Steps]]:
     return {resource.name: (resource.watch, resource.steps) for resource in group.resources}
+
+
+def _files_read_at_start(cluster: Cluster, resource: Resource) -> list[str]:
+    """Return the files whose change restarts the resource. A changed script takes effect at its next run instead."""
+    return [value for value in resource.param_values if value in cluster.files and value not in cluster.scripts]
+
+
+def _script_texts(cluster: Cluster) -> Mapping[str, str]:
+    return {name: cluster.files[name] for name in cluster.scripts}
 
 
 def _monitors_by_name(group: Group) -> Mapping[str, Monitor]:
@@ -148,8 +159,7 @@ def group_workload(cluster: Cluster, group: Group) -> tuple[Group, Mapping[str, 
     references.
     """
     resources = tuple(sorted(group.resources, key=lambda resource: resource.name))
-    values = {value for resource in resources for value in resource.param_values}
-    files = {name: cluster.files[name] for name in values if name in cluster.files}
+    files = {name: cluster.files[name] for resource in resources for name in _files_read_at_start(cluster, resource)}
     return replace(group, nodes=(), failback="", resources=resources), files
 
 

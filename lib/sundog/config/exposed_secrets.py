@@ -23,8 +23,8 @@ _PASSWORD = re.compile(
 def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Warn of passwords in commands, and refuse a distributed file that is also used as a host's local file."""
     local_paths = {str(found.value): found.mark.line for found in scalars(top) if isinstance(found.value, AbsPath)}
-    for place in (*resource_values(top), *_monitor_values(top)):
-        owner = f"{place.group}.{place.resource}"
+    for place in (*resource_values(top), *_monitor_values(top), *_script_values(top)):
+        owner = f"{place.group}.{place.resource}" if place.group else place.resource
         if isinstance(place.word, Command) and _PASSWORD.search(place.word):
             report.say(
                 place.mark,
@@ -47,6 +47,10 @@ def _monitor_values(top: ParsedSection) -> Iterator[ResourceValue]:
     for group, spec in top.record("groups").records():
         for monitor, params in spec.record("monitors").records():
             yield from values_of_resource(group, monitor, params)
+
+
+def _script_values(top: ParsedSection) -> Iterator[ResourceValue]:
+    return (ResourceValue("", "scripts", found.value, found.mark) for found in top.value("scripts", ()))
 
 
 def scalars(value: Any) -> Iterator[LocatedValue]:

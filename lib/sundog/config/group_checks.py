@@ -103,6 +103,12 @@ def check_oneshots(group: str, resources: ParsedSection, report: ProblemCollecto
                 f"{group}.{resource} is a one-shot, so it has no process for a pidfile",
                 "remove oneshot if the command starts a server, otherwise remove pidfile",
             )
+        if params.value("background") == "true" and params.value("pidfile"):
+            report.say(
+                params["pidfile"].mark,
+                f"{group}.{resource} runs in the background, so its main process is the start command itself",
+                "remove pidfile, or remove background if the command starts a server and returns",
+            )
 
 
 def check_needs(group: str, resources: ParsedSection, report: ProblemCollector) -> None:

@@ -12,6 +12,7 @@ import contextlib
 import os
 from typing import Iterable, Mapping, Optional, Sequence
 
+from sundog.config.script_files import SCRIPTS_PREFIX, file_bytes
 from sundog.errors import ConfigProblem, SundogError
 
 DIRECTORY = "/etc/sundog"
@@ -23,6 +24,7 @@ TEMP_SUFFIX = ".new"
 #: Lists the distributed files that have no copy next to cluster.yaml. No distributed file can have this name.
 _SHADOWED_LIST = f"{FILES_SUBDIR}/apart~"
 PRIVATE_MODE = 0o600  # commands and zone files may contain confidential data
+SCRIPT_MODE = 0o700
 
 
 def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -> str:
@@ -34,7 +36,7 @@ def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -
     try:
         for path, text in texts.items():
             os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
-            write_synced(temp_path(path), text.encode(), PRIVATE_MODE)
+            write_synced(temp_path(path), file_bytes(text), file_mode(directory, path))
         for path in texts:
             commit_temp_file(path)
     except OSError as error:
@@ -55,6 +57,12 @@ def files_to_write(source: str, files: Mapping[str, str], directory: str) -> dic
     return texts
 
 
+def file_mode(directory: str, path: str) -> int:
+    """Return the mode of a file of the configuration in `directory`. Both copies of a script are executable."""
+    name = os.path.relpath(path, directory).removeprefix(f"{FILES_SUBDIR}/")
+    return SCRIPT_MODE if name.startswith(SCRIPTS_PREFIX) else PRIVATE_MODE
+
+
 def _can_overwrite(directory: str, name: str, text: str) -> bool:
     """Return whether the path next to cluster.yaml is unused, or holds the old or new version of the
     distributed file.
@@ -62,7 +70,9 @@ def _can_overwrite(directory: str, name: str, text: str) -> bool:
     path = path_inside(directory, name)
     distributed = path_inside(directory, f"{FILES_SUBDIR}/{name}")
     existing = _read_bytes(path)
-    return not os.path.lexists(path) or existing is not None and existing in (text.encode(), _read_bytes(distributed))
+    return (
+        not os.path.lexists(path) or existing is not None and existing in (file_bytes(text), _read_bytes(distributed))
+    )
 
 
 def _read_bytes(path: str) -> Optional[bytes]:
@@ -115,7 +125,7 @@ def restrict_permissions(directory: str, names: Iterable[str]) -> None:
     for path in (os.path.join(directory, FILE), *(resolve_file(directory, name) for name in names), *copies):
         with contextlib.suppress(OSError):
             if os.stat(path).st_mode & 0o077:
-                os.chmod(path, PRIVATE_MODE)
+                os.chmod(path, file_mode(directory, path))
 
 
 def path_inside(directory: str, name: str) -> str:

@@ -16,9 +16,11 @@ from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE, resolve_file, shadowed_files
 from sundog.config.model import Cluster, Group, Recovery, Resource, Steps, Timing
 from sundog.config.schema_shapes import TOP, ParsedSection, ProblemCollector
+from sundog.config.script_files import ScriptFile, decode_script
 from sundog.config.sections import (
     alerts,
     cluster_links,
+    clusterpro_names,
     fencing,
     heartbeat_links,
     host_protection,
@@ -27,6 +29,7 @@ from sundog.config.sections import (
     placement,
     quorum_devices,
     recovery,
+    scripts,
     single_mode,
 )
 from sundog.config.size_limits import MAX_FILE_BYTES
@@ -71,7 +74,7 @@ def validate_file(path: str, types: Mapping[str, type], in_force: bool = False) 
         return ValidationResult(None, (Problem(ERROR, path, SourcePosition(1, 1), error.what, error.remedy),))
 
     def fetch(file: str) -> str:
-        return read_text_file(Path(resolve_file(str(Path(path).parent), file)))
+        return read_referenced_file(str(Path(path).parent), file)
 
     result = validate(text, name=path, types=types, fetch=fetch, in_force=in_force)
     directory = str(Path(path).parent)
@@ -115,7 +118,9 @@ def validate(
         topology.check(report)
         heartbeat_links.check(top, report)
         try:
-            files = group_checks.check(top, topology, with_size_limits(fetch, text, in_force), report)
+            fetch_bounded = with_size_limits(fetch, text, in_force)
+            files = group_checks.check(top, topology, fetch_bounded, report)
+            files = {**files, **scripts.check(top, fetch_bounded, report)}
         except size_limits.TooLarge as error:
             return ValidationResult(None, (Problem(ERROR, name, SourcePosition(1, 1), error.what, error.remedy),))
         check_votes(top, report)
@@ -126,6 +131,7 @@ def validate(
         alerts.check(top, report)
         cluster_links.check(top, report, DEFAULT_KEY_FILE)
         fencing.check(top, report)
+        clusterpro_names.check(top, report)
         exposed_secrets.check(top, report)
     problems = tuple(sorted(dict.fromkeys(report.problems), key=lambda problem: problem.mark))
     if top is None or report.failed:
@@ -160,8 +166,16 @@ def require_valid(reading: ValidationResult) -> Cluster:
     return reading.cluster
 
 
-def read_text_file(path: Path) -> str:
-    """Return the text of a UTF-8 file. Raises BadValue."""
+def read_referenced_file(directory: str, name: str) -> str:
+    """Return the text of a file that the cluster.yaml in `directory` references. Raises BadValue.
+
+    `name` is the value that validation passes to `fetch`. Its type tells a script from a file that must be UTF-8.
+    """
+    path = Path(resolve_file(directory, name))
+    return decode_script(_read_limited(path)) if isinstance(name, ScriptFile) else read_text_file(path)
+
+
+def _read_limited(path: Path) -> bytes:
     try:
         with open(path, "rb") as file:  # read up to the limit, because a pipe or a device reports no size
             raw = file.read(MAX_FILE_BYTES + 1)
@@ -169,6 +183,12 @@ def read_text_file(path: Path) -> str:
         raise BadValue(f"{path}: {error.strerror}", "create the file, or correct its name") from error
     if len(raw) > MAX_FILE_BYTES:
         raise BadValue(size_limits.larger_than_limit(str(path)), "is it the right file?")
+    return raw
+
+
+def read_text_file(path: Path) -> str:
+    """Return the text of a UTF-8 file. Raises BadValue."""
+    raw = _read_limited(path)
     try:
         return raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:
@@ -211,6 +231,8 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
         single=single_mode.is_single_mode(top),
         source=text,
         files=files,
+        scripts=model_value(top.value("scripts", ())),
+        clusterpro=clusterpro_names.build(top.record("clusterpro")),
     )
 
 

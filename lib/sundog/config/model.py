@@ -135,7 +135,9 @@ class Steps:
     restart_window_s: float = 600.0
     moves: int = 1  # failovers of the group within `Recovery.window_s`
     final: str = "nothing"  # or "stop-group", "reset-host"
-    script: str = ""  # runs before each recovery action
+    script: str = ""  # runs before each recovery action in `script_before`
+    script_before: tuple[str, ...] = ("restart", "move", "final")
+    script_environment: str = "sundog"  # or "clusterpro"
 
 
 @dataclass(frozen=True)
@@ -369,6 +371,28 @@ class ClusterLink:
 
 
 @dataclass(frozen=True)
+class FormerName:
+    """The name that an object had under CLUSTERPRO, and the objects that have taken its place."""
+
+    name: str
+    targets: tuple[str, ...]  # names of nodes, links or groups; GROUP.NAME for resources and monitors
+    type: str = ""  # CLUSTERPRO's type, such as fip or genw
+    comment: str = ""
+
+
+@dataclass(frozen=True)
+class ClusterproNames:
+    """The former names of an imported cluster. The servers are in order of priority."""
+
+    cluster: str = ""
+    servers: tuple[FormerName, ...] = ()
+    heartbeats: tuple[FormerName, ...] = ()
+    groups: tuple[FormerName, ...] = ()
+    resources: tuple[FormerName, ...] = ()
+    monitors: tuple[FormerName, ...] = ()
+
+
+@dataclass(frozen=True)
 class Cluster:
     name: str
     key_file: str
@@ -392,6 +416,8 @@ class Cluster:
     monitors: tuple[Monitor, ...] = ()  # host monitors, which have no resource
     single: bool = False  # single mode: one host, which is never reset by an expired lease
     separator: str = fmris.COMMA  # see `Resource.separator`
+    scripts: tuple[str, ...] = ()  # the names of the `files` that are distributed scripts
+    clusterpro: ClusterproNames = ClusterproNames()
 
     def with_separator(self, separator: str) -> "Cluster":
         """Return the same configuration for a host whose SMF instance names use `separator`."""

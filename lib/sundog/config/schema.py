@@ -14,6 +14,7 @@ from sundog.config.schema_shapes import Integer, Key, ListOf, Named, Scalar, Sec
 from sundog.config.sections import (
     alerts,
     cluster_links,
+    clusterpro_names,
     fencing,
     heartbeat_links,
     host_protection,
@@ -21,6 +22,7 @@ from sundog.config.sections import (
     ping_tie_breaker,
     placement,
     recovery,
+    scripts,
     single_mode,
 )
 from sundog.config.sections.quorum_devices import QUORUM_DEVICE, ZOOKEEPER, LedgerBackend
@@ -113,6 +115,8 @@ def cluster_shape(types: Mapping[str, type]) -> Section:
             "monitors": Key(Named(monitor)),
             "cluster_links": Key(cluster_links.SECTION),
             "alerts": Key(Named(Typed(PluginSections(ALERTS, lambda _: alerts.KEYS)))),
+            "scripts": Key(scripts.SECTION),
+            "clusterpro": Key(clusterpro_names.SECTION),
         }
     )
 

@@ -4,6 +4,7 @@ import json
 from typing import Any, Callable, Mapping, Optional
 
 from sundog.config.install import FILE
+from sundog.config.script_files import file_bytes
 from sundog.errors import ConfigProblem
 
 #: The limit for cluster.yaml, and for each file that it references.
@@ -24,7 +25,10 @@ class TooLarge(ConfigProblem):
 
 def size_of(text: str) -> int:
     """Return the size in bytes of a file with this text."""
-    return len(text.encode(errors="replace"))
+    try:
+        return len(file_bytes(text))
+    except UnicodeEncodeError:
+        return len(text.encode(errors="replace"))
 
 
 def transfer_size(name: str, text: str) -> int:

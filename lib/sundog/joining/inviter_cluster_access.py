@@ -1,11 +1,10 @@
 """The inviting host's view of its cluster: reads the configuration, and adds joining hosts to it."""
 
 import os
-from pathlib import Path
 from typing import Sequence
 
-from sundog.config.install import install, resolve_file
-from sundog.config.load import load, read_text_file, validate
+from sundog.config.install import install
+from sundog.config.load import load, read_referenced_file, validate
 from sundog.config.membership_edits import with_node
 from sundog.config.model import Cluster
 from sundog.config.size_limits import (
@@ -88,7 +87,7 @@ class InvitingCluster:
             text,
             name="cluster.yaml",
             types=parameters(),
-            fetch=lambda file: read_text_file(Path(resolve_file(self.places.etc, file))),
+            fetch=lambda file: read_referenced_file(self.places.etc, file),
         )
         if reading.cluster is None or set(reading.cluster.nodes) != {*cluster.nodes, joiner.name}:
             errors = [problem for problem in reading.problems if problem.severity == ERROR]

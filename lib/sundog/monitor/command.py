@@ -5,19 +5,34 @@ Exit status 0 is good, 1 to 125 is bad, and anything else is unknown.
 
 from typing import Annotated, NamedTuple, Optional
 
-from sundog.config.fields import Command
+from sundog.config.fields import Boolean
 from sundog.config.monitor_fields import User
+from sundog.config.script_files import ScriptCommand, ScriptEnvironment
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, ResponseStalled, quote_output
 from sundog.monitor.parts.connection import CheckContext
 
 TITLE = "custom command"
 EXAMPLE = "{type: command, run: /opt/app/bin/ask --deep, user: app}"
 SHELL = "/bin/sh"
+NEWER_KEYS = ("good_statuses", "background", "environment")
+
+
+class ExitStatus(int):
+    bounds = (0, 255)
 
 
 class Params(NamedTuple):
-    run: Annotated[Command, "the command; its first line of output is shown"]
+    run: Annotated[ScriptCommand, "the command; its first line of output is shown"]
     user: Annotated[Optional[User], "the user to run it as", "root"] = None
+    good_statuses: Annotated[
+        Optional[tuple[ExitStatus, ...]], "the exit statuses of a good result; any other status is then bad", "`[0]`"
+    ] = None
+    background: Annotated[Optional[Boolean], "the command keeps running, and its exit is a bad result", "`false`"] = (
+        None
+    )
+    environment: Annotated[
+        Optional[ScriptEnvironment], "`clusterpro` adds the CLP_* variables to those of Sundog", "`sundog`"
+    ] = None
 
 
 def ask(p: Params, call: CheckContext) -> str:

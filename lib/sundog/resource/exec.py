@@ -15,6 +15,7 @@ import time
 from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Boolean, Command, Duration, Field, strangers
+from sundog.config.script_files import CLUSTERPRO, ScriptCommand, ScriptEnvironment
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus, Condition, Permit, Problem, State
 from sundog.solaris.host import Host
@@ -84,10 +85,12 @@ class CommandUser(Field):
 
 
 class Params(NamedTuple):
-    start: Annotated[Command, "the start command, a command line for /sbin/sh that must return"]
-    stop: Annotated[Optional[Command], "the stop command", "SMF sends SIGTERM to all processes of the instance"] = None
+    start: Annotated[ScriptCommand, "the start command, a command line for /sbin/sh that must return"]
+    stop: Annotated[
+        Optional[ScriptCommand], "the stop command", "SMF sends SIGTERM to all processes of the instance"
+    ] = None
     probe: Annotated[
-        Optional[Command],
+        Optional[ScriptCommand],
         "the health check command: exit status 0 means online, any other status offline",
         "checks that the resource's processes are running",
     ] = None
@@ -105,10 +108,23 @@ class Params(NamedTuple):
         "the file to which the server writes the ID of its main process",
         "the resource is online while any of its processes runs",
     ] = None
-    oneshot: Annotated[Optional[Boolean], "the start command is not meant to leave a process running", "`false`"] = None
+    oneshot: Annotated[
+        Optional[Boolean],
+        "the start command is not meant to leave a process running",
+        "`false`; `true` with `environment: clusterpro`, unless `background` or `pidfile` is set",
+    ] = None
+    background: Annotated[
+        Optional[Boolean], "the start command is the server itself, and the start does not wait for it", "`false`"
+    ] = None
+    environment: Annotated[
+        Optional[ScriptEnvironment], "`clusterpro` adds the CLP_* variables to those of Sundog", "`sundog`"
+    ] = None
 
 
 def is_oneshot(params: Params) -> bool:
+    if params.oneshot is None and params.environment == CLUSTERPRO:
+        # CLUSTERPRO does not watch the processes of a synchronous start script.
+        return params.background != "true" and params.pidfile is None
     return params.oneshot == "true"
 
 
@@ -119,7 +135,7 @@ def can_die(params: Params) -> bool:
 def newer_keys(params: Params) -> list[str]:
     limits = {"timeout": params.timeout, "stop_timeout": params.stop_timeout}
     return [
-        *(key for key in ("oneshot", "pidfile") if getattr(params, key) is not None),
+        *(key for key in ("oneshot", "pidfile", "background", "environment") if getattr(params, key) is not None),
         *(f"{key} above 9m" for key, limit in limits.items() if limit and limit.seconds > LEGACY_MAX_TIMEOUT_S),
     ]
 

@@ -8,8 +8,8 @@ from pathlib import Path
 
 from sundog.cli.parts.command_context import Session
 from sundog.config.fault_tolerance import no_redundancy_warnings
-from sundog.config.install import DIRECTORY, resolve_file
-from sundog.config.load import ValidationResult, read_text_file, validate
+from sundog.config.install import DIRECTORY
+from sundog.config.load import ValidationResult, read_referenced_file, read_text_file, validate
 from sundog.config.membership_edits import CannotEdit
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder
 from sundog.config.validation_errors import WARNING, ConfigError
@@ -92,9 +92,7 @@ def read(text: str, name: str) -> Cluster:
 def examine_text(text: str, name: str) -> ValidationResult:
     from sundog.resource import parameters
 
-    return validate(
-        text, name=name, types=parameters(), fetch=lambda file: read_text_file(Path(resolve_file(DIRECTORY, file)))
-    )
+    return validate(text, name=name, types=parameters(), fetch=lambda file: read_referenced_file(DIRECTORY, file))
 
 
 def new_warnings(old: Cluster, new: Cluster) -> list[str]:

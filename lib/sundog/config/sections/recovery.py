@@ -13,6 +13,7 @@ from sundog.config.schema_shapes import (
     OFF,
     Integer,
     Key,
+    ListOf,
     OnOff,
     ParsedSection,
     ProblemCollector,
@@ -21,6 +22,7 @@ from sundog.config.schema_shapes import (
     Shape,
     Switch,
 )
+from sundog.config.script_files import ScriptEnvironment, ScriptFile, is_script
 from sundog.config.validation_errors import WARNING
 
 MAX_RESTARTS = 100
@@ -49,14 +51,21 @@ class FinalAction(Word):
     allowed = ("nothing", "stop-group", "reset-host")
 
 
+class RecoveryStep(Word):
+    example = "restart, move or final"
+    allowed = Steps.script_before
+
+
 class RecoveryScript(AbsPath):
-    """The path of a program that is run directly, without a shell or arguments."""
+    """The path of a program or of a distributed script, which is run without arguments."""
 
     kind = "the path of a program"
     example = "/opt/ha/notify"
 
     @classmethod
     def objection(cls, text: str) -> str:
+        if is_script(text):
+            return ScriptFile.objection(text)
         return super().objection(text) or ("it must not have arguments" if len(text.split()) > 1 else "")
 
 
@@ -66,6 +75,8 @@ STEPS: Mapping[str, Key] = {
     "moves": Key(Integer(0, MAX_FAILOVERS)),
     "final": Key(Scalar(FinalAction)),
     "script": Key(Scalar(RecoveryScript)),
+    "script_before": Key(ListOf(Scalar(RecoveryStep))),
+    "script_environment": Key(Scalar(ScriptEnvironment)),
 }
 RECOVERY = Section(STEPS)
 WATCH: Shape = Switch(
@@ -133,6 +144,7 @@ def check_restart_window(
 def build_recovery_policy(record: ParsedSection, inherited: Steps) -> Steps:
     """Build the settings of a `recovery` section, and inherit those that it does not set."""
     window = record.value("restart_window")
+    steps = record.value("script_before")
     return replace(
         inherited,
         restarts=record.value("restarts", inherited.restarts),
@@ -140,6 +152,8 @@ def build_recovery_policy(record: ParsedSection, inherited: Steps) -> Steps:
         restart_window_s=inherited.restart_window_s if window is None else window.seconds,
         final=str(record.value("final", inherited.final)),
         script=str(record.value("script", inherited.script)),
+        script_before=inherited.script_before if steps is None else tuple(str(step.value) for step in steps),
+        script_environment=str(record.value("script_environment", inherited.script_environment)),
     )
 
 

@@ -8,7 +8,8 @@ from pathlib import PurePosixPath
 from typing import Mapping
 
 from sundog.config.fields import quoted
-from sundog.config.install import FILE, PRIVATE_MODE, path_inside
+from sundog.config.install import FILE, file_mode, path_inside
+from sundog.config.script_files import decode_script, file_bytes, is_script
 from sundog.config.size_limits import MAX_FILE_BYTES, larger_than_limit
 from sundog.errors import ConfigProblem
 
@@ -20,9 +21,9 @@ def pack_draft(draft: Mapping[str, str]) -> bytes:
         for name, text in draft.items():
             path_inside(".", name)
             member = tarfile.TarInfo(name)
-            raw = text.encode()
+            raw = file_bytes(text)
             member.size = len(raw)
-            member.mode = PRIVATE_MODE
+            member.mode = file_mode(".", name)
             member.mtime = int(time.time())
             archive.addfile(member, io.BytesIO(raw))
     return buffer.getvalue()
@@ -49,7 +50,7 @@ def unpack_upload(name: str, raw: bytes) -> dict[str, str]:
         raise ConfigProblem(f"{quoted(name)} has no {FILE}", "check that you chose the right file")
     # macOS adds a ._NAME with the attributes of each file.
     return {
-        str(path.relative_to(roots[0])): _decode_file(str(path), content)
+        str(path.relative_to(roots[0])): _decode_file(str(path.relative_to(roots[0])), content)
         for path, content in members.items()
         if roots[0] in path.parents and not path.name.startswith("._")
     }
@@ -58,6 +59,8 @@ def unpack_upload(name: str, raw: bytes) -> dict[str, str]:
 def _decode_file(name: str, raw: bytes) -> str:
     if len(raw) > MAX_FILE_BYTES:
         raise ConfigProblem(larger_than_limit(quoted(name)), "check that you chose the right file")
+    if is_script(name):
+        return decode_script(raw)
     try:
         text = raw.decode("utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
     except UnicodeDecodeError as error:

@@ -16,8 +16,9 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Awaitable, Callable, Collection, Mapping, Optional, Union
 
-from sundog.config.install import PRIVATE_MODE, install, path_inside, write_atomically
+from sundog.config.install import file_mode, install, path_inside, write_atomically
 from sundog.config.model import Cluster
+from sundog.config.script_files import file_bytes
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
@@ -134,7 +135,7 @@ class BundleStore:
         for name, text in files.items():
             path = path_inside(os.path.join(self.etc, "files"), name)
             os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
-            write_atomically(path, text.encode(), PRIVATE_MODE)
+            write_atomically(path, file_bytes(text), file_mode(self.etc, path))
 
 
 class BundleServer:

@@ -13,6 +13,7 @@ from sundog.config.diff import diff
 from sundog.config.install import EDITED_SUBDIR, FILE, install, resolve_file
 from sundog.config.load import load, parse
 from sundog.config.model import Cluster
+from sundog.config.script_files import decode_script
 from sundog.config.validation_errors import ConfigError
 from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore
 
@@ -34,7 +35,7 @@ def load_active_config(
         if previous is None:
             raise
         source = _read_text(path)
-        files = {name: _read_text(resolve_file(shelf.etc, name)) for name in previous.files}
+        files = {name: _read_text(resolve_file(shelf.etc, name), name in previous.scripts) for name in previous.files}
     else:
         previous = None if loaded.digest == laid_out else _running_config(shelf, laid_out, types, runs)
         if previous is None or _has_same_resources(previous, loaded):
@@ -77,12 +78,12 @@ def _has_same_resources(previous: Cluster, loaded: Cluster) -> bool:
     return not change.removed + change.changed
 
 
-def _read_text(path: str) -> str:
+def _read_text(path: str, is_script: bool = False) -> str:
     """Return the file's text in whatever encoding it has, or "" if it cannot be read."""
     with contextlib.suppress(OSError), open(path, "rb") as file:
         raw = file.read()
         try:
-            return raw.decode("utf-8-sig")
+            return decode_script(raw) if is_script else raw.decode("utf-8-sig")
         except UnicodeDecodeError:
             return raw.decode("latin-1")
     return ""

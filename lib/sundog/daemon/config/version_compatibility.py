@@ -2,7 +2,7 @@
 
 from typing import Iterable, Iterator, Union
 
-from sundog.config.model import Alert, Cluster, Monitor
+from sundog.config.model import Alert, Cluster, ClusterproNames, Monitor, Steps
 from sundog.config.sections import alerts
 from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
@@ -30,7 +30,21 @@ def _new_type_keys(family: Family, section: str, items: Iterable[Union[Monitor, 
                 yield f"{section}.{item.name}.{key}"
 
 
+def _new_script_keys(cluster: Cluster) -> Iterator[str]:
+    if cluster.scripts:
+        yield "scripts"
+    if cluster.clusterpro != ClusterproNames():
+        yield "clusterpro"
+    policies = [monitor.steps for monitor in cluster.monitors]
+    for group in cluster.groups.values():
+        policies += [resource.steps for resource in group.resources] + [monitor.steps for monitor in group.monitors]
+    for key in ("script_before", "script_environment"):
+        if any(getattr(policy, key) != getattr(Steps, key) for policy in policies):
+            yield f"recovery.{key}"
+
+
 def _new_keys(cluster: Cluster) -> Iterator[str]:
+    yield from _new_script_keys(cluster)
     if cluster.protection.shutdown_s > _LEGACY_MAX_SHUTDOWN_S:
         yield "protection.shutdown above 29m"
     yield from _new_type_keys(MONITORS, "monitors", cluster.monitors)
