@@ -33,13 +33,15 @@ class Permit(NamedTuple):
     """The cluster's permission for this node to start a group (rule 7).
 
     `force` means that the previous owner can no longer write. `known` holds the group's resource identities, such as
-    "pool tank" -> its GUID.
+    "pool tank" -> its GUID. `replica` has the terms on which a replicated dataset is taken over, with the fields of
+    `ReplicaTerms` in control/replies/methods.py; it is empty if none may be taken over.
     """
 
     epoch: int
     force: bool
     why: str
     known: Mapping[str, str] = {}
+    replica: Mapping[str, Any] = {}
 
 
 class Condition(Enum):

@@ -132,7 +132,13 @@ class MethodCall:
         if self.type_name != "group":
             from sundog.kinds import Permit
 
-            permit = Permit(int(reply["epoch"]), reply["force"] is True, str(reply["why"]), reply.get("known") or {})
+            permit = Permit(
+                int(reply["epoch"]),
+                reply["force"] is True,
+                str(reply["why"]),
+                reply.get("known") or {},
+                reply.get("replica") or {},
+            )
             resource_type = load_type(self.type_name)
             params = build_params(resource_type.Params, self.raw_params)
             if hasattr(resource_type, "before_start"):

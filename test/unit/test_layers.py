@@ -31,7 +31,7 @@ health:        config core
 replication:   config net solaris system
 incident:      codes config core
 net:           config core secret system
-resource:      config control core dns_messages solaris system
+resource:      config control core dns_messages replication solaris system
 terminal:      core health language system
 journal:       incident
 alert:         config net system
@@ -50,7 +50,7 @@ monitord:      config control core monitor resource solaris system
 support:       alert config control core fence incident joining monitor net peer_requests quorum resource
                solaris system terminal trial
 daemon:        alert alertd config control core failfast fence health incident journal monitor monitord net
-               peer_requests quorum resource secret solaris system witness
+               peer_requests quorum replication resource secret solaris system witness
 backup:        config control core daemon journal net peer_requests quorum resource secret solaris system
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
                rehearsal resource secret solaris support system terminal trial

@@ -97,6 +97,30 @@ GROUPS: dict[str, JournalCode] = {
         "check that `zpool status POOL` responds. Until it does, check the pool's mirrors before you let the "
         "group move",
     ),
+    "REPLICATION-SETUP-FAILED": JournalCode(
+        560,
+        ERROR,
+        "any node",
+        "the coordinator cannot enable the replication service, or cannot write its list of replicated datasets; it "
+        "tries again every 30 s",
+        "run `svcs -x sundog/replication`, and check the free space in /var/sundog",
+    ),
+    "REPLICA-RELEASED": JournalCode(
+        561,
+        NOTICE,
+        "any node",
+        "a dataset is no longer replicated, and Sundog's snapshots and holds were removed from this node's copy",
+    ),
+    "REPLICA-NOT-RELEASED": JournalCode(
+        562,
+        WARNING,
+        "any node",
+        "a dataset is no longer replicated, but Sundog's snapshots or holds could not be removed from this node's copy",
+        "list them with `zfs list -r -t snapshot -o name,userrefs DATASET`, then use `zfs release` and `zfs destroy`",
+    ),
+    "KEPT-DATA-DISCARDED": JournalCode(
+        563, NOTICE, "any node", "a dataset that replication had set aside was destroyed at an operator's request"
+    ),
     "LOSS-ACCEPTED": JournalCode(
         453,
         WARNING,

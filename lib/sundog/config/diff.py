@@ -81,6 +81,7 @@ def diff(old: Cluster, new: Cluster) -> ConfigDiff:
         "monitors": old.monitors != new.monitors
         or {name: _monitors_by_name(old.groups[name]) for name in common}
         != {name: _monitors_by_name(new.groups[name]) for name in common},
+        "replication": any(old.groups[name].replica != new.groups[name].replica for name in same_work),
         "protection": old.protection != new.protection,
         "cluster_links": old.cluster_links != new.cluster_links,
         "alerts": old.alerts != new.alerts,

@@ -379,6 +379,7 @@ class Quantity(Field):
     """A number with a unit."""
 
     units: ClassVar[tuple[str, ...]] = ()
+    may_be_zero: ClassVar[bool] = False
 
     @classmethod
     def split_unit(cls, text: str) -> tuple[str, str]:
@@ -397,7 +398,7 @@ class Quantity(Field):
             return f"it has no unit ({', '.join(cls.units)})"
         if unit not in cls.units:
             return f"{quoted(unit)} is not a unit ({', '.join(cls.units)})"
-        return "" if float(number) > 0 else "it is zero"
+        return "" if float(number) > 0 or cls.may_be_zero else "it is zero"
 
 
 class Duration(Quantity):

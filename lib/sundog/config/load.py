@@ -11,7 +11,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
 
-from sundog.config import exposed_secrets, group_checks, schema, size_limits
+from sundog.config import exposed_secrets, group_checks, replicas, schema, size_limits
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE, resolve_file, shadowed_files
 from sundog.config.model import Cluster, Group, Recovery, Resource, Steps, Timing
@@ -123,6 +123,7 @@ def validate(
             files = {**files, **scripts.check(top, fetch_bounded, report)}
         except size_limits.TooLarge as error:
             return ValidationResult(None, (Problem(ERROR, name, SourcePosition(1, 1), error.what, error.remedy),))
+        replicas.check(top, topology, read_timing(top), report)
         check_votes(top, report)
         ping_tie_breaker.check(top, report)
         host_protection.check(top, report)
@@ -198,18 +199,22 @@ def read_text_file(path: Path) -> str:
         ) from error
 
 
+def read_timing(top: ParsedSection) -> Timing:
+    return Timing(top.record("timing").value("timeout").seconds) if "timeout" in top.record("timing") else Timing()
+
+
 def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, files: Mapping[str, str]) -> Cluster:
     """Build the model from a configuration that has no errors."""
     section = top.record("recovery")
     steps = recovery.build_recovery_policy(section, Steps())
-    timing = Timing(top.record("timing").value("timeout").seconds) if "timeout" in top.record("timing") else Timing()
+    timing = read_timing(top)
     return Cluster(
         name=model_value(top.value("cluster")),
         key_file=model_value(top.value("key_file", DEFAULT_KEY_FILE)),
         nodes=quorum_devices.build_nodes(top),
         links=heartbeat_links.build(top.record("links")),
         groups=placement.resolve_rules(
-            {name: build_group(name, spec, types, steps) for name, spec in top.record("groups").records()}
+            {name: build_group(name, spec, types, steps, timing) for name, spec in top.record("groups").records()}
         ),
         timing=timing,
         holders=quorum_devices.build_quorum_devices(top),
@@ -236,7 +241,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
     )
 
 
-def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inherited: Steps) -> Group:
+def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inherited: Steps, timing: Timing) -> Group:
     steps = recovery.build_recovery_policy(spec.record("recovery"), inherited)
     resources = tuple(
         build_resource(resource, params, types, steps) for resource, params in spec.record("resources").records()
@@ -248,14 +253,14 @@ def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inher
         model_value(spec.value("failback", Group.failback)),
         monitors.build(spec.record("monitors"), resources),
         placement.build(spec),
+        replicas.build(name, spec, timing),
     )
 
 
 def build_resource(name: str, params: ParsedSection, types: Mapping[str, type], inherited: Steps) -> Resource:
     kind = model_value(params.value("type"))
-    type_params = {
-        key: param_value(found.value) for key, found in params.items() if key not in schema.COMMON_RESOURCE_KEYS
-    }
+    kept_apart = (*schema.COMMON_RESOURCE_KEYS, *(replicas.SETTINGS if replicas.is_replica(params) else ()))
+    type_params = {key: param_value(found.value) for key, found in params.items() if key not in kept_apart}
     return Resource(
         name,
         kind,

@@ -9,6 +9,10 @@ from typing import Any, ClassVar, Mapping, Optional, Union
 
 from sundog import fmris
 
+#: The limits that keep the ledger within the slot of a quorum disk, and the reports on replicas within a few datagrams.
+MAX_REPLICATED_GROUPS = 64
+MAX_REPLICA_NODES = 8
+
 
 @dataclass(frozen=True)
 class Timing:
@@ -36,6 +40,10 @@ class Timing:
         Its clock may run 5 % slow while the voter's runs 5 % fast.
         """
         return self.timeout_s * 0.38
+
+    def smallest_max_loss_s(self, every_s: float) -> float:
+        """Return the smallest `max_loss` under which a standby can stay in step, with rounds at this interval."""
+        return round(every_s + self.timeout_s + max(self.timeout_s / 4, 0.5), 3)
 
 
 @dataclass(frozen=True)
@@ -294,12 +302,14 @@ class Rules:
 
 @dataclass(frozen=True)
 class ReplicaSpec:
-    """What the core needs to know of a group's replicated dataset."""
+    """A group's replicated dataset, and how it is copied."""
 
     resource: str
     dataset: str
     every_s: float
     max_loss_s: float  # 0: only an operator may accept a loss
+    link: str = ""  # the LAN link or network that carries the data; empty for any LAN link
+    limit: int = 0  # bytes a second; 0 for no limit
 
 
 @dataclass(frozen=True)

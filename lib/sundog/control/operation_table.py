@@ -75,6 +75,13 @@ _APPLY_OPTIONS = {
     "by": OPTIONAL_TEXT,
     "comment": OPTIONAL_TEXT,
 }
+_REPLICA_TASK = {
+    "group": TEXT,
+    "node": OPTIONAL_TEXT,
+    "wait_s": RequestField("number", 0),
+    "here": RequestField("flag", False),
+    "by": OPTIONAL_TEXT,
+}
 OPERATIONS: dict[str, Operation] = {
     "permit": Operation(
         METHOD,
@@ -381,11 +388,57 @@ OPERATIONS: dict[str, Operation] = {
         COMMAND,
         CONFIGURE,
         {"group": TEXT, "node": OPTIONAL_TEXT, "dry_run": RequestField("flag", False), "by": OPTIONAL_TEXT},
-        "Starts a group on stale devices, and accepts the loss of newer data",
+        "Starts a group on stale devices or on a replica that is not in step, and accepts the loss of newer data",
     ),
     "stale-devices": Operation(
         COMMAND, ROOT, {"group": TEXT}, "Between nodes: lists a group's stale devices, for `accept-loss`"
     ),
+    "replicas": Operation(
+        COMMAND,
+        READ,
+        {"group": OPTIONAL_TEXT},
+        "Lists the replicated datasets, with a new report from each node",
+        by_group=True,
+    ),
+    "replica-sync": Operation(
+        COMMAND,
+        MANAGE,
+        _REPLICA_TASK,
+        "Sends a round now to `node`, or to all standbys, and waits up to `wait_s` (a day at most). A request that "
+        "repeats one still running waits for that one",
+        by_group=True,
+    ),
+    "replica-verify": Operation(
+        COMMAND,
+        MANAGE,
+        _REPLICA_TASK,
+        "Compares the copy on `node`, or on all standbys, with the source, and waits like `replica-sync`",
+        by_group=True,
+    ),
+    "replica-discard": Operation(
+        COMMAND,
+        CONFIGURE,
+        {**_REPLICA_TASK, "name": TEXT},
+        "Destroys the kept dataset `name`, and waits like `replica-sync`. `node` is needed if several nodes keep one "
+        "of that name",
+    ),
+    "replica-pause": Operation(
+        COMMAND,
+        MANAGE,
+        {"group": TEXT, "by": OPTIONAL_TEXT},
+        "Pauses the scheduled rounds of a group's replica",
+        by_group=True,
+    ),
+    "replica-resume": Operation(
+        COMMAND, MANAGE, {"group": TEXT, "by": OPTIONAL_TEXT}, "Resumes the scheduled rounds", by_group=True
+    ),
+    "replica-exchange": Operation(
+        COMMAND, ROOT, {"node": TEXT, "message": TEXT}, "Between nodes: exchanges reports on replicas"
+    ),
+    "replica-duties": Operation(
+        MONITOR, ROOT, {}, "Sends the replication service its duties, now and at every change", follows=True
+    ),
+    "replica-report": Operation(MONITOR, ROOT, {"report": TEXT}, "The replication service reports its state, as JSON"),
     "maintain": Operation(
         COMMAND,
         MANAGE,

@@ -260,5 +260,6 @@ _REPLY_FILTERS: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] 
     "standbys": _filter_standbys,
     "journal": _make_row_filter("entries", "missing", "hosts", "truncated", "cursors"),
     "monitors": _make_row_filter("monitors", "unreached"),
+    "replicas": _make_row_filter("replicas", "unreached"),
     "resources": _make_row_filter("resources", "unreached"),
 }

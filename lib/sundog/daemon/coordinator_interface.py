@@ -8,6 +8,7 @@ from typing import Any, Callable, Coroutine, Mapping, Optional, Protocol
 from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
 from sundog.core.messages import events
+from sundog.core.messages.effects import SetReplicaOrders
 from sundog.core.messages.requests import LeaderRequest
 from sundog.core.node import Node
 from sundog.daemon.config.rollout import ConfigRollout
@@ -90,6 +91,9 @@ class Coordinator(Protocol):
 
     def members(self) -> list[str]:
         """Return the nodes that have joined the cluster."""
+
+    def set_replica_orders(self, orders: SetReplicaOrders) -> None:
+        """Pass the core's orders on to the replication service."""
 
     def start_task(self, work: Coroutine[Any, Any, None]) -> None:
         """Run a coroutine as a background task."""

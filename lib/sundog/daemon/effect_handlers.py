@@ -39,6 +39,7 @@ class EffectRunner:
             effects.JournalMessage: self._journal,
             effects.ExitMisconfigured: self._leave,
             effects.DiscardVoteFile: self._forget,
+            effects.SetReplicaOrders: lambda orders: daemon.set_replica_orders(orders),
         }
 
     def _send(self, effect: effects.Send) -> None:

@@ -6,6 +6,7 @@ monotonic.
 """
 
 import asyncio
+import dataclasses
 import os
 import time
 from collections import deque
@@ -20,6 +21,7 @@ from sundog.control.replies.status import ClusterStatus
 from sundog.core.member import join
 from sundog.core.member.clock_jumps import ClockJumpDetector
 from sundog.core.messages import events
+from sundog.core.messages.effects import SetReplicaOrders
 from sundog.core.messages.requests import ConfirmFence, FenceNode, LeaderRequest, QueryStandbys
 from sundog.core.node import Node
 from sundog.daemon.cluster_history import HistoryRecorder
@@ -56,6 +58,7 @@ from sundog.daemon.protection.log_transfer_before_reset import FinalLog
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.daemon.remote_events.service import RemoteEventService
+from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.rpc.leader_requests import LeaderClient
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.status.cluster_status import build_status, explain_group
@@ -98,6 +101,7 @@ class Daemon:
     history: HistorySync
     final_log: FinalLog
     pools: PoolDeviceRecorder
+    replication: ReplicationComponent
     monitor_queries: MonitorQueries
     timeout_multipliers: TimeoutMultipliers
     strays: StrayScanner
@@ -308,6 +312,7 @@ class Daemon:
         self._host_services.follow()
         if self.cluster is not old:
             self.pinger.configure(self.cluster)
+            self.replication.bridge.follow_configuration()
         timing = self.cluster.timing
         if timing != old.timing:
             self._clocks.retime(timing.guard_s, timing.timeout_s)
@@ -356,6 +361,9 @@ class Daemon:
         self._attaching.attach_if_needed()
         self._failback_windows.check_windows(now)
 
+    def set_replica_orders(self, orders: SetReplicaOrders) -> None:
+        self.replication.bridge.set_orders(orders)
+
     def start_task(self, work: Coroutine[Any, Any, None]) -> None:
         """Run a coroutine as a background task. If it fails, the daemon ends."""
         self._tasks.start_task(work)
@@ -385,6 +393,7 @@ class Daemon:
             "force": permit.force,
             "why": permit.reason,
             "known": dict(permit.identities),
+            **({} if permit.replica is None else {"replica": dataclasses.asdict(permit.replica)}),
         }
 
     def lease(self) -> Optional[float]:
@@ -418,7 +427,7 @@ class Daemon:
         with self.defects.convert(HEALTH):
             assessment = self.board.assess()
             return {
-                **build_status(self, assessment, self.strays.probes.untrusted_resources),
+                **build_status(self, assessment, self.strays.probes.untrusted_resources, self.replication.statuses()),
                 **self.board.as_status(assessment),
             }
 

@@ -61,6 +61,7 @@ from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices, worker_factory
 from sundog.daemon.remote_events.service import RemoteEventService
+from sundog.daemon.replication.component import ReplicationComponent
 from sundog.daemon.rpc.peer_relay import PeerRelay
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.shutdown import Shutdown
@@ -249,6 +250,7 @@ class DaemonRun:
         self.daemon.start_task(self.shutdown.follow_host_shutdown())
         self.daemon.start_task(monitord_bridge.enable_monitord(self.loop, self.host.enable_monitor))
         self.daemon.start_task(self.daemon.pools.watch())
+        self.daemon.replication.start(self._handle_replica_change)
         self.daemon.failfast_settings.poll()
         self.daemon.host_health.start()
         self.readiness.start()
@@ -329,6 +331,10 @@ class DaemonRun:
         else:
             self.loop.call_soon(self.readiness.report)  # the core must first learn what runs here
         self.daemon.layouts.notify_local_change()
+        self.daemon.control.notify_watchers()
+
+    def _handle_replica_change(self) -> None:
+        self.readiness.recheck_groups(set(self.daemon.replication.statuses()))
         self.daemon.control.notify_watchers()
 
     def _build_daemon(self) -> Daemon:
@@ -450,6 +456,7 @@ class DaemonRun:
         )
         daemon.child_runner = ChildRunner(loop)
         daemon.peers = PeerClient(lambda: rollout.cluster, self.name, self.key, daemon.members)
+        daemon.replication = ReplicationComponent(daemon, daemon.peers, self.host.set_replication_enabled, paths.var)
         daemon.layouts = LayoutReports(rollout, daemon.peers, str(self.boot.incarnation), daemon.start_task)
         rollout.on_groups_changed = self.readiness.recheck_groups
         rollout.on_failures_changed = self._layout_failures_changed

@@ -3,8 +3,9 @@
 The service subscribes to the control operation `replica-duties`, and receives the whole `DutyList` at every change.
 It sends its whole `ServiceReport` with `replica-report` after each round, and at least once a second.
 
-A round is identified by the GUID of its snapshot of the top dataset; 0 means none. Times are readings of this host's
-`time.monotonic()`. Readers ignore unknown fields, because the two programs are upgraded one after the other.
+A round is identified by the GUID of its snapshot of the top dataset; 0 means none. Times are readings of the
+coordinator's clock, `sundog.failfast.server.now`. Readers ignore unknown fields, because the two programs are upgraded
+one after the other.
 """
 
 import dataclasses
@@ -148,6 +149,7 @@ class CopyReport:
     was_source: bool = False  # the copy was last used as the source, so it may have writes beyond `round`
     kept: tuple[KeptDataset, ...] = ()
     fault: Optional[ReplicationFault] = None
+    created: int = 0  # when `round` was taken, in seconds since 1970; 0 if unknown
 
 
 @dataclass(frozen=True)

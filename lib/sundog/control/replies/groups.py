@@ -4,7 +4,7 @@ from typing import Annotated, Optional, TypedDict
 
 from sundog.control.replies.common import CheckStatus, MonitorStatus, Reply, StateCause, TextReply
 from sundog.control.replies.optional import NotRequired
-from sundog.control.replies.replicas import ReplicaStatus
+from sundog.control.replies.replicas import ReplicaInfo
 
 
 class GroupTimes(TypedDict):
@@ -76,7 +76,7 @@ class GroupExtras(TypedDict):
         Annotated[float, "The configured timeouts for one stop and one start, added up; absent if zero."]
     ]
     start_error: NotRequired[Annotated[str, "The reason why a resource of the running group is in SMF maintenance."]]
-    replica: NotRequired[Annotated[ReplicaStatus, "The group's replicated dataset; absent if it has none."]]
+    replica: NotRequired[Annotated[ReplicaInfo, "The group's replicated dataset; absent if it has none."]]
 
 
 class GroupStatus(GroupPlacement, GroupExtras):

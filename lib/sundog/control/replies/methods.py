@@ -6,6 +6,16 @@ from sundog.control.replies.common import Reply
 from sundog.control.replies.optional import NotRequired
 
 
+class ReplicaTerms(TypedDict):
+    """The terms on which a replicated dataset is taken over."""
+
+    dataset: Annotated[str, "The dataset."]
+    base: Annotated[int, "The GUID of a round that the copy should have; 0 if none is known."]
+    basis: Annotated[str, "Why this node may start: `source`, `final`, `in-step` or `accepted`."]
+    was_source: Annotated[bool, "True if this node was the source before this start."]
+    is_original: Annotated[bool, "True if the dataset may never have been replicated."]
+
+
 class PermitReply(Reply):
     """A permit to start a resource or a group."""
 
@@ -15,6 +25,7 @@ class PermitReply(Reply):
     known: Annotated[
         dict[str, str], "The recorded identity of each exclusive resource, such as the GUID of `pool tank`."
     ]
+    replica: NotRequired[Annotated[ReplicaTerms, "Only for a group with a replicated dataset."]]
 
 
 class DependentsReply(Reply):

@@ -49,7 +49,7 @@ class ReplicaCopyStatus(TypedDict):
     age_s: Annotated[Optional[float], "The age of the node's own report (`state`, `kept`); null without one."]
 
 
-class ReplicaStatus(TypedDict):
+class ReplicaInfo(TypedDict):
     """The replicated dataset of a group."""
 
     group: Annotated[str, "The group."]
@@ -72,7 +72,7 @@ class ReplicaStatus(TypedDict):
 class ReplicasReply(Reply):
     """Lists replicated datasets."""
 
-    replicas: Annotated[list[ReplicaStatus], "The replicas."]
+    replicas: Annotated[list[ReplicaInfo], "The replicas."]
     unreached: Annotated[dict[str, str], "The error for each node that did not reply; its last report is used."]
 
 

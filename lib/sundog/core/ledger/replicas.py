@@ -7,10 +7,6 @@ round is identified by the GUID of its snapshot, and 0 means none.
 from dataclasses import dataclass, field, replace
 from typing import Final, Mapping
 
-#: The limits that keep the records within the slot of a quorum disk, and the reports within a few datagrams.
-MAX_REPLICATED_GROUPS = 64
-MAX_REPLICA_NODES = 8
-
 # The values of `ReplicaRecord.basis`: the evidence on which the group was last started on `source`.
 ON_SOURCE: Final = "source"  # the node had the newest data already
 ON_FINAL: Final = "final"  # it has the final round, so nothing is lost

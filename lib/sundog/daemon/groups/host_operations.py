@@ -19,6 +19,7 @@ from sundog.daemon.groups.execution import ServiceManager
 from sundog.daemon.groups.state_machine_types import InstanceStatus
 from sundog.errors import SundogError
 from sundog.kinds import Activity, defect
+from sundog.replication.duties import SERVICE_FMRI
 from sundog.resource.parts import activity_checks, smf_sync
 from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem, check_planned_resources
 from sundog.resource.parts.preflight import cache_commands, run_preflight, tidy_standby
@@ -104,6 +105,9 @@ class HostOperations(ServiceManager):
 
     def enable_monitor(self) -> None:
         """Enable the monitor service, unless that was done before: an operator may have disabled it since."""
+
+    def set_replication_enabled(self, is_enabled: bool) -> None:
+        """Enable or disable the replication service until the next boot."""
 
     def cancel_checks(self) -> None:
         """Cancel the commands that `unfit` runs in another thread, because their results are no longer needed."""
@@ -304,6 +308,9 @@ class LocalHostOperations(HostOperations):
 
     def enable_monitor(self) -> None:
         smf.enable_once(self.host.run, MONITOR)
+
+    def set_replication_enabled(self, is_enabled: bool) -> None:
+        (smf.enable if is_enabled else smf.disable)(self.host.run, (SERVICE_FMRI,))
 
     def cancel_checks(self) -> None:
         self._cancelled.set()

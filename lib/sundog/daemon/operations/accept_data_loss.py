@@ -1,4 +1,4 @@
-"""Operations behind `sundog group online --accept-loss`: find the stale devices, and record the operator's consent."""
+"""Operations behind `sundog group online --accept-loss`: find the stale data, and record the operator's consent."""
 
 import asyncio
 from functools import partial
@@ -10,6 +10,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.requests import AcceptDataLoss
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.operations import Answer, ClientCall, one_line
+from sundog.daemon.replication import accept_replica_loss
 from sundog.daemon.status.cluster_status import UnknownGroup, format_utc
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -65,13 +66,28 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
         call.log_request(by, f"accept-loss {group} {node}", group)
     await _wait_until(daemon, lambda: _ledger_entry(daemon, group).state in (OFFLINE, ONLINE))
     entry = _ledger_entry(daemon, group)
-    if entry.state != OFFLINE or not entry.devices:
+    if entry.state != OFFLINE:
         return {"ok": True, "node": None, "stale": []}
-    node, stale = _choose_least_loss(await _ask_nodes(call, group, (node,) if node else nodes))
-    if stale and not dry_run:
+    node, replica_loss = await accept_replica_loss.find_loss(
+        daemon.replication, _require_group(daemon, group), entry, node
+    )
+    stale: list[StalePoolInfo] = []
+    chosen = ""
+    if entry.devices:
+        chosen, stale = _choose_least_loss(await _ask_nodes(call, group, (node,) if node else nodes))
+    node = chosen if replica_loss is None else node
+    if (stale or replica_loss) and not dry_run:
         tags = {f"pool {pool['pool']}": tuple(pool["tags"]) for pool in stale}
-        await daemon.request(AcceptDataLoss(group, node, entry.epoch, tags))
-        # support/anonymous/name_finder.py finds the user's name by the wording of this entry.
+        await daemon.request(AcceptDataLoss(group, node, entry.epoch, tags, replica=replica_loss is not None))
+        # support/anonymous/name_finder.py finds the user's name by the wording of these entries.
+        if replica_loss is not None:
+            daemon.log(
+                "LOSS-ACCEPTED",
+                "warning",
+                f"{one_line(by) or 'a program'} accepts the loss of data: group {group} starts on {node} "
+                + accept_replica_loss.describe_loss(replica_loss),
+                group,
+            )
         for pool in stale:
             daemon.log(
                 "LOSS-ACCEPTED",
@@ -86,6 +102,7 @@ async def accept_loss(call: ClientCall, group: str, node: str, dry_run: bool, by
         "ok": True,
         "node": node or None,
         "stale": [{key: value for key, value in pool.items() if key != "tags"} for pool in stale],
+        **({} if replica_loss is None else {"replica": replica_loss}),
     }
 
 

@@ -14,6 +14,7 @@ from sundog.control.replies.groups import (
     StalePool,
     StrayStatus,
 )
+from sundog.control.replies.replicas import ReplicaInfo
 from sundog.control.replies.status import ClusterState, NodeLiveness
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
@@ -40,7 +41,10 @@ class UnknownGroup(SundogError):
 
 
 def build_status(
-    daemon: Coordinator, assessment: Assessment, untrusted_probes: Callable[[Group], list[str]]
+    daemon: Coordinator,
+    assessment: Assessment,
+    untrusted_probes: Callable[[Group], list[str]],
+    replicas: Mapping[str, ReplicaInfo],
 ) -> ClusterState:
     """Return the state of the whole cluster as this node knows it. Durations are in seconds."""
     node = daemon.node
@@ -66,7 +70,9 @@ def build_status(
             for name in daemon.cluster.nodes
         },
         "groups": {
-            name: _group_status(daemon, group, load, assessment.evidence, untrusted_probes(group), serving[name])
+            name: _group_status(
+                daemon, group, load, assessment.evidence, untrusted_probes(group), serving[name], replicas.get(name)
+            )
             for name, group in daemon.rollout.cluster.groups.items()
         },
         "arbiter": daemon.pinger.state()
@@ -142,6 +148,7 @@ def _group_status(
     evidence: Evidence,
     untrusted_probes: list[str],
     serving: Optional[bool],
+    replica: Optional[ReplicaInfo],
 ) -> GroupStatus:
     name = group.name
     entry = load.entries[name]
@@ -150,6 +157,8 @@ def _group_status(
         extras["limits_s"] = limits_s
     if start_error := daemon.execution.start_error(name).get("start_error"):
         extras["start_error"] = start_error
+    if replica is not None:
+        extras["replica"] = replica
     return {
         "state": entry.state,
         "owner": entry.owner,

@@ -1,0 +1,195 @@
+"""Operations on replicated datasets: those of `sundog replica`, of the replication service, and between nodes."""
+
+import asyncio
+from functools import partial
+from typing import Optional
+
+from sundog.config.fields import quoted
+from sundog.config.model import Group, ReplicaSpec
+from sundog.control.operation_table import MAX_RESTART_WAIT_S, BadRequest
+from sundog.core.ledger.ledger import NEW_ENTRY
+from sundog.core.messages.requests import PauseReplica
+from sundog.daemon.event_loop import Daemon
+from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.replication.replica_status import describe_fault, silent_service_fault
+from sundog.daemon.status.cluster_status import UnknownGroup
+from sundog.errors import NotPermitted, SundogError
+from sundog.replication.duties import DutyList, ReplicaTask, TaskKind, TaskResult, encode_message
+
+#: The time that another node's reply may take in addition to the requested wait.
+_FORWARDING_MARGIN_S = 25.0
+_SERVICE_CHECK_INTERVAL_S = 1.0
+
+
+class NotReplicated(SundogError):
+    """The group has no resource of type zfs-replica."""
+
+    code = "not-replicated"
+
+
+def require_replica(daemon: Daemon, name: str) -> tuple[Group, ReplicaSpec]:
+    group = daemon.rollout.cluster.groups.get(name)
+    if group is None:
+        raise UnknownGroup(f"there is no group {quoted(name)}", "see 'sundog group list'")
+    if group.replica is None:
+        raise NotReplicated(f"group {name} has no resource of type zfs-replica", "see 'sundog replica list'")
+    return group, group.replica
+
+
+async def list_replicas(call: ClientCall, group: str) -> Answer:
+    daemon = call.daemon
+    groups = [require_replica(daemon, group)[0]] if group else daemon.rollout.cluster.groups.values()
+    nodes = {node for configured in groups if configured.replica is not None for node in configured.nodes}
+    unreached = await daemon.replication.exchange.fetch(nodes)
+    replicas = [status for name, status in daemon.replication.statuses().items() if group in ("", name)]
+    return {"ok": True, "replicas": replicas, "unreached": unreached}
+
+
+async def run_on_source(
+    kind: TaskKind, call: ClientCall, group: str, node: str, wait_s: int, here: bool, by: str
+) -> Answer:
+    daemon = call.daemon
+    configured, spec = require_replica(daemon, group)
+    _check_request(configured, node, wait_s)
+    record = daemon.node.ledger.groups.get(group, NEW_ENTRY).replica
+    if record is None or not record.source:
+        raise NotPermitted(f"no node is known to have the data of group {group}", f"see 'sundog explain {group}'")
+    standbys = tuple(other for other in configured.nodes if other != record.source and node in ("", other))
+    if not standbys:
+        raise BadRequest(
+            f"{node} is the source of group {group}, not a standby" if node else f"group {group} has no standby",
+            f"see 'sundog replica list {group}'",
+        )
+    if record.source != daemon.name:
+        return await _forward(call, record.source)
+    task = ReplicaTask("", kind, group, spec.dataset, standbys)
+    return await _run_task(call, task, f"replica {kind.value} {group} {node}".rstrip())
+
+
+async def discard_kept(call: ClientCall, group: str, name: str, node: str, wait_s: int, here: bool, by: str) -> Answer:
+    daemon = call.daemon
+    configured, spec = require_replica(daemon, group)
+    _check_request(configured, node, wait_s)
+    nodes = [node] if node else list(configured.nodes)
+    unreached = {} if here else await daemon.replication.exchange.fetch(set(nodes))
+    keepers = [
+        keeper
+        for keeper in nodes
+        if any(kept.name == name for kept in daemon.replication.knowledge(group, keeper).copy.kept)
+    ]
+    if not keepers:
+        silent = "".join(f"; {other} did not reply" for other in unreached)
+        raise BadRequest(
+            f"{quoted(name)} is not a kept dataset of group {group}{f' on {node}' if node else ''}{silent}",
+            f"'sundog replica list {group}' shows them",
+        )
+    if len(keepers) > 1:
+        raise BadRequest(f"{' and '.join(keepers)} each keep a dataset {name}", "name one of these nodes")
+    if keepers != [daemon.name]:
+        return await _forward(call, keepers[0], node=keepers[0])
+    task = ReplicaTask("", TaskKind.DISCARD, group, spec.dataset, name=name)
+    return await _run_task(call, task, f"replica discard {group} {name}")
+
+
+def _check_request(group: Group, node: str, wait_s: int) -> None:
+    if not 0 <= wait_s <= MAX_RESTART_WAIT_S:
+        raise BadRequest(f"wait_s must be from 0 to {MAX_RESTART_WAIT_S}")
+    if node and node not in group.nodes:
+        raise BadRequest(
+            f"{quoted(node)} is not among the nodes of group {group.name}", f"choose one of {', '.join(group.nodes)}"
+        )
+
+
+async def _forward(call: ClientCall, target: str, **changes: str) -> Answer:
+    daemon = call.daemon
+    group = call.params["group"]
+    if call.params["here"]:
+        raise NotPermitted(f"the source of group {group} has just changed", "repeat the command")
+    if target not in daemon.peers.up():
+        raise NotPermitted(f"{target}, which has to carry out the request, is down", f"see 'sundog status {group}'")
+    request = {**call.params, **changes, "op": call.name, "here": True}
+    return await daemon.peers.ask(target, request, within_s=call.params["wait_s"] + _FORWARDING_MARGIN_S)
+
+
+async def _run_task(call: ClientCall, task: ReplicaTask, action: str) -> Answer:
+    daemon = call.daemon
+    bridge = daemon.replication.bridge
+    _require_service(daemon)
+    if not bridge.is_running(task):
+        call.log_request(call.params["by"], action, task.group)
+        if task.kind is TaskKind.DISCARD:
+            bridge.begin_task(task).add_done_callback(partial(_log_discard, daemon, task, call.params["by"]))
+    result = bridge.begin_task(task)
+    deadline = daemon.loop.time() + call.params["wait_s"]
+    while not result.done() and daemon.loop.time() < deadline:
+        _require_service(daemon)
+        await asyncio.wait([result], timeout=min(_SERVICE_CHECK_INTERVAL_S, deadline - daemon.loop.time()))
+    if not result.done():
+        return {"ok": True, "node": daemon.name, "result": "running", "outcomes": []}
+    outcomes = result.result().outcomes
+    return {
+        "ok": True,
+        "node": daemon.name,
+        "result": "failed" if any(outcome.fault for outcome in outcomes) else "done",
+        "outcomes": [
+            {"node": outcome.node, "cause": describe_fault(outcome.fault), "differences": list(outcome.differences)}
+            for outcome in outcomes
+        ],
+    }
+
+
+def _require_service(daemon: Daemon) -> None:
+    if not daemon.replication.bridge.is_reporting:
+        fault = silent_service_fault(daemon.name)
+        raise SundogError(fault["detail"], fault["remedy"], code=fault["code"])
+
+
+def _log_discard(daemon: Daemon, task: ReplicaTask, by: str, result: "asyncio.Future[TaskResult]") -> None:
+    if not result.cancelled() and not any(outcome.fault for outcome in result.result().outcomes):
+        daemon.log("KEPT-DATA-DISCARDED", "notice", f"{task.name} was destroyed on {daemon.name}", task.group)
+
+
+async def set_paused(paused: bool, call: ClientCall, group: str, by: str) -> Answer:
+    daemon = call.daemon
+    require_replica(daemon, group)
+    call.log_request(by, f"replica {'pause' if paused else 'resume'} {group}", group)
+    record = daemon.node.ledger.groups.get(group, NEW_ENTRY).replica
+    await daemon.request(PauseReplica(group, paused))
+    return {"ok": True, "changed": paused != (record is not None and record.paused)}
+
+
+async def exchange_reports(call: ClientCall, node: str, message: str) -> Answer:
+    return {"ok": True, "message": call.daemon.replication.exchange.handle_message(node, message)}
+
+
+async def stream_duties(call: ClientCall) -> None:
+    """Send the replication service its duties, now and at every change."""
+    bridge = call.daemon.replication.bridge
+    changed = asyncio.Event()
+    sent: Optional[DutyList] = None
+    with bridge.subscribe(changed):
+        while True:
+            changed.clear()
+            duties = bridge.duty_list()
+            if duties != sent:
+                sent = duties
+                await call.send_reply({"ok": True, "duties": encode_message(duties)})
+            await call.await_while_connected(changed.wait())
+
+
+async def receive_report(call: ClientCall, report: str) -> Answer:
+    call.daemon.replication.bridge.receive_report(report)
+    return {"ok": True}
+
+
+HANDLERS = {
+    "replicas": list_replicas,
+    "replica-sync": partial(run_on_source, TaskKind.SYNC),
+    "replica-verify": partial(run_on_source, TaskKind.VERIFY),
+    "replica-discard": discard_kept,
+    "replica-pause": partial(set_paused, True),
+    "replica-resume": partial(set_paused, False),
+    "replica-exchange": exchange_reports,
+    "replica-duties": stream_duties,
+    "replica-report": receive_report,
+}

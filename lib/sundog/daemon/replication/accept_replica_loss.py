@@ -1,0 +1,68 @@
+"""Finds the copy on which `--accept-loss` starts a replicated group, and bounds what that start loses."""
+
+import math
+import time
+from typing import Mapping, Optional
+
+from sundog.config.model import Group
+from sundog.control.replies.groups import ReplicaLoss
+from sundog.core.ledger.ledger import GroupEntry
+from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.daemon.replication.component import ReplicationComponent
+from sundog.errors import NotPermitted
+from sundog.replication.duties import CopyReport, CopyState
+
+
+async def find_loss(
+    replication: ReplicationComponent, group: Group, entry: GroupEntry, node: str
+) -> tuple[str, Optional[ReplicaLoss]]:
+    """Return the node on which the offline group should start, and the loss. Raises NotPermitted.
+
+    `node` is the operator's choice, or "". It is returned unchanged, without a loss, if no consent is needed.
+    """
+    if group.replica is None or entry.replica is None:
+        return node, None
+    nodes = (node,) if node else group.nodes
+    unreached = await replication.exchange.fetch(nodes)
+    copies = {name: replication.knowledge(group.name, name).copy for name in nodes if name not in unreached}
+    chosen = choose_copy(group.name, entry.replica, copies, is_named=bool(node))
+    if chosen is None:
+        return node, None
+    created = copies[chosen].created
+    return chosen, {
+        "dataset": entry.replica.dataset,
+        "source": entry.replica.source or None,
+        # The source may have been writing until now.
+        "at_most_s": float(max(math.ceil(time.time() - created), 1)) if created else None,
+    }
+
+
+def choose_copy(group: str, record: ReplicaRecord, copies: Mapping[str, CopyReport], is_named: bool) -> Optional[str]:
+    """Return the node with the newest complete copy, or None if one of the nodes needs no consent.
+
+    A dataset that was never replicated counts only on a node that the operator has named. Raises NotPermitted.
+    """
+    complete = {node: copy for node, copy in copies.items() if copy.state is CopyState.COMPLETE}
+    originals = [node for node, copy in copies.items() if copy.state is CopyState.FOREIGN]
+    if any(record.has_every_write(node) or node in record.in_step for node in complete):
+        return None
+    if record.is_original and record.source in originals:
+        return None
+    if complete:
+        return max(complete, key=lambda node: (complete[node].created, complete[node].was_source))
+    if originals and (record.is_original or not record.source):
+        if is_named:
+            return originals[0]
+        raise NotPermitted(
+            f"dataset {record.dataset} on {' and '.join(originals)} has never been replicated",
+            f"name the node that has the right data: sundog group online {group} --accept-loss --node NODE",
+        )
+    raise NotPermitted(
+        f"no complete copy of dataset {record.dataset} is on {' or '.join(copies) or 'a node that replies'}",
+        f"see 'sundog replica list {group}', and start the node that has the data",
+    )
+
+
+def describe_loss(loss: ReplicaLoss) -> str:
+    bound = "" if loss["at_most_s"] is None else f", which lacks at most the last {loss['at_most_s']:.0f} s of writes"
+    return f"with its copy of {loss['dataset']}{bound}"

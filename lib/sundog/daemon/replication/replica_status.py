@@ -1,0 +1,119 @@
+"""Builds the status of a group's replica from the ledger and the nodes' reports. Pure."""
+
+import time
+from typing import Callable, NamedTuple, Optional
+
+from sundog.config.model import Group
+from sundog.control.replies.replicas import KeptDatasetInfo, ReplicaCopyStatus, ReplicaFaultInfo, ReplicaInfo
+from sundog.core.ledger.ledger import OFFLINE, GroupEntry
+from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.daemon.replication.peer_reports import NodeReplicas
+from sundog.daemon.replication.service_bridge import SILENT_AFTER_S
+from sundog.replication.duties import (
+    SERVICE_FMRI,
+    CopyReport,
+    KeptDataset,
+    ReplicaReport,
+    ReplicationFault,
+    StandbyReport,
+)
+
+#: Returns a node's last message and its age, like `ReplicaReportExchange.report_of`.
+ReportLookup = Callable[[str], Optional[tuple[NodeReplicas, float]]]
+
+
+class ReplicaKnowledge(NamedTuple):
+    """What one node has last reported on one replica. `is_silent` means that its service had stopped reporting."""
+
+    report: Optional[ReplicaReport] = None
+    age_s: Optional[float] = None
+    is_silent: bool = False
+
+    @property
+    def copy(self) -> CopyReport:
+        return CopyReport() if self.report is None else self.report.copy
+
+    def standby(self, node: str) -> StandbyReport:
+        standbys = () if self.report is None else self.report.standbys
+        return next((standby for standby in standbys if standby.node == node), StandbyReport(node))
+
+
+def knowledge_of(group: Group, node: str, report_of: ReportLookup) -> ReplicaKnowledge:
+    received = report_of(node)
+    if received is None or group.replica is None:
+        return ReplicaKnowledge()
+    message, age_s = received
+    wanted = (group.name, group.replica.dataset)
+    report = next((report for report in message.replicas if (report.group, report.dataset) == wanted), None)
+    return ReplicaKnowledge(
+        report, None if report is None else round(age_s + message.silent_s, 1), message.silent_s > SILENT_AFTER_S
+    )
+
+
+def build_replica_status(group: Group, entry: GroupEntry, report_of: ReportLookup) -> ReplicaInfo:
+    spec = group.replica
+    assert spec is not None
+    record = entry.replica or ReplicaRecord(spec.dataset, spec.max_loss_s)
+    source = knowledge_of(group, record.source, report_of) if record.source else ReplicaKnowledge()
+    copies = {
+        node: _copy_status(node, record, knowledge_of(group, node, report_of), source)
+        for node in dict.fromkeys(filter(None, (*group.nodes, record.source)))
+    }
+    return {
+        "group": group.name,
+        "resource": spec.resource,
+        "dataset": spec.dataset,
+        "every_s": spec.every_s,
+        "max_loss_s": spec.max_loss_s,
+        "source": record.source or None,
+        "active": entry.state != OFFLINE,
+        "paused": record.paused,
+        "in_step": [node for node, copy in copies.items() if copy["in_step"]],
+        "copies": copies,
+        "age_s": source.age_s,
+    }
+
+
+def _copy_status(
+    node: str, record: ReplicaRecord, own: ReplicaKnowledge, source: ReplicaKnowledge
+) -> ReplicaCopyStatus:
+    standby = source.standby(node)
+    progress = standby.full_copy
+    status: ReplicaCopyStatus = {
+        "role": _role(node, record),
+        "state": own.copy.state.value,
+        "in_step": node in record.in_step or node in record.final,
+        "lag_s": None if standby.taken_at is None else round(max(-standby.taken_at, 0.0), 1),
+        "lag_bytes": standby.bytes_behind,
+        "full_copy": None if progress is None else {"sent_bytes": progress.sent, "total_bytes": progress.total},
+        "cause": silent_service_fault(node) if own.is_silent else describe_fault(own.copy.fault or standby.fault),
+        "kept": [_describe_kept(kept) for kept in own.copy.kept],
+        "age_s": own.age_s,
+    }
+    if node in record.final:
+        status["lag_s"] = 0.0
+        status["lag_bytes"] = 0
+    return status
+
+
+def _role(node: str, record: ReplicaRecord) -> str:
+    if not record.source:
+        return "none"
+    return "source" if node == record.source else "standby"
+
+
+def describe_fault(fault: Optional[ReplicationFault]) -> Optional[ReplicaFaultInfo]:
+    return None if fault is None else {"code": fault.code.value, "detail": fault.detail, "remedy": fault.remedy}
+
+
+def silent_service_fault(node: str) -> ReplicaFaultInfo:
+    return {
+        "code": "no-service",
+        "detail": f"the replication service on {node} does not report",
+        "remedy": f"run 'svcs -x {SERVICE_FMRI}' there",
+    }
+
+
+def _describe_kept(kept: KeptDataset) -> KeptDatasetInfo:
+    created = None if kept.created is None else time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(kept.created))
+    return {"name": kept.name, "used_bytes": kept.used, "created": created}

@@ -1,0 +1,184 @@
+"""The coordinator's side of the replication service: gives it duties and tasks, and passes its reports to the core.
+
+Nothing here waits for the service. If it hangs or dies, its last report ages, and so does every standby's last round.
+"""
+
+import asyncio
+import contextlib
+import json
+from dataclasses import replace
+from functools import partial
+from typing import Callable, Iterator, Optional
+
+from sundog.control.operation_table import BadRequest
+from sundog.core.messages import effects, events
+from sundog.core.messages.replicas import ReplicaOrder
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.replication import translation
+from sundog.daemon.replication.datasets_file import ReplicatedDatasetsFile
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.replication.duties import (
+    DutyList,
+    ReplicaTask,
+    ServiceReport,
+    TaskKind,
+    TaskResult,
+    decode_message,
+)
+
+#: A service that has not reported for this long counts as not running. It reports every second.
+SILENT_AFTER_S = 10.0
+_RETRY_S = 30.0
+
+
+class ReplicationBridge:
+    """`set_enabled` enables or disables the service, and blocks. `path` is the file of replicated datasets."""
+
+    def __init__(self, daemon: Coordinator, set_enabled: Callable[[bool], None], path: str) -> None:
+        self._daemon = daemon
+        self._set_enabled = set_enabled
+        self._datasets = ReplicatedDatasetsFile(path)
+        self._orders: Optional[tuple[ReplicaOrder, ...]] = None
+        self._tasks: dict[ReplicaTask, "asyncio.Future[TaskResult]"] = {}
+        self._task_count = 0
+        self._subscribers: set[asyncio.Event] = set()
+        self._needs_upkeep = asyncio.Event()
+        self.started_at = daemon.loop.time()
+        self.report = ServiceReport()
+        self.reported_at: Optional[float] = None
+
+    # ---- duties
+
+    def set_orders(self, effect: effects.SetReplicaOrders) -> None:
+        self._orders = effect.orders
+        self.follow_configuration()
+
+    def follow_configuration(self) -> None:
+        self._needs_upkeep.set()
+        self._notify_service()
+
+    def duty_list(self) -> DutyList:
+        daemon = self._daemon
+        duties = (translation.build_duty(daemon.cluster, daemon.name, order) for order in self._orders or ())
+        return DutyList(daemon.cluster.name, daemon.name, tuple(filter(None, duties)), tuple(self._tasks))
+
+    @contextlib.contextmanager
+    def subscribe(self, changed: asyncio.Event) -> Iterator[None]:
+        """Set `changed` whenever the duty list may have changed."""
+        self._subscribers.add(changed)
+        try:
+            yield
+        finally:
+            self._subscribers.discard(changed)
+
+    def _notify_service(self) -> None:
+        for changed in self._subscribers:
+            changed.set()
+
+    # ---- reports
+
+    def receive_report(self, text: str) -> None:
+        """Store the service's report. Raises BadRequest."""
+        try:
+            self.report = decode_message(ServiceReport, json.loads(text))
+        except (ValueError, RecursionError) as error:
+            raise BadRequest(f"the report is malformed: {error}") from error
+        self.reported_at = self._daemon.loop.time()
+        self._daemon.submit(events.ReplicasReported(tuple(map(translation.report_for_core, self.report.replicas))))
+        results = {result.id: result for result in self.report.results}
+        for task in [task for task in self._tasks if task.id in results]:
+            self._tasks.pop(task).set_result(results[task.id])
+            self._notify_service()
+
+    @property
+    def is_reporting(self) -> bool:
+        return self.reported_at is not None and self._daemon.loop.time() < self.reported_at + SILENT_AFTER_S
+
+    # ---- tasks
+
+    def is_running(self, task: ReplicaTask) -> bool:
+        return any(replace(running, id=task.id) == task for running in self._tasks)
+
+    def begin_task(self, task: ReplicaTask) -> "asyncio.Future[TaskResult]":
+        """Give the service a task, whose `id` is assigned here, unless an equal task is still running."""
+        for running, result in self._tasks.items():
+            if replace(running, id=task.id) == task:
+                return result
+        self._task_count += 1
+        numbered = replace(task, id=f"{self._daemon.boot.incarnation}.{self._task_count}")
+        result = self._tasks[numbered] = self._daemon.loop.create_future()
+        self._notify_service()
+        return result
+
+    # ---- upkeep
+
+    def configured_datasets(self) -> set[str]:
+        """Return the datasets of which this node keeps a copy."""
+        daemon = self._daemon
+        ordered = {order.group for order in self._orders or ()}
+        return {
+            group.replica.dataset
+            for group in daemon.cluster.groups.values()
+            if group.replica is not None and (daemon.name in group.nodes or group.name in ordered)
+        }
+
+    async def run(self) -> None:
+        """Keep the service enabled while it has work, and release the datasets that are no longer replicated."""
+        is_enabled = False
+        while True:
+            self._needs_upkeep.clear()
+            self._datasets.names |= self.configured_datasets()
+            self._release_removed()
+            is_needed = bool(self._datasets.names)
+            try:
+                if is_needed != is_enabled:
+                    await in_thread(self._daemon.loop, partial(self._set_enabled, is_needed))
+                    is_enabled = is_needed
+                    self.started_at = self._daemon.loop.time()
+                if self._datasets.has_changes:
+                    await in_thread(self._daemon.loop, partial(self._datasets.save, set(self._datasets.names)))
+            except (SundogError, OSError) as error:
+                self._daemon.log("REPLICATION-SETUP-FAILED", "error", f"cannot set up the replication service: {error}")
+                self._daemon.loop.call_later(_RETRY_S, self._needs_upkeep.set)
+            await self._needs_upkeep.wait()
+
+    def _release_removed(self) -> None:
+        """Begin the release of each removed dataset, and withdraw that of a dataset that is configured again."""
+        daemon = self._daemon
+        removed = self._datasets.names - self.configured_datasets()
+        releases = [task for task in self._tasks if task.kind is TaskKind.RELEASE]
+        for task in releases:
+            if task.dataset not in removed:
+                self._tasks.pop(task).cancel()
+                self._notify_service()
+        if not removed:
+            return
+        # The configuration that a node finds at its start may be outdated.
+        if daemon.node.leader is None or daemon.node.ledger.config_digest != daemon.cluster.digest:
+            daemon.loop.call_later(1.0, self._needs_upkeep.set)
+            return
+        for dataset in sorted(removed - {task.dataset for task in releases}):
+            result = self.begin_task(ReplicaTask("", TaskKind.RELEASE, "", dataset))
+            result.add_done_callback(partial(self._finish_release, dataset))
+
+    def _finish_release(self, dataset: str, result: "asyncio.Future[TaskResult]") -> None:
+        if result.cancelled():
+            return
+        faults = [outcome.fault for outcome in result.result().outcomes if outcome.fault is not None]
+        if faults:
+            self._daemon.log(
+                "REPLICA-NOT-RELEASED",
+                "warning",
+                f"dataset {dataset} is no longer replicated, but Sundog's snapshots could not be removed from it on "
+                f"{self._daemon.name}: {faults[0].detail}",
+            )
+        else:
+            self._daemon.log(
+                "REPLICA-RELEASED",
+                "notice",
+                f"dataset {dataset} is no longer replicated: Sundog's snapshots and holds are removed on "
+                f"{self._daemon.name}, and the data stays",
+            )
+        self._datasets.names.discard(dataset)
+        self._needs_upkeep.set()

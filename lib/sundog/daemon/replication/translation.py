@@ -1,0 +1,101 @@
+"""Translates the core's orders into the service's duties, and the service's reports into the core's. Pure."""
+
+import ipaddress
+from typing import Optional
+
+from sundog.config.model import Cluster, LanLink, ReplicaSpec
+from sundog.config.sections.heartbeat_links import lan_endpoints
+from sundog.core.messages import replicas
+from sundog.replication.duties import (
+    Duty,
+    FinalRequest,
+    ReplicaPeer,
+    ReplicaReport,
+    ReplicaRole,
+    ReplicationFault,
+)
+
+#: The service listens on the port of the heartbeat link plus this offset, so 3123 by default.
+PORT_OFFSET = 2
+_MAX_PORT = 65535
+#: The interval between rounds while a switchover waits for a standby.
+_CATCH_UP_EVERY_S = 0.05
+
+
+def build_duty(cluster: Cluster, node: str, order: replicas.ReplicaOrder) -> Optional[Duty]:
+    """Return the duty for an order, or None if the group is no longer replicated."""
+    group = cluster.groups.get(order.group)
+    if group is None or group.replica is None or node not in cluster.nodes:
+        return None
+    spec = group.replica
+    own = _addresses_by_network(cluster, spec, node)
+    port = service_port(cluster, spec)
+    peers = tuple(
+        ReplicaPeer(
+            peer,
+            tuple(address for name, address in _addresses_by_network(cluster, spec, peer).items() if name in own),
+            port,
+        )
+        for peer in order.peers
+        if peer in cluster.nodes
+    )
+    return Duty(
+        order.group,
+        spec.resource,
+        spec.dataset,
+        ReplicaRole(order.role),
+        order.source,
+        order.epoch,
+        peers=peers,
+        addresses=tuple(own.values()),
+        port=port,
+        base=order.base,
+        every_s=_CATCH_UP_EVERY_S if order.is_catching_up else spec.every_s,
+        max_loss_s=spec.max_loss_s,
+        limit=spec.limit,
+        active=order.is_active,
+        final=FinalRequest(order.final_token, order.final_nodes) if order.final_token else None,
+        paused=order.is_paused and not order.is_catching_up,
+    )
+
+
+def service_port(cluster: Cluster, spec: ReplicaSpec) -> int:
+    lans = {name: link for name, link in cluster.links.items() if isinstance(link, LanLink)}
+    port = (lans.get(spec.link) or next(iter(lans.values()), LanLink("", ""))).port
+    return port + PORT_OFFSET if port + PORT_OFFSET <= _MAX_PORT else port - PORT_OFFSET
+
+
+def _addresses_by_network(cluster: Cluster, spec: ReplicaSpec, node: str) -> dict[str, str]:
+    """Return the node's address on the replica's `link`, or without that key on each LAN link, in the file's order."""
+    if spec.link in cluster.networks:
+        network = ipaddress.ip_network(cluster.networks[spec.link])
+        inside = [address for address in cluster.nodes[node].addresses if ipaddress.ip_address(address) in network]
+        return {spec.link: inside[0]} if inside else {}
+    return {name: address for name, (address, _) in lan_endpoints(cluster, node).items() if spec.link in ("", name)}
+
+
+def report_for_core(report: ReplicaReport) -> replicas.ReplicaStatus:
+    copy = report.copy
+    final = report.final
+    return replicas.ReplicaStatus(
+        report.group,
+        report.dataset,
+        report.source,
+        report.epoch,
+        replicas.LocalCopy(
+            copy.state.value, copy.round, copy.was_source, copy.created, copy.ancestors[: replicas.MAX_ANCESTORS]
+        ),
+        {
+            standby.node: replicas.AcknowledgedRound(
+                standby.taken_at, standby.epoch, standby.bytes_behind, _fault_code(standby.fault)
+            )
+            for standby in report.standbys
+        },
+        None
+        if final is None
+        else replicas.FinalOutcome(final.token, final.round, final.nodes, _fault_code(final.fault)),
+    )
+
+
+def _fault_code(fault: Optional[ReplicationFault]) -> str:
+    return "" if fault is None else fault.code.value
