@@ -85,4 +85,25 @@ Rule 16, forced quorum:
 * `forced_quorum_generations.supersedes`: a node that hears of a later generation leaves its own.
 * `forced_quorum.newest_ledger`: the survivors continue from the newest ledger that they have.
 * `forced_quorum.listens_until`: a leader that has just started listens for survivors.
+
+Rule 17, bounded loss:
+
+* `lag_bound.allows_lease`: no lease lets an owner write until a standby in step lacks more than `max_loss`.
+
+Rule 18, replicated data:
+
+* `data_placement.data_objection`: a group starts only where its data is, or with an operator's consent.
+
+Rule 19, final round:
+
+* `data_placement.awaits_final`: after a stop, another node starts the group only once it has the last writes.
+
+Rule 20, one source:
+
+* `replicas.ReplicaOrder.accepts_stream`: a standby receives only from the ledger's source, at its epoch.
+
+Rule 21, unknown source:
+
+* `forgotten_copies.after_forced_quorum`: a new generation of the ledger knows no source.
+* `copy_comparison.newest_copy`: a source is chosen only if it provably has every write.
 """

@@ -74,6 +74,7 @@ class FrameHandlers:
         if body.ballot == leadership.ballot or body.vote in ping_tie_breaker.DIVERGED:
             # A heartbeat that was sent before the sender knew of this leader may be arbitrarily old.
             leadership.dirty |= self._peers.record_heartbeat(event.sender, event.boot_id, event.incarnation, body)
+            leadership.dirty |= self._state.is_standby_falling_behind(event.sender, body)
         leasable = self._leading.can_grant_lease(now, leadership, event.sender, event.boot_id, body)
         leadership.receive_heartbeat(now, event.sender, event.boot_id, body, leasable, self._state.ledger)
 

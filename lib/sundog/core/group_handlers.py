@@ -4,6 +4,7 @@ permits.
 
 from typing import Optional
 
+from sundog.core.replica_handlers import ReplicaHandlers
 from sundog.core.group import permits
 from sundog.core.group.failfast_deadline import FailfastDeadline
 from sundog.core.member import join
@@ -14,8 +15,9 @@ from sundog.core.node_state import NodeState
 class GroupHandlers:
     """Passes group and resource events to the node's `Agent`, and decides whether it may start groups."""
 
-    def __init__(self, state: NodeState) -> None:
+    def __init__(self, state: NodeState, replicas: ReplicaHandlers) -> None:
         self._state = state
+        self._replicas = replicas
         self.name = state.name
         self.boot = state.boot
         self._out = state.out
@@ -36,10 +38,12 @@ class GroupHandlers:
         until = None if self.detached else self._may_start_until(now)
         is_config_outdated = self._state.ledger.config_digest not in ("", self._state.digest)
         may_start = until is not None and now < until
+        self._replicas.hold_stops(now)
         orders = self._agent.reconcile(self._state.ledger, may_start, is_config_outdated)
         if self._agent.needs_recovery:
             orders += self._agent.recover(now, self._state.ledger, may_start)
         self._out += self._standing.update(now, self._agent, self._following.lease_until, self.detached)
+        self._replicas.give_orders(now)  # first, so that a standby stops receiving before it starts the group
         self._out += orders
 
     def _is_detached(self) -> bool:

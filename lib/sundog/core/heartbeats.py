@@ -2,6 +2,7 @@
 
 from typing import Mapping, Optional
 
+from sundog.core.replica_handlers import ReplicaHandlers
 from sundog.core.group import failure_rechecks
 from sundog.core.ledger import formats
 from sundog.core.ledger.failure_causes import Recheck
@@ -14,8 +15,9 @@ from sundog.core.node_state import NodeState
 class HeartbeatSender:
     """The heartbeat timer, and the results of preflights and stray checks that heartbeats carry."""
 
-    def __init__(self, state: NodeState) -> None:
+    def __init__(self, state: NodeState, replicas: ReplicaHandlers) -> None:
         self._state = state
+        self.replicas = replicas
         self.name = state.name
         self.boot = state.boot
         self._out = state.out
@@ -73,7 +75,7 @@ class HeartbeatSender:
         has_news = self._peers.record_heartbeat(self.name, self.boot.boot_id, self.boot.incarnation, body)
         leadership = self._state.leadership
         if leadership is not None:
-            leadership.dirty |= has_news
+            leadership.dirty |= has_news or self._state.is_standby_falling_behind(self.name, body)
             leadership.repeat_announcement(
                 now, self._state.other_nodes(), self._state.timing.beat_s, self._state.ledger.version
             )
@@ -116,6 +118,7 @@ class HeartbeatSender:
             rechecks=self.rechecks,
             strays=self.strays if self._state.ledger.format >= formats.THIRD else None,
             generation=self._state.ledger.generation,
+            replicas=self.replicas.build_beats(now),
         )
 
     def _groups_without_config(self, now: float) -> dict[str, str]:

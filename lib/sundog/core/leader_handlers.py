@@ -1,7 +1,11 @@
 """Runs the leader's duties on this node: planning, proposing ledger changes and granting leases."""
 
 from collections import deque
+from typing import Sequence
 
+from sundog.core.replica import lag_bound
+from sundog.core.messages.replicas import ReplicaBeat
+from sundog.core.messages.frames import GroupReport
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import fence_status
 from sundog.core.lead.leader_state import Leadership, PendingHeartbeat
@@ -31,6 +35,7 @@ class LeaderHandlers:
         self.early_heartbeats: deque[PendingHeartbeat] = deque(
             maxlen=_MAX_EARLY_HEARTBEATS
         )  # received while this node was not the leader
+        self._proposed_groups = lag_bound.BoundedGroups()
         self.proposed = False  # whether a ledger has been proposed in this step
 
     def lead(self, now: float) -> None:
@@ -134,8 +139,23 @@ class LeaderHandlers:
         if self._state.leadership is None or not self._voting.is_leading(now):
             return
         self._grant_due_leases(now, self._state.leadership)
-        if self._state.is_member(self.name, self.boot.boot_id):
+        if self._state.is_member(self.name, self.boot.boot_id) and self._is_own_loss_bounded(now):
             self._following.renew_lease(self._voting.acknowledged_at, self._state.ledger.lease_s(self._state.timing))
+
+    def _is_own_loss_bounded(self, now: float) -> bool:
+        if self._voting.acknowledged_at <= self._following.leased_from:
+            return True  # the lease is not extended
+        return self._is_loss_bounded(self.name, self._heartbeats.replicas.build_beats(now), self._state.agent.reports)
+
+    def _is_loss_bounded(self, node: str, beats: Sequence[ReplicaBeat], reports: Sequence[GroupReport]) -> bool:
+        """Return whether a lease keeps the node's standbys within `max_loss`, by both the chosen and the proposed ledger
+        (rule 17).
+        """
+        chosen = self._state.ledger
+        proposed = self._voting.writer.own.ledger or chosen
+        lease_s = chosen.lease_s(self._state.timing)
+        listed = (self._state.bounded_groups.of_owner(node, chosen), self._proposed_groups.of_owner(node, proposed))
+        return all(lag_bound.allows_lease(groups, beats, reports, lease_s) for groups in listed if groups)
 
     def can_grant_lease(self, now: float, leadership: Leadership, node: str, boot_id: str, body: Heartbeat) -> bool:
         """Return whether this boot of the node may get a lease for the heartbeat `body`."""
@@ -149,9 +169,13 @@ class LeaderHandlers:
 
     def _grant_due_leases(self, now: float, leadership: Leadership) -> None:
         """Grant leases for the heartbeats that are due, to the nodes that are still eligible."""
-        for _, node, boot_id, beat in leadership.pop_due_heartbeats(self._voting.acknowledged_at):
+        for pending in leadership.pop_due_heartbeats(self._voting.acknowledged_at):
+            _, node, boot_id, beat = pending
             if self.can_grant_lease(now, leadership, node, boot_id, beat):
-                self._peers.peers[node].leased_at = now
+                if not self._is_loss_bounded(node, beat.replicas, beat.groups):
+                    leadership.withhold_lease(pending)
+                    continue
+                self._peers.record_lease(now, node, boot_id, beat.sent_at)
                 ledger = self._state.ledger
                 lease_s = ledger.lease_s(self._state.timing) if ledger.format >= formats.SECOND else 0.0
                 leadership.grant(node, beat, ledger.version, lease_s)

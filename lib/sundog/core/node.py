@@ -8,6 +8,8 @@ failfast deadline follows the lease. State that must be durable is stored by the
 from dataclasses import replace
 from typing import Mapping, Optional
 
+from sundog.core.replica_handlers import ReplicaHandlers
+from sundog.core.messages.replicas import ReplicaBeat
 from sundog.config.model import Cluster
 from sundog.core.dispatch_tables import build_dispatch_table
 from sundog.core.frame_handlers import FrameHandlers
@@ -51,15 +53,16 @@ class Node:
         self._agent = state.agent
         self._asking = state.asking
         self._fork = state.fork
-        self._heartbeats = HeartbeatSender(state)
-        self._tending = GroupHandlers(state)
+        self._replicas = ReplicaHandlers(state)
+        self._heartbeats = HeartbeatSender(state, self._replicas)
+        self._tending = GroupHandlers(state, self._replicas)
         self._leading = LeaderHandlers(state, self._heartbeats)
         self._generation = GenerationFilter(state, self._heartbeats)
         self._hearing = FrameHandlers(state, self._heartbeats, self._leading, self._generation)
         self.counters = self._hearing.counters
         self._stored = stored
         self._reported: tuple[object, ...] = ()
-        self._handlers = build_dispatch_table(events.Event, "on_", self, self._hearing, self._tending, self._generation)
+        self._handlers = build_dispatch_table(events.Event, "on_", self, self._hearing, self._tending, self._generation, self._replicas)
 
     # ---- read-only state
 
@@ -145,6 +148,10 @@ class Node:
     def resource_identities(self, group: str) -> Mapping[str, str]:
         """Return the identities of the group's resources, for example "pool tank" -> its GUID."""
         return pool_device_records.identities_with_devices(self.ledger.groups.get(group, GroupEntry()))
+
+    def replica_beats(self, now: float) -> tuple[ReplicaBeat, ...]:
+        """Return what a heartbeat would now report on this node's replicas, such as the lag of each standby."""
+        return self._replicas.build_beats(now)
 
     def build_survivor_report(self, now: float) -> Survivor:
         """Return this node's state, as `sundog quorum force` needs it."""
@@ -235,7 +242,7 @@ class Node:
         self._leading.lead(now)
         self._leading.renew_leases(now)
         self._tending.reconcile(now)
-        report = (self._agent.reports, self._heartbeats.unfit, self._heartbeats.strays)
+        report = (self._agent.reports, self._heartbeats.unfit, self._heartbeats.strays, self._replicas.final_progress)
         if report != self._reported:
             self._reported = report
             self._heartbeats.send_heartbeat(now)
@@ -301,9 +308,6 @@ class Node:
 
     def on_strays_found(self, now: float, event: events.StraysFound) -> None:
         self._heartbeats.strays = event.reports
-
-    def on_replicas_reported(self, now: float, event: events.ReplicasReported) -> None:
-        """Do nothing: no group is replicated yet."""
 
     def on_clock_jumped(self, now: float, event: events.ClockJumped) -> None:
         self._state.log("CLOCK-JUMPED", "warning", clock_jumps.describe_jump(self.name, event.by_s))

@@ -3,6 +3,8 @@
 from dataclasses import replace
 from typing import Optional
 
+from sundog.core.replica import lag_bound
+from sundog.core.messages.frames import Heartbeat
 from sundog.config.model import Cluster
 from sundog.core.group.group_agent import GroupAgent
 from sundog.core.lead.leader_state import Leadership
@@ -50,6 +52,7 @@ class NodeState:
         )
         self.asking = OpenRequests(name, f"{boot.incarnation}.{boot.boot_id}")
         self.following = FollowerState(stored.ledger.version, cluster.timing)
+        self.bounded_groups = lag_bound.BoundedGroups()
         self._update_timing()
 
     @property
@@ -74,6 +77,14 @@ class NodeState:
         return join.is_member(node, boot_id, self.ledger) and join.is_member(
             node, boot_id, self.voting.writer.own.ledger or self.ledger
         )
+
+    def is_standby_falling_behind(self, node: str, body: Heartbeat) -> bool:
+        """Return whether this heartbeat shows that the leader is due to drop a standby of one of the node's groups."""
+        groups = self.bounded_groups.of_owner(node, self.ledger)
+        if not groups:
+            return False
+        lease_s = lag_bound.lease_with_margin_s(self.ledger.wait_s(self.timing), self.timing.timeout_s)
+        return not lag_bound.allows_lease(groups, body.replicas, body.groups, lease_s)
 
     def learn_ledger(self, ledger: Ledger) -> None:
         """Adopt a chosen ledger if it is newer than ours."""

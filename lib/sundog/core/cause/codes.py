@@ -65,6 +65,8 @@ CANNOT_START = "cannot-start"  # node, detail
 MANUAL_START = "manual-start"
 REMOVED = "removed"  # the group was removed from the configuration
 NODE_REMOVED = "node-removed"  # node
+FINAL_ROUND_FAILED = "final-round-failed"  # node: the target of a switchover, which did not get the last writes
+SOURCE_UNKNOWN = "source-unknown"  # after a forced quorum, a replicated group stops until its newest copy is known
 
 # Requests of operators.
 ONLINE_REQUESTED = "online-requested"

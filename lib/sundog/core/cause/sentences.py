@@ -24,6 +24,8 @@ TEMPLATES: Mapping[str, str] = {
     codes.MANUAL_START: "manual start only; run 'sundog group online'",
     codes.REMOVED: "it is not in the configuration",
     codes.NODE_REMOVED: "{node} is no longer among its nodes",
+    codes.FINAL_ROUND_FAILED: "switchover aborted: its last writes could not be sent to {node}",
+    codes.SOURCE_UNKNOWN: "quorum was forced, so another node may have newer data",
     # Requests of operators.
     codes.ONLINE_REQUESTED: "started by an operator",
     codes.NODE_REQUESTED: "started on {node} by an operator",

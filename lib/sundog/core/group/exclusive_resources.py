@@ -42,7 +42,14 @@ def live_groups(change: ConfigDiff, new: Cluster, ledger: Ledger) -> dict[str, t
         for name in change.partial
         if ledger.format >= formats.THIRD and ledger.groups.get(name, NEW_ENTRY).owner in new.groups[name].nodes
     ]
-    return changeable_online({name: new.groups[name].holds for name in (*change.extended, *partial)}, ledger)
+    live = [name for name in (*change.extended, *partial) if _keeps_replica(new.groups[name], ledger)]
+    return changeable_online({name: new.groups[name].holds for name in live}, ledger)
+
+
+def _keeps_replica(group: Group, ledger: Ledger) -> bool:
+    """Return whether the group replicates the same dataset as before, if any. Only an offline group gets another."""
+    record = ledger.groups.get(group.name, NEW_ENTRY).replica
+    return (record.dataset if record else None) == (group.replica.dataset if group.replica else None)
 
 
 def changeable_online(wanted: Mapping[str, tuple[str, ...]], ledger: Ledger) -> dict[str, tuple[str, ...]]:

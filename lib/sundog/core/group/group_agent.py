@@ -115,6 +115,7 @@ class GroupAgent:
         # groups whose failures are explained by a host fault or by a failing dependency
         self._explained: set[str] = set()
         self._devices = pool_device_records.DeviceObservations()
+        self._held_stops: set[str] = set()  # groups whose graceful stop waits for a replica to catch up
 
     def _set_record(self, group: str, record: Optional[LocalGroup]) -> None:
         """Replace or delete the record of a group, and update `active` and `reports`."""
@@ -472,6 +473,19 @@ class GroupAgent:
 
     # ---- following the ledger
 
+    def hold_stops(self, groups: set[str]) -> None:
+        """Keep these groups running although their graceful stop is due, and let all other stops begin."""
+        if groups != self._held_stops:
+            self._held_stops = groups
+            self._reconciled = None
+
+    def abort_held_stop(self, group: str, reason: str) -> list[Effect]:
+        """Abort a graceful stop that has not begun. The leader learns of it as of a stop that was blocked."""
+        finding = Cause(codes.OTHER, detail=reason)
+        self._set_record(group, replace(self.local[group], state=STOP_ABORTED, finding=finding))
+        text = f"stop of group {group} aborted on {self.name}: {reason}"
+        return [JournalMessage("GROUP-KEPT", "warning", text, group, self.name, finding.with_code(codes.STOP_ABORTED))]
+
     def self_fence(self, reason: str) -> list[Effect]:
         """Reset this host at once if a group is active.
 
@@ -542,6 +556,7 @@ class GroupAgent:
                 record.state in _RUNNING_STATES
                 and not (record.state == STOP_ABORTED and entry.graceful)
                 and not entry.waits_for
+                and group not in self._held_stops
             )
             return (
                 self._stop_group(group, entry.epoch, entry.reason, entry.graceful, entry.cause)

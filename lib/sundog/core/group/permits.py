@@ -2,6 +2,8 @@
 
 from typing import Callable, Optional
 
+from sundog.core.ledger import replicas
+from sundog.core.messages.replicas import ReplicaPermit
 from sundog.core.group import pool_device_records
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.messages.effects import AnswerPermit, Effect, JournalMessage, Permit
@@ -30,9 +32,17 @@ def permit_refusal(
 
 
 def make_permit(group: str, node: str, entry: GroupEntry) -> Permit:
-    return Permit(
-        group, node, entry.epoch, entry.force, entry.reason, pool_device_records.identities_with_devices(entry)
-    )
+    identities = pool_device_records.identities_with_devices(entry)
+    return Permit(group, node, entry.epoch, entry.force, entry.reason, identities, _replica_permit(node, entry))
+
+
+def _replica_permit(node: str, entry: GroupEntry) -> Optional[ReplicaPermit]:
+    record = entry.replica
+    if record is None or record.source != node:
+        return None
+    # Once the group has been online, a resource that starts again finds its own dataset.
+    basis = record.basis if entry.state == STARTING else replicas.ON_SOURCE
+    return ReplicaPermit(record.dataset, record.base, basis, basis == replicas.ON_SOURCE, record.is_original)
 
 
 class PermitQueue:

@@ -21,7 +21,7 @@ from sundog.core.lead.planning_types import LeaderView, PlanDraft
 from sundog.core.ledger import failure_causes, formats, state_change_causes
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.frames import GroupReport
-from sundog.core.placement import group_placement, state_transitions
+from sundog.core.placement import constraints, group_placement, state_transitions
 from sundog.core.recovery import failure_records
 from sundog.kinds import MOVE, RESET, RecoveryAction
 
@@ -157,13 +157,17 @@ def _check_host_reset(
         return f"only a reset of {entry.owner} would help, and recovery.on_stop_failed is block"
     if fence_requests.would_lose_quorum(view, draft.ledger, entry.owner or ""):
         return f"only a reset of {entry.owner} would help, and the cluster would have no quorum without it"
+    if entry.replica is not None and all(
+        node == entry.owner or constraints.takeover_objection(group, node, nodes, draft.ledger) for node in group.nodes
+    ):
+        return f"only a reset of {entry.owner} would help, and no replica is within max_loss"
     for name, other in draft.ledger.groups_assigned_to(entry.owner or "", entry.boot_id).items():
         report = _owner_report(view, name, other)
         configured = view.cluster.groups.get(name)
         if name == group.name or (report is not None and report.action == RESET):
             continue
         if configured is None or all(
-            node == entry.owner or group_placement.objection(configured, node, nodes, draft.ledger)
+            node == entry.owner or constraints.takeover_objection(configured, node, nodes, draft.ledger)
             for node in configured.nodes
         ):
             return f"only a reset of {entry.owner} would help, and group {name} there has no other node to go to"

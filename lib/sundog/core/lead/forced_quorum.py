@@ -9,6 +9,7 @@ vote of every voter that responds again.
 from dataclasses import dataclass, replace
 from typing import Mapping, Optional, Sequence
 
+from sundog.core.replica import forgotten_copies
 from sundog.config.model import Cluster
 from sundog.core.group import exclusive_resources
 from sundog.core.lead import cluster_stop
@@ -171,7 +172,7 @@ def _with_known_configuration(ledger: Ledger, survivors: Sequence[Survivor]) -> 
 def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[str, Survivor]) -> Ledger:
     """Allow forced pool imports.
 
-    The lost side may have started any group since, so any pool may carry a lost node's hostid.
+    The lost side may have started any group since, so any pool may carry a lost node's hostid, and any replica may be outdated.
     """
     entries: dict[str, GroupEntry] = {}
     for name in sorted(
@@ -184,7 +185,8 @@ def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[st
             and entry.is_assigned_to(owner.node, owner.boot_id)
             and ledger.is_detached(owner.node, owner.boot_id)
         )
-        entries[name] = entry if runs_on else replace(entry, force=True)
+        entry = entry if runs_on else replace(entry, force=True)
+        entries[name] = forgotten_copies.after_forced_quorum(entry, runs_on)
     return ledger.with_groups(entries)
 
 

@@ -7,6 +7,7 @@ separator.
 from dataclasses import replace
 from typing import Mapping, Optional
 
+from sundog.core.ledger import replicas
 from sundog.core.cause import codes
 from sundog.core.ledger import timeouts
 from sundog.core.ledger.ledger import (
@@ -42,6 +43,7 @@ def describe_changes(old: Ledger, new: Ledger) -> list[JournalMessage]:
         before = old.groups.get(name, NEW_ENTRY)
         entries += _health_entries(name, before, entry)
         entries += _displacement_and_wait_entries(name, before, entry)
+        entries += _replica_entries(name, before, entry)
         on_its_way = entry.state == OFFLINE and bool(entry.waits_for) and before.state != ONLINE
         quiet = on_its_way or (entry.state == ONLINE and entry.cause.code != codes.WAITS_FOR_FENCE)
         if quiet or (entry.state, entry.epoch, entry.causes) == (before.state, before.epoch, before.causes):
@@ -94,6 +96,25 @@ def _displacement_and_wait_entries(name: str, before: GroupEntry, entry: GroupEn
         step = "start" if entry.state == OFFLINE else "stop"
         text = f"the {step} of group {name} waits for {', '.join(entry.waits_for)}: {entry.reason}"
         entries.append(_group_entry("GROUP-WAITS", "notice", text, name, entry))
+    return entries
+
+
+def _replica_entries(name: str, before: GroupEntry, entry: GroupEntry) -> list[JournalMessage]:
+    old = before.replica
+    new = entry.replica
+    if old is None or new is None:
+        return []
+    entries = []
+    if new.paused and not old.paused:
+        entries.append(_group_entry("REPLICA-PAUSED", "warning", f"replication of group {name} is paused", name, entry))
+    if old.paused and not new.paused:
+        entries.append(_group_entry("REPLICA-RESUMED", "notice", f"replication of group {name} goes on", name, entry))
+    if entry.epoch != before.epoch and new.basis in (replicas.ON_IN_STEP, replicas.ON_CONSENT):
+        loss = f"at most its last {new.max_loss_s:g} s of writes are lost"
+        if new.basis == replicas.ON_CONSENT:
+            loss = "an operator has accepted the loss of its newer writes"
+        text = f"group {name} starts on the replica on {new.source}, and {loss}"
+        entries.append(_group_entry("REPLICA-TAKEOVER", "warning", text, name, entry))
     return entries
 
 

@@ -71,6 +71,7 @@ class Leadership:
         self._pending: Optional[PlanDraft] = None
         self._awaited: dict[str, float] = {}  # node -> when it last sent us a heartbeat, or was asked to
         self._unanswered = early  # heartbeats that await a lease
+        self._withheld: dict[str, PendingHeartbeat] = {}  # by node: its lease waits until a standby is dropped
         self._learned: failure_records.FailureTimes = {}
         self.proofs = FenceTracker()
         self._in_use_backoff = GroupBackoff()
@@ -249,6 +250,9 @@ class Leadership:
         self._awaited[node] = now
         if member:
             self._unanswered.append((now, node, boot_id, beat))
+            if node in self._withheld and beat.ballot != self.ballot:
+                # No grant tells the node our ballot, and without it the node's reports do not count.
+                self._out.append(Send(node, Elected(self.ballot, ledger.version)))
         else:
             self.dirty = True
             self._out.append(Send(node, Elected(self.ballot, ledger.version)))
@@ -262,7 +266,14 @@ class Leadership:
         due = [pending for pending in self._unanswered if lease.may_grant(pending[0], acknowledged_at)]
         if due:
             self._unanswered = self._unanswered[len(due) :]
+        if self._withheld:
+            due = [*self._withheld.values(), *due]
+            self._withheld = {}
         return due
+
+    def withhold_lease(self, pending: PendingHeartbeat) -> None:
+        """Keep a due heartbeat, so that it gets its lease as soon as a standby has been dropped (rule 17)."""
+        self._withheld[pending[1]] = pending
 
     def grant(self, node: str, beat: Heartbeat, version: int, lease_s: float) -> None:
         self._out.append(Send(node, Grant(beat.seq, beat.sent_at, self.ballot, version, lease_s)))

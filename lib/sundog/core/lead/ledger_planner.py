@@ -9,6 +9,8 @@ version. This module keeps no state.
 from dataclasses import replace
 from typing import Mapping
 
+from sundog.core.replica import forgotten_copies
+from sundog.core.lead import replica_records, replica_standbys
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -91,6 +93,7 @@ def make_plan(
     _raise_format(view, draft)
     _record_releases(view, draft)
     strays.update_strays(view, draft, ledger)
+    replica_records.update_records(view, draft)
     draft.ledger = manual_start.hold_manual_groups(view.cluster, draft.ledger, set())
     nodes = node_availability(view, draft.ledger)
     before = draft.ledger
@@ -122,6 +125,7 @@ def make_plan(
         start_and_retry_groups.start_due_groups(view, draft, data_loss_consent.without_preflight(nodes, draft.ledger))
         _move_groups(view, draft, nodes)
     draft.ledger = dependent_stops.order_stops(view.cluster.groups, ledger, draft.ledger)
+    replica_standbys.update_standbys(view, draft, ledger)
     draft.wake_at = min(draft.wake_at, view.now + _next_plan_delay_s(view, draft))
     if draft.ledger.groups is not ledger.groups:
         draft.ledger = failure_records.trim_details(draft.ledger)
@@ -210,10 +214,15 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
         **split_brain.held_groups(view.cluster, view.me, view.fork),
         **maintenance.held_groups(ledger, view.cluster.groups),
     }
-    down.update(maintenance.unavailable_nodes(ledger, view.cluster.nodes))
-    down.update(node_removal.unavailable_nodes(view, ledger))
+    emptied = {**maintenance.unavailable_nodes(ledger, view.cluster.nodes), **node_removal.unavailable_nodes(view, ledger)}
+    copies = {
+        name: replica_records.reported_copies(view, ledger, name)
+        for name, entry in ledger.groups.items()
+        if entry.replica is not None and entry.state == OFFLINE
+    }
     return group_placement.NodeConditions(
-        down, unfit, view.now < view.elected_at + timeout_s, waits, view.load or LoadIndex(view.cluster)
+        {**down, **emptied}, unfit, view.now < view.elected_at + timeout_s, waits, view.load or LoadIndex(view.cluster),
+        copies, tuple(node for node in emptied if node not in down),
     )
 
 
@@ -269,12 +278,15 @@ def _admit_nodes(view: LeaderView, draft: PlanDraft) -> None:
         if isinstance(decision, Refused):
             draft.effects += _refuse_join(view, draft.ledger, node, decision)
         elif decision is None and view.now < view.peers.unresponsive_at(node, beat.boot_id):
-            if join.is_restored(node, beat.boot_id, beat.incarnation, draft.ledger):
+            is_restored = join.is_restored(node, beat.boot_id, beat.incarnation, draft.ledger)
+            if is_restored:
                 draft.ledger = voter_changes.with_distrusted(draft.ledger, {node: draft.ledger.voters.get(node, "")})
             draft.ledger = draft.ledger.with_member(node, Member(beat.boot_id, beat.incarnation, beat.hostid))
             for group, entry in draft.ledger.groups.items():
                 if entry.owner == node and entry.state != OFFLINE and entry.boot_id != beat.boot_id:
                     draft.put(group, state_transitions.release_from_owner(entry, Cause(codes.NODE_REBOOTED, node)))
+            if is_restored:
+                draft.ledger = forgotten_copies.without_copies_of(node, draft.ledger)
 
 
 def _refuse_join(view: LeaderView, ledger: Ledger, node: str, refused: Refused) -> list[Effect]:
@@ -416,7 +428,8 @@ def _move_groups(view: LeaderView, draft: PlanDraft, nodes: group_placement.Node
         if before.maintenance and find_suspension(before.maintenance, group.name) is not None:
             continue
         failover.recover_group(view, draft, group, nodes)
-        if draft.entry(group.name).state == STARTING:
+        entry = draft.entry(group.name)
+        if entry.state == STARTING and entry.cause.code != codes.FINAL_ROUND_FAILED:
             view.in_use_backoff.forget([group.name])  # the group did stop, so it is no longer in use
         if not view.in_use_backoff.is_waiting(view.now, group.name):
             _vacate_group(draft, group, nodes)

@@ -11,6 +11,7 @@ coordinator dies, the node takes groups and votes again, because the configurati
 from dataclasses import replace
 from typing import Optional, Sequence
 
+from sundog.core.replica import forgotten_copies
 from sundog.core.cause import codes
 from sundog.core.lead import maintenance, operator_requests
 from sundog.core.lead.operator_requests import RequestOutcome
@@ -89,6 +90,7 @@ def prepare_removal(
         refused
         or _check_votes(request, base_digest, going, view, ledger, present)
         or _check_groups(moving, view, staying, ledger)
+        or _check_replicas(going, moving, ledger)
     )
     departure = Departure(ledger.config_version, view.now, groups)
     if obstacle is not None:
@@ -161,6 +163,21 @@ def _check_votes(
     apply = ApplyConfiguration(_PENDING_DIGEST, nodes=request.remaining, voters=request.voters, changes_members=True)
     final = operator_requests.apply_configuration(apply, base_digest, emptied, present)
     return None if final.ok else final
+
+
+def _check_replicas(going: Sequence[str], moving: Sequence[str], ledger: Ledger) -> Optional[RequestOutcome]:
+    """Return a refusal if the last writes of an offline group would leave the cluster with one of the nodes."""
+    for node in going:
+        for name in forgotten_copies.sole_source_groups(node, ledger):
+            if name not in moving:
+                return RequestOutcome(
+                    ledger,
+                    False,
+                    f"only {node} has the last writes of group {name}",
+                    f"let {node} replicate them; if it will not return, first start the group on another node with "
+                    f"'sundog group online {name} NODE --accept-loss'",
+                )
+    return None
 
 
 def _check_groups(

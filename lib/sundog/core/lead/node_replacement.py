@@ -8,6 +8,7 @@ new installation has a new store ID, which core/vote/voter_changes.py adds by an
 from dataclasses import replace
 from typing import Optional
 
+from sundog.core.replica import forgotten_copies
 from sundog.core.lead import fence_requests, node_removal
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView
@@ -37,6 +38,7 @@ def replace_node(request: ReplaceNode, base_digest: str, view: LeaderView, ledge
         # The ping tie-breaker needs both nodes among the voters. With it, the old store ID is revoked when the new host
         # joins.
         ledger = voter_changes.with_distrusted(ledger, {node: ledger.voters.get(node, voters.NO_STORE)})
+    ledger = forgotten_copies.without_copies_of(node, ledger)
     ledger = ledger.with_groups(
         {name: failure_records.clear_failures(entry, node) for name, entry in ledger.groups.items() if entry.failures}
     )

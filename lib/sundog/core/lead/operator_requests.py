@@ -8,6 +8,7 @@ that begins with "group NAME".
 from dataclasses import dataclass, replace
 from typing import Any, Callable, Iterable, Mapping, Optional, Union
 
+from sundog.core.replica import forgotten_copies
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -185,6 +186,8 @@ def without_members(nodes: tuple[str, ...], ledger: Ledger) -> Ledger:
     (core/lead/ledger_planner.py).
     """
     members = {name: member for name, member in ledger.members.items() if name not in nodes}
+    for node in nodes:
+        ledger = forgotten_copies.without_copies_of(node, ledger)
     return replace(ledger, members=members) if nodes else ledger
 
 
@@ -193,6 +196,9 @@ def removal_obstacle(node: str, ledger: Ledger) -> str:
     owned = [name for name, entry in ledger.groups.items() if entry.owner == node and entry.state != OFFLINE]
     if owned:
         return f"{node} has group {', '.join(owned)}: {ledger.groups[owned[0]].reason}"
+    sole = forgotten_copies.sole_source_groups(node, ledger)
+    if sole:
+        return f"only {node} has the last writes of group {', '.join(sole)}"
     return f"{node} votes" if node in ledger.voters or node in ledger.next_voters else ""
 
 

@@ -7,6 +7,8 @@ view, which later steps of the plan act on. QueryStandbys has no handler here, b
 from dataclasses import dataclass
 from typing import Any, Callable, Mapping, Optional, Union
 
+from sundog.core.lead import replica_requests
+from sundog.core.messages.requests import PauseReplica
 from sundog.core.lead import (
     cluster_stop,
     config_change_probation,
@@ -126,9 +128,12 @@ def _clear_groups(request: ClearGroups, context: RequestContext) -> RequestOutco
 
 
 def _accept_data_loss(request: AcceptDataLoss, context: RequestContext) -> RequestOutcome:
-    return data_loss_consent.accept_data_loss(
-        request, context.ledger, context.view.cluster.groups.get(request.group), context.nodes
-    )
+    accept = replica_requests.accept_replica_loss if request.replica else data_loss_consent.accept_data_loss
+    return accept(request, context.ledger, context.view.cluster.groups.get(request.group), context.nodes)
+
+
+def _pause_replica(request: PauseReplica, context: RequestContext) -> RequestOutcome:
+    return replica_requests.pause_or_resume(request, context.ledger, context.view.cluster.groups.get(request.group))
 
 
 def _stop_or_start_cluster(request: Union[StopCluster, StartCluster], context: RequestContext) -> RequestOutcome:
@@ -297,6 +302,7 @@ _HANDLERS: Mapping[type, Callable[[Any, RequestContext], RequestOutcome]] = {
     AcceptIdentity: _handle_group,
     ClearFailures: _clear_group,
     AcceptDataLoss: _accept_data_loss,
+    PauseReplica: _pause_replica,
     OnlineGroups: _handle_batch,
     OfflineGroups: _handle_batch,
     ClearGroups: _clear_groups,

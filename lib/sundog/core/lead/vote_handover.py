@@ -8,6 +8,7 @@ quorum that it needs for an orderly stop.
 
 from typing import Iterable, Mapping
 
+from sundog.core.ledger.ledger import STOPPING
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, Ledger
@@ -83,6 +84,16 @@ def answer_shutdown_query(
         entry.owner == request.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()
     ):
         return RequestOutcome(ledger, True, f"{request.node} has just been assigned a group")
+    for name, entry in ledger.groups.items():
+        record = entry.replica
+        if (
+            record is not None
+            and record.source
+            and entry.state in (STOPPING, OFFLINE)
+            and not record.is_final_over
+            and request.node in (record.source, *record.following)
+        ):
+            return RequestOutcome(ledger, True, f"the final round of group {name} has not been sent yet")
     if not others:
         return RequestOutcome(ledger, True, "")
     if not voters.has_quorum(voters.active_sets(ledger, {}), staying):

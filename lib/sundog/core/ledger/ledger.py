@@ -303,6 +303,8 @@ class Ledger:
                 entry = replace(entry, restarter="")
             if entry.devices and (entry.wanted != ONLINE or old_state == STARTING != entry.state):
                 entry = replace(entry, devices=without_accepted(entry.devices))
+            if entry.replica is not None and entry.replica.accepted not in ("", entry.target):
+                entry = replace(entry, replica=replace(entry.replica, accepted=""))
             groups[name] = entry
         return replace(self, groups=groups)
 

@@ -56,14 +56,15 @@ class ReplicaRecord:
         this start fails. core/replica/lag_bound.py decides how long that lasts.
         """
         complete = {self.source, *self.final} - {"", node}
+        able = tuple(sorted({*complete, *self.in_step} - {node}))
         return replace(
             self,
             source=node,
             base=self.base if node == self.source else self.final.get(node, 0),
             basis=self._basis_for(node),
             is_original=self.is_original and node in (self.source, self.accepted),
-            in_step=tuple(sorted({*complete, *self.in_step} - {node})) if self.max_loss_s else (),
-            following=(),
+            in_step=able if self.max_loss_s else (),
+            following=able,
             carried=tuple(sorted(complete)) if self.has_every_write(node) else (),
             final={},
             is_final_over=False,

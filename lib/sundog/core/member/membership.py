@@ -6,6 +6,7 @@ Times are seconds on this node's clock.
 from dataclasses import dataclass, field
 from typing import Iterable, Mapping, NamedTuple, Optional
 
+from sundog.core.messages.replicas import ReplicaBeat
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import GroupReport, Heartbeat, StrayReport
@@ -32,6 +33,8 @@ class LastHeartbeat(NamedTuple):
     silent: Mapping[str, float]  # changes with time alone, so it never triggers a new plan
     rechecks: Mapping[str, Recheck] = {}
     strays: Optional[tuple[StrayReport, ...]] = None
+    replicas: Mapping[str, ReplicaBeat] = {}
+    sent_at: float = NEVER  # by the sender's clock
 
     def has_same_content(self, other: "LastHeartbeat") -> bool:
         return (
@@ -44,6 +47,7 @@ class LastHeartbeat(NamedTuple):
             and self.vote == other.vote
             and self.rechecks == other.rechecks
             and self.strays == other.strays
+            and [beat.summary for beat in self.replicas.values()] == [beat.summary for beat in other.replicas.values()]
         )
 
 
@@ -60,6 +64,7 @@ class PeerRecord:
     beat: Optional[LastHeartbeat] = None
     caught_up_at: float = NEVER  # when its heartbeat last showed the newest ledger, or progress towards it
     leased_at: float = NEVER  # when it was last granted a lease, whether or not the grant arrived
+    leased_from: tuple[str, float] = ("", NEVER)  # the boot, and the latest time on its clock from which a lease counts
 
 
 class Membership:
@@ -121,11 +126,24 @@ class Membership:
             body.silent or {},
             rechecks=body.rechecks,
             strays=body.strays,
+            replicas={beat.group: beat for beat in body.replicas},
+            sent_at=body.sent_at,
         )
         peer.beat = new
         if old is None or old.boot_id != boot_id or new.version > old.version or new.version >= self._version:
             peer.caught_up_at = peer.boots.get(boot_id, NEVER)
         return old is None or not new.has_same_content(old)
+
+    def record_lease(self, now: float, node: str, boot_id: str, sent_at: float) -> None:
+        """Record that the heartbeat which this boot sent at `sent_at`, by its own clock, has earned a lease."""
+        peer = self.peers[node]
+        peer.leased_at = now
+        peer.leased_from = (boot_id, max(sent_at, self.leased_from(node, boot_id)))
+
+    def leased_from(self, node: str, boot_id: str) -> float:
+        """Return the latest time, on the boot's own clock, from which a lease of ours counts."""
+        leased_boot, sent_at = self.peers[node].leased_from
+        return sent_at if leased_boot == boot_id else NEVER
 
     def runs_configuration(self, node: str, boot_id: str, digest: str) -> bool:
         """Return whether this boot of the node has reported the configuration `digest` as active."""

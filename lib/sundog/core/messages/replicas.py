@@ -129,3 +129,11 @@ class ReplicaBeat:
     final: Mapping[str, int] = field(default_factory=dict)  # the standbys that have a final round, and its GUID
     is_final_over: bool = False  # the first final round of this stop has succeeded, failed or timed out
     final_fault: str = ""
+
+    @property
+    def summary(self) -> tuple[object, ...]:
+        """The content without what changes with time or with each round, and so needs no new plan."""
+        copy = self.copy
+        known = None if copy is None else (copy.state, copy.was_source, copy.ancestors)
+        working = [node for node, lag in self.lags.items() if lag.lag_s is not None and not lag.fault]
+        return self.group, self.epoch, known, self.is_active, working, self.final, self.is_final_over

@@ -1,12 +1,14 @@
 """Placement constraints. Each check returns the reason why a node cannot run a group, or None.
 
 The checks run in this order: the node is among the group's nodes; the group has not failed there; the node is up and
-ready; ordering, affinity and anti-affinity allow it; the node has enough capacity.
+ready, and has the group's replicated data; ordering, affinity and anti-affinity allow it; the node has enough capacity.
 """
 
 from dataclasses import dataclass, field
 from typing import Mapping, Optional, Sequence
 
+from sundog.core.replica import data_placement
+from sundog.core.replica.copy_comparison import Copies
 from sundog.config.model import Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -31,6 +33,8 @@ class NodeConditions:
     awaited: bool = False
     blocked_groups: Mapping[str, str] = field(default_factory=dict)  # group -> the reason why no node may run it now
     load: Optional[LoadIndex] = None  # None: each group is placed without regard to the others
+    copies: Mapping[str, Copies] = field(default_factory=dict)  # of each offline replicated group, as reported
+    drained: tuple[str, ...] = ()  # the nodes in `down` that are up, and only being emptied
 
 
 def objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
@@ -49,6 +53,28 @@ def node_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledge
         or nodes.blocked_groups.get(group.name)
         or stray_objection(entry, node)
         or nodes.not_ready.get(node, _NONE).get(group.name)
+        or replica_objection(group, node, nodes, entry)
+    )
+
+
+def replica_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> Optional[str]:
+    """Return why the node's copy of a replicated dataset keeps the group off it, or None (rule 18)."""
+    if group.replica is None:
+        return None
+    source = "" if entry.replica is None else entry.replica.source
+    is_source_able = (
+        source in group.nodes
+        and source not in nodes.down
+        and group.name not in nodes.not_ready.get(source, _NONE)
+        and all(failure.node != source for failure in entry.failures)
+    )
+    return data_placement.data_objection(group, entry, node, is_source_able, nodes.copies.get(group.name, {}))
+
+
+def takeover_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    """Return why the node could not take a running group over if its owner failed now, or None."""
+    return objection(group, node, nodes, ledger) or data_placement.failover_objection(
+        ledger.groups.get(group.name, NEW_ENTRY), node
     )
 
 

@@ -5,6 +5,7 @@
 from dataclasses import replace
 from typing import Mapping, Optional
 
+from sundog.core.replica import data_placement
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupState, Ledger, Member
 from sundog.core.placement import manual_start, scheduler
@@ -45,6 +46,7 @@ def run_forecast_with_stops(
                 if entry.state in _COMPLETED_STATE
             }
         )
+        ledger = _with_rounds_completed(cluster, nodes, ledger)
         decisions = scheduler.place_groups(cluster, nodes, ledger, {})
         for name, decision in decisions.items():
             if decision.entry.state == STOPPING:
@@ -59,3 +61,14 @@ def run_forecast_with_stops(
         if ledger.groups == before.groups:
             break
     return ledger, stopped, placed
+
+
+def _with_rounds_completed(cluster: Cluster, nodes: NodeConditions, ledger: Ledger) -> Ledger:
+    up = [node for node in cluster.nodes if node not in nodes.down]
+    return ledger.with_groups(
+        {
+            name: data_placement.with_forecast_record(group, ledger.groups[name], up)
+            for name, group in cluster.groups.items()
+            if group.replica is not None
+        }
+    )

@@ -6,6 +6,7 @@ core/placement/constraints.py has the constraints, and core/placement/ranking.py
 from dataclasses import dataclass, replace
 from typing import Iterable, Mapping, Optional
 
+from sundog.core.replica import data_placement
 from sundog.config.model import Cluster, Group
 from sundog.core.cause.truncation import join_reasons
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
@@ -123,13 +124,15 @@ def groups_without_standby(groups: Iterable[Group], nodes: NodeConditions, ledge
         entry = ledger.groups.get(group.name, NEW_ENTRY)
         if ledger.maintenance and find_failover_block(ledger.maintenance, group.name) is not None:
             continue  # an operator has suspended failover, which the status already shows
+        # With `max_loss: 0s` no failover is automatic, so a standby only has to be ready for a switchover.
+        check = objection if entry.replica is None or not entry.replica.max_loss_s else constraints.takeover_objection
         if entry.state not in (STARTING, ONLINE) or not all(
-            node == entry.owner or objection(group, node, nodes, ledger) for node in group.nodes
+            node == entry.owner or check(group, node, nodes, ledger) for node in group.nodes
         ):
             continue
         standbys = [node for node in group.nodes if node != entry.owner]
         if standbys and not (group.rules.priority and _would_displace(group, nodes, ledger)):
-            verdicts = tuple(Candidate(node, objection(group, node, nodes, ledger) or "") for node in standbys)
+            verdicts = tuple(Candidate(node, check(group, node, nodes, ledger) or "") for node in standbys)
             reasons[group.name] = " ".join(Placement(None, verdicts).reasons.split())
     return reasons
 
@@ -142,7 +145,7 @@ def _would_displace(group: Group, nodes: NodeConditions, ledger: Ledger) -> bool
         without_owner,
         ledger.with_groups(
             {
-                name: replace(ledger.groups.get(name, NEW_ENTRY), state=OFFLINE)
+                name: data_placement.after_loss_of_source(replace(ledger.groups.get(name, NEW_ENTRY), state=OFFLINE))
                 for name in (group.name, *group.rules.together)
             }
         ),
@@ -158,8 +161,13 @@ def choose_retry_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Op
     if constraints.groups_to_wait_for(group, ledger):
         return None
     without_failures = ledger.with_group(group.name, failure_records.clear_failures(entry))
+    candidates = data_placement.rank_by_data(entry, [failure.node for failure in entry.failures])
     return next(
-        (failure.node for failure in entry.failures if objection(group, failure.node, nodes, without_failures) is None),
+        (
+            node
+            for node in candidates
+            if objection(group, node, nodes, without_failures) is None and not data_placement.awaits_final(entry, node)
+        ),
         None,
     )
 

@@ -10,6 +10,7 @@ before it failed.
 from dataclasses import dataclass, replace
 from typing import Optional, Sequence
 
+from sundog.core.replica import data_placement
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
@@ -56,7 +57,10 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
     Return None if no node can.
     """
     entry = ledger.groups.get(group.name, NEW_ENTRY)
-    order = rank_nodes(group, nodes, ledger)
+    order = data_placement.rank_by_data(entry, rank_nodes(group, nodes, ledger))
+    if entry.state == OFFLINE and entry.cause.code == codes.FINAL_ROUND_FAILED and entry.owner in nodes.drained:
+        # The group could not leave a drained node, where it is better off than offline.
+        nodes = replace(nodes, down={node: reason for node, reason in nodes.down.items() if node != entry.owner})
     if entry.target is not None and entry.target in order:
         order = [entry.target, *order]
     if entry.state == OFFLINE and nodes.load is not None and not group.rules.is_independent:
@@ -79,6 +83,7 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
                 for node in failure_records.last_resort_nodes(group, entry)
                 if node not in nodes.down
                 and constraints.stray_objection(entry, node) is None
+                and constraints.replica_objection(group, node, nodes, entry) is None
                 and constraints.constraint_objection(group, node, nodes, ledger) is None
             ),
             None,
@@ -88,7 +93,7 @@ def choose_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Optional
 
 def should_wait_for_node(group: Group, chosen: Optional[NodeChoice], nodes: NodeConditions, ledger: Ledger) -> bool:
     """Return whether the group's first start should wait, because a better node may still join a new cluster."""
-    if not nodes.awaited or ledger.groups.get(group.name, NEW_ENTRY).epoch:
+    if not nodes.awaited or ledger.groups.get(group.name, NEW_ENTRY).epoch or group.replica is not None:
         return False
     better = group.nodes[: group.nodes.index(chosen.node)] if chosen and group.rules.place == "order" else group.nodes
     return any(node in nodes.down for node in better)

@@ -1,13 +1,14 @@
 """Decides where each offline group that should be online starts. The leader and the forecasts use the same function.
 
 Groups are placed in order of priority, then in dependency order (`after`), then those with the fewest nodes first, and
-then the largest first. A group that must wait for a dependency, or for a displaced group to stop, reserves its node in
+then the largest first. A group that must wait for a dependency, a displaced group or a final round reserves its node in
 the meantime.
 """
 
 from dataclasses import dataclass, replace
 from typing import Mapping, Optional
 
+from sundog.core.replica import data_placement
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -112,7 +113,7 @@ class _Placer:
                 self._stop(name, Cause(codes.FOLLOWS_PARTNER, group=group.name), node)
         entry = self._redirected(group.name, entries[group.name], node)
         waits_for = (*constraints.groups_to_wait_for(group, self._ledger), *leaving)
-        if waits_for:
+        if waits_for or data_placement.awaits_final(entry, node):
             entry = replace(_reserve_node(entry, node), waits_for=waits_for)
         else:
             boot_id = self._ledger.members[node].boot_id

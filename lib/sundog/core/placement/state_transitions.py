@@ -51,6 +51,7 @@ def begin_start(entry: GroupEntry, node: str, boot_id: str, causes: Causes, hold
         boot_id=boot_id,
         target=None,
         exclusive_resources=holds,
+        replica=None if entry.replica is None else entry.replica.started_on(node),
     ).with_causes(*causes)
 
 

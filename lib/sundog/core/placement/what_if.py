@@ -1,8 +1,9 @@
 """Computes the results of `sundog simulate` and `sundog balance`, as plain values for JSON."""
 
 from dataclasses import replace
-from typing import Iterable, Optional
+from typing import Collection, Iterable, Optional
 
+from sundog.core.replica import data_placement
 from sundog.config.model import Cluster, DiskHolder
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -35,7 +36,7 @@ def simulate_failures(
     result = survivor_forecast.forecast_outage(cluster, ledger, present, kinds)
     lost = {node: _LOSS_REASONS[state] for node, state in result.states.items() if state != survivor_forecast.UP}
     freed = {
-        name: state_transitions.release_from_owner(entry, Cause(codes.OTHER, detail=f"{entry.owner} is lost"))
+        name: data_placement.after_loss_of_source(state_transitions.release_from_owner(entry, Cause(codes.OTHER, detail=f"{entry.owner} is lost")))
         for name, entry in ledger.groups.items()
         if _active_node(entry) in lost
     }
@@ -87,12 +88,15 @@ def _group_outcome(before: GroupEntry, after: GroupEntry, reason: str) -> Plain:
     return {"outcome": outcome, "from": source, "to": target, "why": reason}
 
 
-def _assumptions(cluster: Cluster, kinds: dict[str, str], freed: Iterable[GroupEntry]) -> list[str]:
+def _assumptions(cluster: Cluster, kinds: dict[str, str], freed: Collection[GroupEntry]) -> list[str]:
     """Return notes on the assumptions that the configuration cannot confirm."""
     notes = []
     fenced = sorted({entry.owner for entry in freed if entry.owner and entry.owner in cluster.fence})
     if fenced and cluster.recovery.fencing == "required":
         notes.append(f"groups leave {', '.join(fenced)} only after a fence device has confirmed the fencing")
+    bounds = [entry.replica.max_loss_s for entry in freed if entry.replica is not None and entry.replica.in_step]
+    if bounds:
+        notes.append(f"a replicated group that fails over loses up to {max(bounds):g} s of writes")
     if any(name.rpartition(":")[2] in cluster.links for name in kinds):
         remote = [name for name, device in cluster.holders.items() if not isinstance(device, DiskHolder)]
         notes += [

@@ -1,0 +1,168 @@
+"""The leader's record of where the data of each offline replicated group is (rules 18, 19 and 21).
+
+The record follows the configuration, gets its first source from a comparison of the copies, and takes in the result of
+each final round. core/lead/replica_standbys.py keeps it up to date while the group is active.
+"""
+
+from dataclasses import replace
+from typing import Optional
+
+from sundog.config.model import Group
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.ledger import formats, replicas
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.core.messages.effects import JournalMessage
+from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING, LocalCopy, ReplicaBeat
+from sundog.core.replica import copy_comparison, data_placement
+
+
+def update_records(view: LeaderView, draft: PlanDraft) -> None:
+    """Bring the records up to date, before any group is placed."""
+    if draft.ledger.format < formats.THIRD:
+        return
+    if view.cluster.digest == draft.ledger.config_digest:
+        _follow_configuration(view, draft)
+    for name, entry in draft.ledger.groups.items():
+        if entry.replica is not None:
+            _drop_lost_copies(view, draft, name)
+            if entry.state == OFFLINE:
+                _choose_source(view, draft, name)
+                _record_final_round(view, draft, name)
+
+
+def member_beat(view: LeaderView, ledger: Ledger, node: str, group: str) -> Optional[ReplicaBeat]:
+    """Return a member's newest report on the group's replica, if it is about the group's present epoch."""
+    peer = view.peers.peers.get(node)
+    member = ledger.members.get(node)
+    if peer is None or peer.beat is None or member is None or not member.joined or peer.beat.boot_id != member.boot_id:
+        return None
+    beat = peer.beat.replicas.get(group)
+    return beat if beat is not None and beat.epoch == ledger.groups[group].epoch else None
+
+
+def reported_copies(view: LeaderView, ledger: Ledger, group: str) -> dict[str, LocalCopy]:
+    """Return the copies that the members report, by node. A node with another configuration may mean another dataset."""
+    beats = {
+        node: member_beat(view, ledger, node, group)
+        for node, member in ledger.members.items()
+        if view.peers.runs_configuration(node, member.boot_id, ledger.config_digest)
+    }
+    return {node: beat.copy for node, beat in beats.items() if beat is not None and beat.copy is not None}
+
+
+def put_record(draft: PlanDraft, group: str, record: Optional[ReplicaRecord]) -> None:
+    if record != draft.entry(group).replica:
+        draft.put(group, replace(draft.entry(group), replica=record))
+
+
+def _follow_configuration(view: LeaderView, draft: PlanDraft) -> None:
+    """Give each offline group the record of its dataset. A dataset that passes to another group keeps its record."""
+    groups = view.cluster.groups
+    released = {
+        name: entry
+        for name, entry in draft.ledger.groups.items()
+        if entry.replica is not None and (name not in groups or data_placement.record_of(groups[name], entry) is None)
+    }
+    by_dataset = {entry.replica.dataset: entry for entry in released.values() if entry.replica is not None}
+    for name, entry in released.items():
+        if entry.state == OFFLINE:
+            put_record(draft, name, None)
+    for name, group in groups.items():
+        spec = group.replica
+        if spec is None:
+            continue
+        entry = draft.entry(name)
+        record = data_placement.record_of(group, entry)
+        if record is None:
+            former = by_dataset.get(spec.dataset, GroupEntry())
+            if entry.state != OFFLINE or former.state != OFFLINE:
+                continue
+            record = former.replica or ReplicaRecord(spec.dataset, spec.max_loss_s)
+        put_record(draft, name, _with_settings(record, group, spec.max_loss_s))
+
+
+def _with_settings(record: ReplicaRecord, group: Group, max_loss_s: float) -> ReplicaRecord:
+    if max_loss_s != record.max_loss_s:
+        # The standbys were only known to be within the old bound.
+        in_step = record.in_step if max_loss_s > record.max_loss_s else ()
+        record = replace(record, max_loss_s=max_loss_s, in_step=in_step)
+    for node in sorted({*record.following, *record.in_step, *record.final} - set(group.nodes)):
+        record = record.without_standby(node)
+    return record
+
+
+def _drop_lost_copies(view: LeaderView, draft: PlanDraft, name: str) -> None:
+    """Stop counting on a standby that reports that its copy is gone."""
+    record = draft.entry(name).replica
+    assert record is not None
+    for node, copy in reported_copies(view, draft.ledger, name).items():
+        if copy.state in (MISSING, FOREIGN, INCOMPLETE) and not copy.was_source:
+            record = record.without_standby(node)
+    put_record(draft, name, record)
+
+
+def _choose_source(view: LeaderView, draft: PlanDraft, name: str) -> None:
+    """Find the source of a group that is due to start, if the ledger does not know it (rule 21)."""
+    entry = draft.entry(name)
+    record = entry.replica
+    group = view.cluster.groups.get(name)
+    if record is None or record.source or record.basis == replicas.SOURCE_GONE or entry.wanted != ONLINE:
+        return
+    if group is None or view.cluster.digest != draft.ledger.config_digest:
+        return
+    copies = reported_copies(view, draft.ledger, name)
+    source = copy_comparison.newest_copy(group.nodes, copies)
+    if source is not None:
+        copy = copies[source]
+        put_record(draft, name, replace(record, source=source, base=copy.round, is_original=not copy.round))
+        text = f"{source} has the newest data of {record.dataset}, and is the source of group {name}"
+        draft.effects.append(JournalMessage("REPLICA-SOURCE", "notice", text, name, source))
+
+
+def _record_final_round(view: LeaderView, draft: PlanDraft, name: str) -> None:
+    """Record which standbys have the final round, and whether the start has to wait for it any longer (rule 19)."""
+    entry = draft.entry(name)
+    record = entry.replica
+    if record is None or not record.source:
+        return
+    member = draft.ledger.members.get(record.source)
+    if member is None or not member.joined:
+        put_record(draft, name, replace(record, is_final_over=True))
+        return
+    beat = member_beat(view, draft.ledger, record.source, name)
+    if beat is None:
+        return
+    if beat.final:
+        record = replace(record, final={**record.final, **beat.final}, is_original=False)
+    if beat.is_final_over and not record.is_final_over:
+        _end_final_round(draft, name, record, beat.final_fault)
+    else:
+        put_record(draft, name, record)
+
+
+def _end_final_round(draft: PlanDraft, name: str, record: ReplicaRecord, fault: str) -> None:
+    """Let the group start. After a planned stop, no standby without the final round may take it over."""
+    entry = draft.entry(name)
+    awaited = (entry.target,) if entry.target else record.following
+    missed = [node for node in awaited if not record.has_every_write(node)]
+    if missed and entry.epoch:
+        text = (
+            f"the final round of group {name} did not reach {', '.join(missed)} ({fault or 'unreachable'}); "
+            f"only {', '.join([record.source, *record.final])} has every write"
+        )
+        draft.effects.append(JournalMessage("REPLICA-FINAL-FAILED", "warning", text, name, record.source))
+    record = replace(record, is_final_over=True)
+    if not _has_failed(entry):
+        record = replace(record, in_step=())
+        if entry.target in missed and entry.wanted == ONLINE and entry.target != record.accepted:
+            draft.stop_aborted.add(name)
+            entry = replace(entry, target=None).with_causes(Cause(codes.FINAL_ROUND_FAILED, entry.target or ""))
+    draft.put(name, replace(entry, replica=record))
+
+
+def _has_failed(entry: GroupEntry) -> bool:
+    """Return whether the last epoch ended with the loss of its owner, or with a failure of the group."""
+    return entry.force or any(failure.epoch == entry.epoch for failure in entry.failures)

@@ -1,0 +1,74 @@
+"""Carries out the operators' requests for replicated groups: pause, resume, and the consent to a loss (rule 18)."""
+
+from dataclasses import replace
+from typing import Optional
+
+from sundog.config.model import Group
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.lead.operator_requests import RequestOutcome
+from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
+from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING
+from sundog.core.messages.requests import AcceptDataLoss, PauseReplica
+from sundog.core.placement import group_placement
+from sundog.core.recovery import failure_records
+from sundog.core.replica import data_placement
+
+
+def pause_or_resume(request: PauseReplica, ledger: Ledger, group: Optional[Group]) -> RequestOutcome:
+    """Record that the scheduled rounds stop or go on, or refuse."""
+    name = request.group
+    entry = ledger.groups.get(name, NEW_ENTRY)
+    if group is None or entry.replica is None:
+        return _refuse_unreplicated(name, ledger, group)
+    if entry.replica.paused != request.paused:
+        ledger = ledger.with_group(name, replace(entry, replica=replace(entry.replica, paused=request.paused)))
+    return RequestOutcome(ledger, True, f"replication of group {name} is {'paused' if request.paused else 'resumed'}")
+
+
+def accept_replica_loss(
+    request: AcceptDataLoss, ledger: Ledger, group: Optional[Group], nodes: group_placement.NodeConditions
+) -> RequestOutcome:
+    """Record the consent to one start on the node's copy, or refuse. The reply states an upper bound of the loss."""
+    name = request.group
+    node = request.node
+    entry = ledger.groups.get(name, NEW_ENTRY)
+    record = None if group is None else data_placement.record_of(group, entry)
+    if group is None or record is None:
+        return _refuse_unreplicated(name, ledger, group)
+    if entry.state != OFFLINE or request.epoch != entry.epoch:
+        return RequestOutcome(
+            ledger,
+            False,
+            f"group {name} has been started in the meantime, so no loss was accepted",
+            f"see 'sundog explain {name}', and repeat the command if necessary",
+            code=codes.WRONG_STATE,
+        )
+    copy = nodes.copies.get(name, {}).get(node)
+    is_foreign = copy is not None and copy.state == FOREIGN
+    consented = replace(record, accepted=node, is_original=record.is_original if node == record.source else is_foreign)
+    wanted = replace(failure_records.clear_failures(entry, node), replica=consented, wanted=ONLINE, target=node)
+    accepted = ledger.with_group(name, wanted.with_causes(Cause(codes.ONLINE_REQUESTED)))
+    objection = group_placement.objection(group, node, nodes, accepted)
+    if objection is None and copy is not None and copy.state in (MISSING, INCOMPLETE):
+        objection = f"it has no complete replica of {record.dataset}"
+    if objection is not None:
+        return RequestOutcome(
+            ledger,
+            False,
+            f"group {name} cannot start on {node}, so no loss was accepted: {objection}",
+            f"sundog explain {name}",
+            code=codes.CANNOT_PLACE,
+        )
+    loss = "nothing is lost" if record.has_every_write(node) else data_placement.describe_loss(copy)
+    return RequestOutcome(accepted, True, f"group {name} starts on {node}: {loss}")
+
+
+def _refuse_unreplicated(name: str, ledger: Ledger, group: Optional[Group]) -> RequestOutcome:
+    if group is None:
+        return RequestOutcome(
+            ledger, False, f"there is no group {name}", "sundog status lists the groups", code=codes.UNKNOWN_GROUP
+        )
+    return RequestOutcome(
+        ledger, False, f"group {name} has no replica", "'sundog replica list' shows the replicas", code=codes.WRONG_STATE
+    )

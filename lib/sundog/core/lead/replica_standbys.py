@@ -1,0 +1,107 @@
+"""The leader's lists of the standbys that follow an active replicated group, and of those in step (rule 17).
+
+Both lists follow the owner's heartbeats, never the leader's clock. An owner that falls silent therefore leaves them as
+they are, and the standbys that are in step then may take over. core/replica/lag_bound.py has the argument.
+"""
+
+from dataclasses import replace
+from typing import Optional
+
+from sundog.core.lead import replica_records
+from sundog.core.lead.planning_types import LeaderView, PlanDraft
+from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
+from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.core.member.membership import LastHeartbeat
+from sundog.core.messages.effects import JournalMessage
+from sundog.core.messages.replicas import COMPLETE, StandbyLag
+from sundog.core.replica import lag_bound
+
+#: A standby follows while its lag is within `max_loss`, or within two rounds and this many timeouts.
+_FOLLOWING_TIMEOUTS = 5
+
+
+def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
+    """Drop and add standbys. This is the plan's last step, so it covers new starts, detached nodes and longer leases."""
+    for name, entry in draft.ledger.groups.items():
+        record = entry.replica
+        if record is None or entry.state == OFFLINE or record.source != entry.owner:
+            continue
+        peer = view.peers.peers.get(record.source)
+        beat = peer.beat if peer is not None and peer.beat is not None and peer.beat.boot_id == entry.boot_id else None
+        if beat is not None:
+            record = _judge_standbys(view, draft.ledger, name, record, beat)
+        if draft.ledger.is_detached(record.source, entry.boot_id):
+            record = replace(record, in_step=())  # no lease limits how long the owner writes
+        replica_records.put_record(draft, name, record)
+        before = chosen.groups.get(name)
+        if before is not None and before.epoch == entry.epoch and before.replica is not None:
+            draft.effects += _describe_changes(name, before.replica, record, beat)
+
+
+def _judge_standbys(view: LeaderView, ledger: Ledger, name: str, record: ReplicaRecord, beat: LastHeartbeat) -> ReplicaRecord:
+    entry = ledger.groups[name]
+    timing = view.cluster.timing
+    group = view.cluster.groups.get(name)
+    every_s = group.replica.every_s if group is not None and group.replica is not None else 0.0
+    following_s = max(record.max_loss_s, 2 * every_s + _FOLLOWING_TIMEOUTS * timing.timeout_s)
+    in_step = []
+    following = []
+    for node in sorted({*record.following, *record.in_step, *(group.nodes if group else ())} - {record.source}):
+        lag_s = lag_bound.current_lag_s(entry, node, beat.replicas.get(name), beat.groups.get(name))
+        joining_s = _lag_for_joining_s(view, ledger, name, entry, node, beat)
+        judged_s = lag_s if node in record.in_step else joining_s
+        if lag_bound.is_safely_within(record.max_loss_s, judged_s, ledger.wait_s(timing), timing.timeout_s):
+            in_step.append(node)
+        if node in in_step or (lag_s if node in record.following else joining_s) <= following_s:
+            following.append(node)
+    is_copied = not set(following) <= set(record.following)
+    return replace(
+        record,
+        in_step=tuple(in_step),
+        following=tuple(following),
+        carried=tuple(node for node in record.carried if node in following),
+        is_original=record.is_original and not is_copied,
+    )
+
+
+def _lag_for_joining_s(view: LeaderView, ledger: Ledger, name: str, entry: GroupEntry, node: str, beat: LastHeartbeat) -> float:
+    """Return the lag by which a standby is judged before it is added to a list.
+
+    It has to hold for every lease that the owner has got so far, and for a whole round, so that the lists do not change
+    with each round.
+    """
+    owner = entry.owner or ""
+    owners = replica_records.member_beat(view, ledger, owner, name)
+    own = replica_records.member_beat(view, ledger, node, name)
+    lag = None if owners is None else owners.lags.get(node)
+    if lag is None or lag.lag_s is None or lag.fault or own is None or own.copy is None or own.copy.state != COMPLETE:
+        return lag_bound.UNKNOWN_LAG
+    # A round from before the standby's present boot proves nothing: the host may have been restored or reinstalled.
+    taken_at = view.peers.last_frame_at(owner, entry.boot_id) - lag.lag_s
+    if taken_at < view.peers.heard_since(node, ledger.members[node].boot_id):
+        return lag_bound.UNKNOWN_LAG
+    leased_from = view.now if owner == view.me else view.peers.leased_from(owner, entry.boot_id)
+    return max(lag.lag_s + max(0.0, leased_from - beat.sent_at), lag.peak_s)
+
+
+def _describe_changes(name: str, old: ReplicaRecord, new: ReplicaRecord, beat: Optional[LastHeartbeat]) -> list[JournalMessage]:
+    report = None if beat is None else beat.replicas.get(name)
+    lags = {} if report is None else report.lags
+    messages = []
+    for node in sorted(set(old.in_step) - set(new.in_step)):
+        text = f"group {name} cannot fail over to {node}: {_describe_lag(new, lags.get(node))}"
+        messages.append(JournalMessage("REPLICA-BEHIND", "warning", text, name, node))
+    for node in sorted(set(new.in_step) - set(old.in_step)):
+        text = f"the replica of group {name} on {node} is in step: a failover loses at most {new.max_loss_s:g} s"
+        messages.append(JournalMessage("REPLICA-IN-STEP", "notice", text, name, node))
+    return messages
+
+
+def _describe_lag(record: ReplicaRecord, lag: Optional[StandbyLag]) -> str:
+    if record.paused:
+        return "replication is paused"
+    if lag is not None and lag.fault:
+        return f"replication fails ({lag.fault})"
+    if lag is None or lag.lag_s is None:
+        return "the lag of its replica is not known"
+    return f"its replica is {lag.lag_s:.1f} s behind, and could lack more than {record.max_loss_s:g} s when the lease ends"

@@ -1,0 +1,126 @@
+"""Decides where a replicated group may start, by where its data is (rules 18 and 19).
+
+A group starts without loss on its source, and on a standby that has the final round of its last stop. It starts on a
+standby that is in step only if the source cannot run it and can send no final round. Any other node takes an operator's
+consent.
+"""
+
+from dataclasses import replace
+from datetime import datetime, timezone
+from typing import Optional, Sequence
+
+from sundog.config.model import Group
+from sundog.core.ledger.ledger import OFFLINE, GroupEntry
+from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.core.messages.replicas import COMPLETE, FOREIGN, INCOMPLETE, MISSING, LocalCopy
+from sundog.core.replica import copy_comparison
+from sundog.core.replica.copy_comparison import Copies
+
+
+def record_of(group: Group, entry: GroupEntry) -> Optional[ReplicaRecord]:
+    """Return the entry's record, if it is about the dataset that the group has in our configuration."""
+    record = entry.replica
+    return record if record is not None and group.replica and record.dataset == group.replica.dataset else None
+
+
+def awaits_final(entry: GroupEntry, node: str) -> bool:
+    """Return whether the start of an offline group on this node has to wait for the final round (rule 19)."""
+    record = entry.replica
+    return record is not None and bool(record.source) and not record.is_final_over and not record.has_every_write(node)
+
+
+def data_objection(group: Group, entry: GroupEntry, node: str, is_source_able: bool, copies: Copies) -> Optional[str]:
+    """Return why the node's copy does not allow the group to start or move there, or None (rule 18).
+
+    A node that is about to get a final round has no objection; `awaits_final` holds the start back. `is_source_able`
+    means that nothing keeps the group off its source.
+    """
+    record = record_of(group, entry)
+    if record is None:
+        return "the cluster has not recorded its replica yet: every node must be up once with this version of Sundog"
+    if record.has_every_write(node) or node == record.accepted:
+        return None
+    if entry.state != OFFLINE:
+        return None if node in record.following else _describe_lagging(group.name, record)
+    if awaits_final(entry, node):
+        return None if node in record.following else f"it waits for the final round from {record.source}"
+    if node in record.in_step and not is_source_able:
+        return None
+    if not record.source and not record.final and not record.in_step:
+        return _describe_unknown_source(group, record, node, copies)
+    return _describe_stale(group.name, record, node, copies.get(node))
+
+
+def failover_objection(entry: GroupEntry, node: str) -> Optional[str]:
+    """Return why the node could not take a running group over if its owner failed now, or None."""
+    record = entry.replica
+    if record is None or node == record.source or node in record.in_step:
+        return None
+    return f"its replica is not within max_loss ({record.max_loss_s:g} s)"
+
+
+def after_loss_of_source(entry: GroupEntry) -> GroupEntry:
+    """Return the entry of an offline group whose source can send no final round."""
+    return entry if entry.replica is None else replace(entry, replica=replace(entry.replica, is_final_over=True))
+
+
+def with_forecast_record(group: Group, entry: GroupEntry, nodes: Sequence[str]) -> GroupEntry:
+    """Return the entry as a forecast takes it, in which every round succeeds. `nodes` are those that are not down.
+
+    A group that has no record yet is assumed to have its data on all its nodes.
+    """
+    if group.replica is None:
+        return entry
+    record = record_of(group, entry)
+    if record is None:
+        record = ReplicaRecord(group.replica.dataset, group.replica.max_loss_s, final=dict.fromkeys(group.nodes, 0))
+        record = record if entry.state == OFFLINE else record.started_on(entry.owner or "")
+    elif entry.state == OFFLINE and record.source and not record.is_final_over:
+        reached = [node for node in record.following if node in nodes]
+        record = replace(record, final={**record.final, **dict.fromkeys(reached, 0)}, is_final_over=True)
+    return entry if record is entry.replica else replace(entry, replica=record)
+
+
+def rank_by_data(entry: GroupEntry, order: Sequence[str]) -> Sequence[str]:
+    """Return the nodes for an offline group: the source, then those with the final round, then the others."""
+    record = entry.replica
+    if record is None or entry.state != OFFLINE:
+        return order
+    return sorted(order, key=lambda node: (node != record.source, node not in record.final))
+
+
+def describe_loss(copy: Optional[LocalCopy]) -> str:
+    """State an upper bound of the writes that a start on this copy loses."""
+    if copy is None or copy.state != COMPLETE or not copy.created:
+        return "any write since its last round may be lost"
+    taken = datetime.fromtimestamp(copy.created, timezone.utc)
+    return f"at most the writes since {taken:%Y-%m-%d %H:%M:%S} UTC are lost"
+
+
+def _describe_lagging(group: str, record: ReplicaRecord) -> str:
+    if record.paused:
+        return f"replication is paused; run 'sundog replica resume {group}'"
+    return "its replica is behind; see 'sundog replica list'"
+
+
+def _describe_stale(group: str, record: ReplicaRecord, node: str, copy: Optional[LocalCopy]) -> str:
+    if copy is not None and copy.state in (MISSING, INCOMPLETE, FOREIGN):
+        return f"it has no complete replica of {record.dataset}"
+    return f"its replica lacks writes: with --accept-loss, {describe_loss(copy)}; {_consent_remedy(group, node)}"
+
+
+def _describe_unknown_source(group: Group, record: ReplicaRecord, node: str, copies: Copies) -> str:
+    holders = copy_comparison.nodes_with_data(copies)
+    silent = copy_comparison.unreported_nodes(group.nodes, copies)
+    if not silent and not holders:
+        return f"no node has the dataset {record.dataset}; create it on one node"
+    if node in silent:
+        return f"its replication service has not reported on {record.dataset}"
+    if node not in holders:
+        return f"it has no complete replica of {record.dataset}"
+    problem = f"{', '.join(silent)} may have newer data" if silent else "no copy is known to have every write"
+    return f"{problem}; {_consent_remedy(group.name, node)}"
+
+
+def _consent_remedy(group: str, node: str) -> str:
+    return f"to start it there, run 'sundog group online {group} {node} --accept-loss'"

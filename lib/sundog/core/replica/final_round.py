@@ -1,0 +1,56 @@
+"""The source's side of the final round, which gives the standbys every write after a stop (rule 19).
+
+The round begins as soon as the group has stopped on this node, and is no part of the stop: the group counts as stopped,
+and failfast is disarmed, whatever becomes of the round. The leader waits for the first attempt only. Further attempts
+follow for as long as the group is offline and a standby lacks the round. Times are seconds on this node's clock.
+"""
+
+from typing import Optional, Sequence
+
+from sundog.core.messages.replicas import FinalOutcome
+
+TIMED_OUT = "timed-out"
+_LONGEST_PAUSE_S = 60.0
+
+
+class FinalRound:
+    """The attempts after one stop. `name` makes their tokens differ from those of any other stop or coordinator."""
+
+    def __init__(self, now: float, name: str, patience_s: float, pause_s: float) -> None:
+        self.name = name
+        self.token = ""  # of the attempt in progress
+        self.nodes: tuple[str, ...] = ()  # of the last attempt
+        self.delivered: dict[str, int] = {}  # the standbys that have a final round, and that the ledger lacks
+        self.is_over = False  # the leader need not wait any longer
+        self.fault = ""
+        self._give_up_at = now + patience_s
+        self._attempts = 0
+        self._pause_s = pause_s
+        self._retry_at = now
+
+    def record_outcome(self, now: float, outcome: Optional[FinalOutcome]) -> None:
+        """Take the result of the attempt in progress. An attempt that has timed out goes on, and may still succeed."""
+        if self.token and outcome is not None and outcome.token == self.token:
+            self.delivered = {**self.delivered, **dict.fromkeys(outcome.nodes, outcome.round)}
+            self.token = ""
+            self._retry_at = now + self._pause_s
+            self._pause_s = min(2 * self._pause_s, _LONGEST_PAUSE_S)
+            self.end(outcome.fault)
+        elif now >= self._give_up_at:
+            self.end(TIMED_OUT)
+
+    def end(self, fault: str = "") -> None:
+        if not self.is_over:
+            self.is_over = True
+            self.fault = fault
+
+    def send_to(self, now: float, nodes: Sequence[str]) -> None:
+        """Begin an attempt for these nodes, unless one is in progress or has just failed for the same nodes."""
+        if self.token:
+            return
+        if not nodes:
+            self.end()
+        elif now >= self._retry_at or not set(nodes) <= set(self.nodes):
+            self._attempts += 1
+            self.token = f"{self.name}.{self._attempts}"
+            self.nodes = tuple(nodes)

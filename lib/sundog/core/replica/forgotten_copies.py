@@ -1,0 +1,51 @@
+"""Removes from the ledger what it can no longer know about the copies of replicated datasets (rule 21)."""
+
+from dataclasses import replace
+
+from sundog.core.cause import codes
+from sundog.core.cause.codes import Cause
+from sundog.core.ledger import replicas
+from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
+from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.core.placement import state_transitions
+
+
+def without_copies_of(node: str, ledger: Ledger) -> Ledger:
+    """Return the ledger that no longer counts on any copy of a node that was removed, replaced or restored."""
+    entries = {}
+    for name, entry in ledger.groups.items():
+        record = entry.replica
+        if record is not None:
+            record = record.without_standby(node)
+            if entry.state == OFFLINE and (record.source == node or (not record.source and entry.epoch)):
+                record = replace(record, source="", basis=replicas.SOURCE_GONE, is_original=False)
+            entries[name] = replace(entry, replica=record)
+    return ledger.with_groups(entries) if entries else ledger
+
+
+def after_forced_quorum(entry: GroupEntry, runs_on: bool) -> GroupEntry:
+    """Return the entry for the first ledger of a forced quorum (rule 21).
+
+    The lost side may have moved the group since, or dropped any standby. So the source is unknown, and a start that
+    was already decided is withdrawn. Only a group that still `runs_on` a detached survivor keeps its source.
+    """
+    record = entry.replica
+    if record is None:
+        return entry
+    if runs_on:
+        return replace(entry, replica=replace(record, in_step=(), following=(), carried=()))
+    basis = record.basis if record.basis == replicas.SOURCE_GONE else ""
+    unknown = ReplicaRecord(record.dataset, record.max_loss_s, basis=basis, paused=record.paused)
+    return replace(state_transitions.begin_stop(entry, Cause(codes.SOURCE_UNKNOWN)), replica=unknown, graceful=False)
+
+
+def sole_source_groups(node: str, ledger: Ledger) -> list[str]:
+    """Return the offline groups whose last writes are only on this node."""
+    return [
+        name
+        for name, entry in ledger.groups.items()
+        if entry.state == OFFLINE
+        and entry.replica is not None
+        and entry.replica.source == node
+        and not entry.replica.final
+    ]

@@ -1,0 +1,222 @@
+"""One replicated group on this node: the order for the replication service, and the report to the leader.
+
+The node never waits for the service. It keeps the service's last report, and computes each lag from it when it builds a
+heartbeat. If the service hangs or dies, the lags therefore grow, and the standbys fall out of step. Times are seconds
+on this node's clock.
+"""
+
+import math
+from dataclasses import replace
+from typing import Optional, Sequence
+
+from sundog.config.model import ReplicaSpec
+from sundog.core.ledger.ledger import OFFLINE, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.core.messages import replicas
+from sundog.core.messages.replicas import (
+    AcknowledgedRound,
+    LocalCopy,
+    ReplicaBeat,
+    ReplicaOrder,
+    ReplicaStatus,
+    StandbyLag,
+)
+from sundog.core.replica.final_round import FinalRound
+
+#: A catch-up or a final round gets as long as the lag that is normal for the group, and at least this many timeouts.
+_PATIENCE_TIMEOUTS = 5
+_LONGEST_FINAL_S = 60.0  # the group is down meanwhile
+_LONGEST_CATCH_UP_S = 600.0
+_NO_ROUND = AcknowledgedRound()
+
+
+class LocalReplica:
+    """The state of one group's replica during one run of the coordinator. `run` is unique to that run.
+
+    `follow` must be called before any other method, and again whenever one of its arguments has changed.
+    """
+
+    def __init__(self, node: str, run: str, group: str, spec: ReplicaSpec) -> None:
+        self.spec = spec
+        self._node = node
+        self._run = run
+        self._group = group
+        self._entry = GroupEntry()
+        self._record = ReplicaRecord(spec.dataset, spec.max_loss_s)
+        self._peers: tuple[str, ...] = ()
+        self._status: Optional[ReplicaStatus] = None
+        self._peaks: dict[str, float] = {}  # as StandbyLag.peak_s, by standby
+        self._is_active = True
+        self._idle_at: Optional[float] = None  # when the group was last known not to be active here
+        self._term = ""  # names the ledger's generation and the group's epoch
+        self._was_online = False  # on this node, in this term
+        self._catch_up_since: Optional[float] = None
+        self._final: Optional[FinalRound] = None
+
+    def record_status(self, now: float, status: Optional[ReplicaStatus]) -> None:
+        """Take the service's report. The time that a new round has taken predicts the highest lag until the next."""
+        before = self._status.standbys if self._status is not None else {}
+        self._status = status if status is not None and status.dataset == self.spec.dataset else None
+        for node, acknowledged in self._status.standbys.items() if self._status is not None else ():
+            taken_at = acknowledged.taken_at
+            if taken_at is not None and taken_at != before.get(node, _NO_ROUND).taken_at:
+                took_s = now - taken_at
+                self._peaks[node] = max(self.spec.every_s, took_s) + took_s
+
+    def follow(self, now: float, ledger: Ledger, nodes: Sequence[str], state: str, has_stopped: bool, timeout_s: float) -> None:
+        """Catch up with the ledger and the group's local `state`, which is "stopped" only if that is certain.
+
+        `has_stopped` means that the group has stopped here in its present epoch.
+        """
+        entry = self._entry = ledger.groups[self._group]
+        assert entry.replica is not None
+        record = self._record = entry.replica
+        self._peers = tuple(node for node in dict.fromkeys((*nodes, record.source)) if node not in ("", self._node))
+        term = f"{ledger.generation}.{entry.epoch}"
+        if term != self._term:
+            self._term = term
+            self._was_online = False
+            self._final = None
+        self._was_online = self._was_online or (state == "online" and entry.state != OFFLINE)
+        self._is_active = state != "stopped"
+        if not self._is_active:
+            self._idle_at = now
+        is_moving = entry.state == STOPPING and entry.graceful and entry.target in self._peers and not entry.waits_for
+        if not (is_moving and state == "online" and record.source == self._node):
+            self._catch_up_since = None
+        elif self._catch_up_since is None:
+            self._catch_up_since = now
+        if record.source == self._node and not self._is_active and (entry.state == OFFLINE or has_stopped):
+            self._continue_final(now, ledger, timeout_s)
+        else:
+            self._final = None
+
+    # ---- the service
+
+    @property
+    def _current_status(self) -> Optional[ReplicaStatus]:
+        """The service's report, if it was made under the present source and epoch."""
+        status = self._status
+        if status is None or (status.source, status.epoch) != (self._record.source, self._entry.epoch):
+            return None
+        return status
+
+    @property
+    def _has_taken_over(self) -> bool:
+        """Whether the dataset is ready for use here. Until then it may hold part of a round, and must not be sent."""
+        status = self._current_status
+        return self._was_online or (status is not None and status.copy.was_source)
+
+    def build_order(self) -> ReplicaOrder:
+        """Return the order for the service (rule 20)."""
+        record = self._record
+        order = ReplicaOrder(self._group, replicas.NO_ROLE, record.source, self._entry.epoch, self._peers, record.base)
+        if record.source not in ("", self._node):
+            return replace(order, role=replicas.STANDBY, is_paused=record.paused)
+        if not record.source or not self._has_taken_over:
+            return order
+        is_catching_up = self._catch_up_since is not None
+        final = self._final
+        return replace(
+            order,
+            role=replicas.SOURCE,
+            is_active=self._is_active,
+            is_paused=record.paused and not is_catching_up,
+            is_catching_up=is_catching_up,
+            final_token=final.token if final is not None else "",
+            final_nodes=final.nodes if final is not None and final.token else (),
+        )
+
+    def _acknowledged(self, node: str) -> AcknowledgedRound:
+        """Return the standby's last round. One of an earlier epoch says nothing about the writes since."""
+        acknowledged = _NO_ROUND if self._status is None else self._status.standbys.get(node, _NO_ROUND)
+        return acknowledged if acknowledged.epoch == self._entry.epoch else replace(acknowledged, taken_at=None)
+
+    # ---- a switchover
+
+    def _patience_s(self, timeout_s: float, longest_s: float) -> float:
+        return max(_PATIENCE_TIMEOUTS * timeout_s, min(max(self.spec.max_loss_s, self.spec.every_s), longest_s))
+
+    def is_stop_held(self, now: float, timeout_s: float) -> bool:
+        """Return whether the stop for a switchover waits until its target has a recent round (rule 19)."""
+        since = self._catch_up_since
+        if since is None:
+            return False
+        taken_at = self._acknowledged(self._entry.target or "").taken_at
+        return taken_at is None or taken_at < min(since, now - timeout_s)
+
+    def catch_up_failure(self, now: float, timeout_s: float) -> str:
+        """Return why a stop that is held has to be aborted, or an empty string if it may wait longer."""
+        target = self._entry.target or ""
+        waited_s = 0.0 if self._catch_up_since is None else now - self._catch_up_since
+        fault = self._acknowledged(target).fault
+        if fault and waited_s >= timeout_s:
+            return f"replication to {target} fails ({fault}); see 'sundog replica list'"
+        if waited_s >= self._patience_s(timeout_s, _LONGEST_CATCH_UP_S):
+            return f"the replica on {target} did not catch up; see 'sundog replica list'"
+        return ""
+
+    def _continue_final(self, now: float, ledger: Ledger, timeout_s: float) -> None:
+        record = self._record
+        if self._final is None:
+            patience_s = self._patience_s(timeout_s, _LONGEST_FINAL_S)
+            self._final = FinalRound(now, f"{self._run}.{self._term}", patience_s, timeout_s)
+        final = self._final
+        status = self._current_status
+        final.record_outcome(now, None if status is None else status.final)
+        if not final.delivered.keys().isdisjoint(record.final):
+            final.delivered = {node: guid for node, guid in final.delivered.items() if node not in record.final}
+        if not self._has_taken_over:
+            if status is not None and status.copy.state != replicas.UNKNOWN:
+                final.end("not-taken-over")
+            return
+        lacking = [
+            node
+            for node in self._peers
+            if node in ledger.members and ledger.members[node].joined and node not in {*record.final, *final.delivered}
+        ]
+        if not final.is_over:
+            # The start waits for the first attempt, so that leaves out the standbys that could only delay it.
+            awaited = [node for node in lacking if node == self._entry.target]
+            lacking = awaited or [node for node in lacking if node in record.following] or lacking
+        elif self._entry.state != OFFLINE or not record.is_final_over or self._entry.target in record.final:
+            return  # the leader is about to start the group
+        final.send_to(now, lacking)
+
+    # ---- the leader
+
+    def build_beat(self, now: float) -> ReplicaBeat:
+        """Return this group's part of a heartbeat that is sent now."""
+        beat = ReplicaBeat(self._group, self._entry.epoch, self._reported_copy(), self._is_active)
+        if self._final is not None:
+            final = self._final
+            return replace(beat, final=final.delivered, is_final_over=final.is_over, final_fault=final.fault)
+        if not self._is_active or self._record.source != self._node:
+            return beat
+        return replace(
+            beat,
+            active_s=None if self._idle_at is None else _round_up(now - self._idle_at),
+            lags={node: self._measure_lag(now, node) for node in self._peers},
+        )
+
+    @property
+    def final_progress(self) -> tuple[object, ...]:
+        """A value that changes when the leader should learn of a final round at once."""
+        return () if self._final is None else (self._final.is_over, tuple(self._final.delivered))
+
+    def _reported_copy(self) -> Optional[LocalCopy]:
+        status = self._current_status
+        if status is None:
+            return None
+        ancestors = () if self._record.source else status.copy.ancestors[: replicas.MAX_ANCESTORS]
+        return replace(status.copy, ancestors=ancestors)
+
+    def _measure_lag(self, now: float, node: str) -> StandbyLag:
+        acknowledged = self._acknowledged(node)
+        lag_s = None if acknowledged.taken_at is None else _round_up(now - acknowledged.taken_at)
+        return StandbyLag(lag_s, _round_up(self._peaks.get(node, 0.0)), acknowledged.bytes_behind, acknowledged.fault)
+
+
+def _round_up(seconds: float) -> float:
+    """Round up to hundredths, which keeps heartbeats short."""
+    return math.ceil(100 * seconds) / 100

@@ -1,0 +1,106 @@
+"""Connects a node's replicated groups (core/replica/local_replica.py) with its ledger, agent and heartbeats."""
+
+from typing import Optional
+
+from sundog.config.model import Cluster
+from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
+from sundog.core.messages import events
+from sundog.core.messages.effects import SetReplicaOrders
+from sundog.core.messages.replicas import ReplicaBeat, ReplicaOrder, ReplicaStatus
+from sundog.core.node_state import NodeState
+from sundog.core.replica import data_placement
+from sundog.core.replica.local_replica import LocalReplica
+
+
+class ReplicaHandlers:
+    """The replicas that this node has: those of its groups, and any of which it is still the source."""
+
+    def __init__(self, state: NodeState) -> None:
+        self._state = state
+        self._replicas: dict[str, LocalReplica] = {}
+        self._selected_by: tuple[Optional[Ledger], Optional[Cluster]] = (None, None)
+        self._statuses: dict[str, ReplicaStatus] = {}
+        self._is_ledger_confirmed = False
+        self._orders: Optional[tuple[ReplicaOrder, ...]] = None
+
+    def on_replicas_reported(self, now: float, event: events.ReplicasReported) -> None:
+        self._statuses = {status.group: status for status in event.statuses}
+        for name, replica in self._replicas.items():
+            replica.record_status(now, self._statuses.get(name))
+
+    def hold_stops(self, now: float) -> None:
+        """Hold back the stops that wait for a standby to catch up, and abort those that have waited in vain."""
+        state = self._state
+        self._follow(now)
+        held = set()
+        for name, replica in self._replicas.items():
+            if replica.is_stop_held(now, state.timing.timeout_s):
+                held.add(name)
+                failure = replica.catch_up_failure(now, state.timing.timeout_s)
+                if failure:
+                    state.out += state.agent.abort_held_stop(name, failure)
+        state.agent.hold_stops(held)
+
+    def give_orders(self, now: float) -> None:
+        """Send the service its orders if they have changed.
+
+        The stored ledger may be an old copy, by which this node would accept rounds from a former source. So the first
+        orders wait until a leader has confirmed the ledger (rule 20).
+        """
+        state = self._state
+        if not self._replicas and not self._orders:
+            return
+        if state.following.may_start_until(state.ledger.version) is not None:
+            self._is_ledger_confirmed = True
+        self._follow(now)
+        orders = tuple(replica.build_order() for replica in self._replicas.values())
+        if self._is_ledger_confirmed and orders != self._orders:
+            self._orders = orders
+            state.out.append(SetReplicaOrders(orders))
+
+    def build_beats(self, now: float) -> tuple[ReplicaBeat, ...]:
+        self._follow(now)
+        return tuple(replica.build_beat(now) for replica in self._replicas.values())
+
+    @property
+    def final_progress(self) -> list[object]:
+        return [replica.final_progress for replica in self._replicas.values()]
+
+    def _follow(self, now: float) -> None:
+        state = self._state
+        if self._selected_by[0] is not state.ledger or self._selected_by[1] is not state.cluster:
+            self._select_replicas(now)
+        agent = state.agent
+        for name, replica in self._replicas.items():
+            local = agent.local.get(name)
+            if local is not None:
+                local_state: str = local.state
+            else:
+                local_state = "stopped" if agent.has_adopted and not self._may_be_active(name) else "unknown"
+            has_stopped = local is not None and local.epoch == state.ledger.groups[name].epoch
+            nodes = state.cluster.groups[name].nodes
+            replica.follow(now, state.ledger, nodes, local_state, has_stopped, state.timing.timeout_s)
+
+    def _may_be_active(self, group: str) -> bool:
+        """Return whether an earlier run of the coordinator may have started the group without our knowledge."""
+        state = self._state
+        return state.agent.unsure and state.ledger.groups[group].is_assigned_to(state.name, state.boot.boot_id)
+
+    def _select_replicas(self, now: float) -> None:
+        state = self._state
+        self._selected_by = (state.ledger, state.cluster)
+        replicas = {}
+        for name, group in state.cluster.groups.items():
+            if group.replica is None:
+                continue
+            record = data_placement.record_of(group, state.ledger.groups.get(name, NEW_ENTRY))
+            if record is None or state.name not in (*group.nodes, record.source):
+                continue
+            replica = self._replicas.get(name)
+            if replica is None or replica.spec.dataset != group.replica.dataset:
+                run = f"{state.boot.incarnation}.{state.boot.boot_id}.{state.ledger.version}"
+                replica = LocalReplica(state.name, run, name, group.replica)
+                replica.record_status(now, self._statuses.get(name))
+            replica.spec = group.replica
+            replicas[name] = replica
+        self._replicas = replicas
