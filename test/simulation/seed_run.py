@@ -14,7 +14,7 @@ from simulation.faults.profiles import random_world
 from simulation.faults.storm import Storm
 from simulation.world import World
 from sundog.config.model import DiskHolder
-from sundog.core.messages.requests import EndMaintenance, ResetTimeouts
+from sundog.core.messages.requests import EndMaintenance, PauseReplica, ResetTimeouts
 
 #: Time to recover after the last fault: reboots (23 s), an election, placement, and slow methods (20 x 0.3 s each).
 CALM_S = 120.0
@@ -105,6 +105,7 @@ def run_storm_and_recover(world: World, storm: Storm, storm_s: float) -> None:
     restore_voters(world)
     clear_all(world)
     await_recovery(world)
+    await_replicas(world)
     if world.pings is None or world.pings.honest:
         check_clean_failover(world)
     else:
@@ -178,17 +179,37 @@ def clear_all(world: World) -> None:
         for op in ("clear", "online"):
             ask = world.ask(op, group)
             world.await_reply(ask)
+    choose_sources(world)
     world.run(
         until=lambda: not world.invariants.unmet_expectations() and all(map(world.online, world.cluster.groups)),
         within_s=CALM_S,
     )
 
 
+def choose_sources(world: World) -> None:
+    """Accept a loss for each replicated group whose newest copy the cluster cannot determine."""
+    replication = world.replication
+    if replication.groups_without_source():
+        world.run(2 * world.cluster.timing.timeout_s)
+    for group in replication.groups_without_source():
+        any(world.await_reply(replication.accept_loss(group, node)).ok for node in world.cluster.groups[group].nodes)
+
+
+def await_replicas(world: World) -> None:
+    """Resume replication, and wait until every standby is in step."""
+    if not world.replication.histories:
+        return
+    for group in world.cluster.groups:
+        world.await_reply(world.submit(PauseReplica(group, paused=False)))
+    world.run(until=lambda: not world.replication.lagging_standbys(), within_s=20)
+
+
 def check_clean_failover(world: World) -> None:
     """Cut the power of an owner in a healthy cluster, and wait for the failover."""
     group = world.random.choice(sorted(world.cluster.groups))
     owner = world.online(group)
-    if owner is None:
+    spec = world.cluster.groups[group].replica
+    if owner is None or (spec is not None and not spec.max_loss_s):
         return
     if world.pings is not None:
         # A split brain may have lost the record of the pool's last importer, which would block the import.

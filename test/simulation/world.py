@@ -17,7 +17,9 @@ from simulation.hardware.health_checks import ActiveFaults
 from simulation.hardware.machine import Machine
 from simulation.hardware.mirrors import Mirrors
 from simulation.hardware.network import Frame
+from simulation.hardware.replication import Replication
 from simulation.hardware.strays import Strays
+from simulation.world_builder import with_replica
 from simulation.world_view import WorldView
 from sundog.config.diff import diff, resources_to_stop
 from sundog.config.model import Cluster
@@ -50,6 +52,7 @@ class World(WorldView):
         self.repair_checker = RepairChecker(self)
         self.strays = Strays(self)
         self.mirrors = Mirrors(self)
+        self.replication = Replication(self)
         self.slowness = 1.0  # factor on the duration of methods
         self.takeovers: list[float] = []  # seconds from a power loss to online elsewhere
         self.store_s = 0.0  # how long a coordinator waits for a durable write
@@ -61,6 +64,12 @@ class World(WorldView):
         self.last_note = ""
         self.lanes: Optional[list[TraceLine]] = None  # the full trace, if requested
         self._trace: deque[tuple[float, str, str]] = deque(maxlen=_TRACE_LINES)
+
+    def replicate(self, group: str, max_loss_s: float = 6.0, every_s: float = 1.0, data_on: str = "") -> "World":
+        """Give a group a replicated dataset in place of its pool. The data is on its first node, or on `data_on`."""
+        self.cluster = with_replica(self.cluster, group, max_loss_s, every_s)
+        self.replication.create(f"tank/{group}", data_on or self.cluster.groups[group].nodes[0])
+        return self
 
     def settle(self, within_s: float = 60.0) -> "World":
         """Power on all hosts, and run until every group is online."""
@@ -166,6 +175,7 @@ class World(WorldView):
         if self.pings is not None:
             self.pings.unreached.clear()
         self.mirrors.repair_all()
+        self.replication.heal()
         self.failing.clear()
         self.blocked_stops.clear()
         self.strays.stop_all()
@@ -383,6 +393,7 @@ class World(WorldView):
     def on_ledger_chosen(self, before: Ledger, after: Ledger) -> None:
         self.cluster = self.configurations.get(after.config_digest, self.cluster)
         self.mirrors.chosen(after)
+        self.replication.follow_ledger(before, after)
         for name, entry in after.groups.items():
             if entry.wanted == OFFLINE:
                 self._down_since.pop(name, None)

@@ -22,6 +22,7 @@ from sundog.config.model import (
     NodeSpec,
     PingArbiter,
     Recovery,
+    ReplicaSpec,
     Resource,
     Steps,
     Timing,
@@ -29,6 +30,7 @@ from sundog.config.model import (
     ZooKeeperHolder,
 )
 from sundog.core.vote import voters
+from sundog.resource.dataset import DatasetName
 
 Builder = TypeVar("Builder", bound="WorldBuilder")
 
@@ -45,6 +47,16 @@ def with_group(
     if pool:
         resources.insert(0, Resource("data", "zpool", (), (PoolName(name),), steps=steps))
     group = Group(name, order, tuple(resources), failback)
+    return replace(cluster, groups={**cluster.groups, name: group})
+
+
+def with_replica(cluster: Cluster, name: str, max_loss_s: float, every_s: float) -> Cluster:
+    """Return the cluster in which the group has the replicated dataset tank/NAME under its address."""
+    address = replace(cluster.groups[name].resources[-1], needs=("data",))
+    dataset = DatasetName(f"tank/{name}")
+    data = Resource("data", "zfs-replica", (), (dataset,), steps=address.steps)
+    spec = ReplicaSpec(data.name, dataset, every_s, max_loss_s)
+    group = replace(cluster.groups[name], resources=(data, address), replica=spec)
     return replace(cluster, groups={**cluster.groups, name: group})
 
 

@@ -15,6 +15,7 @@ from sundog.codes.maintenance import MAINTENANCE
 from sundog.codes.nodes import HOSTS
 from sundog.codes.peer_messages import MESSAGES
 from sundog.codes.placement import PLACEMENT
+from sundog.codes.replicas import REPLICAS
 
 __all__ = ["CODES", "ERROR", "NOTICE", "SECTIONS", "WARNING", "Code"]
 
@@ -22,6 +23,7 @@ __all__ = ["CODES", "ERROR", "NOTICE", "SECTIONS", "WARNING", "Code"]
 SECTIONS = {
     "The cluster": CLUSTER,
     "Groups": GROUPS,
+    "Replicated groups": REPLICAS,
     "Fencing": FENCING,
     "Nodes and coordinators": HOSTS,
     "Changes and preflight": CHANGES,

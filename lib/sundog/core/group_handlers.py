@@ -4,12 +4,12 @@ permits.
 
 from typing import Optional
 
-from sundog.core.replica_handlers import ReplicaHandlers
 from sundog.core.group import permits
 from sundog.core.group.failfast_deadline import FailfastDeadline
 from sundog.core.member import join
 from sundog.core.messages import events
 from sundog.core.node_state import NodeState
+from sundog.core.replica_handlers import ReplicaHandlers
 
 
 class GroupHandlers:

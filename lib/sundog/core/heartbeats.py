@@ -2,7 +2,6 @@
 
 from typing import Mapping, Optional
 
-from sundog.core.replica_handlers import ReplicaHandlers
 from sundog.core.group import failure_rechecks
 from sundog.core.ledger import formats
 from sundog.core.ledger.failure_causes import Recheck
@@ -10,6 +9,7 @@ from sundog.core.member import join
 from sundog.core.messages.effects import Send, SendEmptyFrame
 from sundog.core.messages.frames import Heartbeat, StrayReport
 from sundog.core.node_state import NodeState
+from sundog.core.replica_handlers import ReplicaHandlers
 
 
 class HeartbeatSender:

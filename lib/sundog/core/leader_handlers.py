@@ -3,17 +3,16 @@
 from collections import deque
 from typing import Sequence
 
-from sundog.core.replica import lag_bound
-from sundog.core.messages.replicas import ReplicaBeat
-from sundog.core.messages.frames import GroupReport
 from sundog.core.heartbeats import HeartbeatSender
 from sundog.core.lead import fence_status
 from sundog.core.lead.leader_state import Leadership, PendingHeartbeat
 from sundog.core.ledger import forced_quorum_generations, formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.member import join
-from sundog.core.messages.frames import Heartbeat
+from sundog.core.messages.frames import GroupReport, Heartbeat
+from sundog.core.messages.replicas import ReplicaBeat
 from sundog.core.node_state import NodeState
+from sundog.core.replica import lag_bound
 from sundog.core.vote.voter_changes import VoterPresence
 
 _FIRST_PROBE_BEATS = 0.25  # heartbeat intervals from an election to the leader's next probe
@@ -148,8 +147,8 @@ class LeaderHandlers:
         return self._is_loss_bounded(self.name, self._heartbeats.replicas.build_beats(now), self._state.agent.reports)
 
     def _is_loss_bounded(self, node: str, beats: Sequence[ReplicaBeat], reports: Sequence[GroupReport]) -> bool:
-        """Return whether a lease keeps the node's standbys within `max_loss`, by both the chosen and the proposed ledger
-        (rule 17).
+        """Return whether a lease keeps the node's standbys within `max_loss`, by both the chosen and the proposed
+        ledger (rule 17).
         """
         chosen = self._state.ledger
         proposed = self._voting.writer.own.ledger or chosen

@@ -8,8 +8,6 @@ failfast deadline follows the lease. State that must be durable is stored by the
 from dataclasses import replace
 from typing import Mapping, Optional
 
-from sundog.core.replica_handlers import ReplicaHandlers
-from sundog.core.messages.replicas import ReplicaBeat
 from sundog.config.model import Cluster
 from sundog.core.dispatch_tables import build_dispatch_table
 from sundog.core.frame_handlers import FrameHandlers
@@ -27,10 +25,12 @@ from sundog.core.member import clock_jumps
 from sundog.core.messages import events
 from sundog.core.messages.effects import DiscardVoteFile, Effect, Send, Store, VoteState
 from sundog.core.messages.frames import Ask, Heartbeat
+from sundog.core.messages.replicas import ReplicaBeat
 from sundog.core.messages.requests import OfflineGroup, OnlineGroup, RequestEnvelope
 from sundog.core.node_state import NodeState
 from sundog.core.placement import group_placement
 from sundog.core.placement.group_placement import Placement
+from sundog.core.replica_handlers import ReplicaHandlers
 
 _DISK_LINK_PREFIX = "disk:"  # a disk heartbeat is recorded as traffic on the link with this prefix
 
@@ -62,7 +62,9 @@ class Node:
         self.counters = self._hearing.counters
         self._stored = stored
         self._reported: tuple[object, ...] = ()
-        self._handlers = build_dispatch_table(events.Event, "on_", self, self._hearing, self._tending, self._generation, self._replicas)
+        self._handlers = build_dispatch_table(
+            events.Event, "on_", self, self._hearing, self._tending, self._generation, self._replicas
+        )
 
     # ---- read-only state
 

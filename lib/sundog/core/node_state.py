@@ -3,8 +3,6 @@
 from dataclasses import replace
 from typing import Optional
 
-from sundog.core.replica import lag_bound
-from sundog.core.messages.frames import Heartbeat
 from sundog.config.model import Cluster
 from sundog.core.group.group_agent import GroupAgent
 from sundog.core.lead.leader_state import Leadership
@@ -18,6 +16,8 @@ from sundog.core.member.membership import Membership
 from sundog.core.member.pending_operator_requests import OpenRequests
 from sundog.core.messages import events
 from sundog.core.messages.effects import Deactivate, Effect, JournalMessage, VoteState
+from sundog.core.messages.frames import Heartbeat
+from sundog.core.replica import lag_bound
 from sundog.core.vote.voting import Voting
 
 

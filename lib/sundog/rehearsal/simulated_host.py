@@ -10,6 +10,7 @@ from sundog.core.node import Node
 from sundog.core.vote import paxos
 from sundog.kinds import FENCES, MOVE
 from sundog.rehearsal.environment import SimulatedEnvironment
+from sundog.rehearsal.simulated_replication import RehearsedReplication
 
 _NEVER = float("inf")
 _SHORTEST_TICK_S = 0.001
@@ -42,6 +43,7 @@ class RehearsalHost:
         self._incarnation = 0
         self._stored = effects.VoteState(store_id=name)
         self._tick_at = self._deadline = _NEVER
+        self.replication = RehearsedReplication(site, self, hosts)
         self._effect_handlers: dict[type, Callable[[Any], None]] = {
             effects.Send: lambda send: self._send(send.to, send.body),
             effects.SendEmptyFrame: lambda greet: self._send(greet.to, None),
@@ -52,6 +54,7 @@ class RehearsalHost:
             effects.Activate: self._activate,
             effects.Deactivate: self._deactivate,
             effects.Restart: self._restart,
+            effects.SetReplicaOrders: lambda given: self.replication.take_orders(given.orders),
             effects.ExitMisconfigured: lambda _: self.kill_coordinator(),
             effects.DiscardVoteFile: lambda _: self.kill_coordinator(),
         }

@@ -70,6 +70,8 @@ class SimulationRun:
                 host.submit_event(Requested(name, OnlineGroup(name)))
         while self._lost_at and not self._is_quiet(_GIVE_UP_TIMEOUTS):
             site.run(beat_s)
+        if any(group.replica is not None for group in site.cluster.groups.values()):
+            site.run(self._timeout_s)  # the standbys get in step
         site.run(site.random.uniform(3 * beat_s, 5 * beat_s))
 
     def _inject(self, fault: Fault) -> None:

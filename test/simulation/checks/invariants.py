@@ -18,8 +18,9 @@ L is `timing.timeout`.
 * I11: A new leader waits for every lease that an earlier leader may have granted.
 * I12: A node discards its ledger for another one only while nothing is active on it.
 * D1: No pool is imported from a stale half of a mirror without consent (hardware/mirrors.py).
+* D2, D3, D4: No replicated group loses more than it may (replicated_writes.py).
 * M1: A suspended group neither starts nor moves. Nothing starts on a drained node, except a group that returns to an
-  affinity partner whose stop was aborted there.
+  affinity partner whose stop was aborted there, or to the source of its replica after a failed final round.
 
 H1, about the reported health, is in reported_health.py. F1 and F2, about forced quorums, are in forced_quorums.py.
 """
@@ -411,6 +412,7 @@ class Invariants:
                 starts
                 and after.maintenance.get(f"node {entry.owner}") == before.maintenance.get(f"node {entry.owner}", 0)
                 and not self._is_rejoining_partner(name, entry, after)
+                and not (entry.cause.code == codes.FINAL_ROUND_FAILED and entry.owner == old.owner)
             ):
                 self.fail("M1", f"{name} starts on {entry.owner}, which is drained")
             suspension = find_failover_block(before.maintenance, name)
@@ -485,7 +487,7 @@ class Invariants:
             healthy = [
                 node
                 for node in placement_rules.allowed_nodes(self.world.cluster, self.latest, name)
-                if node not in failed and self.world.is_up(node)
+                if node not in failed and self.world.is_up(node) and self.world.replication.with_data(name, [node])
             ]
             blocked = entry.state == STOP_FAILED and self.world.cluster.recovery.on_stop_failed == "block"
             wanted = entry.wanted == ONLINE and healthy and not blocked

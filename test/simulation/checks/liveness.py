@@ -238,13 +238,17 @@ class LivenessChecker:
             self._lagged.get(key, NEVER) > self.world.now - self.world.cluster.timing.timeout_s for key in stable
         )
 
+    def _allowed_nodes(self, group: str) -> list[str]:
+        world = self.world
+        return world.replication.with_data(group, allowed_nodes(world.cluster, world.invariants.latest, group))
+
     def _eligible_hosts(self, group: str, stable: set[str]) -> list[str]:
         """Return the stable hosts that could run the group.
 
         A host that is fenced from its disks cannot until it reboots.
         """
         failed = {failure.node for failure in self.world.entry(group).failures}
-        nodes = allowed_nodes(self.world.cluster, self.world.invariants.latest, group)
+        nodes = self._allowed_nodes(group)
         machines = [self.world.machines[key] for key in stable]
         return [
             machine.key
@@ -262,7 +266,7 @@ class LivenessChecker:
         Being unhealthy there is no obstacle.
         """
         world = self.world
-        nodes = allowed_nodes(self.world.cluster, self.world.invariants.latest, group)
+        nodes = self._allowed_nodes(group)
         failed = {failure.node for failure in world.entry(group).failures}
         return [
             machine.key

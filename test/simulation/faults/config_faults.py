@@ -88,8 +88,8 @@ class ConfigFaults(FaultMixin):
                     cluster,
                     groups={
                         **groups,
-                        one: replace(groups[one], resources=groups[other].resources),
-                        other: replace(groups[other], resources=groups[one].resources),
+                        one: replace(groups[one], resources=groups[other].resources, replica=groups[other].replica),
+                        other: replace(groups[other], resources=groups[one].resources, replica=groups[one].replica),
                     },
                 ),
                 machine.key,

@@ -152,6 +152,14 @@ FORCED = {
     "bad link": 3,
     "operator": 8,
 }
+#: Faults of replication.
+REPLICATION = {
+    "replication cut": 6,
+    "replication hangs": 4,
+    "replication slow": 6,
+    "replication stalls, then the owner dies": 6,
+    "loss accepted": 2,
+}
 OPERATORS = (
     "svcadm",
     "start astray",
@@ -191,6 +199,7 @@ class Profile:
     weights: Optional[Mapping[str, float]] = None
     honest: Optional[bool] = None
     mirrored: float = 0.0  # the share of worlds whose pools are mirrors
+    replicated: bool = False  # the first group, and most others, have replicated data
 
 
 def _boost(*kinds: str, by: float = 6.0) -> dict[str, float]:
@@ -311,6 +320,31 @@ PROFILES = {
             _boost("half lost", "half lost, then the site"),
             mirrored=1.0,
         ),
+        Profile(
+            "replicas",
+            "replicated groups under the faults of the profile mixed, and faults of replication",
+            (2, 2, 3, 3, 4),
+            (3.0, 8.0),
+            replicated=True,
+        ),
+        Profile(
+            "replicas-upkeep",
+            "replicated groups with shutdowns, drains, timeout changes, other members and forced quorums",
+            (2, 2, 3, 3, 4),
+            (4.0, 8.0),
+            weights={
+                **STRETCH,
+                **MAINTENANCE,
+                **REPLICATION,
+                "stretch": 4,
+                "apply timeout": 2,
+                "leave": 10,
+                "node joins": 3,
+                "node leaves": 3,
+                "site lost": 4,
+            },
+            replicated=True,
+        ),
         Profile("large", "8 to 32 nodes, of which 5 or 7 vote", (8, 12, 16, 32), (2.0,), links=(1,)),
     )
 }
@@ -338,6 +372,8 @@ _NIGHTLY = (
     "mirrors",
     "forced",
     "forced-pings",
+    "replicas",
+    "replicas-upkeep",
 )
 
 
@@ -367,6 +403,9 @@ def random_world(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> W
         world.group(
             f"g{number}", nodes=nodes, pool=draw.random() < 0.8, failback=draw.choice(("manual", "manual", "automatic"))
         )
+        if kind.replicated and (not number or draw.random() < 0.7):
+            max_loss_s = timeout_s * draw.choice((0.0, 2.5, 2.5, 3.0, 5.0))
+            world.replicate(f"g{number}", max_loss_s, timeout_s / 2, draw.choice(nodes))
     if kind.name == "placement":
         world.cluster = group_rules.with_random_rules(world.cluster, names, draw)
     world.recovery(

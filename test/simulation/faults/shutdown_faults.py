@@ -93,7 +93,8 @@ class ShutdownFaults:
             self._report_preflight(machine)
             return
         serves = any(
-            entry.state != OFFLINE and entry.owner != machine.name for entry in machine.node.ledger.groups.values()
+            entry.replica is not None or (entry.state != OFFLINE and entry.owner != machine.name)
+            for entry in machine.node.ledger.groups.values()
         )  # type: ignore[union-attr]
         if not serves:
             self._exit(machine)

@@ -13,6 +13,7 @@ from simulation.faults.device_faults import DeviceFaults
 from simulation.faults.link_faults import LinkFaults
 from simulation.faults.member_faults import MemberFaults
 from simulation.faults.mirror_faults import MirrorFaults
+from simulation.faults.replica_faults import ReplicaFaults
 from simulation.faults.resource_faults import ResourceFaults
 from simulation.faults.shutdown_faults import ShutdownFaults
 from simulation.faults.site_faults import SiteFaults
@@ -35,6 +36,7 @@ class Storm(
     StrayFaults,
     MirrorFaults,
     SiteFaults,
+    ReplicaFaults,
 ):
     """Injects faults until `end()`: those of a script, or random ones every `every_s` seconds on average.
 
@@ -96,6 +98,7 @@ class Storm(
         self.kinds += self.stray_kinds()
         self.kinds += self.mirror_kinds()
         self.kinds += self.site_kinds()
+        self.kinds += self.replica_kinds()
         factor = (factors or {}).get
         self._names = [name for name, _, _ in self.kinds]
         self._weights = [

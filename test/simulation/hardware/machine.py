@@ -67,6 +67,7 @@ class Machine(SimulatedHost):
             effects.JournalMessage: self._journal,
             effects.ExitMisconfigured: self._leave,
             effects.DiscardVoteFile: self._discard_ledger,
+            effects.SetReplicaOrders: self._set_replica_orders,
         }
 
     @property
@@ -417,6 +418,9 @@ class Machine(SimulatedHost):
 
     def _fetch_config(self, effect: effects.FetchConfig) -> None:
         self.world.fetch(self, effect)
+
+    def _set_replica_orders(self, effect: effects.SetReplicaOrders) -> None:
+        self.world.replication.give_orders(self, effect.orders)
 
     def _journal(self, effect: effects.JournalMessage) -> None:
         self.world.journal(self, effect)

@@ -462,6 +462,11 @@ class SimulatedSmf:
             else:
                 world.note(self.machine.key, f"zpool import {pool.name}: {refusal}")
                 ok = False
+        if ok and resource.type == "zfs-replica":
+            refusal = world.replication.take_over(self.machine, resource.params[0], permit)
+            if refusal is not None:
+                world.note(self.machine.key, f"takeover of {resource.params[0]}: {refusal}")
+                ok = False
         self.machine.later(took / 2, self._started, instance, resource, ok, True)
 
     def _started(self, instance: SmfGroup, resource: Resource, ok: bool, acted: bool) -> None:
@@ -523,7 +528,9 @@ class SimulatedSmf:
             self.machine.daemon_later(0.0, mirror.check, self.machine, instance.name)
 
     def _export(self, resource: Resource) -> None:
-        """Export the resource if it is a pool that is imported on this host."""
+        """Export the resource if it is a pool that is imported on this host, or unmount it if it is replicated."""
+        if resource.type == "zfs-replica":
+            self.machine.world.replication.unmount(self.machine, resource.params[0])
         if resource.type == "zpool" and self.machine.world.pools[resource.params[0]].importer is self.machine:
             self.machine.world.pools[resource.params[0]].export()
 

@@ -2,12 +2,12 @@
 
 from typing import Callable, Optional
 
-from sundog.core.ledger import replicas
-from sundog.core.messages.replicas import ReplicaPermit
 from sundog.core.group import pool_device_records
+from sundog.core.ledger import replicas
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.messages.effects import AnswerPermit, Effect, JournalMessage, Permit
 from sundog.core.messages.events import PermitRequested
+from sundog.core.messages.replicas import ReplicaPermit
 
 
 def permit_refusal(

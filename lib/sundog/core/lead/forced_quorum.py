@@ -9,7 +9,6 @@ vote of every voter that responds again.
 from dataclasses import dataclass, replace
 from typing import Mapping, Optional, Sequence
 
-from sundog.core.replica import forgotten_copies
 from sundog.config.model import Cluster
 from sundog.core.group import exclusive_resources
 from sundog.core.lead import cluster_stop
@@ -18,6 +17,7 @@ from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.ledger.timeouts import Timeouts
 from sundog.core.messages.frames import Block
+from sundog.core.replica import forgotten_copies
 from sundog.core.vote import paxos, voters
 
 #: Number of timeouts for which every survivor must have run without a leader.
@@ -172,7 +172,8 @@ def _with_known_configuration(ledger: Ledger, survivors: Sequence[Survivor]) -> 
 def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[str, Survivor]) -> Ledger:
     """Allow forced pool imports.
 
-    The lost side may have started any group since, so any pool may carry a lost node's hostid, and any replica may be outdated.
+    The lost side may have started any group since, so any pool may carry a lost node's hostid, and any replica may be
+    outdated.
     """
     entries: dict[str, GroupEntry] = {}
     for name in sorted(

@@ -7,9 +7,8 @@ separator.
 from dataclasses import replace
 from typing import Mapping, Optional
 
-from sundog.core.ledger import replicas
 from sundog.core.cause import codes
-from sundog.core.ledger import timeouts
+from sundog.core.ledger import replicas, timeouts
 from sundog.core.ledger.ledger import (
     NEW_ENTRY,
     OFFLINE,

@@ -9,8 +9,6 @@ version. This module keeps no state.
 from dataclasses import replace
 from typing import Mapping
 
-from sundog.core.replica import forgotten_copies
-from sundog.core.lead import replica_records, replica_standbys
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -28,6 +26,8 @@ from sundog.core.lead import (
     maintenance,
     node_removal,
     operator_requests,
+    replica_records,
+    replica_standbys,
     request_handlers,
     split_brain,
     start_and_retry_groups,
@@ -53,6 +53,7 @@ from sundog.core.placement import (
 )
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
+from sundog.core.replica import forgotten_copies
 from sundog.core.vote import ping_tie_breaker, voter_changes, voters
 
 #: A node that has been silent for this fraction of the timeout gets no group. A new leader waits _SETTLE_BEATS
@@ -214,15 +215,23 @@ def node_availability(view: LeaderView, ledger: Ledger) -> group_placement.NodeC
         **split_brain.held_groups(view.cluster, view.me, view.fork),
         **maintenance.held_groups(ledger, view.cluster.groups),
     }
-    emptied = {**maintenance.unavailable_nodes(ledger, view.cluster.nodes), **node_removal.unavailable_nodes(view, ledger)}
+    emptied = {
+        **maintenance.unavailable_nodes(ledger, view.cluster.nodes),
+        **node_removal.unavailable_nodes(view, ledger),
+    }
     copies = {
         name: replica_records.reported_copies(view, ledger, name)
         for name, entry in ledger.groups.items()
         if entry.replica is not None and entry.state == OFFLINE
     }
     return group_placement.NodeConditions(
-        {**down, **emptied}, unfit, view.now < view.elected_at + timeout_s, waits, view.load or LoadIndex(view.cluster),
-        copies, tuple(node for node in emptied if node not in down),
+        {**down, **emptied},
+        unfit,
+        view.now < view.elected_at + timeout_s,
+        waits,
+        view.load or LoadIndex(view.cluster),
+        copies,
+        tuple(node for node in emptied if node not in down),
     )
 
 

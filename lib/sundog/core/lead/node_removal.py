@@ -11,7 +11,6 @@ coordinator dies, the node takes groups and votes again, because the configurati
 from dataclasses import replace
 from typing import Optional, Sequence
 
-from sundog.core.replica import forgotten_copies
 from sundog.core.cause import codes
 from sundog.core.lead import maintenance, operator_requests
 from sundog.core.lead.operator_requests import RequestOutcome
@@ -20,6 +19,7 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, Ledger, trun
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import ApplyConfiguration, PrepareRemoval
 from sundog.core.placement import group_placement
+from sundog.core.replica import forgotten_copies
 from sundog.core.vote import voter_changes, voters
 
 #: Stands for the configuration without the nodes, whose digest is not known before it is applied.
@@ -175,7 +175,7 @@ def _check_replicas(going: Sequence[str], moving: Sequence[str], ledger: Ledger)
                     False,
                     f"only {node} has the last writes of group {name}",
                     f"let {node} replicate them; if it will not return, first start the group on another node with "
-                    f"'sundog group online {name} NODE --accept-loss'",
+                    f"'sundog group online {name} --node NODE --accept-loss'",
                 )
     return None
 

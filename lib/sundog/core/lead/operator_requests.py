@@ -8,7 +8,6 @@ that begins with "group NAME".
 from dataclasses import dataclass, replace
 from typing import Any, Callable, Iterable, Mapping, Optional, Union
 
-from sundog.core.replica import forgotten_copies
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -43,6 +42,7 @@ from sundog.core.placement import (
     state_transitions,
 )
 from sundog.core.recovery import failure_records
+from sundog.core.replica import forgotten_copies
 from sundog.core.vote import voter_changes, voters
 
 

@@ -44,7 +44,9 @@ def member_beat(view: LeaderView, ledger: Ledger, node: str, group: str) -> Opti
 
 
 def reported_copies(view: LeaderView, ledger: Ledger, group: str) -> dict[str, LocalCopy]:
-    """Return the copies that the members report, by node. A node with another configuration may mean another dataset."""
+    """Return the copies that the members report, by node. A node with another configuration may mean another
+    dataset.
+    """
     beats = {
         node: member_beat(view, ledger, node, group)
         for node, member in ledger.members.items()

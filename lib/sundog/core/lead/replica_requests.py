@@ -70,5 +70,9 @@ def _refuse_unreplicated(name: str, ledger: Ledger, group: Optional[Group]) -> R
             ledger, False, f"there is no group {name}", "sundog status lists the groups", code=codes.UNKNOWN_GROUP
         )
     return RequestOutcome(
-        ledger, False, f"group {name} has no replica", "'sundog replica list' shows the replicas", code=codes.WRONG_STATE
+        ledger,
+        False,
+        f"group {name} has no replica",
+        "'sundog replica list' shows the replicas",
+        code=codes.WRONG_STATE,
     )

@@ -21,7 +21,9 @@ _FOLLOWING_TIMEOUTS = 5
 
 
 def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
-    """Drop and add standbys. This is the plan's last step, so it covers new starts, detached nodes and longer leases."""
+    """Drop and add standbys. This is the plan's last step, so it covers new starts, detached nodes and longer
+    leases.
+    """
     for name, entry in draft.ledger.groups.items():
         record = entry.replica
         if record is None or entry.state == OFFLINE or record.source != entry.owner:
@@ -38,7 +40,9 @@ def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
             draft.effects += _describe_changes(name, before.replica, record, beat)
 
 
-def _judge_standbys(view: LeaderView, ledger: Ledger, name: str, record: ReplicaRecord, beat: LastHeartbeat) -> ReplicaRecord:
+def _judge_standbys(
+    view: LeaderView, ledger: Ledger, name: str, record: ReplicaRecord, beat: LastHeartbeat
+) -> ReplicaRecord:
     entry = ledger.groups[name]
     timing = view.cluster.timing
     group = view.cluster.groups.get(name)
@@ -64,7 +68,9 @@ def _judge_standbys(view: LeaderView, ledger: Ledger, name: str, record: Replica
     )
 
 
-def _lag_for_joining_s(view: LeaderView, ledger: Ledger, name: str, entry: GroupEntry, node: str, beat: LastHeartbeat) -> float:
+def _lag_for_joining_s(
+    view: LeaderView, ledger: Ledger, name: str, entry: GroupEntry, node: str, beat: LastHeartbeat
+) -> float:
     """Return the lag by which a standby is judged before it is added to a list.
 
     It has to hold for every lease that the owner has got so far, and for a whole round, so that the lists do not change
@@ -84,7 +90,9 @@ def _lag_for_joining_s(view: LeaderView, ledger: Ledger, name: str, entry: Group
     return max(lag.lag_s + max(0.0, leased_from - beat.sent_at), lag.peak_s)
 
 
-def _describe_changes(name: str, old: ReplicaRecord, new: ReplicaRecord, beat: Optional[LastHeartbeat]) -> list[JournalMessage]:
+def _describe_changes(
+    name: str, old: ReplicaRecord, new: ReplicaRecord, beat: Optional[LastHeartbeat]
+) -> list[JournalMessage]:
     report = None if beat is None else beat.replicas.get(name)
     lags = {} if report is None else report.lags
     messages = []
@@ -104,4 +112,6 @@ def _describe_lag(record: ReplicaRecord, lag: Optional[StandbyLag]) -> str:
         return f"replication fails ({lag.fault})"
     if lag is None or lag.lag_s is None:
         return "the lag of its replica is not known"
-    return f"its replica is {lag.lag_s:.1f} s behind, and could lack more than {record.max_loss_s:g} s when the lease ends"
+    return (
+        f"its replica is {lag.lag_s:.1f} s behind, and could lack more than {record.max_loss_s:g} s when the lease ends"
+    )

@@ -7,8 +7,6 @@ view, which later steps of the plan act on. QueryStandbys has no handler here, b
 from dataclasses import dataclass
 from typing import Any, Callable, Mapping, Optional, Union
 
-from sundog.core.lead import replica_requests
-from sundog.core.messages.requests import PauseReplica
 from sundog.core.lead import (
     cluster_stop,
     config_change_probation,
@@ -21,6 +19,7 @@ from sundog.core.lead import (
     node_removal,
     node_replacement,
     operator_requests,
+    replica_requests,
     timeout_change,
     vote_handover,
 )
@@ -54,6 +53,7 @@ from sundog.core.messages.requests import (
     OnlineGroup,
     OnlineGroups,
     OpenFailbackWindow,
+    PauseReplica,
     PrepareRemoval,
     QueryFitness,
     QueryLinks,

@@ -8,10 +8,9 @@ quorum that it needs for an orderly stop.
 
 from typing import Iterable, Mapping
 
-from sundog.core.ledger.ledger import STOPPING
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView
-from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, Ledger
+from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, STOPPING, Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, JournalMessage
 from sundog.core.messages.requests import QueryShutdown

@@ -6,10 +6,10 @@ Times are seconds on this node's clock.
 from dataclasses import dataclass, field
 from typing import Iterable, Mapping, NamedTuple, Optional
 
-from sundog.core.messages.replicas import ReplicaBeat
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import GroupReport, Heartbeat, StrayReport
+from sundog.core.messages.replicas import ReplicaBeat
 
 NEVER = float("-inf")
 _MAX_RETURNS = 16  # remembered for each node

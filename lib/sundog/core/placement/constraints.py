@@ -7,8 +7,6 @@ ready, and has the group's replicated data; ordering, affinity and anti-affinity
 from dataclasses import dataclass, field
 from typing import Mapping, Optional, Sequence
 
-from sundog.core.replica import data_placement
-from sundog.core.replica.copy_comparison import Copies
 from sundog.config.model import Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -16,6 +14,8 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, S
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
+from sundog.core.replica import data_placement
+from sundog.core.replica.copy_comparison import Copies
 
 _NONE: Mapping[str, str] = {}
 

@@ -5,11 +5,11 @@
 from dataclasses import replace
 from typing import Mapping, Optional
 
-from sundog.core.replica import data_placement
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, STOPPING, GroupState, Ledger, Member
 from sundog.core.placement import manual_start, scheduler
 from sundog.core.placement.constraints import NodeConditions
+from sundog.core.replica import data_placement
 
 _COMPLETED_STATE: dict[GroupState, GroupState] = {STARTING: ONLINE, STOPPING: OFFLINE}
 

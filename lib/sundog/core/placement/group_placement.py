@@ -6,7 +6,6 @@ core/placement/constraints.py has the constraints, and core/placement/ranking.py
 from dataclasses import dataclass, replace
 from typing import Iterable, Mapping, Optional
 
-from sundog.core.replica import data_placement
 from sundog.config.model import Cluster, Group
 from sundog.core.cause.truncation import join_reasons
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
@@ -16,6 +15,7 @@ from sundog.core.placement.constraints import NodeConditions as NodeConditions
 from sundog.core.placement.constraints import objection as objection
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
+from sundog.core.replica import data_placement
 
 #: The verdicts on nodes that could run a group. Nodes exchange them and programs compare them, so they never change.
 CHOSEN = "chosen"

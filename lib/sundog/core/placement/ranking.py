@@ -10,7 +10,6 @@ before it failed.
 from dataclasses import dataclass, replace
 from typing import Optional, Sequence
 
-from sundog.core.replica import data_placement
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, Ledger
@@ -19,6 +18,7 @@ from sundog.core.placement import constraints
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
+from sundog.core.replica import data_placement
 
 _POLICY_REASONS = {
     "order": "the first of its nodes that can take it",

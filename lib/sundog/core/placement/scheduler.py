@@ -8,7 +8,6 @@ the meantime.
 from dataclasses import dataclass, replace
 from typing import Mapping, Optional
 
-from sundog.core.replica import data_placement
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -17,6 +16,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Le
 from sundog.core.placement import constraints, group_placement, ranking, state_transitions
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
+from sundog.core.replica import data_placement
 
 
 @dataclass(frozen=True)

@@ -3,7 +3,6 @@
 from dataclasses import replace
 from typing import Collection, Iterable, Optional
 
-from sundog.core.replica import data_placement
 from sundog.config.model import Cluster, DiskHolder
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
@@ -11,6 +10,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry, Le
 from sundog.core.placement import balance, forecast, link_failure_forecast, state_transitions, survivor_forecast
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
+from sundog.core.replica import data_placement
 from sundog.json_types import Plain
 
 _LOSS_REASONS = {
@@ -36,7 +36,9 @@ def simulate_failures(
     result = survivor_forecast.forecast_outage(cluster, ledger, present, kinds)
     lost = {node: _LOSS_REASONS[state] for node, state in result.states.items() if state != survivor_forecast.UP}
     freed = {
-        name: data_placement.after_loss_of_source(state_transitions.release_from_owner(entry, Cause(codes.OTHER, detail=f"{entry.owner} is lost")))
+        name: data_placement.after_loss_of_source(
+            state_transitions.release_from_owner(entry, Cause(codes.OTHER, detail=f"{entry.owner} is lost"))
+        )
         for name, entry in ledger.groups.items()
         if _active_node(entry) in lost
     }

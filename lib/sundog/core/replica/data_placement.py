@@ -6,10 +6,10 @@ consent.
 """
 
 from dataclasses import replace
-from datetime import datetime, timezone
 from typing import Optional, Sequence
 
 from sundog.config.model import Group
+from sundog.core.cause.utc_times import format_utc
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.messages.replicas import COMPLETE, FOREIGN, INCOMPLETE, MISSING, LocalCopy
@@ -93,8 +93,7 @@ def describe_loss(copy: Optional[LocalCopy]) -> str:
     """State an upper bound of the writes that a start on this copy loses."""
     if copy is None or copy.state != COMPLETE or not copy.created:
         return "any write since its last round may be lost"
-    taken = datetime.fromtimestamp(copy.created, timezone.utc)
-    return f"at most the writes since {taken:%Y-%m-%d %H:%M:%S} UTC are lost"
+    return f"at most the writes since {format_utc(copy.created)} are lost"
 
 
 def _describe_lagging(group: str, record: ReplicaRecord) -> str:
@@ -123,4 +122,4 @@ def _describe_unknown_source(group: Group, record: ReplicaRecord, node: str, cop
 
 
 def _consent_remedy(group: str, node: str) -> str:
-    return f"to start it there, run 'sundog group online {group} {node} --accept-loss'"
+    return f"to start it there, run 'sundog group online {group} --node {node} --accept-loss'"

@@ -63,7 +63,9 @@ class LocalReplica:
                 took_s = now - taken_at
                 self._peaks[node] = max(self.spec.every_s, took_s) + took_s
 
-    def follow(self, now: float, ledger: Ledger, nodes: Sequence[str], state: str, has_stopped: bool, timeout_s: float) -> None:
+    def follow(
+        self, now: float, ledger: Ledger, nodes: Sequence[str], state: str, has_stopped: bool, timeout_s: float
+    ) -> None:
         """Catch up with the ledger and the group's local `state`, which is "stopped" only if that is certain.
 
         `has_stopped` means that the group has stopped here in its present epoch.
