@@ -208,8 +208,7 @@ def check_clean_failover(world: World) -> None:
     """Cut the power of an owner in a healthy cluster, and wait for the failover."""
     group = world.random.choice(sorted(world.cluster.groups))
     owner = world.online(group)
-    spec = world.cluster.groups[group].replica
-    if owner is None or (spec is not None and not spec.max_loss_s):
+    if owner is None or not world.replication.can_fail_over(group):
         return
     if world.pings is not None:
         # A split brain may have lost the record of the pool's last importer, which would block the import.

@@ -3,6 +3,7 @@
 Only config/load.py builds the model, and it guarantees that every name exists and every reference resolves.
 """
 
+import math
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any, ClassVar, Mapping, Optional, Union
@@ -42,8 +43,11 @@ class Timing:
         return self.timeout_s * 0.38
 
     def smallest_max_loss_s(self, every_s: float) -> float:
-        """Return the smallest `max_loss` under which a standby can stay in step, with rounds at this interval."""
-        return round(every_s + self.timeout_s + max(self.timeout_s / 4, 0.5), 3)
+        """Return the smallest `max_loss` under which a standby can stay in step, with rounds at this interval.
+
+        It allows 0.25 s for a round, and has the margins of core/replica/lag_bound.py.
+        """
+        return math.ceil(10 * ((every_s + 0.25) / 0.95 + 1.3 * self.timeout_s)) / 10
 
 
 @dataclass(frozen=True)

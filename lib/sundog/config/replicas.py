@@ -16,8 +16,6 @@ from sundog.config.validation_errors import WARNING, SourcePosition
 
 SETTINGS = ("every", "max_loss", "link", "limit")
 DEFAULT_EVERY_S = 1.0
-#: The default of `max_loss` allows a round to be late by one interval and this time.
-_DEFAULT_SLACK_S = 0.5
 
 
 class ConfiguredReplica(NamedTuple):
@@ -53,7 +51,8 @@ def _replicas_of(group: str, spec: ParsedSection) -> Iterator[ConfiguredReplica]
 
 
 def default_max_loss_s(every_s: float, timing: Timing) -> float:
-    return timing.smallest_max_loss_s(every_s) + every_s + _DEFAULT_SLACK_S
+    """Return a `max_loss` that allows a round to be late by one interval."""
+    return timing.smallest_max_loss_s(every_s) + every_s
 
 
 def build(group: str, spec: ParsedSection, timing: Timing) -> Optional[ReplicaSpec]:

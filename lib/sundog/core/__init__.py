@@ -100,7 +100,7 @@ Rule 19, final round:
 
 Rule 20, one source:
 
-* `replicas.ReplicaOrder.accepts_stream`: a standby receives only from the ledger's source, at its epoch.
+* `local_replica.role_of`: a node sends only as the ledger's source, and receives only as another node's standby.
 
 Rule 21, unknown source:
 

@@ -42,8 +42,8 @@ class GroupHandlers:
         orders = self._agent.reconcile(self._state.ledger, may_start, is_config_outdated)
         if self._agent.needs_recovery:
             orders += self._agent.recover(now, self._state.ledger, may_start)
-        self._out += self._standing.update(now, self._agent, self._following.lease_until, self.detached)
         self._replicas.give_orders(now)  # first, so that a standby stops receiving before it starts the group
+        self._out += self._standing.update(now, self._agent, self._following.lease_until, self.detached)
         self._out += orders
 
     def _is_detached(self) -> bool:

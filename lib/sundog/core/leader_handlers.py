@@ -138,7 +138,9 @@ class LeaderHandlers:
         if self._state.leadership is None or not self._voting.is_leading(now):
             return
         self._grant_due_leases(now, self._state.leadership)
-        if self._state.is_member(self.name, self.boot.boot_id) and self._is_own_loss_bounded(now):
+        if not self._is_own_loss_bounded(now):
+            return
+        if self._state.is_member(self.name, self.boot.boot_id):
             self._following.renew_lease(self._voting.acknowledged_at, self._state.ledger.lease_s(self._state.timing))
 
     def _is_own_loss_bounded(self, now: float) -> bool:

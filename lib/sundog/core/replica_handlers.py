@@ -38,7 +38,7 @@ class ReplicaHandlers:
                 held.add(name)
                 failure = replica.catch_up_failure(now, state.timing.timeout_s)
                 if failure:
-                    state.out += state.agent.abort_held_stop(name, failure)
+                    state.out += state.agent.abort_held_stop(name, state.ledger.groups[name].target or "", failure)
         state.agent.hold_stops(held)
 
     def give_orders(self, now: float) -> None:

@@ -43,7 +43,9 @@ class RehearsalHost:
         self._incarnation = 0
         self._stored = effects.VoteState(store_id=name)
         self._tick_at = self._deadline = _NEVER
-        self.replication = RehearsedReplication(site, self, hosts)
+        self.replication = RehearsedReplication(
+            site, name, self.submit_event, lambda node: hosts[node].node is not None
+        )
         self._effect_handlers: dict[type, Callable[[Any], None]] = {
             effects.Send: lambda send: self._send(send.to, send.body),
             effects.SendEmptyFrame: lambda greet: self._send(greet.to, None),

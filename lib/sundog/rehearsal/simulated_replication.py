@@ -1,13 +1,10 @@
 """The replication service of a simulated host. A round succeeds at once if the standby's coordinator can be reached."""
 
-from typing import TYPE_CHECKING, Mapping
+from typing import Callable
 
 from sundog.core.messages import events, replicas
 from sundog.core.messages.replicas import AcknowledgedRound, FinalOutcome, LocalCopy, ReplicaOrder, ReplicaStatus
 from sundog.rehearsal.environment import SimulatedEnvironment
-
-if TYPE_CHECKING:
-    from sundog.rehearsal.simulated_host import RehearsalHost
 
 _ROUND_S = 0.1
 _ROUND = 1  # the GUID of every round
@@ -16,10 +13,17 @@ _ROUND = 1  # the GUID of every round
 class RehearsedReplication:
     """Carries out the core's orders for one host. Each group's data is on its first node at the beginning."""
 
-    def __init__(self, site: SimulatedEnvironment, host: "RehearsalHost", hosts: Mapping[str, "RehearsalHost"]) -> None:
+    def __init__(
+        self,
+        site: SimulatedEnvironment,
+        name: str,
+        report: Callable[[events.Event], None],
+        has_coordinator: Callable[[str], bool],
+    ) -> None:
         self._site = site
-        self._host = host
-        self._hosts = hosts
+        self._name = name
+        self._report = report
+        self._has_coordinator = has_coordinator
         self._orders: tuple[ReplicaOrder, ...] = ()
         self._standbys: dict[str, dict[str, AcknowledgedRound]] = {}  # by group
 
@@ -28,15 +32,15 @@ class RehearsedReplication:
         self._site.later(_ROUND_S, self._run_rounds, orders)
 
     def _run_rounds(self, orders: tuple[ReplicaOrder, ...]) -> None:
-        if orders is not self._orders or self._host.node is None:
+        if orders is not self._orders or not self._has_coordinator(self._name):
             return
         specs = (self._site.cluster.groups[order.group].replica for order in orders)
         self._site.later(min((spec.every_s for spec in specs if spec), default=1.0), self._run_rounds, orders)
-        self._host.submit_event(events.ReplicasReported(tuple(self._run_round(order) for order in orders)))
+        self._report(events.ReplicasReported(tuple(self._run_round(order) for order in orders)))
 
     def _run_round(self, order: ReplicaOrder) -> ReplicaStatus:
         site = self._site
-        name = self._host.name
+        name = self._name
         group = site.cluster.groups[order.group]
         assert group.replica is not None
         standbys = self._standbys.setdefault(order.group, {})
@@ -48,8 +52,8 @@ class RehearsedReplication:
         return ReplicaStatus(order.group, group.replica.dataset, order.source, order.epoch, copy, dict(standbys), final)
 
     def _reaches(self, node: str, link: str) -> bool:
-        name = self._host.name
-        if self._hosts[node].node is None:
+        name = self._name
+        if not self._has_coordinator(node):
             return False
         if link:
             return self._site.works(name, link) and self._site.works(node, link)

@@ -93,10 +93,9 @@ class ShutdownFaults:
             self._report_preflight(machine)
             return
         serves = any(
-            entry.replica is not None or (entry.state != OFFLINE and entry.owner != machine.name)
-            for entry in machine.node.ledger.groups.values()
+            entry.state != OFFLINE and entry.owner != machine.name for entry in machine.node.ledger.groups.values()
         )  # type: ignore[union-attr]
-        if not serves:
+        if not serves and not vote_handover.pending_final_rounds(machine.name, machine.node.ledger):
             self._exit(machine)
             return
         ask = self.world.submit(QueryShutdown(machine.name), at=machine.key)

@@ -364,12 +364,17 @@ class Replication:
             and (entry.state, entry.wanted) == (OFFLINE, ONLINE)
         ]
 
+    def can_fail_over(self, group: str) -> bool:
+        """Return whether the group has shared storage, or a `max_loss` that the configured timeout can meet."""
+        spec = self.world.cluster.groups[group].replica
+        return spec is None or spec.max_loss_s >= self.world.cluster.timing.smallest_max_loss_s(spec.every_s)
+
     def lagging_standbys(self) -> list[str]:
         """Describe the standbys of online groups that should be in step, and are not."""
         lagging = []
         for name, group in self.world.cluster.groups.items():
             entry = self.world.entry(name)
             if entry.replica is not None and entry.state == ONLINE:
-                listed = entry.replica.in_step if entry.replica.max_loss_s else entry.replica.following
+                listed = entry.replica.in_step if self.can_fail_over(name) else entry.replica.following
                 lagging += [f"{name} lags on {node}" for node in group.nodes if node not in (entry.owner, *listed)]
         return lagging

@@ -33,6 +33,12 @@ WIRE = [
         b'j["Ask",["n1:1","accept-loss","web","n2","3",[],"old",{"pool tank":["a","b"]}]]',
     ),
     (
+        requests.AcceptDataLoss("web", "n2", 3, {}, replica=True),
+        b'j["Ask",["n1:1","accept-replica-loss","web","n2","3",[],"old"]]',
+    ),
+    (requests.PauseReplica("web"), b'j["Ask",["n1:1","replica-pause","web","","",[],"old"]]'),
+    (requests.PauseReplica("web", paused=False), b'j["Ask",["n1:1","replica-resume","web","","",[],"old"]]'),
+    (
         requests.OnlineGroups({"db": "", "web": "n2"}, "n3"),
         b'j["Ask",["n1:1","online-each","db,web",",n2","n3",[],"old"]]',
     ),

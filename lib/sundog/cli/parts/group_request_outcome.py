@@ -130,10 +130,13 @@ def aborted_stop(goal: GroupGoal, now: Optional[Entry]) -> Optional[GoalOutcome]
     # A request to bring the group online on another node is a move.
     verb = "offline" if goal.request in ("offline", "restart") else "move"
     node = f" --node {goal.node}" if goal.node else ""
+    remedy = f"end the blocking processes, or run: sundog group {verb} {goal.group}{node} --force"
+    if cause_of(now).get("node"):
+        remedy = "see 'sundog replica list', and repeat the command when the replica has caught up"
     return GoalOutcome(
         False,
         f"{goal.group} stays online on {now['owner']}: {cause_of(now).get('detail', '')}",
-        f"end the blocking processes, or run: sundog group {verb} {goal.group}{node} --force",
+        remedy,
         cause_codes.STOP_ABORTED,
     )
 

@@ -66,6 +66,8 @@ ENCODING: Mapping[str, str] = {
     codes.NODE_BARRED: "{node} is kept from its disks: {detail}",
     codes.NODE_REBOOTED: "{node} has booted again: what ran there before is gone",
     codes.SPLIT_BRAIN: "it was active on two nodes; look at its data, then: sundog group online {group}",
+    codes.FINAL_ROUND_FAILED: "switchover aborted: its last writes could not be sent to {node}",
+    codes.SOURCE_UNKNOWN: "quorum was forced, so another node may have newer data",
     codes.ADOPTED: "found so when the daemon started",
     codes.OTHER: "{detail}",
     codes.RESOURCE_FAILED: "{finding}",

@@ -479,12 +479,16 @@ class GroupAgent:
             self._held_stops = groups
             self._reconciled = None
 
-    def abort_held_stop(self, group: str, reason: str) -> list[Effect]:
+    def abort_held_stop(self, group: str, target: str, reason: str) -> list[Effect]:
         """Abort a graceful stop that has not begun. The leader learns of it as of a stop that was blocked."""
-        finding = Cause(codes.OTHER, detail=reason)
+        finding = Cause(codes.OTHER, target, detail=reason)
         self._set_record(group, replace(self.local[group], state=STOP_ABORTED, finding=finding))
         text = f"stop of group {group} aborted on {self.name}: {reason}"
-        return [JournalMessage("GROUP-KEPT", "warning", text, group, self.name, finding.with_code(codes.STOP_ABORTED))]
+        return [
+            JournalMessage(
+                "GROUP-KEPT", "warning", text, group, self.name, finding.with_code(codes.STOP_ABORTED, target)
+            )
+        ]
 
     def self_fence(self, reason: str) -> list[Effect]:
         """Reset this host at once if a group is active.

@@ -11,13 +11,12 @@ from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.core.group import exclusive_resources
-from sundog.core.lead import cluster_stop
+from sundog.core.lead import cluster_stop, forgotten_copies
 from sundog.core.ledger import forced_quorum_generations, formats
 from sundog.core.ledger.forced_quorum_generations import ForcedQuorum
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.ledger.timeouts import Timeouts
 from sundog.core.messages.frames import Block
-from sundog.core.replica import forgotten_copies
 from sundog.core.vote import paxos, voters
 
 #: Number of timeouts for which every survivor must have run without a leader.

@@ -23,6 +23,7 @@ from sundog.core.lead import (
     failure_clearing,
     fencing,
     forced_quorum,
+    forgotten_copies,
     maintenance,
     node_removal,
     operator_requests,
@@ -53,7 +54,6 @@ from sundog.core.placement import (
 )
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
-from sundog.core.replica import forgotten_copies
 from sundog.core.vote import ping_tie_breaker, voter_changes, voters
 
 #: A node that has been silent for this fraction of the timeout gets no group. A new leader waits _SETTLE_BEATS
@@ -287,15 +287,13 @@ def _admit_nodes(view: LeaderView, draft: PlanDraft) -> None:
         if isinstance(decision, Refused):
             draft.effects += _refuse_join(view, draft.ledger, node, decision)
         elif decision is None and view.now < view.peers.unresponsive_at(node, beat.boot_id):
-            is_restored = join.is_restored(node, beat.boot_id, beat.incarnation, draft.ledger)
-            if is_restored:
+            if join.is_restored(node, beat.boot_id, beat.incarnation, draft.ledger):
+                draft.ledger = forgotten_copies.without_copies_of(node, draft.ledger)
                 draft.ledger = voter_changes.with_distrusted(draft.ledger, {node: draft.ledger.voters.get(node, "")})
             draft.ledger = draft.ledger.with_member(node, Member(beat.boot_id, beat.incarnation, beat.hostid))
             for group, entry in draft.ledger.groups.items():
                 if entry.owner == node and entry.state != OFFLINE and entry.boot_id != beat.boot_id:
                     draft.put(group, state_transitions.release_from_owner(entry, Cause(codes.NODE_REBOOTED, node)))
-            if is_restored:
-                draft.ledger = forgotten_copies.without_copies_of(node, draft.ledger)
 
 
 def _refuse_join(view: LeaderView, ledger: Ledger, node: str, refused: Refused) -> list[Effect]:

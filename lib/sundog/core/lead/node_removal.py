@@ -12,14 +12,13 @@ from dataclasses import replace
 from typing import Optional, Sequence
 
 from sundog.core.cause import codes
-from sundog.core.lead import maintenance, operator_requests
+from sundog.core.lead import forgotten_copies, maintenance, operator_requests
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import Departure, LeaderView, PlanDraft
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, Ledger, truncate_reason
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import ApplyConfiguration, PrepareRemoval
 from sundog.core.placement import group_placement
-from sundog.core.replica import forgotten_copies
 from sundog.core.vote import voter_changes, voters
 
 #: Stands for the configuration without the nodes, whose digest is not known before it is applied.

@@ -8,13 +8,12 @@ new installation has a new store ID, which core/vote/voter_changes.py adds by an
 from dataclasses import replace
 from typing import Optional
 
-from sundog.core.lead import fence_requests, node_removal
+from sundog.core.lead import fence_requests, forgotten_copies, node_removal
 from sundog.core.lead.operator_requests import RequestOutcome
 from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.requests import ReplaceNode
 from sundog.core.recovery import failure_records
-from sundog.core.replica import forgotten_copies
 from sundog.core.vote import voter_changes, voters
 
 

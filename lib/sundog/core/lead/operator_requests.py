@@ -12,6 +12,7 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import exclusive_resources
+from sundog.core.lead import forgotten_copies
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.maintenance import find_drain, find_suspension
@@ -42,7 +43,6 @@ from sundog.core.placement import (
     state_transitions,
 )
 from sundog.core.recovery import failure_records
-from sundog.core.replica import forgotten_copies
 from sundog.core.vote import voter_changes, voters
 
 

@@ -72,6 +72,19 @@ def nodes_handing_over(view: LeaderView, ledger: Ledger) -> frozenset[str]:
     )
 
 
+def pending_final_rounds(node: str, ledger: Ledger) -> list[str]:
+    """Return the replicated groups whose final round the node has yet to send or receive."""
+    return [
+        name
+        for name, entry in ledger.groups.items()
+        if entry.state in (STOPPING, OFFLINE)
+        and entry.replica is not None
+        and entry.replica.source
+        and not entry.replica.is_final_over
+        and node in (entry.replica.source, *entry.replica.following)
+    ]
+
+
 def answer_shutdown_query(
     request: QueryShutdown, view: LeaderView, ledger: Ledger, present: voter_changes.VoterPresence
 ) -> RequestOutcome:
@@ -83,16 +96,9 @@ def answer_shutdown_query(
         entry.owner == request.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()
     ):
         return RequestOutcome(ledger, True, f"{request.node} has just been assigned a group")
-    for name, entry in ledger.groups.items():
-        record = entry.replica
-        if (
-            record is not None
-            and record.source
-            and entry.state in (STOPPING, OFFLINE)
-            and not record.is_final_over
-            and request.node in (record.source, *record.following)
-        ):
-            return RequestOutcome(ledger, True, f"the final round of group {name} has not been sent yet")
+    unsent = pending_final_rounds(request.node, ledger)
+    if unsent:
+        return RequestOutcome(ledger, True, f"the final round of group {unsent[0]} has not been sent yet")
     if not others:
         return RequestOutcome(ledger, True, "")
     if not voters.has_quorum(voters.active_sets(ledger, {}), staying):

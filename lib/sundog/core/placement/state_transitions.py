@@ -110,7 +110,7 @@ def apply_report(entry: GroupEntry, report: GroupReport, current: bool, resets: 
     if entry.state in (STARTING, ONLINE) and report.state in ("failed", "stop-failed"):
         return _record_failure(replace(entry, state=STOPPING), report, entry.state == ONLINE)
     if current and entry.state == STOPPING and entry.graceful and report.state == "kept":
-        aborted = Cause(codes.STOP_ABORTED, detail=report.reason)
+        aborted = Cause(codes.STOP_ABORTED, report.finding.node, detail=report.reason)
         return replace(entry, state=ONLINE, wanted=ONLINE, target=None).with_causes(aborted)
     if entry.state == STOPPING and report.state == "stop-failed" and current:
         code = codes.STOP_FAILED_RESET if resets else codes.STOP_FAILED

@@ -20,8 +20,6 @@ UNKNOWN_LAG = float("inf")
 _SLOWEST_CLOCK = 0.95
 #: A standby is dropped this fraction of the timeout before a lease would have to wait for that.
 _EARLY_FRACTION = 0.3
-#: The time that a round is assumed to take at least.
-_ROUND_S = 0.5
 
 
 def worst_loss_s(lag_s: float, lease_s: float) -> float:
@@ -29,14 +27,9 @@ def worst_loss_s(lag_s: float, lease_s: float) -> float:
     return lag_s / _SLOWEST_CLOCK + lease_s
 
 
-def smallest_max_loss_s(every_s: float, timeout_s: float) -> float:
-    """Return the smallest `max_loss` at which a standby with fast rounds stays in step."""
-    return worst_loss_s(every_s + _ROUND_S, timeout_s) + _EARLY_FRACTION * timeout_s
-
-
 def is_safely_within(max_loss_s: float, lag_s: float, wait_s: float, timeout_s: float) -> bool:
     """Return whether a standby may be in step at this lag. `wait_s` is the longest lease that may be valid."""
-    return worst_loss_s(lag_s, wait_s) + _EARLY_FRACTION * timeout_s <= max_loss_s
+    return worst_loss_s(lag_s, lease_with_margin_s(wait_s, timeout_s)) <= max_loss_s
 
 
 def current_lag_s(entry: GroupEntry, standby: str, beat: Optional[ReplicaBeat], report: Optional[GroupReport]) -> float:

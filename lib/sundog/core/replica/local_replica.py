@@ -30,6 +30,13 @@ _LONGEST_CATCH_UP_S = 600.0
 _NO_ROUND = AcknowledgedRound()
 
 
+def role_of(node: str, source: str, has_taken_over: bool) -> str:
+    """Return a node's role (rule 20). A new source neither receives nor sends until its takeover is complete."""
+    if source == node:
+        return replicas.SOURCE if has_taken_over else replicas.NO_ROLE
+    return replicas.STANDBY if source else replicas.NO_ROLE
+
+
 class LocalReplica:
     """The state of one group's replica during one run of the coordinator. `run` is unique to that run.
 
@@ -110,18 +117,16 @@ class LocalReplica:
         return self._was_online or (status is not None and status.copy.was_source)
 
     def build_order(self) -> ReplicaOrder:
-        """Return the order for the service (rule 20)."""
+        """Return the order for the service."""
         record = self._record
-        order = ReplicaOrder(self._group, replicas.NO_ROLE, record.source, self._entry.epoch, self._peers, record.base)
-        if record.source not in ("", self._node):
-            return replace(order, role=replicas.STANDBY, is_paused=record.paused)
-        if not record.source or not self._has_taken_over:
-            return order
+        role = role_of(self._node, record.source, self._has_taken_over)
+        order = ReplicaOrder(self._group, role, record.source, self._entry.epoch, self._peers, record.base)
+        if role != replicas.SOURCE:
+            return replace(order, is_paused=record.paused)
         is_catching_up = self._catch_up_since is not None
         final = self._final
         return replace(
             order,
-            role=replicas.SOURCE,
             is_active=self._is_active,
             is_paused=record.paused and not is_catching_up,
             is_catching_up=is_catching_up,
@@ -153,9 +158,9 @@ class LocalReplica:
         waited_s = 0.0 if self._catch_up_since is None else now - self._catch_up_since
         fault = self._acknowledged(target).fault
         if fault and waited_s >= timeout_s:
-            return f"replication to {target} fails ({fault}); see 'sundog replica list'"
+            return f"replication to {target} fails ({fault})"
         if waited_s >= self._patience_s(timeout_s, _LONGEST_CATCH_UP_S):
-            return f"the replica on {target} did not catch up; see 'sundog replica list'"
+            return f"the replica on {target} did not catch up"
         return ""
 
     def _continue_final(self, now: float, ledger: Ledger, timeout_s: float) -> None:

@@ -11,6 +11,7 @@ node of a later round sees that the earlier ones are silent.
 import asyncio
 from typing import AbstractSet, Callable, NamedTuple, Optional, Sequence
 
+from sundog.core.lead.vote_handover import pending_final_rounds
 from sundog.core.ledger.ledger import OFFLINE
 from sundog.core.messages.requests import QueryShutdown
 from sundog.core.vote import voters
@@ -60,10 +61,14 @@ def shutdown_round(view: ShutdownView) -> int:
 
 
 async def keep_voting_while_needed(daemon: Coordinator) -> None:
-    """Return when no node needs this node's vote, or at the latest after half of `protection.shutdown`."""
+    """Return when no node needs this node's vote or its part in a final round, or at the latest after half of
+    `protection.shutdown`.
+    """
     until = daemon.loop.time() + daemon.cluster.protection.shutdown_s / 2
     logged = False
-    while _shutdown_view(daemon).owners and daemon.loop.time() < until:
+    while (
+        _shutdown_view(daemon).owners or pending_final_rounds(daemon.name, daemon.node.ledger)
+    ) and daemon.loop.time() < until:
         await hand_over_groups(daemon)  # a group may just have been assigned to this node
         try:
             reason = await _query_leader(daemon)

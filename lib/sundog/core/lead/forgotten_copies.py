@@ -11,13 +11,16 @@ from sundog.core.placement import state_transitions
 
 
 def without_copies_of(node: str, ledger: Ledger) -> Ledger:
-    """Return the ledger that no longer counts on any copy of a node that was removed, replaced or restored."""
+    """Return the ledger that no longer counts on any copy of a node that was removed, replaced or restored.
+
+    No group may be active on the node.
+    """
     entries = {}
     for name, entry in ledger.groups.items():
         record = entry.replica
         if record is not None:
             record = record.without_standby(node)
-            if entry.state == OFFLINE and (record.source == node or (not record.source and entry.epoch)):
+            if record.source == node or (not record.source and entry.epoch):
                 record = replace(record, source="", basis=replicas.SOURCE_GONE, is_original=False)
             entries[name] = replace(entry, replica=record)
     return ledger.with_groups(entries) if entries else ledger
