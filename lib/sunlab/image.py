@@ -100,7 +100,7 @@ COMMANDS.update(
     }
 )
 COMMANDS.update({"usr/bin/df": "df", "usr/bin/kstat": "kstat", "usr/bin/pgrep": "pgrep", "usr/sbin/swap": "swap"})
-COMMANDS.update({"usr/sbin/stmfadm": "stmfadm", "usr/sbin/itadm": "itadm", "usr/lib/sunlab/zfs-fuse/zvol": "zvol"})
+COMMANDS.update({"usr/sbin/stmfadm": "stmfadm", "usr/sbin/itadm": "itadm"})
 COMMANDS.update({f"usr/sbin/{name}": "useradd" for name in ("useradd", "usermod", "roleadd", "rolemod")})
 COMMANDS.update({f"usr/bin/{name}": name for name in ("pkg", "pkgrepo", "pkgsend", "pkgrecv")})
 COMMANDS["usr/lib/sunlab/credentials"] = "credentials"
@@ -165,15 +165,23 @@ def _install_lab(image: Path) -> None:
     _add_door_client(image)
     add_fork_model(image)
     standin.install(image)
-    for name in ("zpool", "zfs"):
-        real = image / f"usr/lib/sunlab/zfs-fuse/{name}"
-        real.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy2(f"/usr/sbin/{name}", real)
-    write_script(image / "usr/lib/sunlab/zfs-fuse/share", LAUNCHER.format(python=SYSTEM_PYTHON, name="zfs"))
+    add_zfs_commands(image)
     (image / "usr/lib/sunlab/procps").mkdir()
     shutil.copy2("/usr/bin/pgrep", image / "usr/lib/sunlab/procps/pgrep")
     (image / "usr/sbin/sh").symlink_to("/usr/bin/dash")
     precompile(SYSTEM_PYTHON, image / "usr/lib/sunlab/lib")
+
+
+def add_zfs_commands(image: Path) -> None:
+    """Install the commands of zfs-fuse, and the parts with which the lab's zfs and zpool correct them."""
+    folder = image / "usr/lib/sunlab/zfs-fuse"
+    folder.mkdir(parents=True, exist_ok=True)
+    for name in ("zpool", "zfs"):
+        shutil.copy2(f"/usr/sbin/{name}", folder / name)
+    for name, module in (("share", "zfs"), ("zvol", "zvol"), ("additions", "zfs_additions")):
+        write_script(folder / name, LAUNCHER.format(python=SYSTEM_PYTHON, name=module))
+    source = HERE / "storage/zfs_fuse_shim.c"
+    subprocess.run(["gcc", "-shared", "-fPIC", "-Wall", "-o", str(folder / "shim.so"), str(source)], check=True)
 
 
 def _add_door_client(image: Path) -> None:

@@ -32,6 +32,8 @@ class Platform:
     sorts_chosen_columns = False  # svcs -o sorts its rows as svcs does; otherwise they are unsorted
     stime_width = 8  # svcs: 8 shows the time, the month and day, or the year; wider shows an ISO date and time
     messages = "http://illumos.org/msg/"
+    zfs_holds_options = "rH"  # -H is not known to exist on Solaris
+    zfs_hold_time = "%a %b %e %k:%M %Y"
     tells_suspended = False  # zpool shows SUSPENDED while I/O is blocked; otherwise the state of the devices
     anet = False  # `zonecfg create` without -b adds an automatic network interface
     zone_instances = False  # each installed zone has an instance svc:/system/zones/zone:NAME, of svc.zones
@@ -74,6 +76,8 @@ class Solaris(Platform):
     sorts_chosen_columns = True
     stime_width = 19
     messages = "http://support.oracle.com/msg/"
+    zfs_holds_options = "r"
+    zfs_hold_time = "%a %b %e %H:%M:%S %Y"
     tells_suspended = True
     anet = True
     zone_instances = True

@@ -14,6 +14,8 @@ from sunlab.fs import mount_table
 from sunlab.storage import datasets, devices, multihost, shares, smbserver, unmount_wait, zpool_output
 
 ZFS_FUSE_ZPOOL = "/usr/lib/sunlab/zfs-fuse/zpool"
+#: With this environment, an import mounts nothing (storage/zfs_fuse_shim.c).
+WITHOUT_MOUNTS = {"LD_PRELOAD": "/usr/lib/sunlab/zfs-fuse/shim.so", "SUNLAB_ZFS_SKIP": "mount"}
 UMOUNT = "/bin/umount"
 OPEN_VOLUMES = "/run/stmf/open"
 
@@ -33,11 +35,11 @@ class ZpoolResult:
         return self.status
 
 
-def run(*argv: str, program: str = ZFS_FUSE_ZPOOL) -> ZpoolResult:
+def run(*argv: str, program: str = ZFS_FUSE_ZPOOL, variables: dict[str, str] | None = None) -> ZpoolResult:
     """Run a program until it exits. Its outputs go to in-memory files, so there are no pipes to drain."""
     outputs = [os.memfd_create("zpool"), os.memfd_create("zpool")]
     actions = [(os.POSIX_SPAWN_DUP2, outputs[0], 1), (os.POSIX_SPAWN_DUP2, outputs[1], 2)]
-    pid = posix.posix_spawn(program, [program, *argv], os.environ, file_actions=actions)
+    pid = posix.posix_spawn(program, [program, *argv], {**os.environ, **(variables or {})}, file_actions=actions)
     _, status = os.waitpid(pid, 0)
     texts = [os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode(errors="replace") for descriptor in outputs]
     for descriptor in outputs:
@@ -106,15 +108,12 @@ def import_one(name: str, rest: list[str], forwarded: list[str], opts: dict[str,
     if multihost.needs_activity_check(record) and not is_imported(name) and multihost.is_active(record):
         sys.stderr.write(multihost.refusal_message(name, record, "f" in opts))
         return 1
-    result = run("import", *forwarded, name, *rest)
+    result = run("import", *forwarded, name, *rest, variables=WITHOUT_MOUNTS if "N" in opts else None)
     if result.status and "cannot mount" not in result.err and "exportfs" not in result.err:
         result.err = zpool_output.convert_import_error(result.err, here.multihost)
         return result.print_output()
     pool = (rest or [record.get("pool") or pool_name(name)])[0]
-    if "N" in opts:
-        unmount_pools([pool])
-        result.err = ""
-    else:
+    if "N" not in opts:
         filesystems = datasets.filesystems_of_pool(pool)
         for dataset in datasets.not_mounted_by_import(filesystems):
             run("unmount", dataset.name, program=datasets.ZFS)

@@ -10,8 +10,8 @@ import struct
 import sys
 
 from sunlab.spawn import run
+from sunlab.storage.zfs_ioctl import SOCKET
 
-SOCKET = "/run/zfs/zfs_socket"
 MOUNT = 6  # MOUNT_REQ of zfsfuse_cmdtype_t
 NOT_LEGACY_MESSAGE = """filesystem '{name}' cannot be mounted using 'mount -F zfs'
 Use 'zfs set mountpoint={place}' instead.
