@@ -56,7 +56,9 @@ def list_holds(argv: list[str]) -> int:
             except OSError as error:
                 status = report("get holds for", snapshot, error)
                 continue
-            rows += [[snapshot, tag, time.strftime(here.zfs_hold_time, time.localtime(at))] for tag, at in holds.items()]
+            rows += [
+                [snapshot, tag, time.strftime(here.zfs_hold_time, time.localtime(at))] for tag, at in holds.items()
+            ]
     print_table(rows, ("-H", "") in options)
     return status
 

@@ -8,13 +8,11 @@ from __future__ import annotations
 
 import enum
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Callable, Mapping, Optional, Protocol, Sequence
+from typing import Callable, Mapping, Optional, Protocol, Sequence
 
 from sundog.errors import SundogError
+from sundog.replication.model import Tree
 from sundog.system.run import never_cancelled
-
-if TYPE_CHECKING:
-    from sundog.replication.model import Tree
 
 #: Returns True once the caller has given up a transfer.
 IsCancelled = Callable[[], bool]
@@ -29,8 +27,8 @@ class ZfsFailure(str, enum.Enum):
     BUSY = "busy"  # in use, held, being received, or with the state of an interrupted receive
     HAS_DEPENDENTS = "has-dependents"  # clones or children; for a rollback, later snapshots or bookmarks
     NO_SPACE = "no-space"  # the pool is full, or a quota is reached
-    MODIFIED = "modified"  # the target of a receive has changed since its latest snapshot
-    WRONG_BASE = "wrong-base"  # the base is not the target's latest snapshot, or no ancestor of the sent snapshot
+    MODIFIED = "modified"  # the target of a receive has changed since the base
+    WRONG_BASE = "wrong-base"  # the target lacks the base, or the base is no ancestor of the sent snapshot
     BROKEN_STREAM = "broken-stream"  # the stream ended early or is damaged, or its reader has gone
     CANNOT_RESUME = "cannot-resume"  # the token is useless: call `abort_receive` on the standby
     KEY = "key"  # an encryption key is not loaded, or does not match
@@ -102,7 +100,11 @@ class Zfs(Protocol):
         """
 
     def read_tree(self, dataset: str) -> Tree:
-        """Return a dataset with its descendants. The tree is empty if the pool is imported but lacks the dataset."""
+        """Return a dataset with its descendants. The tree is empty if the pool is imported but lacks the dataset.
+
+        Properties with a neutral value, such as canmount=on or quota=none, are left out. A dataset's `written` counts
+        only what has reached the disk, whereas a snapshot's is exact.
+        """
 
     def read_space(self, dataset: str) -> DatasetSpace: ...
 
@@ -139,7 +141,7 @@ class Zfs(Protocol):
     def promote(self, dataset: str) -> None: ...
 
     def rename(self, dataset: str, new_name: str) -> None:
-        """Rename a dataset, even if it has zoned=on. The new parent must exist."""
+        """Rename a snapshot, or a dataset even if it has zoned=on. The new parent must exist."""
 
     def rollback(self, snapshot: str) -> None:
         """Discard the changes since a dataset's latest snapshot. No snapshot is ever destroyed."""

@@ -1,0 +1,289 @@
+"""The ZFS adapter that uses only the zfs and zpool commands. interface.py describes each method."""
+
+import base64
+import tempfile
+from collections import defaultdict
+from typing import Optional, Sequence
+
+from sundog.replication.model import Tree
+from sundog.replication.zfs import mount_guard, resume_tokens
+from sundog.replication.zfs.dialect import ZfsDialect
+from sundog.replication.zfs.interface import (
+    DatasetSpace,
+    IsCancelled,
+    Properties,
+    SendRequest,
+    ZfsCapabilities,
+    ZfsError,
+    ZfsFailure,
+)
+from sundog.replication.zfs.invocation import (
+    TIMEOUT_S,
+    call_zfs,
+    call_zfs_for_each,
+    call_zfs_with_stream,
+    check_name,
+    check_property,
+)
+from sundog.replication.zfs.tree_reader import NEUTRAL_VALUES, TreeReader
+from sundog.solaris.storage import zpool
+from sundog.system.run import CommandFailed, never_cancelled, run
+
+SNAPSHOTS_PER_COMMAND = 100
+_MISSING = ("does not exist", "could not find any snapshots")
+
+
+class CommandZfs:
+    def __init__(self, dialect: ZfsDialect) -> None:
+        self._dialect = dialect
+        self._reader = TreeReader(dialect)
+        self._resuming_pools: set[str] = set()
+
+    @property
+    def capabilities(self) -> ZfsCapabilities:
+        return self._dialect.capabilities
+
+    def import_pool(self, pool: str) -> None:
+        listed = run([zpool.ZPOOL, "list", "-H", "-o", "cachefile,bootfs", check_name(pool)], timeout_s=TIMEOUT_S)
+        if listed.ok:
+            cachefile, bootfs = listed.out.rstrip("\n").split("\t")
+            if bootfs != "-":
+                raise ZfsError(ZfsFailure.UNSUPPORTED, "replicate in the boot pool", pool)
+            if cachefile != "none":
+                zpool.uncache_pool(run, pool)
+            return
+        if "no such pool" not in listed.said:
+            raise CommandFailed(listed)
+        result = run([zpool.ZPOOL, "import", "-N", "-o", "cachefile=none", pool], timeout_s=TIMEOUT_S)
+        # The replication service and a start method may import at the same time.
+        if not result.ok and pool not in zpool.list_imported(run):
+            raise zpool.import_error(pool, result, force=False)
+
+    def read_tree(self, dataset: str) -> Tree:
+        tree = self._reader.read(check_name(dataset))
+        if not _find_guard_notes(tree):
+            return tree
+        with mount_guard.LOCK:
+            mount_guard.restore(_find_guard_notes(self._reader.read(dataset)))
+            return self._reader.read(dataset)
+
+    def read_space(self, dataset: str) -> DatasetSpace:
+        output = call_zfs("read", dataset, "get", "-Hp", "-o", "value", "used,available,usedbysnapshots", dataset)
+        return DatasetSpace(*(int(value) if value.isdigit() else 0 for value in output.split()))
+
+    def create(self, dataset: str, properties: Optional[Properties] = None) -> None:
+        options = _property_options({"canmount": "off", **(properties or {})})
+        call_zfs("create", dataset, "create", *options, check_name(dataset))
+
+    def snapshot(self, snapshot: str, *, recursive: bool = False, properties: Optional[Properties] = None) -> None:
+        options = [*(["-r"] if recursive else []), *_property_options(properties or {})]
+        call_zfs("create the snapshot", snapshot, "snapshot", *options, check_name(snapshot, "@"))
+
+    def destroy_snapshots(self, snapshots: Sequence[str]) -> None:
+        by_dataset = defaultdict(list)
+        for snapshot in snapshots:
+            dataset, _, name = check_name(snapshot, "@").partition("@")
+            by_dataset[dataset].append(name)
+        count = SNAPSHOTS_PER_COMMAND if self._dialect.takes_lists else 1
+        operands = [
+            f"{dataset}@{','.join(names[first : first + count])}"
+            for dataset, names in by_dataset.items()
+            for first in range(0, len(names), count)
+        ]
+        call_zfs_for_each("destroy", operands, "destroy", harmless=_MISSING)
+
+    def destroy(self, dataset: str, *, recursive: bool = False) -> None:
+        call_zfs("destroy", dataset, "destroy", *(["-r"] if recursive else []), check_name(dataset))
+
+    def hold(self, tag: str, snapshots: Sequence[str]) -> None:
+        names = [check_name(snapshot, "@") for snapshot in snapshots]
+        call_zfs_for_each("hold", names, "hold", tag, harmless=("tag already exists",))
+
+    def release(self, tag: str, snapshots: Sequence[str]) -> None:
+        names = [check_name(snapshot, "@") for snapshot in snapshots]
+        call_zfs_for_each("release", names, "release", tag, harmless=("no such tag", *_MISSING))
+
+    def bookmark(self, snapshot: str, bookmark: str) -> None:
+        call_zfs("create the bookmark", bookmark, "bookmark", check_name(snapshot, "@"), check_name(bookmark, "#"))
+
+    def destroy_bookmark(self, bookmark: str) -> None:
+        if self.capabilities.has_bookmarks:
+            call_zfs("destroy", bookmark, "destroy", check_name(bookmark, "#"), harmless=_MISSING)
+
+    def clone(self, snapshot: str, dataset: str) -> None:
+        origin = check_name(snapshot, "@").partition("@")[0]
+        if call_zfs("read", origin, "get", "-H", "-o", "value", "type", origin).strip() == "volume":
+            call_zfs("create the clone", dataset, "clone", snapshot, check_name(dataset))
+            return
+        with mount_guard.LOCK:
+            options = _property_options({"canmount": "off", mount_guard.NOTE: "canmount=on"})
+            call_zfs("create the clone", dataset, "clone", *options, snapshot, check_name(dataset))
+            mount_guard.restore({dataset: "canmount=on"})
+
+    def promote(self, dataset: str) -> None:
+        call_zfs("promote", dataset, "promote", check_name(dataset))
+
+    def rename(self, dataset: str, new_name: str) -> None:
+        separator = "@" if "@" in dataset else ""
+        names = (check_name(dataset, separator), check_name(new_name, separator))
+        states = [] if separator else mount_guard.read_dependents(dataset)
+        with mount_guard.guard_mounts(dataset, states, new_name=new_name):
+            call_zfs("rename", dataset, "rename", *names)
+
+    def rollback(self, snapshot: str) -> None:
+        call_zfs("roll back to", snapshot, "rollback", check_name(snapshot, "@"))
+
+    def set_properties(self, name: str, properties: Properties) -> None:
+        check_name(name, "@" if "@" in name else "")
+        guarded = {prop: value for prop, value in properties.items() if mount_guard.affects_mounts(prop)}
+        zoned = guarded.pop("zoned", None)
+        self._set(name, {prop: value for prop, value in properties.items() if not mount_guard.affects_mounts(prop)})
+        if guarded:
+            adds_share = any(prop != "mountpoint" for prop in guarded)
+            with mount_guard.guard_mounts(name, mount_guard.read_mount_states(name), adds_share=adds_share):
+                self._set(name, guarded)
+        if zoned is not None:
+            with mount_guard.guard_mounts(name, mount_guard.read_mount_states(name), lifts_zoned=False):
+                self._set(name, {"zoned": zoned})
+
+    def _set(self, name: str, properties: Properties) -> None:
+        settings = [_format_setting(prop, value) for prop, value in properties.items()]
+        commands = [settings] if settings and self._dialect.takes_lists else [[setting] for setting in settings]
+        for arguments in commands:
+            call_zfs("set a property of", name, "set", *arguments, name)
+
+    def clear_property(self, name: str, prop: str) -> None:
+        check_name(name, "@" if "@" in name else "")
+        if prop in NEUTRAL_VALUES:
+            self._set(name, {prop: NEUTRAL_VALUES[prop]})
+        elif prop == "keylocation":
+            self._set(name, {prop: "prompt"})
+        else:
+            states = mount_guard.read_mount_states(name) if mount_guard.affects_mounts(prop) else []
+            adds_share = prop.startswith("share")
+            with mount_guard.guard_mounts(name, states, adds_share=adds_share, lifts_zoned=prop != "zoned"):
+                call_zfs("clear a property of", name, "inherit", check_property(prop), name)
+
+    def unmount(self, dataset: str) -> None:
+        call_zfs("unmount", dataset, "unmount", check_name(dataset), harmless=("not currently mounted",))
+
+    def load_keys(self, dataset: str) -> None:
+        if not self._dialect.encryption_property:
+            return
+        pool = check_name(dataset).partition("/")[0]
+        columns = "name,keystatus" if self._dialect.is_solaris else "name,keystatus,encryptionroot,keylocation"
+        output = call_zfs("list", pool, "list", "-H", "-r", "-t", "filesystem,volume", "-o", columns, pool)
+        rows = {row[0]: row for row in (line.split("\t") for line in output.splitlines())}
+        locked = [
+            row for name, row in rows.items() if mount_guard.is_within(name, dataset) and "unavailable" in row[1:2]
+        ]
+        if self._dialect.is_solaris:
+            if locked:
+                call_zfs("load the key of", dataset, "key", "-l", "-r", dataset)
+            return
+        locations = {name: row[3] for name, row in rows.items() if "://" in row[-1]}
+        for root in dict.fromkeys(row[2] for row in locked):
+            holders = [name for name in locations if mount_guard.is_within(root, name)]
+            if not holders:
+                raise ZfsError(ZfsFailure.KEY, "load the key of", root, "its keylocation is prompt")
+            location = locations[max(holders, key=len)]
+            call_zfs("load the key of", root, "load-key", "-L", location, root, harmless=("already loaded",))
+
+    def send_size(self, request: SendRequest) -> Optional[int]:
+        # illumos has no dry run from a bookmark.
+        if not self.capabilities.can_estimate_size or "#" in (request.base or ""):
+            return None
+        output = call_zfs("estimate the size of", request.snapshot, "send", "-nP", *self._send_arguments(request))
+        sizes = [line.split("\t")[-1] for line in output.splitlines() if line.startswith(("full\t", "incremental\t"))]
+        return sum(int(size) for size in sizes if size.isdigit())
+
+    def send(self, request: SendRequest, fd: int, is_cancelled: IsCancelled = never_cancelled) -> None:
+        arguments = ["send", *self._send_arguments(request)]
+        if request.resume_token and self._dialect.is_solaris:
+            self._resume_on_solaris(request, arguments, fd, is_cancelled)
+        else:
+            call_zfs_with_stream("send", request.snapshot, arguments, is_cancelled, stdout=fd)
+
+    def _send_arguments(self, request: SendRequest) -> list[str]:
+        self._check_request(request)
+        if request.resume_token and not self._dialect.is_solaris:
+            return ["-t", request.resume_token]
+        options = self._dialect.raw_send_options if request.is_encrypted else self._dialect.send_options
+        base = ["-i", request.base] if request.base else []
+        return [*(["-C"] if request.resume_token else []), *options, *base, request.snapshot]
+
+    def _check_request(self, request: SendRequest) -> None:
+        check_name(request.snapshot, "@")
+        if request.base:
+            check_name(request.base, "#" if "#" in request.base else "@")
+        if request.is_encrypted and not self.capabilities.can_send_raw:
+            raise ZfsError(ZfsFailure.UNSUPPORTED, "send encrypted data as stored from", request.snapshot)
+        if request.resume_token and not self.capabilities.can_resume:
+            raise ZfsError(ZfsFailure.CANNOT_RESUME, "resume sending", request.snapshot)
+
+    def _resume_on_solaris(
+        self, request: SendRequest, arguments: list[str], fd: int, is_cancelled: IsCancelled
+    ) -> None:
+        """Oracle does not document the messages for a useless checkpoint, so any unknown error counts as one."""
+        try:
+            with tempfile.TemporaryFile() as checkpoint:
+                checkpoint.write(base64.b64decode(request.resume_token or ""))
+                checkpoint.seek(0)
+                call_zfs_with_stream(
+                    "send", request.snapshot, arguments, is_cancelled, stdin=checkpoint.fileno(), stdout=fd
+                )
+        except ValueError as error:
+            raise ZfsError(ZfsFailure.CANNOT_RESUME, "resume sending", request.snapshot) from error
+        except ZfsError as error:
+            if error.failure in (ZfsFailure.CANCELLED, ZfsFailure.BROKEN_STREAM, ZfsFailure.SUSPENDED):
+                raise
+            raise ZfsError(ZfsFailure.CANNOT_RESUME, "resume sending", request.snapshot, error.said) from error
+
+    def receive(
+        self, snapshot: str, fd: int, is_cancelled: IsCancelled = never_cancelled, *, origin: Optional[str] = None
+    ) -> None:
+        options = ["-u"]
+        if self._can_save_partial_state(check_name(snapshot, "@")):
+            # Without -o origin, zfs takes any snapshot of the pool that has the right GUID.
+            options += ["-s", *(["-o", f"origin={check_name(origin, '@')}"] if origin else [])]
+        call_zfs_with_stream("receive", snapshot, ["receive", *options, snapshot], is_cancelled, stdin=fd)
+
+    def _can_save_partial_state(self, name: str) -> bool:
+        """Return whether `receive -s` works. It needs a pool feature. Solaris saves the state without being asked."""
+        if self._dialect.is_solaris or not self.capabilities.can_resume:
+            return False
+        pool = name.partition("/")[0]
+        if pool not in self._resuming_pools:
+            query = [zpool.ZPOOL, "get", "-H", "-o", "value", "feature@extensible_dataset", pool]
+            if run(query, timeout_s=TIMEOUT_S).out.strip() in ("enabled", "active"):
+                self._resuming_pools.add(pool)
+        return pool in self._resuming_pools
+
+    def abort_receive(self, dataset: str) -> None:
+        action = "discard the interrupted receive of"
+        check_name(dataset)
+        if not self.capabilities.can_resume:
+            return
+        if self._dialect.is_solaris:
+            incomplete = resume_tokens.list_solaris_incomplete(dataset).get(dataset)
+            if incomplete:
+                call_zfs(action, dataset, "destroy", incomplete)  # without -r, this spares a dataset with snapshots
+            return
+        query = ("get", "-H", "-o", "value", "receive_resume_token", dataset)
+        if call_zfs(action, dataset, *query, harmless=_MISSING).strip() not in ("", "-"):
+            call_zfs(action, dataset, "receive", "-A", dataset)
+
+
+def _find_guard_notes(tree: Tree) -> dict[str, str]:
+    notes = {dataset.name: dataset.properties.get(mount_guard.NOTE) for dataset in tree.datasets}
+    return {name: note for name, note in sorted(notes.items()) if note}
+
+
+def _format_setting(prop: str, value: str) -> str:
+    """`zfs get -p` prints the absence of a limit as a number, which `zfs set` refuses."""
+    is_unlimited = value.isdigit() and NEUTRAL_VALUES.get(prop) == value
+    return f"{check_property(prop)}={'none' if is_unlimited else value}"
+
+
+def _property_options(properties: Properties) -> list[str]:
+    return [word for prop, value in properties.items() for word in ("-o", _format_setting(prop, value))]

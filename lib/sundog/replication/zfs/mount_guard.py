@@ -1,0 +1,137 @@
+"""Lets the zfs command change a standby's copy without mounting it, and without refusing the datasets of a zone.
+
+After a rename, or a change of a mount point or share, the command mounts every affected file system that is shared, or
+whose mount point was `legacy` or `none` (libzfs_changelist.c, changelist_postfix). It refuses the same changes for a
+dataset with zoned=on. The guard therefore sets canmount=noauto and zoned=off for the duration of the change.
+
+It first notes the real values in a user property of the dataset. After a crash, the next reading of the tree finds
+that note and restores them.
+"""
+
+import contextlib
+import threading
+from typing import Iterable, Iterator, NamedTuple
+
+from sundog.replication.zfs.invocation import call_zfs
+
+#: Holds words such as "canmount=on zoned=on". An empty value stands for an inherited one.
+NOTE = "sundog:restore"
+#: Held while any note of this process is in use, so that no other thread takes it for the remains of a crash.
+LOCK = threading.RLock()
+_RESTORABLE = ("zoned=on", "zoned=", "canmount=on")
+
+
+class MountState(NamedTuple):
+    """The properties of a file system that decide whether the command mounts it."""
+
+    name: str
+    origin: str
+    canmount: str
+    zoned: str
+    mounted: str
+    sharenfs: str
+    sharesmb: str
+    mountpoint: str
+
+    @property
+    def is_shared(self) -> bool:
+        return (self.sharenfs, self.sharesmb) != ("off", "off")
+
+
+def affects_mounts(prop: str) -> bool:
+    return ":" not in prop and (prop in ("mountpoint", "zoned") or prop.startswith("share"))
+
+
+def read_mount_states(top: str) -> list[MountState]:
+    """Return the file systems from `top` down, parents first."""
+    output = call_zfs("list", top, "list", "-H", "-r", "-t", "filesystem", "-o", ",".join(MountState._fields), top)
+    rows = (line.split("\t") for line in output.splitlines())
+    return [MountState(*row) for row in rows if len(row) == len(MountState._fields)]
+
+
+def is_within(name: str, top: str) -> bool:
+    return f"{name}/".startswith(f"{top}/")
+
+
+def read_dependents(top: str) -> list[MountState]:
+    """Return what a rename of `top` affects: the file systems from there down, and their clones anywhere."""
+    states = read_mount_states(top.partition("/")[0])
+    tops = {top}
+    while True:
+        found = [state for state in states if any(is_within(state.name, name) for name in tops)]
+        names = {state.name for state in found}
+        clones = {state.name for state in states if state.origin.partition("@")[0] in names} - names
+        if not clones:
+            return found
+        tops |= clones
+
+
+@contextlib.contextmanager
+def guard_mounts(
+    top: str, states: list[MountState], *, adds_share: bool = False, lifts_zoned: bool = True, new_name: str = ""
+) -> Iterator[None]:
+    """Guard a change of `top` that affects `states`. `new_name` is the name of `top` after a successful change."""
+    may_all_mount = adds_share or any(state.name == top and state.mountpoint in ("legacy", "none") for state in states)
+    zoned = _find_zoned_roots(top, states) if lifts_zoned else {}
+    notes = {}
+    for state in states:
+        words = [zoned[state.name]] if state.name in zoned else []
+        if state.canmount == "on" and state.mounted != "yes" and (may_all_mount or state.is_shared):
+            words.append("canmount=on")
+        if words:
+            notes[state.name] = " ".join(words)
+    if not notes:
+        yield
+        return
+    with LOCK:
+        noted = {}
+        try:
+            for name, note in notes.items():
+                _set(name, f"{NOTE}={note}")
+                noted[name] = note
+                if "canmount=on" in note:
+                    _set(name, "canmount=noauto")
+            for name in zoned:
+                _set(name, "zoned=off")
+            yield
+            if new_name:
+                noted = {_rename(name, top, new_name): note for name, note in noted.items()}
+        finally:
+            restore(noted)
+
+
+def restore(notes: dict[str, str]) -> None:
+    """Restore the noted properties of datasets, which are in the order parents first, and remove the notes."""
+    for setting in _RESTORABLE:
+        for name in _names_with(setting, notes):
+            if setting.endswith("="):
+                call_zfs("restore a property of", name, "inherit", setting[:-1], name)
+            else:
+                _set(name, setting)
+    for name in notes:
+        call_zfs("restore a property of", name, "inherit", NOTE, name)
+
+
+def _names_with(setting: str, notes: dict[str, str]) -> Iterable[str]:
+    return (name for name, note in notes.items() if setting in note.split())
+
+
+def _find_zoned_roots(top: str, states: list[MountState]) -> dict[str, str]:
+    """Return the datasets that need zoned=off so that none of `states` is zoned, each with its word for the note."""
+    zoned = [state.name for state in states if state.zoned == "on"]
+    if not zoned:
+        return {}
+    local = call_zfs("read", top, "get", "-H", "-s", "local,received", "-o", "name", "zoned", *zoned).splitlines()
+    return {
+        name: "zoned=on" if name in local else "zoned="
+        for name in zoned
+        if name in local or name.rpartition("/")[0] not in zoned
+    }
+
+
+def _rename(name: str, top: str, new_top: str) -> str:
+    return new_top + name[len(top) :] if is_within(name, top) else name
+
+
+def _set(name: str, setting: str) -> None:
+    call_zfs("set a property of", name, "set", setting, name)

@@ -1,0 +1,171 @@
+"""Reads a tree of datasets with two zfs commands: one for names and states, and one for properties that are set."""
+
+from collections import defaultdict
+from typing import Optional, Sequence
+
+from sundog.replication.model import Dataset, PartialReceive, Snapshot, Tree
+from sundog.replication.zfs import resume_tokens
+from sundog.replication.zfs.dialect import ZfsDialect
+from sundog.replication.zfs.interface import ZfsError, ZfsFailure
+from sundog.replication.zfs.invocation import call_zfs
+
+#: Properties that cannot be inherited stay local once they are set. With these values they count as not set.
+NEUTRAL_VALUES = {
+    "canmount": "on",
+    **dict.fromkeys(("quota", "refquota", "reservation", "refreservation"), "0"),
+    **dict.fromkeys(("filesystem_limit", "snapshot_limit"), str(2**64 - 1)),
+}
+#: These come with the stream, or cannot be changed after a dataset's creation.
+_UNSETTABLE = frozenset(
+    "volsize volblocksize version casesensitivity normalization utf8only encryption keyformat pbkdf2iters".split()
+)
+_SOURCES = ("local", "received")
+_ATTEMPTS = 3
+
+#: A dataset's name, and that of one of its properties.
+PropertyKey = tuple[str, str]
+
+
+class TreeReader:
+    def __init__(self, dialect: ZfsDialect) -> None:
+        self._dialect = dialect
+        self._columns = ["type", "guid", "createtxg", "creation", "origin", "userrefs", "mounted"]
+        if dialect.capabilities.has_written:
+            self._columns += ["written", "clones"]
+        if dialect.capabilities.can_resume and not dialect.is_solaris:
+            self._columns.append("receive_resume_token")
+        if dialect.encryption_property:
+            self._columns.append(dialect.encryption_property)
+        self._confirmed_keys: dict[str, list[PropertyKey]] = {}
+
+    def read(self, root: str) -> Tree:
+        """Read the tree. It is read again if a dataset disappears between the commands."""
+        for _ in range(_ATTEMPTS - 1):
+            try:
+                return self._read_once(root)
+            except ZfsError as error:
+                if error.failure is not ZfsFailure.NOT_FOUND:
+                    raise
+        return self._read_once(root)
+
+    def _read_once(self, root: str) -> Tree:
+        states = self._read_states(root)
+        snapshots = defaultdict(list)
+        for name, state in states.items():
+            if "@" in name:
+                dataset, _, short_name = name.partition("@")
+                snapshots[dataset].append(_build_snapshot(short_name, state))
+        names = [name for name, state in states.items() if state.get("type") in ("filesystem", "volume")]
+        properties = self._read_properties(root, names) if names else {}
+        partials = self._read_partials(root, states)
+        datasets = [
+            Dataset(
+                name,
+                snapshots=tuple(sorted(snapshots[name], key=lambda snapshot: snapshot.createtxg)),
+                properties=properties.get(name, {}),
+                is_volume=states[name]["type"] == "volume",
+                origin=states[name].get("origin"),
+                written=_optional_number(states[name].get("written")),
+                is_mounted=states[name].get("mounted") == "yes",
+                encryption_root=_encryption_root(name, states[name]),
+                partial=partials.pop(name, None),
+            )
+            for name in names
+        ]
+        return Tree(root, (*datasets, *(Dataset(name, partial=partial) for name, partial in partials.items())))
+
+    def _read_states(self, root: str) -> dict[str, dict[str, str]]:
+        """Return the values of the columns that apply to each dataset and snapshot."""
+        try:
+            output = call_zfs("read", root, "get", "-Hpr", "-o", "name,property,value", ",".join(self._columns), root)
+        except ZfsError as error:
+            if error.failure is not ZfsFailure.NOT_FOUND or "/" not in root:
+                raise
+            # The message is the same if the pool is not imported, and that must not look like an empty copy.
+            pool = root.partition("/")[0]
+            call_zfs("read", pool, "get", "-H", "-o", "value", "type", pool)
+            return {}
+        states: dict[str, dict[str, str]] = defaultdict(dict)
+        for line in output.splitlines():
+            name, prop, value = line.split("\t", 2)
+            if value not in ("", "-") and "#" not in name:
+                states[name][prop] = value
+        return states
+
+    def _read_partials(self, root: str, states: dict[str, dict[str, str]]) -> dict[str, PartialReceive]:
+        if self._dialect.is_solaris and self._dialect.capabilities.can_resume:
+            names = resume_tokens.list_solaris_incomplete(root)
+            return {name: PartialReceive(resume_tokens.read_solaris_checkpoint(name), 0) for name in names}
+        tokens = {name: state.get("receive_resume_token") for name, state in states.items()}
+        return {
+            name: PartialReceive(token, resume_tokens.read_snapshot_guid(token))
+            for name, token in tokens.items()
+            if token
+        }
+
+    def _read_properties(self, root: str, names: Sequence[str]) -> dict[str, dict[str, str]]:
+        """Return the properties that are set on each dataset.
+
+        zfs prints line breaks in a value as they are, so a value can look like further properties. A zone's
+        administrator could thus set `zoned` or `mountpoint` on the standby. A listing without values therefore confirms
+        the set of properties whenever it changes.
+        """
+        query = ("get", "-Hp", "-s", ",".join(_SOURCES), "-o")
+        values = parse_properties(call_zfs("read", root, *query, "name,property,source,value", "all", *names), names)
+        keys = [key for key, _ in values]
+        if keys != self._confirmed_keys.get(root, []):
+            lines = call_zfs("read", root, *query, "name,property", "all", *names).splitlines()
+            real_keys = [(name, prop) for name, _, prop in (line.partition("\t") for line in lines)]
+            if keys != real_keys:
+                values = [(key, _read_value(key)) for key in real_keys]
+            self._confirmed_keys[root] = real_keys
+        properties: dict[str, dict[str, str]] = defaultdict(dict)
+        for (name, prop), value in values:
+            if _is_replicable(prop, value):
+                properties[name][prop] = value
+        return properties
+
+
+def parse_properties(output: str, names: Sequence[str]) -> list[tuple[PropertyKey, str]]:
+    """Parse lines of name, property, source and value. Any other line continues the value above."""
+    known = set(names)
+    records: list[tuple[PropertyKey, list[str]]] = []
+    for line in output.split("\n")[:-1]:
+        fields = line.split("\t", 3)
+        if len(fields) == 4 and fields[0] in known and fields[2] in _SOURCES:
+            records.append(((fields[0], fields[1]), [fields[3]]))
+        elif records:
+            records[-1][1].append(line)
+    return [(key, "\n".join(lines)) for key, lines in records]
+
+
+def _read_value(key: PropertyKey) -> str:
+    name, prop = key
+    return call_zfs("read", name, "get", "-Hp", "-o", "value", "--", prop, name).removesuffix("\n")
+
+
+def _is_replicable(prop: str, value: str) -> bool:
+    if prop == "keylocation":
+        return value not in ("none", "prompt")  # a receive chooses between these two by itself
+    return prop not in _UNSETTABLE and NEUTRAL_VALUES.get(prop) != value
+
+
+def _build_snapshot(name: str, state: dict[str, str]) -> Snapshot:
+    return Snapshot(
+        name,
+        int(state["guid"]),
+        createtxg=int(state["createtxg"]),
+        written=_optional_number(state.get("written")),
+        holds=int(state.get("userrefs", 0)),
+        created=int(state["creation"]),
+        clones=tuple(state["clones"].split(",")) if "clones" in state else (),
+    )
+
+
+def _encryption_root(name: str, state: dict[str, str]) -> Optional[str]:
+    """Solaris does not name the dataset that has the key, so each encrypted dataset counts as a root there."""
+    return state.get("encryptionroot") if state.get("encryption", "off") == "off" else name
+
+
+def _optional_number(value: Optional[str]) -> Optional[int]:
+    return None if value is None else int(value)
