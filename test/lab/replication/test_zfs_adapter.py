@@ -7,8 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lab.replication.adapter_bench import Bench, bench, failure_of, pools, zfs  # noqa: F401
-from lab.replication.zfs_host import IS_OPENZFS, zfs_host  # noqa: F401
+from lab.replication.adapter_bench import Bench, failure_of
+from lab.replication.zfs_host import IS_OPENZFS
 from sundog.replication.zfs import mount_guard
 from sundog.replication.zfs.interface import SendRequest, ZfsFailure
 from sundog.replication.zfs.selection import open_zfs
