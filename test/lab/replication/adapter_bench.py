@@ -76,7 +76,6 @@ class Bench:
 def failure_of(call, *arguments, **options):
     with pytest.raises(ZfsError) as caught:
         call(*arguments, **options)
-    print(caught.value)
     return caught.value.failure
 
 

@@ -17,7 +17,17 @@ NEUTRAL_VALUES = {
 }
 #: These come with the stream, or cannot be changed after a dataset's creation.
 _UNSETTABLE = frozenset(
-    "volsize volblocksize version casesensitivity normalization utf8only encryption keyformat pbkdf2iters".split()
+    [
+        "volsize",
+        "volblocksize",
+        "version",
+        "casesensitivity",
+        "normalization",
+        "utf8only",
+        "encryption",
+        "keyformat",
+        "pbkdf2iters",
+    ]
 )
 _SOURCES = ("local", "received")
 _ATTEMPTS = 3
