@@ -1,0 +1,173 @@
+"""Makes the live tree equal to the recorded round, from whatever state the pool is in.
+
+This finishes a round after its commit, and it undoes an incomplete round at a takeover. It needs only the round's
+snapshots, which are never destroyed while the record names them. The dataset that ends with such a snapshot is its
+holder. All other working datasets are extras.
+"""
+
+from __future__ import annotations
+
+from typing import Collection, Mapping, Optional
+
+from sundog.replication.model import (
+    AbortReceive,
+    Dataset,
+    DestroySnapshots,
+    Plan,
+    PlanRefused,
+    PlanStep,
+    RefusalCode,
+    Rename,
+    RollBack,
+    Snapshot,
+)
+from sundog.replication.planning.clones import (
+    branch_off,
+    can_move_below,
+    destroy_datasets,
+    mark_as_scratch,
+    promote_clones,
+)
+from sundog.replication.planning.inventory import PoolInventory, SnapshotPlace
+from sundog.replication.planning.keeping import keep_aside
+from sundog.replication.planning.names import (
+    SCRATCH_PROPERTY,
+    absolute_name,
+    is_round_snapshot,
+    parent_of,
+)
+from sundog.replication.planning.properties import change_properties, standby_properties
+from sundog.replication.planning.record import CompletionRecord
+from sundog.replication.planning.renames import rename_holders
+
+
+def has_complete_round(inventory: PoolInventory, record: CompletionRecord) -> bool:
+    return bool(record.datasets) and all(inventory.find(each.tip) for each in record.datasets)
+
+
+def plan_arrangement(
+    inventory: PoolInventory, record: CompletionRecord, *, is_takeover: bool, modified: Collection[str] = ()
+) -> Plan:
+    """Return the next stage. A takeover also rolls back where changes cannot be ruled out, and ends `readonly`."""
+    tips = _locate_tips(inventory, record)
+    used = inventory.lineage(tips.values())
+    retired = inventory.lineage_of_guids(record.retired)
+
+    def is_valuable(snapshot: Snapshot) -> bool:
+        return snapshot.guid not in retired and not is_round_snapshot(snapshot)
+
+    holders = {name: tip.dataset for name, tip in tips.items() if can_end_with(inventory, tip, used)}
+    aborts: list[PlanStep] = [AbortReceive(name) for name, each in inventory.working.items() if each.partial]
+    steps = (
+        aborts
+        or keep_aside(inventory, used, is_valuable, modified)
+        or branch_off(inventory, tips, holders)
+        or _restructure(inventory, record, tips)
+        or _drop_later_snapshots(tips)
+    )
+    if steps:
+        return Plan(tuple(steps))
+    cleanup: list[PlanStep] = []
+    for recorded in record.datasets:
+        tip = tips[recorded.name]
+        if SCRATCH_PROPERTY in tip.dataset.properties or (is_takeover and tip.dataset.written != 0):
+            steps.append(RollBack(tip.name))
+        wanted = recorded.properties if is_takeover else standby_properties(recorded.properties, not recorded.name)
+        ordinary, space = change_properties(tip.dataset, wanted)
+        steps += ordinary
+        cleanup += space
+    return Plan(tuple(steps), is_last=True, cleanup=tuple(cleanup))
+
+
+def can_end_with(inventory: PoolInventory, place: SnapshotPlace, protected: Collection[int]) -> bool:
+    """Tell whether a working dataset can be rolled back to this snapshot of its own."""
+    if place.dataset.name not in inventory.working:
+        return False
+    return all(each.guid not in protected and inventory.can_destroy(place.dataset, each) for each in place.later)
+
+
+def drop_snapshots_after(place: SnapshotPlace) -> list[PlanStep]:
+    if not place.later:
+        return []
+    later = tuple(f"{place.dataset.name}@{each.name}" for each in place.later)
+    return [*mark_as_scratch([place.dataset]), DestroySnapshots(later)]
+
+
+def _drop_later_snapshots(tips: Mapping[str, SnapshotPlace]) -> list[PlanStep]:
+    return [step for tip in tips.values() for step in drop_snapshots_after(tip)]
+
+
+def _locate_tips(inventory: PoolInventory, record: CompletionRecord) -> dict[str, SnapshotPlace]:
+    tips: dict[str, SnapshotPlace] = {}
+    for recorded in record.datasets:
+        parent = tips[parent_of(recorded.name)].dataset if recorded.name else None
+        final_name = absolute_name(inventory.root, recorded.name)
+        places = inventory.find(recorded.tip)
+        if not places:
+            raise PlanRefused(
+                RefusalCode.NO_COMPLETE_ROUND,
+                f"the snapshot of {final_name} in the last complete round has been destroyed on this node",
+                "start the group on another node; the next round repairs this copy",
+            )
+        ranks = [
+            (
+                each.dataset.name in inventory.working,
+                can_move_below(each.dataset, parent),
+                each.dataset.name == final_name,
+            )
+            for each in places
+        ]
+        tips[recorded.name] = places[ranks.index(max(ranks))]
+    return tips
+
+
+def _restructure(
+    inventory: PoolInventory, record: CompletionRecord, tips: Mapping[str, SnapshotPlace]
+) -> list[PlanStep]:
+    """Return the next stage of giving the holders their origins and names, and of destroying the extras."""
+    holders = {name: tip.dataset for name, tip in tips.items()}
+    holder_names = {each.name for each in holders.values()}
+    extras = {name: each for name, each in inventory.working.items() if name not in holder_names}
+    steps = (
+        mark_as_scratch(extras.values())
+        or promote_clones(inventory, _find_misplaced_origins(inventory, record, holders))
+        or rename_holders(inventory, holders)
+        or destroy_datasets(inventory, extras)
+    )
+    if not steps and holders[""].name != inventory.root:
+        return [Rename(holders[""].name, inventory.root)]
+    return steps
+
+
+def _find_misplaced_origins(
+    inventory: PoolInventory, record: CompletionRecord, holders: Mapping[str, Dataset]
+) -> list[Dataset]:
+    """Return the holders whose origin should be a snapshot of their own.
+
+    Promotions change which dataset owns a snapshot, but never which snapshot precedes which. So the owners are chosen
+    from that order alone, and each promotion comes closer to them. Each holder claims the snapshots back to its
+    recorded origin. What is left goes to the first holder that descends from it.
+    """
+    if all(each.origin is None for each in holders.values()):
+        return []
+    claims: dict[str, str] = {}
+    for recorded in record.datasets:
+        claims.update((each.name, recorded.name) for each in inventory.find(recorded.tip))
+    clones = [each for each in record.datasets if each.origin is not None]
+    turns = [(each.name, each.origin) for each in clones] + [(each.name, None) for each in record.datasets]
+    for name, stop in turns:
+        chain: list[str] = []
+        holder = holders[name]
+        place = _previous(inventory, SnapshotPlace(holder, len(holder.snapshots)))
+        while place is not None and place.snapshot.guid != stop and claims.get(place.name, name) == name:
+            chain.append(place.name)
+            place = _previous(inventory, place)
+        if stop is None or (place is not None and place.snapshot.guid == stop):
+            claims.update(dict.fromkeys(chain, name))
+    return [each for name, each in holders.items() if each.origin is not None and claims.get(each.origin) == name]
+
+
+def _previous(inventory: PoolInventory, place: SnapshotPlace) -> Optional[SnapshotPlace]:
+    if place.number:
+        return SnapshotPlace(place.dataset, place.number - 1)
+    return inventory.origin_of(place.dataset)

@@ -1,0 +1,115 @@
+"""Steps that work with clones: branching off at a snapshot, promoting, and destroying datasets that have clones."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from graphlib import CycleError, TopologicalSorter
+from typing import Iterable, Mapping, Optional
+
+from sundog.replication.model import (
+    CloneSnapshot,
+    Dataset,
+    DestroyDataset,
+    DestroySnapshots,
+    PlanStep,
+    PromoteClone,
+    Rename,
+    SetProperties,
+)
+from sundog.replication.planning.inventory import PoolInventory, SnapshotPlace
+from sundog.replication.planning.names import (
+    SCRATCH_PROPERTY,
+    displaced_snapshot_name,
+    parent_of,
+    staging_name,
+)
+
+
+def mark_as_scratch(datasets: Iterable[Dataset]) -> list[PlanStep]:
+    """Without the mark, a dataset that has lost its last snapshot would look modified after a crash."""
+    unmarked = (each for each in datasets if SCRATCH_PROPERTY not in each.properties)
+    return [SetProperties(each.name, {SCRATCH_PROPERTY: "on"}) for each in unmarked]
+
+
+def branch_off(
+    inventory: PoolInventory, places: Mapping[str, Optional[SnapshotPlace]], holders: Mapping[str, Dataset]
+) -> list[PlanStep]:
+    """Give each of `places` that has no holder yet a staged dataset which ends with that snapshot. Nothing is copied.
+
+    Both mappings are by relative name, parents first. A dataset whose parent has no holder waits for a later stage. So
+    does the second one that branches off the same dataset, because a promotion moves snapshots.
+    """
+    steps: list[PlanStep] = []
+    names = {relative: holder.name for relative, holder in holders.items()}
+    used: set[str] = set()
+    for relative, place in places.items():
+        parent = names.get(parent_of(relative)) if relative else inventory.store
+        if place is None or relative in names or parent is None or place.dataset.name in used:
+            continue
+        used.add(place.dataset.name)
+        names[relative] = staging_name(parent, place.snapshot.guid, inventory.datasets)
+        if place.dataset.name in inventory.working and not place.later:
+            steps += mark_as_scratch([place.dataset])
+        steps += [CloneSnapshot(place.name, names[relative]), PromoteClone(names[relative])]
+    return steps
+
+
+def promote_clones(inventory: PoolInventory, clones: Iterable[Dataset]) -> list[PlanStep]:
+    """Promote as many of `clones` as do not affect each other."""
+    steps: list[PlanStep] = []
+    changed: set[str] = set()
+    for clone in clones:
+        origin = inventory.origin_of(clone)
+        if origin is None or clone.name in changed or origin.dataset.name in changed:
+            continue
+        changed |= {clone.name, origin.dataset.name}
+        own_names = {each.name for each in clone.snapshots}
+        prefix = f"{origin.dataset.name}@"
+        for moved in origin.dataset.snapshots[: origin.number + 1]:
+            if moved.name in own_names:
+                steps.append(Rename(prefix + moved.name, prefix + displaced_snapshot_name(moved)))
+        steps.append(PromoteClone(clone.name))
+    return steps
+
+
+def destroy_datasets(inventory: PoolInventory, doomed: Mapping[str, Dataset]) -> list[PlanStep]:
+    """Return the next stage of destroying `doomed`, which includes all their descendants.
+
+    Other clones survive: they are promoted first. Each snapshot is named, so none that was taken since is destroyed.
+    """
+    survivors = []
+    dependents = defaultdict(list)
+    for dataset in inventory.datasets.values():
+        if dataset.name in doomed and parent_of(dataset.name) in doomed:
+            dependents[parent_of(dataset.name)].append(dataset.name)
+        origin = inventory.origin_of(dataset)
+        if origin is not None and origin.dataset.name in doomed:
+            dependents[origin.dataset.name].append(dataset.name)
+            if dataset.name not in doomed:
+                survivors.append(dataset)
+    if survivors:
+        return promote_clones(inventory, survivors)
+    try:
+        order = list(TopologicalSorter({name: dependents[name] for name in doomed}).static_order())
+    except CycleError:
+        # A dataset is a clone of one of its descendants.
+        return promote_clones(inventory, filter(_is_above_its_origin, doomed.values()))
+    steps: list[PlanStep] = []
+    for name in order:
+        if doomed[name].snapshots:
+            steps.append(DestroySnapshots(tuple(f"{name}@{each.name}" for each in doomed[name].snapshots)))
+        steps.append(DestroyDataset(name))
+    return steps
+
+
+def _is_above_its_origin(dataset: Dataset) -> bool:
+    return dataset.origin is not None and dataset.origin.count("/") > dataset.name.count("/")
+
+
+def can_move_below(dataset: Dataset, parent: Optional[Dataset]) -> bool:
+    """ZFS does not move an encrypted dataset out of its encryption root."""
+    if dataset.encryption_root in (None, dataset.name):
+        return True
+    if parent is None:
+        return False
+    return parent.name == parent_of(dataset.name) or parent.encryption_root == dataset.encryption_root

@@ -1,0 +1,68 @@
+"""Which properties are replicated, and the steps that make a dataset's properties equal to the source's."""
+
+from __future__ import annotations
+
+from typing import Mapping
+
+from sundog.replication.model import ClearProperty, Dataset, PlanStep, SetProperties
+from sundog.replication.planning.names import KEPT_PROPERTY, SCRATCH_PROPERTY
+
+#: These arrive in the stream, or cannot be set.
+FIXED = frozenset(
+    {"casesensitivity", "encryption", "filesystem_count", "keyformat", "mlslabel", "normalization", "pbkdf2iters"}
+    | {"receive_resume_token", "snapshot_count", "utf8only", "version", "volblocksize", "volsize"}
+)
+QUOTAS = ("filesystem_limit", "quota", "refquota", "snapshot_limit")
+RESERVATIONS = ("refreservation", "reservation")
+#: ZFS rejects one of these if it does not fit the space in use. That must not prevent a round or a takeover.
+SPACE_PROPERTIES = frozenset(QUOTAS + RESERVATIONS)
+#: A property that cannot be inherited stays local for ever, so a local default counts as no value.
+DEFAULTS = {
+    **dict.fromkeys(("quota", "refquota", *RESERVATIONS), ("0", "none")),
+    **dict.fromkeys(("filesystem_limit", "snapshot_limit"), (str((1 << 64) - 1), "none")),
+    "canmount": ("on",),
+    "keylocation": ("prompt", "none"),
+}
+
+
+def replicated_properties(properties: Mapping[str, str]) -> dict[str, str]:
+    return {
+        name: value
+        for name, value in properties.items()
+        if name not in FIXED and name not in (KEPT_PROPERTY, SCRATCH_PROPERTY) and value not in DEFAULTS.get(name, ())
+    }
+
+
+def standby_properties(properties: Mapping[str, str], is_root: bool) -> dict[str, str]:
+    """Make a copy read-only, so that it can be mounted and read: even a new access time would stop the next receive."""
+    others = {name: value for name, value in properties.items() if name != "readonly"}
+    return {**others, "readonly": "on"} if is_root else others
+
+
+def change_properties(dataset: Dataset, wanted: Mapping[str, str]) -> tuple[list[PlanStep], list[PlanStep]]:
+    """Return the steps for ordinary properties, and those for quotas and reservations, which may fail."""
+    present = replicated_properties(dataset.properties)
+    wanted = replicated_properties(wanted)
+    if dataset.encryption_root != dataset.name:
+        wanted.pop("keylocation", None)
+    cleared = sorted(present.keys() - wanted.keys() | dataset.properties.keys() & {SCRATCH_PROPERTY})
+    changed = {name: value for name, value in wanted.items() if present.get(name) != value}
+    steps: list[PlanStep] = [ClearProperty(dataset.name, name) for name in cleared if name not in SPACE_PROPERTIES]
+    ordinary = {name: value for name, value in changed.items() if name not in SPACE_PROPERTIES}
+    if ordinary:
+        steps.append(SetProperties(dataset.name, ordinary))
+    space: list[PlanStep] = [ClearProperty(dataset.name, name) for name in cleared if name in SPACE_PROPERTIES]
+    space += [SetProperties(dataset.name, {name: changed[name]}) for name in sorted(changed.keys() - ordinary.keys())]
+    return steps, space
+
+
+def raise_quotas(dataset: Dataset, wanted: Mapping[str, str]) -> list[PlanStep]:
+    """Follow a raised quota before the round is complete, because its data may not fit under the old one."""
+    present = replicated_properties(dataset.properties)
+    steps: list[PlanStep] = []
+    for name in (name for name in QUOTAS if name in present):
+        if name not in wanted:
+            steps.append(ClearProperty(dataset.name, name))
+        elif wanted[name].isdecimal() and present[name].isdecimal() and int(wanted[name]) > int(present[name]):
+            steps.append(SetProperties(dataset.name, {name: wanted[name]}))
+    return steps

@@ -1,0 +1,142 @@
+"""The completion record: what a copy is, stored in user properties of the store beside it.
+
+One property, the head, is the commit point. It has the role and the round, and as many of the record's sections as fit.
+A longer section is split over further properties, in one of two slots. A changed section goes into the slot that the
+head does not name, so a crash leaves either the old record or the new one. A usual round changes only the head.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import zlib
+from dataclasses import dataclass
+from typing import Any, Mapping, NamedTuple, Optional
+
+from sundog.replication.manifest_codec import decode_round
+from sundog.replication.model import (
+    CreateStore,
+    Manifest,
+    PlanRefused,
+    PlanStep,
+    PoolView,
+    RefusalCode,
+    Round,
+    SetProperties,
+)
+
+VERSION = 1
+HEAD_PROPERTY = "sundog:record"
+#: Older versions of ZFS limit a value to 1,024 characters.
+PART_LENGTH = 1000
+INLINE_LENGTH = 700
+#: Those that change most often come first, and so have the first claim to the head.
+SECTIONS = ("tips", "pending", "history", "layout")
+
+
+class RecordedDataset(NamedTuple):
+    """A dataset of the complete round. `tip` is the GUID of the snapshot with its content."""
+
+    name: str
+    tip: int
+    origin: Optional[int]
+    properties: Mapping[str, str]
+
+
+@dataclass(frozen=True)
+class CompletionRecord:
+    """The state of a copy.
+
+    On a standby, `round` is the last complete round, if any. On a source it is the start of the source's timeline.
+    `retired` has the last snapshot of each dataset that this round has done away with. `expected` are users' snapshots
+    that were requested from the source of `expected_timeline` since; any other new one was taken on this host.
+    """
+
+    is_source: bool = False
+    round: Optional[Round] = None
+    datasets: tuple[RecordedDataset, ...] = ()
+    retired: frozenset[int] = frozenset()
+    expected: frozenset[int] = frozenset()
+    expected_timeline: int = 0
+
+
+def record_of_round(manifest: Manifest, retired: frozenset[int] = frozenset()) -> CompletionRecord:
+    datasets = tuple(
+        RecordedDataset(each.name, each.snapshots[-1].guid, each.origin, each.properties) for each in manifest.datasets
+    )
+    return CompletionRecord(False, manifest.round, datasets, retired)
+
+
+def store_properties(view: PoolView) -> Mapping[str, str]:
+    return next((each.properties for each in view.store.datasets if each.name == view.store.root), {})
+
+
+def read_record(view: PoolView) -> Optional[CompletionRecord]:
+    properties = store_properties(view)
+    if HEAD_PROPERTY not in properties:
+        return None
+    try:
+        version, is_source, position, references = json.loads(properties[HEAD_PROPERTY])
+        if version != VERSION:
+            raise ValueError("a later version of Sundog wrote it")
+        texts = [_read_section(properties, *each) for each in zip(SECTIONS, references)]
+        tips, pending, history, layout = (json.loads(zlib.decompress(base64.b64decode(text))) for text in texts)
+        retired, expected, timeline = pending
+        datasets = tuple(RecordedDataset(name, tip, origin, own) for tip, (name, origin, own) in zip(tips, layout))
+        recorded = None if position is None else decode_round([*position, history])
+        return CompletionRecord(is_source, recorded, datasets, frozenset(retired), frozenset(expected), timeline)
+    except (ValueError, TypeError, KeyError, zlib.error) as error:
+        raise PlanRefused(
+            RefusalCode.BAD_RECORD,
+            f"cannot read the replication record in the properties of {view.store.root}: {error}",
+            f"if another node has the data, rename {view.live.root} and {view.store.root} here to get a full copy",
+        ) from None
+
+
+def write_record(view: PoolView, record: CompletionRecord) -> list[PlanStep]:
+    """Return the steps that replace the record. The last one commits it."""
+    properties = store_properties(view)
+    old_references = json.loads(properties[HEAD_PROPERTY])[-1] if HEAD_PROPERTY in properties else [""] * len(SECTIONS)
+    references: list[Any] = []
+    parts: dict[str, str] = {}
+    room = INLINE_LENGTH
+    for section, text, old in zip(SECTIONS, _encode_sections(record), old_references):
+        if len(text) <= room:
+            room -= len(text)
+            references.append(text)
+        elif _read_section(properties, section, old) == text:
+            references.append(old)
+        else:
+            slot = 0 if isinstance(old, str) else 1 - old[0]
+            pieces = [text[start : start + PART_LENGTH] for start in range(0, len(text), PART_LENGTH)]
+            parts.update((_part_name(section, slot, number), piece) for number, piece in enumerate(pieces))
+            references.append([slot, len(pieces)])
+    position = None if record.round is None else record.round[:3]
+    head = {HEAD_PROPERTY: json.dumps([VERSION, record.is_source, position, references], separators=(",", ":"))}
+    store = view.store.root
+    steps: list[PlanStep] = [] if view.store.datasets else [CreateStore(store, {"readonly": "on"})]
+    if parts:
+        steps.append(SetProperties(store, parts))
+    return [*steps, SetProperties(store, head)]
+
+
+def _encode_sections(record: CompletionRecord) -> list[str]:
+    sections = [
+        [each.tip for each in record.datasets],
+        [sorted(record.retired), sorted(record.expected), record.expected_timeline],
+        record.round.history if record.round else [],
+        [[each.name, each.origin, dict(each.properties)] for each in record.datasets],
+    ]
+    texts = (json.dumps(section, separators=(",", ":"), sort_keys=True) for section in sections)
+    return [base64.b64encode(zlib.compress(text.encode())).decode() for text in texts]
+
+
+def _read_section(properties: Mapping[str, str], section: str, reference: Any) -> str:
+    if isinstance(reference, str):
+        return reference
+    slot, count = reference
+    return "".join(properties[_part_name(section, slot, number)] for number in range(count))
+
+
+def _part_name(section: str, slot: int, number: int) -> str:
+    return f"{HEAD_PROPERTY}.{section}.{slot}.{number}"

@@ -1,0 +1,84 @@
+"""Discards a tree that was kept aside, and removes Sundog's traces when a dataset is no longer replicated."""
+
+from __future__ import annotations
+
+from sundog.replication.model import (
+    AbortReceive,
+    ClearProperty,
+    DestroyDataset,
+    DestroySnapshots,
+    Plan,
+    PlanRefused,
+    PlanStep,
+    PoolView,
+    RefusalCode,
+)
+from sundog.replication.planning.arrangement import has_complete_round, plan_arrangement
+from sundog.replication.planning.clones import destroy_datasets
+from sundog.replication.planning.inventory import PoolInventory
+from sundog.replication.planning.names import is_round_snapshot, leaf_of
+from sundog.replication.planning.record import HEAD_PROPERTY, read_record, store_properties
+from sundog.replication.planning.standby import release_holds
+
+
+def plan_discard(view: PoolView, name: str) -> Plan:
+    """Return the next stage of destroying a kept tree, given by its complete name or its last component."""
+    inventory = PoolInventory(view)
+    top = next((each for each in inventory.kept if name in (each, leaf_of(each))), None)
+    if top is None:
+        raise PlanRefused(
+            RefusalCode.NOT_KEPT,
+            f"{name} is not kept aside on this node",
+            f"choose one of {', '.join(inventory.kept)}" if inventory.kept else "see 'sundog replica list'",
+        )
+    doomed = {each.name: each for each in inventory.subtree(top)}
+    record = read_record(view)
+    for recorded in record.datasets if record else ():
+        places = inventory.find(recorded.tip)
+        if places and all(each.dataset.name in doomed for each in places):
+            raise PlanRefused(
+                RefusalCode.KEPT_IN_USE,
+                f"{top} still has this node's only complete copy",
+                "wait until the next round is complete",
+            )
+    for dataset in doomed.values():
+        for snapshot in filter(inventory.is_pinned, dataset.snapshots):
+            raise PlanRefused(
+                RefusalCode.KEPT_IN_USE,
+                f"{dataset.name}@{snapshot.name} has a hold or a clone",
+                "release the hold with 'zfs release', or destroy the clone",
+            )
+    steps = destroy_datasets(inventory, doomed)
+    return Plan(tuple(steps), is_last=steps[-1] == DestroyDataset(top))
+
+
+def plan_release(view: PoolView) -> Plan:
+    """Return the next stage of removing Sundog's holds, snapshots and record. No data is destroyed.
+
+    A standby is left read-only, at its last complete round. The store stays if it has any dataset.
+    """
+    inventory = PoolInventory(view)
+    record = read_record(view)
+    steps: list[PlanStep] = [AbortReceive(name) for name, each in inventory.working.items() if each.partial]
+    if steps:
+        return Plan(tuple(steps))
+    if record is not None:
+        if has_complete_round(inventory, record):
+            plan = plan_arrangement(inventory, record, is_takeover=False)
+            if not plan.is_last:
+                return plan
+            steps += plan.steps
+        return Plan((*steps, *release_holds(inventory), ClearProperty(inventory.store, HEAD_PROPERTY)))
+    own = tuple(
+        f"{name}@{each.name}"
+        for name, dataset in inventory.working.items()
+        for each in dataset.snapshots
+        if is_round_snapshot(each) and inventory.can_destroy(dataset, each)
+    )
+    if own:
+        steps.append(DestroySnapshots(own))
+    store = view.store.datasets
+    if len(store) == 1 and not store[0].snapshots and store[0].properties.get("canmount") == "off":
+        return Plan(tuple(steps), is_last=True, cleanup=(DestroyDataset(inventory.store),))
+    parts = [name for name in store_properties(view) if name.startswith(HEAD_PROPERTY)]
+    return Plan((*steps, *(ClearProperty(inventory.store, name) for name in parts)), is_last=True)

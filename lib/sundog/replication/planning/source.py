@@ -1,0 +1,197 @@
+"""The source's part of a round: the snapshot, the manifest, the streams, and pruning."""
+
+from __future__ import annotations
+
+from typing import Collection, NamedTuple, Optional
+
+from sundog.replication.model import (
+    MAX_DATASETS,
+    MAX_SNAPSHOTS,
+    Dataset,
+    DestroySnapshots,
+    HoldSnapshots,
+    Manifest,
+    ManifestDataset,
+    ManifestSnapshot,
+    Plan,
+    PlanRefused,
+    PlanStep,
+    PoolView,
+    RefusalCode,
+    ReleaseSnapshots,
+    Round,
+    TakeSnapshot,
+)
+from sundog.replication.planning.copies import identify_round, latest_round_snapshot
+from sundog.replication.planning.inventory import PoolInventory
+from sundog.replication.planning.names import (
+    absolute_name,
+    is_round_snapshot,
+    is_within,
+    parent_of,
+    round_snapshot_name,
+)
+from sundog.replication.planning.properties import replicated_properties
+from sundog.replication.planning.record import read_record
+
+
+class StreamSource(NamedTuple):
+    snapshot: str
+    base: Optional[str]
+    is_encrypted: bool
+
+
+def plan_snapshot(view: PoolView, token: int, is_final: bool = False) -> Plan:
+    """Begin a round. `is_final` promises that the group has stopped, and that only a takeover starts it again."""
+    _require_source(view)
+    return Plan((TakeSnapshot(f"{view.live.root}@{round_snapshot_name(token, is_final)}"),), is_last=True)
+
+
+def build_manifest(view: PoolView, needed: Collection[int]) -> Manifest:
+    """Describe the latest round, and refuse a tree that cannot be replicated.
+
+    The manifest lists users' snapshots, origins, and the snapshots of earlier rounds that are `needed` by any copy.
+    Every standby receives those too, so that it can serve the other copies after a takeover.
+    """
+    start = _require_source(view)
+    check_tree(view)
+    return describe_latest_round(PoolInventory(view), start, needed)
+
+
+def check_tree(view: PoolView) -> None:
+    root, datasets = view.live.root, view.live.datasets
+    if len(datasets) > MAX_DATASETS or sum(len(each.snapshots) for each in datasets) > MAX_SNAPSHOTS:
+        raise PlanRefused(
+            RefusalCode.TOO_LARGE,
+            f"{root} has more than {MAX_DATASETS} datasets or {MAX_SNAPSHOTS} snapshots",
+            "destroy some, or divide them among several groups",
+        )
+    encrypted = {each.name for each in datasets if each.encryption_root}
+    for dataset in datasets:
+        if dataset.encryption_root and not view.can_send_raw:
+            problem = "is encrypted, and this host's ZFS cannot send it as stored"
+            remedy = "update the host, or replicate an unencrypted dataset"
+        elif dataset.encryption_root and not is_within(dataset.encryption_root, root):
+            problem = f"inherits its key from {dataset.encryption_root}, which is not replicated"
+            remedy = f"give it a key of its own with 'zfs change-key -o keyformat=... {dataset.name}'"
+        elif not dataset.encryption_root and parent_of(dataset.name) in encrypted:
+            problem = "is unencrypted below an encrypted dataset, where a standby cannot receive it"
+            remedy = "move it with 'zfs rename'"
+        else:
+            continue
+        raise PlanRefused(RefusalCode.ENCRYPTION, f"{dataset.name} {problem}", remedy)
+
+
+def describe_latest_round(inventory: PoolInventory, start: Round, needed: Collection[int]) -> Manifest:
+    latest = latest_round_snapshot(inventory.view)
+    if latest is None:
+        raise _tree_changed(inventory.root)
+    live = inventory.subtree(inventory.root)
+    places = {each.name: inventory.origin_of(each) for each in live}
+    origins = {
+        name: at.snapshot.guid for name, at in places.items() if at and is_within(at.dataset.name, inventory.root)
+    }
+    required = {*needed, *origins.values()}
+    datasets = []
+    for dataset in live:
+        tip = _find_tip(inventory, dataset, latest.name, required)
+        if tip is None:
+            raise _tree_changed(dataset.name)
+        earlier = (each for each in dataset.snapshots[:tip] if each.guid in required or not is_round_snapshot(each))
+        datasets.append(
+            ManifestDataset(
+                dataset.name[len(inventory.root) + 1 :],
+                tuple(ManifestSnapshot(each.name, each.guid) for each in (*earlier, dataset.snapshots[tip])),
+                replicated_properties(dataset.properties),
+                origins.get(dataset.name),
+                dataset.is_volume,
+                dataset.encryption_root is not None,
+            )
+        )
+    manifest = Manifest(identify_round(start, latest), inventory.view.stream_format, tuple(datasets))
+    if not listed_snapshots(manifest).issuperset(origins.values()):
+        raise _tree_changed(inventory.root)
+    return manifest
+
+
+def listed_snapshots(manifest: Manifest) -> frozenset[int]:
+    return frozenset(snapshot.guid for dataset in manifest.datasets for snapshot in dataset.snapshots)
+
+
+def resolve_stream(manifest: Manifest, root: str, guid: int, base_guid: Optional[int]) -> StreamSource:
+    """Return the source's names for the stream that a standby asks for. Only the manifest's snapshots are sent."""
+    found = {
+        snapshot.guid: (f"{absolute_name(root, dataset.name)}@{snapshot.name}", dataset.is_encrypted)
+        for dataset in manifest.datasets
+        for snapshot in dataset.snapshots
+        if snapshot.guid in (guid, base_guid)
+    }
+    if guid not in found or (base_guid is not None and base_guid not in found):
+        raise PlanRefused(
+            RefusalCode.BAD_MANIFEST, f"the standby asks for a snapshot that is not in the round of {root}"
+        )
+    name, is_encrypted = found[guid]
+    return StreamSource(name, None if base_guid is None else found[base_guid][0], is_encrypted)
+
+
+def plan_prune(view: PoolView, keep: Collection[int], use_holds: bool = True) -> Plan:
+    """Destroy Sundog's snapshots, except those in `keep` and those of the latest round.
+
+    Only the root's snapshots are held. That stops 'zfs destroy -r ROOT@SNAPSHOT', and lets users and zones destroy or
+    roll back the datasets below. Without `use_holds` all holds are released. A snapshot is destroyed one round after
+    its release, because it may also have a user's hold.
+    """
+    _require_source(view)
+    inventory = PoolInventory(view)
+    latest = latest_round_snapshot(view)
+    hold, release, destroy = [], [], []
+    for dataset in view.live.datasets:
+        tip = _find_tip(inventory, dataset, latest.name, ()) if latest else None
+        for number, snapshot in enumerate(dataset.snapshots):
+            if not is_round_snapshot(snapshot):
+                continue
+            name = f"{dataset.name}@{snapshot.name}"
+            is_base = snapshot.guid in keep
+            is_latest = latest is not None and (number == tip or snapshot.name == latest.name)
+            if is_base and use_holds and dataset.name == inventory.root:
+                if not snapshot.holds:
+                    hold.append(name)
+            elif snapshot.holds:
+                release.append(name)
+            elif not is_base and not is_latest and inventory.can_destroy(dataset, snapshot):
+                destroy.append(name)
+    steps: list[PlanStep] = [
+        HoldSnapshots(tuple(hold)),
+        ReleaseSnapshots(tuple(release)),
+        DestroySnapshots(tuple(destroy)),
+    ]
+    return Plan(is_last=True, cleanup=tuple(step for step, names in zip(steps, (hold, release, destroy)) if names))
+
+
+def _find_tip(inventory: PoolInventory, dataset: Dataset, name: str, required: Collection[int]) -> Optional[int]:
+    """Return the number of the snapshot that stands for `dataset` in the round `name`, if it has one.
+
+    An empty snapshot is left out in favour of the round before, except the root's, whose GUID identifies the round.
+    """
+    snapshots = dataset.snapshots
+    tip = next((number for number in reversed(range(len(snapshots))) if snapshots[number].name == name), None)
+    if tip is None or dataset.name == inventory.root:
+        return tip
+    while tip and snapshots[tip].written == 0 and snapshots[tip].guid not in required:
+        if not is_round_snapshot(snapshots[tip - 1]):
+            break
+        tip -= 1
+    return tip
+
+
+def _require_source(view: PoolView) -> Round:
+    record = read_record(view)
+    if not view.live.datasets:
+        raise PlanRefused(RefusalCode.NO_DATASET, f"dataset {view.live.root} does not exist")
+    if record is None or not record.is_source or record.round is None:
+        raise PlanRefused(RefusalCode.NOT_SOURCE, f"{view.live.root} has not been taken over on this node")
+    return record.round
+
+
+def _tree_changed(name: str) -> PlanRefused:
+    return PlanRefused(RefusalCode.TREE_CHANGED, f"{name} was created, promoted or rolled back during the round")

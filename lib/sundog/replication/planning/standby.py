@@ -1,0 +1,138 @@
+"""The standby's part of a round: receive (transfer.py), commit (record.py), arrange (arrangement.py), and prune."""
+
+from __future__ import annotations
+
+from typing import Collection
+
+from sundog.replication.model import (
+    DestroySnapshots,
+    Manifest,
+    Plan,
+    PlanRefused,
+    PlanStep,
+    PoolView,
+    RefusalCode,
+    ReleaseSnapshots,
+    Round,
+    TakeSnapshot,
+    UnmountDataset,
+)
+from sundog.replication.planning.arrangement import plan_arrangement
+from sundog.replication.planning.copies import latest_round_snapshot
+from sundog.replication.planning.inventory import PoolInventory
+from sundog.replication.planning.names import is_final_snapshot, is_round_snapshot, round_snapshot_name
+from sundog.replication.planning.record import CompletionRecord, read_record, record_of_round, write_record
+from sundog.replication.planning.source import describe_latest_round, listed_snapshots
+from sundog.replication.planning.transfer import RoundTransfer
+
+
+def plan_round(view: PoolView, manifest: Manifest, modified: Collection[str] = ()) -> Plan:
+    """Return the next stage of applying a round. The caller must know that this host's group is not running."""
+    _check_platform(view, manifest)
+    record = read_record(view)
+    if record is None:
+        if view.live.datasets:
+            root = view.live.root
+            raise PlanRefused(
+                RefusalCode.FOREIGN_DATA,
+                f"{root} already exists on the standby, and is not a copy that Sundog has made",
+                f"move it away there with 'zfs rename {root} {root}-old'",
+            )
+        return Plan(tuple(write_record(view, CompletionRecord())))
+    inventory = PoolInventory(view)
+    if record.is_source and record.round is not None:
+        return Plan(tuple(_demote(inventory, record.round, manifest)))
+    transfer = RoundTransfer(inventory, record, manifest)
+    if record.round != manifest.round or not transfer.has_every_tip():
+        steps = transfer.plan_stage(modified)
+        if steps:
+            return Plan(tuple(steps))
+        record = record_of_round(manifest, transfer.list_retired())
+        steps = write_record(view, record)
+    else:
+        steps = []
+    plan = plan_arrangement(inventory, record, is_takeover=False, modified=modified)
+    pruning = _prune(inventory, transfer.listed) if plan.is_last else []
+    return Plan((*steps, *plan.steps), plan.is_last, (*pruning, *plan.cleanup))
+
+
+def needed_snapshots(view: PoolView) -> frozenset[int]:
+    """Return the GUIDs that this standby would go on from: those of its complete round and of an interrupted one."""
+    record = read_record(view)
+    needed = {each.tip for each in record.datasets} if record else set()
+    for dataset in PoolInventory(view).working.values():
+        needed.update(each.guid for each in dataset.snapshots[-1:])
+        if dataset.partial:
+            needed.add(dataset.partial.guid)
+    return frozenset(needed)
+
+
+def release_holds(inventory: PoolInventory) -> list[PlanStep]:
+    held = tuple(
+        f"{name}@{each.name}"
+        for name, dataset in inventory.datasets.items()
+        for each in dataset.snapshots
+        if each.holds and is_round_snapshot(each)
+    )
+    return [ReleaseSnapshots(held)] if held else []
+
+
+def _check_platform(view: PoolView, manifest: Manifest) -> None:
+    if manifest.stream_format != view.stream_format:
+        raise PlanRefused(
+            RefusalCode.STREAM_FORMAT,
+            f"the source sends {manifest.stream_format} streams, and the standby reads {view.stream_format} streams",
+            "use only Solaris nodes or only illumos nodes in this group",
+        )
+    if not view.can_send_raw and any(each.is_encrypted for each in manifest.datasets):
+        raise PlanRefused(
+            RefusalCode.ENCRYPTION,
+            f"{view.live.root} is encrypted, and the standby's ZFS cannot receive it as stored",
+            "update the standby",
+        )
+
+
+def _demote(inventory: PoolInventory, start: Round, manifest: Manifest) -> list[PlanStep]:
+    """Make a former source a standby whose complete round is all that it has.
+
+    Whatever the new source lacks is then kept aside like that of any other standby. Until the first round from there
+    is complete, this copy can still be taken over.
+    """
+    view = inventory.view
+    if not view.live.datasets:
+        return write_record(view, CompletionRecord())
+    mounted = [each.name for each in reversed(inventory.subtree(inventory.root)) if each.is_mounted]
+    if mounted:
+        return [UnmountDataset(name) for name in mounted]
+    if _is_unchanged_since_round(view, start):
+        try:
+            own = describe_latest_round(inventory, start, listed_snapshots(manifest))
+            return [*release_holds(inventory), *write_record(view, record_of_round(own))]
+        except PlanRefused as error:
+            if error.refusal is not RefusalCode.TREE_CHANGED:
+                raise
+    newest = max((each.createtxg for dataset in view.live.datasets for each in dataset.snapshots), default=0)
+    return [TakeSnapshot(f"{inventory.root}@{round_snapshot_name(start.timeline + newest, is_final=True)}")]
+
+
+def _is_unchanged_since_round(view: PoolView, start: Round) -> bool:
+    latest = latest_round_snapshot(view)
+    if latest is None:
+        return False
+    if any(each.written is None for each in view.live.datasets):
+        # The final round that this source took over from says nothing about its own writes.
+        return is_final_snapshot(latest) and latest.guid != start.guid
+    return all(
+        each.written == 0 and each.snapshots and each.snapshots[-1].name == latest.name for each in view.live.datasets
+    )
+
+
+def _prune(inventory: PoolInventory, listed: Collection[int]) -> list[PlanStep]:
+    """Destroy what the source no longer has or needs. All of it came from a source: the rest was kept aside."""
+    unlisted = tuple(
+        f"{name}@{each.name}"
+        for name, dataset in inventory.working.items()
+        for each in dataset.snapshots
+        if each.guid not in listed and inventory.can_destroy(dataset, each)
+    )
+    return [DestroySnapshots(unlisted)] if unlisted else []

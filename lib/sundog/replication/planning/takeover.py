@@ -1,0 +1,63 @@
+"""Makes a host's copy the source, before its group starts."""
+
+from __future__ import annotations
+
+from sundog.replication.model import (
+    MAX_HISTORY,
+    BranchPoint,
+    Plan,
+    PlanRefused,
+    PoolView,
+    RefusalCode,
+    Round,
+    TakeSnapshot,
+)
+from sundog.replication.planning.arrangement import plan_arrangement
+from sundog.replication.planning.copies import latest_round_snapshot
+from sundog.replication.planning.inventory import PoolInventory
+from sundog.replication.planning.names import is_final_snapshot, round_snapshot_name
+from sundog.replication.planning.record import CompletionRecord, read_record, write_record
+
+
+def plan_takeover(view: PoolView, token: int, may_adopt: bool = False) -> Plan:
+    """Return the next stage. All receives must have ended. After the last stage the caller loads keys and mounts.
+
+    A standby goes back to its last complete round. A source stays as it is. A dataset that Sundog has never replicated
+    becomes the source only if it `may_adopt`.
+    """
+    root = view.live.root
+    record = read_record(view)
+    if record is not None and not record.is_source and record.round is not None:
+        return _take_over_round(view, record, record.round, token)
+    if not view.live.datasets:
+        raise PlanRefused(
+            RefusalCode.NO_DATASET, f"dataset {root} does not exist on this node", f"create it with 'zfs create {root}'"
+        )
+    if record is None:
+        if not may_adopt:
+            raise PlanRefused(
+                RefusalCode.FOREIGN_DATA,
+                f"{root} on this node is not a copy that Sundog has made",
+                "start the group on the node that has its data",
+            )
+        return Plan(tuple(write_record(view, CompletionRecord(True, Round(0, token, 0)))), is_last=True)
+    if not record.is_source:
+        raise PlanRefused(
+            RefusalCode.NO_COMPLETE_ROUND,
+            f"the first copy of {root} to this node is not complete",
+            "start the group on the node that has its data",
+        )
+    latest = latest_round_snapshot(view)
+    if latest is not None and is_final_snapshot(latest) and any(each.written is None for each in view.live.datasets):
+        # Writes are about to follow, so the latest snapshot must no longer be a final one.
+        return Plan((TakeSnapshot(f"{root}@{round_snapshot_name(token)}"),), is_last=True)
+    return Plan(is_last=True)
+
+
+def _take_over_round(view: PoolView, record: CompletionRecord, base: Round, token: int) -> Plan:
+    plan = plan_arrangement(PoolInventory(view), record, is_takeover=True)
+    if not plan.is_last:
+        return plan
+    history = (*base.history, BranchPoint(base.guid, base.timeline, base.txg))[-MAX_HISTORY:]
+    commit = write_record(view, CompletionRecord(True, Round(base.guid, token, 0, history)))
+    return Plan((*plan.steps, *commit), is_last=True, cleanup=plan.cleanup)

@@ -1,0 +1,256 @@
+"""Gets the snapshots of a new round onto a standby, without giving up anything that the recorded round needs.
+
+Datasets are matched by the GUIDs of their snapshots, and keep their present names until the round is committed.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Collection, Optional
+
+from sundog.replication.model import (
+    AbortReceive,
+    ClearProperty,
+    Dataset,
+    DestroySnapshots,
+    Manifest,
+    ManifestDataset,
+    PlanStep,
+    ReceiveSnapshot,
+    Rename,
+    RollBack,
+    RoundOrder,
+    SetProperties,
+    Snapshot,
+)
+from sundog.replication.planning.arrangement import can_end_with, drop_snapshots_after
+from sundog.replication.planning.clones import branch_off, can_move_below
+from sundog.replication.planning.copies import compare_rounds
+from sundog.replication.planning.inventory import PoolInventory, SnapshotPlace
+from sundog.replication.planning.keeping import keep_aside
+from sundog.replication.planning.names import (
+    ROUND_SNAPSHOT,
+    SCRATCH_PROPERTY,
+    displaced_snapshot_name,
+    is_round_snapshot,
+    leaf_of,
+    parent_of,
+    staging_name,
+)
+from sundog.replication.planning.properties import raise_quotas
+from sundog.replication.planning.record import CompletionRecord, write_record
+
+
+class RoundTransfer:
+    """The match between a manifest and a standby's pool.
+
+    For each dataset of the manifest, `bases` has the latest of its snapshots that is here. `holders` has the working
+    dataset that can receive what follows it.
+    """
+
+    def __init__(self, inventory: PoolInventory, record: CompletionRecord, manifest: Manifest) -> None:
+        self.inventory = inventory
+        self.record = record
+        self.manifest = manifest
+        self.listed = {snapshot.guid for each in manifest.datasets for snapshot in each.snapshots}
+        self.recorded = inventory.lineage_of_guids(each.tip for each in record.datasets)
+        expected = record.expected if record.expected_timeline == manifest.round.timeline else frozenset()
+        self.received = expected | inventory.lineage_of_guids(record.retired)
+        self.is_diverged = record.round is not None and compare_rounds(record.round, manifest.round) not in (
+            RoundOrder.SAME,
+            RoundOrder.OLDER,
+        )
+        self.first_foreign = self._find_foreign_snapshots()
+        self.bases: dict[str, Optional[SnapshotPlace]] = {}
+        self.holders: dict[str, Dataset] = {}
+        self.missing: dict[str, int] = {}  # the number of the first snapshot to receive
+        protected = self.recorded | self.listed
+        for wanted in manifest.datasets:
+            base, self.missing[wanted.name] = self._find_base(wanted)
+            self.bases[wanted.name] = base
+            if base is not None and can_end_with(inventory, base, protected) and self._can_move(wanted, base):
+                self.holders[wanted.name] = base.dataset
+
+    def plan_stage(self, modified: Collection[str]) -> list[PlanStep]:
+        """Return the next steps, or none once the standby has every snapshot of the round."""
+        used = self.inventory.lineage(base for base in self.bases.values() if base is not None)
+        steps = keep_aside(self.inventory, used, self._is_valuable, modified)
+        if steps:
+            return steps
+        receives = self._list_receives()
+        resumed = {each.dataset for each in receives if each.resume_token}
+        stale = [name for name, each in self.inventory.working.items() if each.partial and name not in resumed]
+        if stale:
+            return [AbortReceive(name) for name in stale]
+        steps = branch_off(self.inventory, self.bases, self.holders) or self._roll_back() or self._name_snapshots()
+        if steps or not receives:
+            return steps
+        return [*self._prepare(receives), *receives]
+
+    def has_every_tip(self) -> bool:
+        return all(self.missing[each.name] == len(each.snapshots) for each in self.manifest.datasets)
+
+    def list_retired(self) -> frozenset[int]:
+        holder_names = {each.name for each in self.holders.values()}
+        extras = (each for name, each in self.inventory.working.items() if name not in holder_names)
+        return frozenset(each.snapshots[-1].guid for each in extras if each.snapshots)
+
+    def _is_foreign(self, snapshot: Snapshot) -> bool:
+        """Tell whether a user's snapshot was taken on this host, or came from a source that is gone."""
+        guid = snapshot.guid
+        is_known = guid in self.listed or guid in self.recorded or guid in self.received
+        return not is_known and not is_round_snapshot(snapshot)
+
+    def _is_valuable(self, snapshot: Snapshot) -> bool:
+        """Judge a snapshot that leads to no base. If the source descends from it, the source has dropped it."""
+        if self.is_diverged and snapshot.guid in self.recorded:
+            return snapshot.written != 0 or not is_round_snapshot(snapshot)
+        return self._is_foreign(snapshot)
+
+    def _find_foreign_snapshots(self) -> dict[str, int]:
+        """Return, by dataset, the number of the first snapshot that is foreign or descends from a foreign one.
+
+        ZFS receives past an empty snapshot. If that stayed in the live tree, it would be pruned as one that a user has
+        destroyed on the source. So nothing after it is used as a base.
+        """
+        first: dict[str, int] = {}
+        waiting = []
+        for dataset in self.inventory.datasets.values():
+            number = next((number for number, each in enumerate(dataset.snapshots) if self._is_foreign(each)), None)
+            if number is not None:
+                waiting.append((dataset, number))
+        while waiting:
+            dataset, number = waiting.pop()
+            if number < first.get(dataset.name, number + 1):
+                first[dataset.name] = number
+                for snapshot in dataset.snapshots[number:]:
+                    waiting += [(clone, 0) for clone in self.inventory.clones_of(dataset, snapshot)]
+        return first
+
+    def _follows_foreign(self, place: SnapshotPlace) -> bool:
+        return place.number >= self.first_foreign.get(place.dataset.name, place.number + 1)
+
+    def _can_move(self, wanted: ManifestDataset, place: SnapshotPlace) -> bool:
+        parent = self.bases.get(parent_of(wanted.name))
+        return not wanted.name or can_move_below(place.dataset, parent.dataset if parent else None)
+
+    def _find_base(self, wanted: ManifestDataset) -> tuple[Optional[SnapshotPlace], int]:
+        for number in reversed(range(len(wanted.snapshots))):
+            places = [
+                each
+                for each in self.inventory.find(wanted.snapshots[number].guid)
+                if not self._follows_foreign(each) and (each.dataset.origin or self._can_move(wanted, each))
+            ]
+            if places:
+                ranks = [(each.dataset.name in self.inventory.working, self._can_move(wanted, each)) for each in places]
+                return places[ranks.index(max(ranks))], number + 1
+        return None, 0
+
+    def _roll_back(self) -> list[PlanStep]:
+        """Remove what an incomplete round has left after a base."""
+        steps: list[PlanStep] = []
+        for name, holder in self.holders.items():
+            base = self.bases[name]
+            assert base is not None
+            if base.later or SCRATCH_PROPERTY in holder.properties:
+                steps += [
+                    *drop_snapshots_after(base),
+                    RollBack(base.name),
+                    ClearProperty(holder.name, SCRATCH_PROPERTY),
+                ]
+        return steps
+
+    def _name_snapshots(self) -> list[PlanStep]:
+        """Follow renamed snapshots, and free the names that the source has used again."""
+        freeing: list[PlanStep] = []
+        naming: list[PlanStep] = []
+        for wanted in (each for each in self.manifest.datasets if each.name in self.holders):
+            holder = self.holders[wanted.name]
+            names = {each.guid: each.name for each in wanted.snapshots}
+            taken = set(names.values())
+            for snapshot in holder.snapshots:
+                if names.get(snapshot.guid) == snapshot.name:
+                    continue
+                name = f"{holder.name}@{snapshot.name}"
+                if snapshot.name in taken:
+                    if snapshot.guid not in self.listed and self.inventory.can_destroy(holder, snapshot):
+                        freeing.append(DestroySnapshots((name,)))
+                        continue
+                    spare = f"{holder.name}@{displaced_snapshot_name(snapshot)}"
+                    freeing.append(Rename(name, spare))
+                    name = spare
+                if snapshot.guid in names:
+                    naming.append(Rename(name, f"{holder.name}@{names[snapshot.guid]}"))
+        return freeing + naming
+
+    def _list_receives(self) -> list[ReceiveSnapshot]:
+        """Return the receives that depend on no other dataset's. A new dataset waits for its parent and its origin."""
+        arriving = {
+            each.guid for wanted in self.manifest.datasets for each in wanted.snapshots[self.missing[wanted.name] :]
+        }
+        partials = {
+            each.partial.guid: name
+            for name, each in self.inventory.working.items()
+            if each.partial and not each.snapshots
+        }
+        receives: list[ReceiveSnapshot] = []
+        orphans = []
+        for wanted in self.manifest.datasets:
+            parent = self.holders.get(parent_of(wanted.name))
+            if wanted.name in self.holders:
+                receives += self._receive_into(wanted, self.holders[wanted.name].name)
+            elif wanted.origin in arriving:
+                continue
+            elif wanted.snapshots[0].guid in partials and self.bases[wanted.name] is None:
+                receives += self._receive_into(wanted, partials[wanted.snapshots[0].guid])
+            elif wanted.name and parent is None:
+                orphans.append(wanted)
+            elif self.bases[wanted.name] is None:
+                receives += self._receive_into(wanted, self._choose_name(wanted, parent))
+        if orphans and not receives:
+            # The parent is a clone of this dataset, which therefore has to arrive first.
+            return self._receive_into(orphans[0], self._choose_name(orphans[0], None))
+        return receives
+
+    def _choose_name(self, wanted: ManifestDataset, parent: Optional[Dataset]) -> str:
+        taken = self.inventory.datasets
+        if parent is not None and f"{parent.name}/{leaf_of(wanted.name)}" not in taken:
+            return f"{parent.name}/{leaf_of(wanted.name)}"
+        if not wanted.name and self.inventory.root not in taken:
+            return self.inventory.root
+        return staging_name(parent.name if parent else self.inventory.store, wanted.snapshots[0].guid, taken)
+
+    def _receive_into(self, wanted: ManifestDataset, target: str) -> list[ReceiveSnapshot]:
+        start = self.missing[wanted.name]
+        base = wanted.snapshots[start - 1].guid if start else None
+        origin = None
+        if not start and wanted.origin is not None:
+            places = (
+                each for each in self.inventory.find(wanted.origin) if each.dataset.name in self.inventory.working
+            )
+            origin = next((each.name for each in places if not self._follows_foreign(each)), None)
+            base = wanted.origin if origin else None
+        partial = self.inventory.datasets[target].partial if target in self.inventory.datasets else None
+        receives = []
+        for snapshot in wanted.snapshots[start:]:
+            token = partial.token if partial and partial.guid == snapshot.guid else None
+            receives.append(ReceiveSnapshot(f"{target}@{snapshot.name}", snapshot.guid, base, origin, token))
+            base, origin, partial = snapshot.guid, None, None
+        return receives
+
+    def _prepare(self, receives: list[ReceiveSnapshot]) -> list[PlanStep]:
+        """Announce users' snapshots in the record, protect the copy from writes, and make room."""
+        steps: list[PlanStep] = []
+        coming = {each.guid for each in receives if not ROUND_SNAPSHOT.fullmatch(each.snapshot.partition("@")[2])}
+        if not coming <= self.received:
+            expected = coming | {guid for guid in self.received & self.record.expected if self.inventory.find(guid)}
+            announced = replace(
+                self.record, expected=frozenset(expected), expected_timeline=self.manifest.round.timeline
+            )
+            steps += write_record(self.inventory.view, announced)
+        root = self.inventory.datasets.get(self.inventory.root)
+        if root is not None and root.snapshots and root.properties.get("readonly") != "on":
+            steps.append(SetProperties(root.name, {"readonly": "on"}))
+        for wanted in (each for each in self.manifest.datasets if each.name in self.holders):
+            steps += raise_quotas(self.holders[wanted.name], wanted.properties)
+        return steps
