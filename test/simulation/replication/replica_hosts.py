@@ -41,7 +41,7 @@ class Host:
     pool: MemoryPool
     job: Optional[object] = None
     #: What a takeover may serve: the last acknowledged round and those offered since.
-    allowed: list = field(default_factory=list)
+    allowed: list = field(default_factory=lambda: [TakenRound({}, frozenset())])
     completed: set = field(default_factory=set)
     unsent: set = field(default_factory=set)
     user_snapshots: set = field(default_factory=set)
@@ -108,9 +108,12 @@ class ReplicaHosts:
                     self._run_step(host, step, manifest)
                     yield
             except ZfsError as error:
-                if error.failure is not ZfsFailure.MODIFIED:
+                if error.failure is ZfsFailure.CANNOT_RESUME:
+                    host.pool.abort_receive(step.dataset)
+                elif error.failure is ZfsFailure.MODIFIED:
+                    modified = (step.dataset,)
+                else:
                     raise
-                modified = (error.name,)
                 continue
             for step in plan.cleanup:
                 try:
@@ -148,7 +151,7 @@ class ReplicaHosts:
         token = self.random.getrandbits(64)
         yield from self.run_plans(host, lambda view, _: source.plan_snapshot(view, token, is_final))
         name = self.steps_of(host)[-1].snapshot.partition("@")[2]
-        manifest = source.build_manifest(host.view, self.needs.needed)
+        manifest = source.build_manifest(host.view, self.needs.needed, token)
         self.manifest = decode_manifest(encode_manifest(manifest))
         self.ancestors |= {manifest.round.guid}
         self.rounds[manifest.round.guid] = TakenRound(host.state(name), self.ancestors)

@@ -266,8 +266,8 @@ def main(first_seed, count):
             storm.run()
         except (AssertionError, PlanRefused, ZfsError) as error:
             failures += 1
-            print(f"seed {seed}, step {len(storm.steps)}: {error!s:.200} {getattr(error, 'code', '')}")
-    print(f"{failures} of {count} seeds failed")
+            sys.stdout.write(f"seed {seed}, step {len(storm.steps)}: {error!s:.200} {getattr(error, 'code', '')}\n")
+    sys.stdout.write(f"{failures} of {count} seeds failed\n")
     return 1 if failures else 0
 
 

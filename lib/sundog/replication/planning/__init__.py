@@ -7,7 +7,7 @@ is a new random 64-bit number. `modified` names the datasets whose receive has f
 On the source (source.py), for each round:
 
     plan_snapshot(view, token, is_final=False) -> Plan    the view may be that of the round before
-    build_manifest(view, needed) -> Manifest              of the latest round; `needed` are GUIDs that any copy needs
+    build_manifest(view, needed, token) -> Manifest       of the latest round; `needed` are GUIDs that any copy needs
     resolve_stream(manifest, root, guid, base_guid)       -> StreamSource(snapshot, base, is_encrypted)
     plan_prune(view, keep, use_holds=True) -> Plan        `keep` is `needed` and `listed_snapshots` of rounds in transit
 

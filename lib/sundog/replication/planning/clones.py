@@ -48,10 +48,14 @@ def branch_off(
             continue
         used.add(place.dataset.name)
         names[relative] = staging_name(parent, place.snapshot.guid, inventory.datasets)
-        if place.dataset.name in inventory.working and not place.later:
-            steps += mark_as_scratch([place.dataset])
-        steps += [CloneSnapshot(place.name, names[relative]), PromoteClone(names[relative])]
+        steps += clone_and_promote(inventory, place, names[relative])
     return steps
+
+
+def clone_and_promote(inventory: PoolInventory, place: SnapshotPlace, name: str) -> list[PlanStep]:
+    loses_all = place.dataset.name in inventory.working and not place.later
+    marks = mark_as_scratch([place.dataset]) if loses_all else []
+    return [*marks, CloneSnapshot(place.name, name), PromoteClone(name)]
 
 
 def promote_clones(inventory: PoolInventory, clones: Iterable[Dataset]) -> list[PlanStep]:

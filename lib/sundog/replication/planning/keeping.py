@@ -55,7 +55,7 @@ def keep_aside(
 
 def _move_to_store(inventory: PoolInventory, top: Dataset) -> list[PlanStep]:
     tree = inventory.subtree(top.name)
-    aborts: list[PlanStep] = [AbortReceive(each.name) for each in tree if each.partial]
+    aborts: list[PlanStep] = [AbortReceive(name) for name, each in inventory.working.items() if each.partial]
     if aborts:
         return aborts
     if top.name == inventory.root and top.encryption_root not in (None, top.name) and inventory.origin_of(top):

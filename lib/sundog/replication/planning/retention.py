@@ -28,7 +28,11 @@ class SnapshotNeeds:
         self._offered: dict[str, Manifest] = {}
 
     def note_report(self, standby: str, needed: Iterable[int]) -> None:
-        """Note a standby's `needed_snapshots`. Ask for them before each offer that follows a failure."""
+        """Note a standby's `needed_snapshots`.
+
+        After a failure, ask for them before the next manifest for this standby is built. An older manifest may not list
+        the snapshot that an interrupted copy has reached, and the standby would then begin again.
+        """
         self._reported[standby] = frozenset(needed)
         self._offered.pop(standby, None)
 

@@ -47,14 +47,19 @@ def plan_snapshot(view: PoolView, token: int, is_final: bool = False) -> Plan:
     return Plan((TakeSnapshot(f"{view.live.root}@{round_snapshot_name(token, is_final)}"),), is_last=True)
 
 
-def build_manifest(view: PoolView, needed: Collection[int]) -> Manifest:
+def build_manifest(view: PoolView, needed: Collection[int], token: Optional[int] = None) -> Manifest:
     """Describe the latest round, and refuse a tree that cannot be replicated.
+
+    Pass the `token` of `plan_snapshot`, or a user's rollback could make an earlier round pass for the new one.
 
     The manifest lists users' snapshots, origins, and the snapshots of earlier rounds that are `needed` by any copy.
     Every standby receives those too, so that it can serve the other copies after a takeover.
     """
     start = _require_source(view)
     check_tree(view)
+    latest = latest_round_snapshot(view)
+    if token is not None and (latest is None or not latest.name.startswith(round_snapshot_name(token))):
+        raise _tree_changed(view.live.root)
     return describe_latest_round(PoolInventory(view), start, needed)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Collection
 
 from sundog.replication.model import (
@@ -43,14 +44,14 @@ def plan_round(view: PoolView, manifest: Manifest, modified: Collection[str] = (
     if record.is_source and record.round is not None:
         return Plan(tuple(_demote(inventory, record.round, manifest)))
     transfer = RoundTransfer(inventory, record, manifest)
-    if record.round != manifest.round or not transfer.has_every_tip():
+    steps: list[PlanStep] = []
+    # Once the round is committed, matching again would branch off what the arrangement is putting in order.
+    if replace(record, retired=frozenset()) != record_of_round(manifest) or not transfer.has_every_tip():
         steps = transfer.plan_stage(modified)
         if steps:
             return Plan(tuple(steps))
         record = record_of_round(manifest, transfer.list_retired())
         steps = write_record(view, record)
-    else:
-        steps = []
     plan = plan_arrangement(inventory, record, is_takeover=False, modified=modified)
     pruning = _prune(inventory, transfer.listed) if plan.is_last else []
     return Plan((*steps, *plan.steps), plan.is_last, (*pruning, *plan.cleanup))

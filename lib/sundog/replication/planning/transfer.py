@@ -24,7 +24,7 @@ from sundog.replication.model import (
     Snapshot,
 )
 from sundog.replication.planning.arrangement import can_end_with, drop_snapshots_after
-from sundog.replication.planning.clones import branch_off, can_move_below
+from sundog.replication.planning.clones import branch_off, can_move_below, clone_and_promote
 from sundog.replication.planning.copies import compare_rounds
 from sundog.replication.planning.inventory import PoolInventory, SnapshotPlace
 from sundog.replication.planning.keeping import keep_aside
@@ -78,14 +78,14 @@ class RoundTransfer:
         if steps:
             return steps
         receives = self._list_receives()
-        resumed = {each.dataset for each in receives if each.resume_token}
+        resumed = {each.dataset for each in receives if each.resume_token} - self._list_datasets_to_change()
         stale = [name for name, each in self.inventory.working.items() if each.partial and name not in resumed]
         if stale:
             return [AbortReceive(name) for name in stale]
         steps = branch_off(self.inventory, self.bases, self.holders) or self._roll_back() or self._name_snapshots()
-        if steps or not receives:
+        if steps:
             return steps
-        return [*self._prepare(receives), *receives]
+        return [*self._prepare(receives), *receives] if receives else self._begin_orphan()
 
     def has_every_tip(self) -> bool:
         return all(self.missing[each.name] == len(each.snapshots) for each in self.manifest.datasets)
@@ -183,53 +183,69 @@ class RoundTransfer:
                     naming.append(Rename(name, f"{holder.name}@{names[snapshot.guid]}"))
         return freeing + naming
 
-    def _list_receives(self) -> list[ReceiveSnapshot]:
-        """Return the receives that depend on no other dataset's. A new dataset waits for its parent and its origin."""
+    def _list_datasets_to_change(self) -> set[str]:
+        """Return the datasets that have to lose snapshots before they can receive any."""
+        bases = ((name, base) for name, base in self.bases.items() if base is not None)
+        return {base.dataset.name for name, base in bases if base.later or name not in self.holders}
+
+    def _list_unheld(self) -> list[ManifestDataset]:
+        """Return the datasets without a holder, except new clones whose origin has yet to arrive."""
         arriving = {
             each.guid for wanted in self.manifest.datasets for each in wanted.snapshots[self.missing[wanted.name] :]
         }
-        partials = {
-            each.partial.guid: name
-            for name, each in self.inventory.working.items()
-            if each.partial and not each.snapshots
-        }
+        unheld = (each for each in self.manifest.datasets if each.name not in self.holders)
+        return [each for each in unheld if self.bases[each.name] or each.origin not in arriving]
+
+    def _list_receives(self) -> list[ReceiveSnapshot]:
+        """Return the receives that depend on no other dataset's. A new dataset waits for its parent and its origin."""
+        working = self.inventory.working.values()
+        begun = {each.partial.guid: each.name for each in working if each.partial and not each.snapshots}
         receives: list[ReceiveSnapshot] = []
-        orphans = []
-        for wanted in self.manifest.datasets:
+        for wanted in (each for each in self.manifest.datasets if each.name in self.holders):
+            receives += self._receive_into(wanted, self.holders[wanted.name].name)
+        for wanted in (each for each in self._list_unheld() if self.bases[each.name] is None):
+            first = wanted.snapshots[0].guid
             parent = self.holders.get(parent_of(wanted.name))
-            if wanted.name in self.holders:
-                receives += self._receive_into(wanted, self.holders[wanted.name].name)
-            elif wanted.origin in arriving:
-                continue
-            elif wanted.snapshots[0].guid in partials and self.bases[wanted.name] is None:
-                receives += self._receive_into(wanted, partials[wanted.snapshots[0].guid])
-            elif wanted.name and parent is None:
-                orphans.append(wanted)
-            elif self.bases[wanted.name] is None:
-                receives += self._receive_into(wanted, self._choose_name(wanted, parent))
-        if orphans and not receives:
-            # The parent is a clone of this dataset, which therefore has to arrive first.
-            return self._receive_into(orphans[0], self._choose_name(orphans[0], None))
+            if first in begun:
+                receives += self._receive_into(wanted, begun[first])
+            elif not wanted.name:
+                receives += self._receive_into(
+                    wanted, self._free_name(self.inventory.root, self.inventory.store, first)
+                )
+            elif parent is not None:
+                name = f"{parent.name}/{leaf_of(wanted.name)}"
+                receives += self._receive_into(wanted, self._free_name(name, parent.name, first))
         return receives
 
-    def _choose_name(self, wanted: ManifestDataset, parent: Optional[Dataset]) -> str:
+    def _free_name(self, preferred: str, parent: str, guid: int) -> str:
         taken = self.inventory.datasets
-        if parent is not None and f"{parent.name}/{leaf_of(wanted.name)}" not in taken:
-            return f"{parent.name}/{leaf_of(wanted.name)}"
-        if not wanted.name and self.inventory.root not in taken:
-            return self.inventory.root
-        return staging_name(parent.name if parent else self.inventory.store, wanted.snapshots[0].guid, taken)
+        return staging_name(parent, guid, taken) if preferred in taken else preferred
+
+    def _begin_orphan(self) -> list[PlanStep]:
+        """Stage a dataset that cannot wait for its parent, because an ancestor is a clone of it."""
+        wanted = next(iter(self._list_unheld()), None)
+        if wanted is None:
+            return []
+        ancestor = wanted.name
+        while ancestor and ancestor not in self.holders:
+            ancestor = parent_of(ancestor)
+        parent = self.holders[ancestor].name if ancestor in self.holders else self.inventory.store
+        name = staging_name(parent, wanted.snapshots[0].guid, self.inventory.datasets)
+        base = self.bases[wanted.name]
+        if base is not None:
+            return clone_and_promote(self.inventory, base, name)
+        receives = self._receive_into(wanted, name)
+        return [*self._prepare(receives), *receives]
 
     def _receive_into(self, wanted: ManifestDataset, target: str) -> list[ReceiveSnapshot]:
         start = self.missing[wanted.name]
         base = wanted.snapshots[start - 1].guid if start else None
         origin = None
         if not start and wanted.origin is not None:
-            places = (
-                each for each in self.inventory.find(wanted.origin) if each.dataset.name in self.inventory.working
-            )
-            origin = next((each.name for each in places if not self._follows_foreign(each)), None)
-            base = wanted.origin if origin else None
+            places = [each for each in self.inventory.find(wanted.origin) if not self._follows_foreign(each)]
+            if places:
+                base = wanted.origin
+                origin = max(places, key=lambda each: each.dataset.name in self.inventory.working).name
         partial = self.inventory.datasets[target].partial if target in self.inventory.datasets else None
         receives = []
         for snapshot in wanted.snapshots[start:]:
