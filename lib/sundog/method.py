@@ -143,7 +143,9 @@ class MethodCall:
             params = build_params(resource_type.Params, self.raw_params)
             if hasattr(resource_type, "before_start"):
                 resource_type.before_start(self.make_host(), params)
-            resource_type.start(self.make_host(), params, permit)
+            host = self.make_host()
+            host.variables = reply.get("variables") or {}
+            resource_type.start(host, params, permit)
             self.identities = read_new_identities(resource_type, params, permit)
 
     def stop(self) -> None:
@@ -160,7 +162,20 @@ class MethodCall:
                 # The stop command could stop a server that the operator has since started by hand.
                 log_line("the resource exited while its group was suspended; skipping its stop command")
                 return
-            resource_type.stop(self.make_host(), params)
+            host = self.make_host()
+            if getattr(resource_type, "RUNS_COMMANDS", False) and self.request_fields["fmri"]:
+                host.variables = self.ask_stop_variables()
+            resource_type.stop(host, params)
+
+    def ask_stop_variables(self) -> dict[str, str]:
+        """Return the variables of a stop command, or nothing if the coordinator is down or of an earlier version."""
+        try:
+            reply = self.coordinator.request({"op": "stop-variables", **self.request_fields}, 0.0)
+        except CoordinatorUnavailable:
+            return {}
+        if reply.get("ok") is not True:
+            self.coordinator.close()
+        return reply.get("variables") or {}
 
     def is_suspended(self) -> bool:
         from sundog.solaris.suspension_hold_files import HoldFiles

@@ -26,18 +26,19 @@ INDEPENDENT = "aliases bytecode codes config control dns_messages failfast langu
 DEPENDENCIES = """
 core:          config
 secret:        config
+scripts:       config core
 solaris:       config failfast system
 health:        config core
 replication:   config net solaris system
 incident:      codes config core
 net:           config core secret system
-resource:      config control core dns_messages replication solaris system
+resource:      config control core dns_messages replication scripts solaris system
 terminal:      core health language system
 journal:       incident
 alert:         config net system
 fence:         config net solaris system
 quorum:        config core net
-monitor:       config dns_messages net system
+monitor:       config dns_messages net scripts system
 method:        control resource solaris system
 peer_requests: config control net resource
 rehearsal:     config core incident resource
@@ -50,10 +51,10 @@ monitord:      config control core monitor resource solaris system
 support:       alert config control core fence incident joining monitor net peer_requests quorum resource
                solaris system terminal trial
 daemon:        alert alertd config control core failfast fence health incident journal monitor monitord net
-               peer_requests quorum replication resource secret solaris system witness
+               peer_requests quorum replication resource scripts secret solaris system witness
 backup:        config control core daemon journal net peer_requests quorum resource secret solaris system
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
-               rehearsal resource secret solaris support system terminal trial
+               rehearsal resource scripts secret solaris support system terminal trial
 """
 LAYERS = {layer: [] for layer in f"{SHARED} {INDEPENDENT}".split()} | {
     layer: imported.split() for layer, imported in re.findall(r"(?m)^(\w+):(.*(?:\n .*)*)", DEPENDENCIES)

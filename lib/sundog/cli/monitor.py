@@ -163,8 +163,10 @@ def _other_owner(session: Session, group: str) -> str:
 def _test_from_file(file: str, wanted: str) -> Plain:
     """Run the monitor `wanted` from a configuration file in this process. Raises ConfigProblem."""
     from sundog.config.load import require_valid, validate_file
+    from sundog.core.ledger.ledger import Ledger
     from sundog.monitord import check_fingerprints, single_check
     from sundog.resource import parameters
+    from sundog.scripts.variables import ScriptVariables
 
     cluster = require_valid(validate_file(file, parameters()))
     monitors = {(name, member.name): member for name, group in cluster.groups.items() for member in group.monitors}
@@ -172,6 +174,7 @@ def _test_from_file(file: str, wanted: str) -> Plain:
     group, name = recovery_suspension.resolve_name(wanted, list(monitors), "monitor", file)
     members = [monitors[group, member] for member in monitors[group, name].members or (name,)]
     verified = check_fingerprints.read_verified()
+    variables = ScriptVariables(os.uname().nodename.split(".")[0], lambda: cluster, Ledger)
     results = {
         member.name: single_check.check_once(
             member.type,
@@ -179,6 +182,7 @@ def _test_from_file(file: str, wanted: str) -> Plain:
             member.watch.within_s,
             member.zone,
             check_fingerprints.monitor_key(group, member) in verified,
+            variables.for_monitor(group, member),
         )
         for member in members
     }

@@ -90,6 +90,12 @@ OPERATIONS: dict[str, Operation] = {
         "Requests a permit to start a resource or a group. After a refusal with `withheld`, the instance must stay "
         "disabled",
     ),
+    "stop-variables": Operation(
+        METHOD,
+        ROOT,
+        {"group": TEXT, "resource": TEXT},
+        "Returns the environment variables of a resource's stop command",
+    ),
     "dependents": Operation(
         METHOD,
         ROOT,

@@ -81,6 +81,7 @@ from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor_limit
 from sundog.peer_requests import PeerClient
 from sundog.resource.parts.smf_sync import SmfSyncFailed
+from sundog.scripts.variables import ScriptVariables
 from sundog.secret.store import SecretStore
 from sundog.solaris.global_zone_check import require_global_zone
 from sundog.solaris.smf import UNFINISHED
@@ -375,6 +376,8 @@ class DaemonRun:
         execution = GroupExecutor(
             loop, self.smf_pool, self.host, cluster, daemon.submit, daemon.log, self._stop_resource_directly
         )
+        execution.variables = ScriptVariables(self.name, lambda: rollout.cluster, lambda: self.node.ledger)
+        self.host.use_variables(execution.command_variables, execution.variables.for_probe)
         rollout = ConfigRollout(
             loop,
             self.slow_pool,

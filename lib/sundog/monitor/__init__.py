@@ -18,10 +18,11 @@ A type may define its own defaults EVERY_S, WITHIN_S, START_WAIT_S and RESTARTS,
 * `objection(params, zone) -> str` describes an invalid combination of keys, or returns "".
 * `is_per_host(params) -> bool` returns True if a good result on one host does not verify the monitor on another.
 
+A type that runs an operator's command sets RUNS_COMMANDS, and finds the command's variables in `call.variables`.
 NEWER_KEYS lists the settings that a node of an earlier version would refuse, as "key" or "key: value".
 """
 
-from typing import Any, Optional
+from typing import Any, Mapping, Optional
 
 from sundog.config.model import Monitor
 from sundog.config.monitor_fields import PasswordFile
@@ -52,6 +53,7 @@ def ask(
     reserve: Optional[ConnectionPool] = None,
     overdue: bool = False,
     verified: bool = False,
+    variables: Mapping[str, str] = {},
 ) -> State:
     """Run one check and return its result. Blocks for up to `within_s` seconds.
 
@@ -60,6 +62,7 @@ def ask(
     * `reserve`: the pool in which a database connection stays open until the next check.
     * `overdue`: several extended checks have timed out, so a stalled response is bad too.
     * `verified`: the same check has been good before, so a missing object has been lost.
+    * `variables`: the environment variables for an operator's command.
     """
     missing = MONITORS.lacking(type_name)
     if missing:
@@ -67,6 +70,7 @@ def ask(
     call = CheckContext(within_s * (PATIENT if again else 1), zone)
     call.reserve = reserve
     call.verified = verified
+    call.variables = variables
     try:
         try:
             summary = MONITORS.module(type_name).ask(params, call)

@@ -1,6 +1,6 @@
 """Monitor type `command`: runs a custom command.
 
-Exit status 0 is good, 1 to 125 is bad, and anything else is unknown.
+Exit status 0 is good, 1 to 125 is bad, and anything else is unknown. `good_statuses` changes that.
 """
 
 from typing import Annotated, NamedTuple, Optional
@@ -10,10 +10,12 @@ from sundog.config.monitor_fields import User
 from sundog.config.script_files import ScriptCommand, ScriptEnvironment
 from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, ResponseStalled, quote_output
 from sundog.monitor.parts.connection import CheckContext
+from sundog.scripts.shell_line import shell_line
 
 TITLE = "custom command"
 EXAMPLE = "{type: command, run: /opt/app/bin/ask --deep, user: app}"
 SHELL = "/bin/sh"
+RUNS_COMMANDS = True
 NEWER_KEYS = ("good_statuses", "background", "environment")
 
 
@@ -35,19 +37,32 @@ class Params(NamedTuple):
     ] = None
 
 
+def objection(p: Params, zone: str) -> str:
+    if p.background == "true" and zone:
+        return "a background command cannot run in a zone"
+    return "good_statuses is empty" if p.good_statuses == () else ""
+
+
 def ask(p: Params, call: CheckContext) -> str:
-    result = call.run([SHELL, "-c", p.run], p.user or "")
+    argv = [SHELL, "-c", shell_line(p.run, p.user, call.variables)]
+    if p.background == "true":
+        status = call.run_in_background(argv, p.user or "")
+        if status is not None:
+            ending = f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
+            raise CheckFailed(f"{p.run.split()[0]}, which must keep running, {ending}")
+        return f"{p.run.split()[0]} is running"
+    result = call.run(argv, p.user or "")
     first = next((line.strip() for line in result.out.splitlines() if line.strip()), "") or result.last_line
     summary = f"output: {quote_output(first)}" if first else "no output"
     if result.timed_out:
         raise ResponseStalled(f"{p.run.split()[0]} did not finish within {call.within_s:g} s; {summary}")
-    if not 0 <= result.rc < 126:
+    if result.rc < 0 or result.rc >= 126 and p.good_statuses is None:
         raise CheckInconclusive(
             f"{p.run.split()[0]} exited with status {result.rc}; {summary}", tells=result.rc in (126, 127)
         )
     # zlogin(1) runs the command through su(8), which exits with status 1 for an unknown user.
     if call.zone and result.rc and result.err.startswith(("zlogin: ", "su: Unknown id")):
         raise CheckInconclusive(f"zone {call.zone} cannot be entered: {result.last_line}", tells=True)
-    if result.rc:
+    if result.rc not in (p.good_statuses or (0,)):
         raise CheckFailed(f"{summary} (status {result.rc})")
     return summary

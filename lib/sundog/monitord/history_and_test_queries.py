@@ -49,4 +49,4 @@ def tried(spec: Mapping[str, Any], verified: bool = False) -> Plain:
     params = build_params(
         MONITORS.module(spec["type"]).Params, parse_args([f"{key}={one}" for key, one in spec["params"].items()])
     )
-    return check_once(spec["type"], params, spec["within_s"], spec.get("zone", ""), verified)
+    return check_once(spec["type"], params, spec["within_s"], spec.get("zone", ""), verified, spec.get("variables", {}))

@@ -65,6 +65,7 @@ class CheckHost(Host):
     def __init__(self, cache: CommandCache, order: CheckOrder) -> None:
         super().__init__(self._run_cached)
         self.fmri = fmris.resource_fmri(order.spec.type, order.group, order.resource, order.spec.separator)
+        self.variables = order.spec.variables
         self._cache = cache
         self._after = order.after
         self._within_s = order.spec.within_s
@@ -128,7 +129,15 @@ def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeR
         given = parse_args([f"{name}={text}" for name, text in spec.params.items()])
         params = build_params(MONITORS.module(spec.type).Params, given)
         result = ask(
-            spec.type, params, spec.within_s, order.kind == SECONDARY, spec.zone, reserve, order.overdue, order.verified
+            spec.type,
+            params,
+            spec.within_s,
+            order.kind == SECONDARY,
+            spec.zone,
+            reserve,
+            order.overdue,
+            order.verified,
+            spec.variables,
         )
     except SundogError as error:
         return ProbeResult(UNKNOWN, str(error))

@@ -75,6 +75,7 @@ class CheckSpec(NamedTuple):
     zone: str = ""
     separator: str = fmris.COMMA  # in the name of the resource's instance
     question: str = ""  # the monitor's key (monitord/check_fingerprints.py); an earlier coordinator sends none
+    variables: Mapping[str, str] = {}  # for an operator's command
 
     @property
     def subject(self) -> tuple[str, Mapping[str, str], str]:
@@ -568,4 +569,5 @@ def parse_spec(definition: Mapping[str, Any]) -> CheckSpec:
         str(definition.get("zone", "")),
         separator,
         str(definition.get("question", "")),
+        dict(definition.get("variables", {})),
     )

@@ -13,9 +13,11 @@ from sundog.monitord.health_state import clean_text
 STATES = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}
 
 
-def check_once(type_name: str, params: Any, within_s: float, zone: str, verified: bool = False) -> Plain:
+def check_once(
+    type_name: str, params: Any, within_s: float, zone: str, verified: bool = False, variables: Mapping[str, str] = {}
+) -> Plain:
     began_at = time.monotonic()
-    state = ask(type_name, params, within_s, zone=zone, verified=verified)
+    state = ask(type_name, params, within_s, zone=zone, verified=verified, variables=variables)
     return {
         "state": STATES[state.condition],
         "said": clean_text(state.detail),

@@ -18,6 +18,7 @@ These optional hooks must not change anything:
 * `settles_s(params)`: the time after its start during which the resource may still be coming up.
 * `can_die(params) -> bool`: whether SMF restarts the instance when its processes exit. Such a restart counts against
   `recovery.restarts`.
+* `is_oneshot(params) -> bool`: whether the start is not meant to leave a process that SMF monitors.
 * `stands_for(params) -> str`: the host's own SMF instance that contains the resource's processes.
 * `newer_keys(params) -> list[str]`: the settings that a version without ledger format 3 cannot read.
 * `lacks(params, files) -> list[Problem]`: the missing prerequisites that follow from the configuration alone.
@@ -66,6 +67,7 @@ RESOURCES = Family(
         "IN_CONTRACT": False,  # its processes stay in the contract of its SMF instance, and SMF kills them
         "CARRIES": False,  # it may store the programs of resources that depend on it
         "ASKS_ALONE": False,  # its probe runs a command that no other health check shares
+        "RUNS_COMMANDS": False,  # it runs an operator's commands, and finds their variables in `host.variables`
         "ON_NETWORK": False,  # it is checked as soon as an address or datalink of the host changes
         "CLUSTER_WIDE": False,  # its `activity` also counts on hosts that are not among its group's nodes
         "STOP_MAY_MISS": False,  # its stop does not remove a copy that was created by hand

@@ -4,7 +4,8 @@ The processes that the commands leave running are in the contract of the SMF ins
 svc.startd restarts the instance if the coordinator allows it. A one-shot resource is not meant to leave a process, and
 its instance is transient.
 
-A start command must return, so a server that stays in the foreground needs a trailing '&'. Commands are run by
+A start command must return, so a server that stays in the foreground needs a trailing '&' or `background`. Commands are
+run by
 /sbin/sh, and their output goes to the instance's log.
 """
 
@@ -18,6 +19,8 @@ from sundog.config.fields import AbsPath, Boolean, Command, Duration, Field, str
 from sundog.config.script_files import CLUSTERPRO, ScriptCommand, ScriptEnvironment
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus, Condition, Permit, Problem, State
+from sundog.resource.parts import exec_environment
+from sundog.scripts.shell_line import shell_line
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import (
     describe_stopped,
@@ -37,7 +40,7 @@ from sundog.text import clean
 
 TITLE = "command"
 EXAMPLE = "{type: exec, start: '/opt/app/bin/app --daemon', stop: /opt/app/bin/stop, user: app}"
-IN_CONTRACT = ASKS_ALONE = True
+IN_CONTRACT = ASKS_ALONE = RUNS_COMMANDS = True
 
 SHELL = "/sbin/sh"
 INSTANCE_PREFIX = "svc:/system/sundog/resource/exec:"
@@ -50,6 +53,7 @@ START_MARGIN_S = 60
 # The default timeout of a stop, and the margin for the processes that remain after a stop command has timed out.
 DEFAULT_STOP_TIMEOUT_S = 600
 STOP_MARGIN_S = 10
+BACKGROUND_STARTUP_S = 0.1  # a background command that cannot work at all usually exits within this time
 GRACE_S = 2.0  # from the end of the stop command to SIGTERM
 KILL_BEFORE_S = 2.0  # SIGKILL is sent this long before the stop times out
 #: `State.code` of a resource whose processes are stopped by a signal or a debugger.
@@ -142,7 +146,7 @@ def newer_keys(params: Params) -> list[str]:
 
 def _is_stopped_by_smf(params: Params) -> bool:
     """Return whether SMF's :kill stops the contract, so that no method process is needed."""
-    return params.stop is None and params.pidfile is None and not is_oneshot(params)
+    return params.stop is None and params.pidfile is None and params.background != "true" and not is_oneshot(params)
 
 
 def stop_timeout_s(params: Params) -> float:
@@ -188,8 +192,10 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     """
     fmri = os.environ.get("SMF_FMRI", "")
     if not fmri.startswith(INSTANCE_PREFIX):  # when called by hand, the FMRI may be that of the console login
-        run_command("start", params.start, params, host.stretch)
+        _run(host, "start", params.start, params, fmri)
         return
+    if params.environment == CLUSTERPRO:
+        exec_environment.save_variables(fmri, host.variables)
     try:
         _start_instance(host, params, fmri)
     except (SundogError, OSError) as error:
@@ -205,22 +211,60 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
 
 def _start_instance(host: Host, params: Params, fmri: str) -> None:
+    if params.background == "true":
+        _start_in_background(host, params, fmri)
+        return
     deadline = time.monotonic() + command_timeout_s("start", params) * host.stretch
     if params.pidfile is not None:
         from sundog.resource.parts import pidfile
 
         _remove_reused_pidfile(host, params, fmri)
         stale = pidfile.remove_if_stale(params.pidfile)
-        run_command("start", params.start, params, host.stretch)
+        _run(host, "start", params.start, params, fmri)
         pidfile.wait_until_written(host.run, fmri, params.pidfile, stale, deadline)
         return
-    process_group = run_command("start", params.start, params, host.stretch)
+    process_group = _run(host, "start", params.start, params, fmri)
     if not is_oneshot(params) and not _has_left_processes(host, fmri, process_group):
         raise LeftNoProcess(
             f"start command {program_name(params.start)} left no process running (set oneshot: true if it is "
             "meant to leave none)",
             "if it starts a server, find out why the server exited in the log of this instance: svcs -L",
         )
+
+
+def _start_in_background(host: Host, params: Params, fmri: str) -> None:
+    """Start the command as the resource's main process, and do not wait for it."""
+    check_start(host, params, {})
+    line = shell_line(params.start, params.user, replaces_shell=True)
+    pid = spawn_shell(line, params.user, _variables(host, params, fmri))
+    exec_environment.save_pid(fmri, pid)
+    status = process.wait(pid, BACKGROUND_STARTUP_S) if can_die(params) else None
+    if status is not None:
+        raise LeftNoProcess(
+            f"start command {program_name(params.start)} exited at once with status {status}, although it runs in "
+            "the background (set oneshot: true if it may exit)",
+            "see its output in the log of this instance: svcs -L",
+        )
+
+
+def _pidfile_of(params: Params, fmri: str) -> Optional[str]:
+    """Return the file that names the resource's main process, if it has one."""
+    return exec_environment.pidfile_path(fmri) if params.background == "true" else params.pidfile
+
+
+def _variables(host: Host, params: Params, fmri: str) -> dict[str, str]:
+    return exec_environment.complete_variables(host.variables, fmri, params.environment == CLUSTERPRO)
+
+
+def _run(host: Host, action: str, command: Command, params: Params, fmri: str) -> int:
+    """Run the start or stop command with its variables. Return the process group ID."""
+    variables = _variables(host, params, fmri)
+    if action == "stop" and params.background == "true" and fmri.startswith(INSTANCE_PREFIX):
+        with contextlib.suppress(SundogError):
+            variables["SUNDOG_PID"] = str(_main_pid(host, params, fmri) or "")
+        if params.environment == CLUSTERPRO:
+            variables["CLP_PID"] = variables.get("SUNDOG_PID", "")
+    return run_command(action, command, params, host.stretch, variables)
 
 
 def _has_left_processes(host: Host, fmri: str, process_group: int) -> bool:
@@ -285,11 +329,11 @@ def _request_stop(host: Host, params: Params, fmri: str, deadline: float) -> Non
             # Send SIGCONT, because a stopped process could not respond to the command.
             has_exited = (
                 not signal_members(host.run, fmri, signal.SIGCONT)
-                or params.pidfile is not None
+                or _pidfile_of(params, fmri) is not None
                 and not _main_pid(host, params, fmri)
             )
     try:
-        run_command("stop", params.stop, params, host.stretch)
+        _run(host, "stop", params.stop, params, fmri)
     except CommandRefused:
         # Many stop commands report a failure if the server has already exited.
         if not has_exited and not (
@@ -310,8 +354,9 @@ def _main_pid(host: Host, params: Params, fmri: str) -> int:
     """Return the running process that the pid file names, or 0. Raises CommandFailed."""
     from sundog.resource.parts import pidfile
 
+    path = _pidfile_of(params, fmri)
     try:
-        return pidfile.find_main_process(host.run, fmri, params.pidfile).pid if params.pidfile is not None else 0
+        return pidfile.find_main_process(host.run, fmri, path).pid if path is not None else 0
     except OSError:
         return 0
 
@@ -325,12 +370,14 @@ def probe(host: Host, params: Params) -> State:
         return check_processes(host, params)
     with contextlib.suppress(SundogError):
         state = check_processes(host, params)  # a stopped server would make the command time out
-        if state.code == HALTED or params.pidfile is not None and state.condition is Condition.OFFLINE:
+        if state.code == HALTED or _pidfile_of(params, host.fmri) is not None and state.condition is Condition.OFFLINE:
             return state
     timeout_s = command_timeout_s("probe", params)
     # Only the shell changes to the home directory, which may be on a file system that hangs.
     home = "cd >/dev/null 2>&1; " if params.user is not None else ""
-    result = host.run_as(look_up_user(params.user), [SHELL, "-c", home + params.probe], timeout_s=timeout_s)
+    user = look_up_user(params.user)
+    line = shell_line(params.probe, params.user, _variables(host, params, host.fmri))
+    result = host.run_as(user, [SHELL, "-c", home + line], timeout_s=timeout_s)
     output = clean(next((line for line in result.said.splitlines() if line.strip()), ""), MAX_PROBE_OUTPUT)
     if result.flooded:
         return State(Condition.UNKNOWN, f"the probe command prints too much output: {output}")
@@ -359,7 +406,8 @@ def settles_s(params: Params) -> float:
 
     A restart during that time would only begin the startup again.
     """
-    return 0.0 if params.pidfile is not None and params.probe is None else command_timeout_s("start", params)
+    has_main_process = params.pidfile is not None or params.background == "true"
+    return 0.0 if has_main_process and params.probe is None else command_timeout_s("start", params)
 
 
 def check_processes(host: Host, params: Params) -> State:
@@ -371,10 +419,13 @@ def check_processes(host: Host, params: Params) -> State:
     pids = stopped_pids(host.run, host.fmri)
     if pids:
         return State(Condition.UNKNOWN, describe_stopped(pids), code=HALTED)
-    if params.pidfile is not None:
+    path = _pidfile_of(params, host.fmri)
+    if path is not None:
         from sundog.resource.parts import pidfile
 
-        main = pidfile.find_main_process(host.run, host.fmri, params.pidfile)
+        main = pidfile.find_main_process(host.run, host.fmri, path)
+        if not main.pid and params.background == "true":
+            return State(Condition.OFFLINE, f"{program_name(params.start)} has exited")
         return (
             State(Condition.ONLINE, f"process {main.pid} is running")
             if main.pid
@@ -431,10 +482,13 @@ def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list
     return problems
 
 
-def run_command(action: str, command: Command, params: Params, multiplier: float = 1.0) -> int:
+def run_command(
+    action: str, command: Command, params: Params, multiplier: float = 1.0, variables: Mapping[str, str] = {}
+) -> int:
     """Run `command` in its own process group and wait until it exits or times out. Return the process group ID."""
     timeout_s = command_timeout_s(action, params) * multiplier
-    pid = spawn_shell(command, params.user)
+    look_up_user(params.user)
+    pid = spawn_shell(shell_line(command, params.user), params.user, variables)
     status = process.wait(pid, timeout_s)
     if status is None:
         kill_process_group(pid)
@@ -481,10 +535,11 @@ def kill_process_group(pid: int) -> None:
         os.killpg(pid, signal.SIGKILL)
 
 
-def spawn_shell(command: str, user: Optional[str]) -> int:
+def spawn_shell(command: str, user: Optional[str], variables: Mapping[str, str] = {}) -> int:
     """Start a shell that runs `command`, as `user` if one is given, and return its pid. Raises ConfigProblem."""
     argv = [SHELL, "-c", command]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
+    environment.update(variables)
     entry = look_up_user(user)
     if entry is None:
         return process.start(argv, environment)

@@ -3,7 +3,7 @@
 A `Host` has no mutable state, so SMF methods and the daemon's threads can share one.
 """
 
-from typing import Any, Sequence
+from typing import Any, Mapping, Sequence
 
 from sundog.system.run import CommandFailed, CommandResult, Run, run, start_command
 
@@ -15,11 +15,13 @@ class Host:
     """The host object that is passed to a resource type. `run` is the function of system/run.py, or a test's fake.
 
     `fmri` is the SMF instance of the resource in question, if the caller has set it. `stretch` is the timeout
-    multiplier, which `run` applies by itself.
+    multiplier, which `run` applies by itself. `variables` are those that the coordinator gives to an operator's
+    commands.
     """
 
     fmri = ""
     stretch = 1.0
+    variables: Mapping[str, str] = {}
 
     def __init__(self, run: Run = run) -> None:
         self.run = run

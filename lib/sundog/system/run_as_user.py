@@ -37,6 +37,14 @@ def start_as(
     return process.start_as(pwd.getpwuid(os.geteuid()), folder, login_argv, environment, streams)
 
 
+def spawn_as(user: Any, argv: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:
+    """Start a command as `run_as` does, and return its pid. Raises OSError."""
+    if user is None:
+        return spawn(argv, stdin, out, err, {"PATH": PATH})
+    environment = {"PATH": PATH, "HOME": user.pw_dir, "LOGNAME": user.pw_name, "USER": user.pw_name}
+    return start_as(user, "/", argv, environment, (None, out, err))
+
+
 def run_as(user: Any, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
     """Run a command as `user`, an entry of passwd(5), or as the current user if that is None.
 
@@ -44,9 +52,6 @@ def run_as(user: Any, argv: Sequence[str], *, timeout_s: float) -> CommandResult
     """
 
     def start(args: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:
-        if user is None:
-            return spawn(args, stdin, out, err, {"PATH": PATH})
-        environment = {"PATH": PATH, "HOME": user.pw_dir, "LOGNAME": user.pw_name, "USER": user.pw_name}
-        return start_as(user, "/", args, environment, (None, out, err))
+        return spawn_as(user, args, stdin, out, err)
 
     return run(argv, timeout_s=timeout_s, start=start, most=MAX_OUTPUT_BYTES)

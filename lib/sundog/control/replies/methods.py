@@ -26,6 +26,15 @@ class PermitReply(Reply):
         dict[str, str], "The recorded identity of each exclusive resource, such as the GUID of `pool tank`."
     ]
     replica: NotRequired[Annotated[ReplicaTerms, "Only for a group with a replicated dataset."]]
+    variables: NotRequired[
+        Annotated[dict[str, str], "The environment variables of the start command, if the resource has one."]
+    ]
+
+
+class StopVariablesReply(Reply):
+    """What a stop command finds in its environment."""
+
+    variables: Annotated[dict[str, str], "The variables; empty for a resource that this node does not know."]
 
 
 class DependentsReply(Reply):
@@ -48,6 +57,7 @@ class CheckSpec(TypedDict):
     every_s: Annotated[float, "The interval in seconds."]
     within_s: Annotated[float, "The timeout in seconds."]
     needs: Annotated[list[str], "The resources that it depends on."]
+    variables: NotRequired[Annotated[dict[str, str], "The environment variables of an operator's command."]]
 
 
 class ResourceCheckSpec(CheckSpec):

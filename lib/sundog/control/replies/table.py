@@ -20,6 +20,7 @@ from sundog.control.replies import (
 #: Operation -> the type of its successful reply. Any operation may send `common.ErrorReply` instead.
 REPLY_TYPES: dict[str, type] = {
     "permit": methods.PermitReply,
+    "stop-variables": methods.StopVariablesReply,
     "dependents": methods.DependentsReply,
     "outcome": methods.OutcomeReply,
     "rights": access.RightsReply,

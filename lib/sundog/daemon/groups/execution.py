@@ -13,12 +13,15 @@ from functools import partial
 from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Group
+from sundog.core.cause import codes
+from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.effects import Activate, Deactivate, Restart
 from sundog.core.messages.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
 from sundog.daemon.groups import recovery_script
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.layered_stop import RETRY_PERIOD_S
 from sundog.daemon.groups.state_machine import (
+    ACTIVATING,
     ACTIVE,
     DEACTIVATING,
     IDLE,
@@ -41,7 +44,9 @@ from sundog.daemon.groups.stop_checks import StopChecker, StopObstacles, StopQue
 from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.kinds import CommandAbsent, CommandRefused
+from sundog.resource import trait
 from sundog.resource.parts import config_change_checks
+from sundog.scripts.variables import RECONFIGURED, RESOURCE_RESTART, SMF_RESTART, UNKNOWN, ScriptVariables
 from sundog.solaris.process_contracts import ProcessStuck
 from sundog.solaris.smf import RestarterProperties
 from sundog.system.run import CommandMissing, CommandNotRun
@@ -136,6 +141,7 @@ class GroupExecutor:
         self.log = log
         self.sweep = sweep
         self.tracks = {name: GroupStateMachine(group) for name, group in cluster.groups.items()}
+        self.variables = ScriptVariables("", lambda: cluster, Ledger)  # the daemon replaces it with that of its node
         self._ready_at: dict[str, float] = {}  # polls that began before this time are stale for the group
         self._pending: dict[str, int] = {}  # number of unfinished svcadm calls
         self._locks: dict[str, asyncio.Lock] = {}
@@ -192,27 +198,29 @@ class GroupExecutor:
                 return
         self._handle_findings(track, track.activate(order.permit.epoch))
 
-    def restart(self, order: Restart) -> None:
+    def restart(self, order: Restart, cause: str = RESOURCE_RESTART) -> None:
         """Restart a resource and its dependents in order.
 
         SMF's own restart would stop a pool while its zone still runs.
         """
-        self._tasks.start_task(self._restart(order))
+        self._tasks.start_task(self._restart(order, cause))
 
-    async def _restart(self, order: Restart) -> None:
+    async def _restart(self, order: Restart, cause: str) -> None:
         group = self.tracks.get(order.group)
         refused = "the resource is not in this node's configuration"
         if group is not None and group.has_resource(order.resource):
-            await recovery_script.run_script(self.loop, self.log, recovery_script.call_for_restart(group.group, order))
+            step = recovery_script.call_for_restart(group.group, order)
+            await recovery_script.run_script(self.loop, self.log, step, self.variables)
             await self.wait_until(lambda: not self._is_restarting(order.group))
             track = self.tracks.get(order.group)
             if track is not None and track.phase == ACTIVE and track.has_resource(order.resource):
-                self._begin_restart(track, order.epoch, order.resource)
+                self._begin_restart(track, order.epoch, order.resource, cause)
                 return
             refused = "its group is no longer online on this node"
         self.submit(Restarted(order.group, order.epoch, order.resource, False, refused))
 
-    def _begin_restart(self, track: GroupStateMachine, epoch: int, resource: str) -> None:
+    def _begin_restart(self, track: GroupStateMachine, epoch: int, resource: str, cause: str) -> None:
+        self.variables.record_restart(track.group.name, cause)
         self._queue_svcadm(track.group.name, self._disable, track.restart(epoch, resource))
         preparation = self._preparations.get(track.group.name)
         if preparation is None or preparation.done():  # otherwise the pending stop of the group would be lost
@@ -221,6 +229,7 @@ class GroupExecutor:
     def pause(self, group: str, resources: Sequence[str]) -> None:
         """Stop these resources of a running group. They start again with `resume` or `reconfigure`."""
         track = self.tracks[group]
+        self.variables.record_restart(group, RECONFIGURED)
         self._queue_svcadm(group, self._disable, track.pause(resources))
         self._begin_stop_checks(track)
 
@@ -262,6 +271,7 @@ class GroupExecutor:
     def _stop(self, track: GroupStateMachine, order: Deactivate) -> None:
         if order.group in self._confirming:
             self._confirming.pop(order.group).cancel()
+        self.variables.record_stop(order.group, order.cause.code)
         self._queue_svcadm(order.group, self._disable, track.deactivate(order.epoch, order.graceful))
         self._begin_stop_checks(track)
 
@@ -272,7 +282,7 @@ class GroupExecutor:
 
         A graceful stop does not begin if it is known that it would fail.
         """
-        await recovery_script.run_script(self.loop, self.log, step)
+        await recovery_script.run_script(self.loop, self.log, step, self.variables)
         obstacles = await self._stop_checker.check_before_stop(track.group) if order.graceful else StopObstacles("", [])
         if obstacles.lost:
             self._handle_findings(track, track.fail_stop_early(order.epoch, obstacles.lost))
@@ -305,6 +315,20 @@ class GroupExecutor:
         if group in self.tracks:
             self.tracks[group].record_permit(resource)
 
+    def command_variables(self, group: str, name: str, method: str) -> dict[str, str]:
+        """Return the variables of a resource's start or stop command; nothing if its type runs no such command."""
+        track = self.tracks.get(group)
+        resource = next((one for one in track.group.resources if one.name == name), None) if track else None
+        if track is None or resource is None or not trait(resource.type, "RUNS_COMMANDS"):
+            return {}
+        if method == "stop":
+            unordered = {ACTIVE: SMF_RESTART, ACTIVATING: codes.FAILED, IDLE: UNKNOWN}
+            cause = unordered.get(track.phase, self.variables.stop_cause(group))
+            return self.variables.for_stop(track.group, resource, cause)
+        local_causes = {ACTIVATING: "", RETURNING: self.variables.return_cause(group)}
+        cause = RECONFIGURED if track.is_being_added(name) else local_causes.get(track.phase, SMF_RESTART)
+        return self.variables.for_start(track.group, resource, cause)
+
     async def stop_waits_for(self, fmri: str, group: str) -> tuple[str, ...]:
         """Return the resources that a stop method must wait for (daemon/groups/external_stops.py). Raises
         SundogError.
@@ -321,7 +345,7 @@ class GroupExecutor:
             raise SundogError(f"{', '.join(above)} of group {group} did not stop", f"svcs -x {track.group.instance}")
         if track.phase == ACTIVE:
             self._making_way.add(fmri)
-            self._begin_restart(track, track.epoch, track.names[fmri])
+            self._begin_restart(track, track.epoch, track.names[fmri], SMF_RESTART)
         elif track.is_starting and fmri not in self._making_way:
             self._handle_findings(track, track.interrupt_start(fmri))
         return above
@@ -392,7 +416,8 @@ class GroupExecutor:
         """Stop every group that is active here without consulting the leader, and wait until none is active."""
         for name, track in self.tracks.items():
             if track.phase not in (IDLE, DEACTIVATING):
-                self.deactivate(Deactivate(name, track.epoch, "the coordinator is stopped on this node"))
+                reason = "the coordinator is stopped on this node"
+                self.deactivate(Deactivate(name, track.epoch, reason, cause=codes.Cause(codes.SHUTDOWN)))
         await self.wait_until(lambda: not self.active())
 
     async def wait_until(self, condition: Callable[[], bool]) -> None:

@@ -3,11 +3,12 @@ block.
 """
 
 import contextlib
+import copy
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import Mapping, Optional, Sequence
+from typing import Callable, Mapping, Optional, Sequence
 
 import sundog.solaris.smf as smf
 from sundog import resource
@@ -38,6 +39,10 @@ _COMMAND_CACHE_S = 1.0
 _MAX_PARALLEL_CHECKS = 16
 
 
+CommandVariables = Callable[[str, str, str], Mapping[str, str]]  # by group, resource and method
+ProbeVariables = Callable[[Resource], Mapping[str, str]]
+
+
 class HostOperations(ServiceManager):
     """The interface through which the coordinator uses its host. Each call blocks and may raise SundogError."""
 
@@ -47,6 +52,9 @@ class HostOperations(ServiceManager):
 
     def hostid(self) -> str:
         raise NotImplementedError
+
+    def use_variables(self, of_command: CommandVariables, of_probe: ProbeVariables) -> None:
+        """Take the sources of the variables for the commands that the coordinator itself runs."""
 
     def file_system_id(self, path: str) -> str:
         """Return a value that distinguishes the file system of `path` from its clones, or "" if none is known."""
@@ -126,6 +134,12 @@ class LocalHostOperations(HostOperations):
         self._being_killed: set[str] = set()  # instances that SMF was told to kill, and has not started since
         self._shared = self.host
         self._shared_until = float("-inf")
+        self._command_variables: CommandVariables = lambda group, name, method: {}
+        self._probe_variables: ProbeVariables = lambda one: {}
+
+    def use_variables(self, of_command: CommandVariables, of_probe: ProbeVariables) -> None:
+        self._command_variables = of_command
+        self._probe_variables = of_probe
 
     def pool_commands(self) -> Optional[Run]:
         return self._run_cancellable
@@ -215,7 +229,9 @@ class LocalHostOperations(HostOperations):
     def stop_directly(self, group: Group, name: str) -> None:
         target = next(one for one in group.resources if one.name == name)
         try:
-            _stop_resource(self.host, target, target.instance(group.name))
+            host = copy.copy(self.host)
+            host.variables = self._command_variables(group.name, name, "stop")
+            _stop_resource(host, target, target.instance(group.name))
         except OSError as error:
             raise SundogError(
                 f"{name} cannot be stopped: {error.strerror}",
@@ -304,7 +320,7 @@ class LocalHostOperations(HostOperations):
         )
 
     def run_probe(self, one: Resource) -> Optional[bool]:
-        return activity_checks.run_probe(self._check_host.run, one)
+        return activity_checks.run_probe(self._check_host.run, one, self._probe_variables(one))
 
     def enable_monitor(self) -> None:
         smf.enable_once(self.host.run, MONITOR)

@@ -11,7 +11,7 @@ from sundog.daemon.groups.state_machine_types import (
     stop_order,
     with_dependents,
 )
-from sundog.resource import trait
+from sundog.resource import by_hook, trait
 from sundog.solaris.smf import UNFINISHED
 
 NO_KNOWN_START = "no start of it is known"
@@ -42,7 +42,7 @@ def plan_direct_stop(group: Group, epoch: int, left: Mapping[str, str]) -> Direc
         name for one in group.resources if trait(one.type, "CARRIES") for name in with_dependents(group, one.name)
     }
     # The stop command of a one-shot may fail because its failed start did nothing.
-    oneshots = {one.name for one in contract_resources(group) if getattr(one.params, "oneshot", None) == "true"}
+    oneshots = {one.name for one in contract_resources(group) if by_hook(one.type, "is_oneshot", one.params)}
     tried = (NO_KNOWN_START, METHOD_FAILED, KILLED)
     return DirectStop(
         group.name,

@@ -1,10 +1,11 @@
 """Runs the operator's script (`recovery.script`) before each recovery action."""
 
 import asyncio
+import shlex
 from functools import partial
 from typing import Callable, NamedTuple, Optional
 
-from sundog.config.model import Group
+from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.cause.sentences import render_cause
@@ -12,9 +13,11 @@ from sundog.core.messages.effects import Restart
 from sundog.core.recovery.failure_records import recovery_settings
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.scripts.shell_line import shell_line
+from sundog.scripts.variables import ScriptVariables
 from sundog.system.run import CommandResult, run
 
-ENV = "/usr/bin/env"
+SHELL = "/bin/sh"
 SCRIPT_TIMEOUT_S = 60.0
 RESTART = "restart"
 MOVE = "move"
@@ -32,6 +35,8 @@ class ScriptCall(NamedTuple):
     resource: str
     reason: str
     script: str
+    monitor: str = ""  # the monitor that has found the failure
+    environment: str = Steps.script_environment
 
 
 def call_for_restart(group: Group, order: Restart) -> Optional[ScriptCall]:
@@ -47,17 +52,38 @@ def call_for_stop(group: Group, cause: Cause) -> Optional[ScriptCall]:
 
 
 def _make_call(name: str, group: Group, resource: str, monitor: str, reason: str) -> Optional[ScriptCall]:
-    script = recovery_settings(group, resource, monitor).script
-    return ScriptCall(name, group.name, resource, reason, script) if script else None
+    return call_for_policy(recovery_settings(group, resource, monitor), name, group.name, resource, monitor, reason)
 
 
-async def run_script(loop: asyncio.AbstractEventLoop, log: LogFunction, step: Optional[ScriptCall]) -> None:
+def call_for_policy(
+    steps: Steps, name: str, group: str, resource: str, monitor: str, reason: str
+) -> Optional[ScriptCall]:
+    """Return the script call before the recovery action `name`, or None if these settings have none."""
+    if not steps.script or name not in steps.script_before:
+        return None
+    return ScriptCall(name, group, resource, reason, steps.script, monitor, steps.script_environment)
+
+
+async def run_script(
+    loop: asyncio.AbstractEventLoop,
+    log: LogFunction,
+    step: Optional[ScriptCall],
+    source: Optional[ScriptVariables] = None,
+) -> None:
     """Run the script until it exits or times out. A failure is logged, and does not affect the recovery action."""
     if step is None:
         return
-    variables = {"STEP": step.name, "GROUP": step.group, "RESOURCE": step.resource, "REASON": step.reason}
-    argv = [ENV, *(f"SUNDOG_{name}={value}" for name, value in variables.items()), step.script]
+    variables = {
+        "SUNDOG_STEP": step.name,
+        "SUNDOG_GROUP": step.group,
+        "SUNDOG_RESOURCE": step.resource,
+        "SUNDOG_REASON": step.reason,
+    }
+    if source is not None:
+        check = step.monitor or step.resource
+        variables.update(source.for_recovery(step.name, step.group, step.resource, check, step.environment))
     try:
+        argv = [SHELL, "-c", shell_line(shlex.quote(step.script), None, variables, replaces_shell=True)]
         failure = _describe_failure(await in_thread(loop, partial(run, argv, timeout_s=SCRIPT_TIMEOUT_S)))
     except SundogError as error:
         failure = str(error)

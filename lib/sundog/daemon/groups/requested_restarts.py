@@ -6,6 +6,7 @@ These restarts bypass the core, so they do not count as failures. Each start met
 import asyncio
 from typing import Callable
 
+from sundog.core.cause import codes
 from sundog.core.messages import effects, events
 from sundog.daemon.groups.execution import GroupExecutor
 
@@ -23,7 +24,7 @@ class RequestedRestarts:
         """Begin a restart. Return a future whose result is the error text, or "" on success."""
         ended: "asyncio.Future[str]" = self._execution.loop.create_future()
         self._running[group] = resource, ended
-        self._execution.restart(effects.Restart(group, epoch, resource, reason))
+        self._execution.restart(effects.Restart(group, epoch, resource, reason), codes.RESTART_REQUESTED)
         return ended
 
     def is_restarting(self, group: str) -> bool:

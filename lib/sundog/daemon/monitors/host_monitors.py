@@ -6,7 +6,7 @@ This module keeps the check results for the status, passes them to the core, and
 import asyncio
 from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional
 
-from sundog.config.model import Monitor
+from sundog.config.model import Monitor, Steps
 from sundog.core.cause import legacy
 from sundog.core.ledger import maintenance
 from sundog.core.messages.check_result import CheckResult
@@ -28,6 +28,7 @@ from sundog.daemon.monitors import specs_and_status_rows
 from sundog.daemon.monitors.specs_and_status_rows import WAITING, status_row
 from sundog.incident.entry_fields import check_result_fields
 from sundog.json_types import Plain
+from sundog.scripts.variables import ScriptVariables
 
 
 def _monitor_of(entry: Mapping[str, Any]) -> str:
@@ -45,7 +46,9 @@ class HostMonitors:
         log: Callable[..., None],
         begin: Callable[[Coroutine[Any, Any, None]], object],
         condemn: Callable[[], None],
+        variables: Optional[ScriptVariables] = None,
     ) -> None:
+        self._variables = variables
         self._loop = loop
         self._entries = entries
         self._log = log
@@ -145,7 +148,7 @@ class HostMonitors:
 
     async def _run_script(self, effect: RunHostScript) -> None:
         name = recovery_script.FINAL if effect.is_final else recovery_script.RESTART
-        await recovery_script.run_script(
-            self._loop, self._log, recovery_script.ScriptCall(name, HOST, effect.monitor, effect.reason, effect.script)
-        )
+        steps = next((one.steps for one in self.monitors if one.name == effect.monitor), Steps(script=effect.script))
+        step = recovery_script.call_for_policy(steps, name, HOST, effect.monitor, effect.monitor, effect.reason)
+        await recovery_script.run_script(self._loop, self._log, step, self._variables)
         self._submit(HostScriptEnded(effect.monitor))

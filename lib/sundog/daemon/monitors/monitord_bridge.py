@@ -39,8 +39,10 @@ from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import SundogError
 from sundog.incident.entry_fields import check_result_fields
 from sundog.json_types import Plain
+from sundog.kinds import MONITORS
 from sundog.monitord.check_fingerprints import monitor_key
 from sundog.peer_requests import PeerClient
+from sundog.resource import trait
 from sundog.resource.parts.smf_instances import instance_properties
 
 MONITORD_MISSING = "health checks are not running on this node; run 'svcadm enable system/sundog/monitor'"
@@ -140,7 +142,12 @@ class HealthTracker:
         """Provide the means to test a monitor on other nodes and to reset this host, and set up the host monitors."""
         self._try_on = try_on
         self._host_monitors = HostMonitors(
-            self._loop, lambda: self._ledger().maintenance, self._log, self._tasks.start_task, condemn
+            self._loop,
+            lambda: self._ledger().maintenance,
+            self._log,
+            self._tasks.start_task,
+            condemn,
+            self._execution.variables,
         )
         self._host_monitors.recall(journal)
         self._host_monitors.configure(cluster.monitors)
@@ -266,7 +273,7 @@ class HealthTracker:
                 "epoch": one.epoch,
                 **_run_fields(one),
                 "resources": {
-                    resource.name: _resource_spec(one.group, resource)
+                    resource.name: {**_resource_spec(one.group, resource), **self._probe_variables(one.group, resource)}
                     for resource in one.group.resources
                     if resource.watch.on
                 },
@@ -289,7 +296,15 @@ class HealthTracker:
         for one in monitors if self.verified is not None else ():
             if one.name in specs:
                 specs[one.name]["question"] = monitor_key(group, one)
+        for one in monitors:
+            if MONITORS.hook(one.type, "RUNS_COMMANDS"):
+                specs[one.name]["variables"] = self._execution.variables.for_monitor(group, one)
         return specs
+
+    def _probe_variables(self, group: Group, resource: Resource) -> Plain:
+        if not trait(resource.type, "RUNS_COMMANDS") or getattr(resource.params, "probe", None) is None:
+            return {}
+        return {"variables": self._execution.variables.for_start(group, resource)}
 
     @contextlib.contextmanager
     def subscribe(self, changed: asyncio.Event) -> Iterator[None]:

@@ -46,8 +46,9 @@ class MonitorQueries:
             f"sundog.monitord.history_and_test_queries:{kind}", within_s + EXTRA_TIME_S, **arguments
         )
 
-    async def test(self, monitor: Monitor, verified: bool = False) -> Plain:
-        return await self.run("tried", monitor.watch.within_s, spec=monitor_spec(monitor), verified=verified)
+    async def test(self, monitor: Monitor, verified: bool = False, variables: Mapping[str, str] = {}) -> Plain:
+        spec = {**monitor_spec(monitor), "variables": dict(variables)}
+        return await self.run("tried", monitor.watch.within_s, spec=spec, verified=verified)
 
     async def test_on_nodes(self, group: str, monitor: Monitor, nodes: Sequence[str]) -> Mapping[str, Plain]:
         """Test a monitor on this node alone, or on standbys. Return the result of each node that gave one.

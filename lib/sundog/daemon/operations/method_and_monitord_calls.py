@@ -8,7 +8,13 @@ from sundog.daemon.operations import Answer, ClientCall
 
 
 async def grant_permit(call: ClientCall, group: str, resource: str) -> Answer:
-    return await call.daemon.permit(group, resource)
+    reply = await call.daemon.permit(group, resource)
+    variables = call.daemon.execution.command_variables(group, resource, "start") if reply["ok"] else {}
+    return {**reply, "variables": variables} if variables else reply
+
+
+async def get_stop_variables(call: ClientCall, group: str, resource: str) -> Answer:
+    return {"ok": True, "variables": call.daemon.execution.command_variables(group, resource, "stop")}
 
 
 async def list_running_dependents(call: ClientCall, fmri: str, group: str) -> Answer:
@@ -65,6 +71,7 @@ async def handle_network_change(call: ClientCall) -> Answer:
 
 HANDLERS = {
     "permit": grant_permit,
+    "stop-variables": get_stop_variables,
     "dependents": list_running_dependents,
     "outcome": receive_outcome,
     "watched": stream_health_checks,

@@ -254,7 +254,14 @@ async def run_monitor_test(call: ClientCall, group: str, monitor: str, node: str
             within_s=max(member.watch.within_s for member in members) + EXTRA_TIME_S,
         )
     replies = await asyncio.gather(
-        *(daemon.monitor_queries.test(member, daemon.health_tracker.is_verified(group, member)) for member in members)
+        *(
+            daemon.monitor_queries.test(
+                member,
+                daemon.health_tracker.is_verified(group, member),
+                daemon.execution.variables.for_monitor(group, member),
+            )
+            for member in members
+        )
     )
     return {
         "ok": True,

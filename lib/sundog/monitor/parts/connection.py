@@ -9,7 +9,7 @@ import socket
 import time
 from contextlib import suppress
 from functools import lru_cache
-from typing import Any, Callable, Optional, Sequence
+from typing import Any, Callable, Mapping, Optional, Sequence
 
 from sundog.monitor.parts import zone_shell
 from sundog.monitor.parts.check_errors import (
@@ -47,6 +47,7 @@ class CheckContext:
         self._warnings: list[str] = []
         self.reserve: Optional[ConnectionPool] = None
         self.verified = False  # whether the same check has been good before
+        self.variables: Mapping[str, str] = {}  # for an operator's command
         self._last_reply_at = clock()
 
     @property
@@ -100,6 +101,23 @@ class CheckContext:
         from sundog.system.run_as_user import run_as
 
         return run_as(_find_account(user), argv, timeout_s=self.left_s(argv[0], True))
+
+    def run_in_background(self, argv: Sequence[str], user: str = "") -> Optional[int]:
+        """Keep a command running until the group stops. Return its exit status if it has exited. Raises SundogError."""
+        from sundog.monitor.parts.background_command import BackgroundCommand
+
+        key = (BackgroundCommand, tuple(argv), user)
+        account = _find_account(user)
+        command: BackgroundCommand = (self.reserve and self.reserve.take(key)) or BackgroundCommand()
+        try:
+            return command.check(account, argv)
+        except OSError as error:
+            raise CheckInconclusive(f"{argv[0]} cannot be run: {error.strerror}") from None
+        finally:
+            if self.reserve is None:
+                command.close()
+            else:
+                self.reserve.keep(key, command)
 
     def here(self, argv: Sequence[str]) -> CommandResult:
         """Run a system command in the global zone. Raises SundogError."""

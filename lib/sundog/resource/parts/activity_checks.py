@@ -38,10 +38,12 @@ def has_activity_check(config: Resource) -> bool:
     return config.watch.standby and _find_hook(config, "activity") is not None
 
 
-def run_probe(run: Run, config: Resource) -> Optional[bool]:
+def run_probe(run: Run, config: Resource, variables: Mapping[str, str] = {}) -> Optional[bool]:
     """Run the probe command. Return whether the resource is running, or None if that is unknown."""
+    host = _ProbeHost(run, config.watch.within_s)
+    host.variables = variables
     try:
-        condition = resource.module(config.type).probe(_ProbeHost(run, config.watch.within_s), config.params).condition
+        condition = resource.module(config.type).probe(host, config.params).condition
     except Exception:  # noqa: BLE001 (as above)
         return None
     return {Condition.ONLINE: True, Condition.OFFLINE: False}.get(condition)

@@ -8,6 +8,7 @@ import os
 import shlex
 from typing import Iterable, Mapping, Optional
 
+from sundog.config.script_files import is_script
 from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
 from sundog.resource.parts import zone_requirements
@@ -26,8 +27,8 @@ def identity_key(program: str) -> str:
 
 
 def find_programs(commands: Iterable[Optional[str]]) -> list[str]:
-    """Return the program of each command, without duplicates."""
-    candidates = (_first_program(command) for command in commands if command)
+    """Return the program of each command, without duplicates. Every node has the distributed scripts."""
+    candidates = (_first_program(command) for command in commands if command and not is_script(command))
     return list(dict.fromkeys(program for program in candidates if program))
 
 

@@ -1,7 +1,8 @@
 """Reads and validates the pid file of a server that an `exec` resource starts.
 
-The server writes the file; Sundog never does. A pid counts only while that process is in a contract of the resource's
-instance. A stale file therefore never makes a resource look healthy, and no unrelated process gets a signal.
+The server writes the file, unless it is the start command itself (`background`). A pid counts only while that process
+is in a contract of the resource's instance. A stale file therefore never makes a resource look healthy, and no
+unrelated process gets a signal.
 """
 
 import contextlib

@@ -16,6 +16,7 @@ from sundog.daemon.groups.state_machine import ACTIVATING, ACTIVE, IDLE, GroupSt
 from sundog.daemon.groups.state_machine_types import MAINTENANCE, ONLINE, InstanceStatus
 from sundog.daemon.monitors.monitord_bridge import METHOD_GRACE_S, HealthTracker
 from sundog.resource import parameters
+from sundog.scripts.variables import ScriptVariables
 from unit.two_nodes import TWO
 
 GROUPS = (
@@ -52,6 +53,7 @@ class Loop:
 class Execution:
     def __init__(self, cluster: Cluster) -> None:
         self.tracks = {name: GroupStateMachine(group) for name, group in cluster.groups.items()}
+        self.variables = ScriptVariables("n1", lambda: cluster, Ledger)
 
 
 class World:
