@@ -131,8 +131,11 @@ class ReplicaHosts:
         if not isinstance(step, ReceiveSnapshot):
             host.pool.apply(step)
             return
-        stream = self.source.pool.send(*source.resolve_stream(manifest, ROOT, step.guid, step.base_guid))
-        if step.base_guid is None and stream.content.family not in self.excused:
+        sent = source.resolve_stream(manifest, ROOT, step.guid, step.base_guid)
+        stream = self.source.pool.send(*sent)
+        origin = self.source.pool.locate(sent.snapshot)[0].origin
+        lacks_origin = origin is not None and origin.guid not in host.guids()
+        if step.base_guid is None and stream.content.family not in self.excused and not lacks_origin:
             shared = (self.rounds[guid].state.values() for guid in host.completed & self.ancestors)
             families = {content.family for state in shared for content, _ in state}
             check(stream.content.family not in families, "no needless full copy", step)

@@ -29,6 +29,7 @@ EVENTS = {
     "rename": 3, "set_property": 3, "destroy_dataset": 2, "destroy_snapshot": 2, "rename_snapshot": 1, "roll_back": 1,
     "crash_job": 3, "cut_stream": 2, "reboot_standby": 1, "restart_service": 1, "step_clock": 1, "use_standby": 1,
     "fail_over_at_random": 2, "move_at_random": 1, "discard_at_random": 1, "settle": 1,
+    "copy_dataset": 0.5,
 }  # fmt: skip
 
 
@@ -38,6 +39,7 @@ class ReplicaStorm(ReplicaHosts):
         super().__init__(platform, 2 + seed // 3 % 2, seed, PLATFORMS[platform].can_send_raw and seed // 6 % 3 == 0)
         #: The hosts on which a user has interfered with the job in progress, which may therefore fail.
         self.disturbed = set()
+        self.excused_for_ever = set()
 
     def run(self, events=250):
         for name in self.random.choices(list(EVENTS), list(EVENTS.values()), k=events):
@@ -61,7 +63,7 @@ class ReplicaStorm(ReplicaHosts):
         self.sync()
         self.check_copies_are_equal()
         self.check_nothing_is_lost()
-        self.excused.clear()
+        self.excused = set(self.excused_for_ever)
 
     def start_round(self):
         job = self.take_round()
@@ -205,8 +207,30 @@ class ReplicaStorm(ReplicaHosts):
     def clone(self):
         dataset, snapshot = self._pick_snapshot()
         if snapshot and not (dataset.key_root and dataset.name == ROOT):
+            name = self._pick_new_name()
+            self._note_move([dataset], name)
+            if ROUND_SNAPSHOT.fullmatch(snapshot.name):
+                # A standby may have pruned this origin.
+                self._excuse([dataset])
             with suppress(ZfsError):
-                self.source.pool.clone(f"{dataset.name}@{snapshot.name}", self._pick_new_name())
+                self.source.pool.clone(f"{dataset.name}@{snapshot.name}", name)
+
+    def copy_dataset(self):
+        """Send a snapshot to another dataset of the same tree, which gives two snapshots one GUID."""
+        dataset, snapshot = self._pick_snapshot()
+        if snapshot and not dataset.key_root:
+            self.excused_for_ever.add(dataset.content.family)
+            self._excuse([dataset])
+            with suppress(ZfsError):
+                stream = self.source.pool.send(f"{dataset.name}@{snapshot.name}", None, is_raw=False)
+                step = ReceiveSnapshot(f"{self._pick_new_name()}@{snapshot.name}", snapshot.guid, None)
+                self.source.pool.receive(step, stream)
+
+    def _note_move(self, datasets, new_name):
+        """A standby may have other encryption roots, and ZFS keeps a dataset within its own."""
+        if datasets[0].key_root and parent_of(new_name) != parent_of(datasets[0].name):
+            self.excused_for_ever.update(each.content.family for each in datasets)
+            self._excuse(datasets)
 
     def promote(self):
         clones = [each for each in self.source.pool.subtree(ROOT) if each.origin]
@@ -216,9 +240,7 @@ class ReplicaStorm(ReplicaHosts):
 
     def rename(self):
         dataset, new_name = self._pick_dataset(), self._pick_new_name()
-        if dataset.key_root and parent_of(new_name) != parent_of(dataset.name):
-            # A standby may have other encryption roots, out of which ZFS does not move a dataset.
-            self._excuse(self.source.pool.subtree(dataset.name))
+        self._note_move(self.source.pool.subtree(dataset.name), new_name)
         with self._change_tree():
             self.source.pool.rename(dataset.name, new_name)
 

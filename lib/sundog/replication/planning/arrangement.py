@@ -23,6 +23,7 @@ from sundog.replication.model import (
 )
 from sundog.replication.planning.clones import (
     branch_off,
+    can_branch_below,
     can_move_below,
     destroy_datasets,
     mark_as_scratch,
@@ -56,7 +57,12 @@ def plan_arrangement(
     def is_valuable(snapshot: Snapshot) -> bool:
         return snapshot.guid not in retired and not is_round_snapshot(snapshot)
 
-    holders = {name: tip.dataset for name, tip in tips.items() if can_end_with(inventory, tip, used)}
+    holders = {
+        name: tip.dataset
+        for name, tip in tips.items()
+        if can_end_with(inventory, tip, used)
+        and (not name or can_move_below(tip.dataset, tips[parent_of(name)].dataset))
+    }
     aborts: list[PlanStep] = [AbortReceive(name) for name, each in inventory.working.items() if each.partial]
     steps = (
         aborts
@@ -111,8 +117,9 @@ def _locate_tips(inventory: PoolInventory, record: CompletionRecord) -> dict[str
             )
         ranks = [
             (
+                can_branch_below(inventory, each.dataset, parent),
                 each.dataset.name in inventory.working,
-                can_move_below(each.dataset, parent),
+                not each.later,
                 each.dataset.name == final_name,
             )
             for each in places
@@ -130,8 +137,8 @@ def _restructure(
     extras = {name: each for name, each in inventory.working.items() if name not in holder_names}
     steps = (
         mark_as_scratch(extras.values())
-        or promote_clones(inventory, _find_misplaced_origins(inventory, record, holders))
         or rename_holders(inventory, holders)
+        or promote_clones(inventory, _find_misplaced_origins(inventory, record, holders))
         or destroy_datasets(inventory, extras)
     )
     if not steps and holders[""].name != inventory.root:

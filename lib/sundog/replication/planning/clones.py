@@ -111,9 +111,22 @@ def _is_above_its_origin(dataset: Dataset) -> bool:
 
 
 def can_move_below(dataset: Dataset, parent: Optional[Dataset]) -> bool:
-    """ZFS does not move an encrypted dataset out of its encryption root."""
+    """ZFS does not move an encrypted dataset out of its encryption root. It has to branch off in the new place."""
     if dataset.encryption_root in (None, dataset.name):
         return True
     if parent is None:
         return False
     return parent.name == parent_of(dataset.name) or parent.encryption_root == dataset.encryption_root
+
+
+def can_branch_below(inventory: PoolInventory, dataset: Dataset, parent: Optional[Dataset]) -> bool:
+    """Tell whether a clone of `dataset` below `parent` could be promoted as far as may be needed.
+
+    ZFS refuses if the first dataset in the line of origins inherits its key, and `parent` has another one. That happens
+    after a failover, because a dataset that is received as stored becomes its own encryption root.
+    """
+    while dataset.encryption_root and (origin := inventory.origin_of(dataset)):
+        dataset = origin.dataset
+    if dataset.encryption_root in (None, dataset.name):
+        return True
+    return parent is not None and parent.encryption_root == dataset.encryption_root

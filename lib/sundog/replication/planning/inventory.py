@@ -100,7 +100,12 @@ class PoolInventory:
         return {each.guid for name, last in reached.items() for each in self.datasets[name].snapshots[: last + 1]}
 
     def lineage_of_guids(self, guids: Iterable[int]) -> set[int]:
-        return self.lineage(place for guid in guids for place in self.find(guid))
+        """If a snapshot is in several places, only what precedes it in all of them counts: one may follow a stray."""
+        found = [self.find(guid) for guid in guids]
+        lineage = self.lineage(places[0] for places in found if len(places) == 1)
+        for places in (places for places in found if len(places) > 1):
+            lineage |= set.intersection(*(self.lineage([place]) for place in places))
+        return lineage
 
 
 def places_in(dataset: Dataset) -> Iterator[SnapshotPlace]:

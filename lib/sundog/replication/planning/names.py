@@ -31,7 +31,7 @@ def is_final_snapshot(snapshot: Snapshot) -> bool:
 
 def displaced_snapshot_name(snapshot: Snapshot) -> str:
     """Return a name for a snapshot whose own name is needed for another one."""
-    return f"replaced-{snapshot.guid:016x}"
+    return f"{snapshot.name[:64]}.replaced-{snapshot.guid:x}"
 
 
 def staging_name(parent: str, guid: int, taken: Container[str]) -> str:

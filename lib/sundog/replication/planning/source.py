@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Collection, NamedTuple, Optional
+from typing import Collection, NamedTuple, Optional, Sequence
 
 from sundog.replication.model import (
     MAX_DATASETS,
@@ -20,6 +20,7 @@ from sundog.replication.model import (
     RefusalCode,
     ReleaseSnapshots,
     Round,
+    Snapshot,
     TakeSnapshot,
 )
 from sundog.replication.planning.copies import identify_round, latest_round_snapshot
@@ -92,21 +93,33 @@ def describe_latest_round(inventory: PoolInventory, start: Round, needed: Collec
     if latest is None:
         raise _tree_changed(inventory.root)
     live = inventory.subtree(inventory.root)
-    places = {each.name: inventory.origin_of(each) for each in live}
-    origins = {
-        name: at.snapshot.guid for name, at in places.items() if at and is_within(at.dataset.name, inventory.root)
-    }
+    copied = _find_copied_snapshots(live)
+    origins = {}
+    for dataset in live:
+        origin = inventory.origin_of(dataset)
+        if (
+            origin
+            and is_within(origin.dataset.name, inventory.root)
+            and (origin.dataset.name, origin.snapshot.guid) not in copied
+        ):
+            origins[dataset.name] = origin.snapshot.guid
     required = {*needed, *origins.values()}
     datasets = []
     for dataset in live:
-        tip = _find_tip(inventory, dataset, latest.name, required)
+        snapshots = [each for each in dataset.snapshots if (dataset.name, each.guid) not in copied]
+        tip = _find_tip(
+            snapshots,
+            latest.name,
+            required,
+            dataset.name != inventory.root and len(snapshots) == len(dataset.snapshots),
+        )
         if tip is None:
             raise _tree_changed(dataset.name)
-        earlier = (each for each in dataset.snapshots[:tip] if each.guid in required or not is_round_snapshot(each))
+        earlier = (each for each in snapshots[:tip] if each.guid in required or not is_round_snapshot(each))
         datasets.append(
             ManifestDataset(
                 dataset.name[len(inventory.root) + 1 :],
-                tuple(ManifestSnapshot(each.name, each.guid) for each in (*earlier, dataset.snapshots[tip])),
+                tuple(ManifestSnapshot(each.name, each.guid) for each in (*earlier, snapshots[tip])),
                 replicated_properties(dataset.properties),
                 origins.get(dataset.name),
                 dataset.is_volume,
@@ -117,6 +130,23 @@ def describe_latest_round(inventory: PoolInventory, start: Round, needed: Collec
     if not listed_snapshots(manifest).issuperset(origins.values()):
         raise _tree_changed(inventory.root)
     return manifest
+
+
+def _find_copied_snapshots(datasets: list[Dataset]) -> set[tuple[str, int]]:
+    """Return the dataset and GUID of each snapshot that a user has sent from another dataset of the same tree.
+
+    A manifest lists a GUID only once.
+    """
+    first: dict[int, tuple[int, str]] = {}
+    copied = set()
+    for dataset in datasets:
+        for snapshot in dataset.snapshots:
+            place = snapshot.createtxg, dataset.name
+            earlier = first.setdefault(snapshot.guid, place)
+            if earlier != place:
+                first[snapshot.guid], later = sorted((earlier, place))
+                copied.add((later[1], snapshot.guid))
+    return copied
 
 
 def listed_snapshots(manifest: Manifest) -> frozenset[int]:
@@ -151,7 +181,7 @@ def plan_prune(view: PoolView, keep: Collection[int], use_holds: bool = True) ->
     latest = latest_round_snapshot(view)
     hold, release, destroy = [], [], []
     for dataset in view.live.datasets:
-        tip = _find_tip(inventory, dataset, latest.name, ()) if latest else None
+        tip = _find_tip(dataset.snapshots, latest.name, (), dataset.name != inventory.root) if latest else None
         for number, snapshot in enumerate(dataset.snapshots):
             if not is_round_snapshot(snapshot):
                 continue
@@ -173,14 +203,13 @@ def plan_prune(view: PoolView, keep: Collection[int], use_holds: bool = True) ->
     return Plan(is_last=True, cleanup=tuple(step for step, names in zip(steps, (hold, release, destroy)) if names))
 
 
-def _find_tip(inventory: PoolInventory, dataset: Dataset, name: str, required: Collection[int]) -> Optional[int]:
-    """Return the number of the snapshot that stands for `dataset` in the round `name`, if it has one.
+def _find_tip(snapshots: Sequence[Snapshot], name: str, required: Collection[int], may_skip: bool) -> Optional[int]:
+    """Return the number of the snapshot that stands for a dataset in the round `name`, if it has one.
 
     An empty snapshot is left out in favour of the round before, except the root's, whose GUID identifies the round.
     """
-    snapshots = dataset.snapshots
     tip = next((number for number in reversed(range(len(snapshots))) if snapshots[number].name == name), None)
-    if tip is None or dataset.name == inventory.root:
+    if tip is None or not may_skip:
         return tip
     while tip and snapshots[tip].written == 0 and snapshots[tip].guid not in required:
         if not is_round_snapshot(snapshots[tip - 1]):

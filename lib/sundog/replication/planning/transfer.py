@@ -24,7 +24,7 @@ from sundog.replication.model import (
     Snapshot,
 )
 from sundog.replication.planning.arrangement import can_end_with, drop_snapshots_after
-from sundog.replication.planning.clones import branch_off, can_move_below, clone_and_promote
+from sundog.replication.planning.clones import branch_off, can_branch_below, can_move_below, clone_and_promote
 from sundog.replication.planning.copies import compare_rounds
 from sundog.replication.planning.inventory import PoolInventory, SnapshotPlace
 from sundog.replication.planning.keeping import keep_aside
@@ -127,23 +127,32 @@ class RoundTransfer:
                     waiting += [(clone, 0) for clone in self.inventory.clones_of(dataset, snapshot)]
         return first
 
-    def _follows_foreign(self, place: SnapshotPlace) -> bool:
-        return place.number >= self.first_foreign.get(place.dataset.name, place.number + 1)
+    def _find_usable(self, wanted: ManifestDataset, guid: int) -> Optional[SnapshotPlace]:
+        """Return the best place of a snapshot from which `wanted` can go on."""
+        parent = self._parent_of(wanted)
+        places = [
+            each
+            for each in self.inventory.find(guid)
+            if each.number < self.first_foreign.get(each.dataset.name, each.number + 1)
+            and (not wanted.name or can_branch_below(self.inventory, each.dataset, parent))
+        ]
+        working = self.inventory.working
+        return max(places, key=lambda each: (each.dataset.name in working, not each.later), default=None)
+
+    def _parent_of(self, wanted: ManifestDataset) -> Optional[Dataset]:
+        base = self.bases.get(parent_of(wanted.name))
+        return base.dataset if base else None
 
     def _can_move(self, wanted: ManifestDataset, place: SnapshotPlace) -> bool:
-        parent = self.bases.get(parent_of(wanted.name))
-        return not wanted.name or can_move_below(place.dataset, parent.dataset if parent else None)
+        """A parent that has yet to arrive is no obstacle for now."""
+        parent = self._parent_of(wanted)
+        return not wanted.name or parent is None or can_move_below(place.dataset, parent)
 
     def _find_base(self, wanted: ManifestDataset) -> tuple[Optional[SnapshotPlace], int]:
         for number in reversed(range(len(wanted.snapshots))):
-            places = [
-                each
-                for each in self.inventory.find(wanted.snapshots[number].guid)
-                if not self._follows_foreign(each) and (each.dataset.origin or self._can_move(wanted, each))
-            ]
-            if places:
-                ranks = [(each.dataset.name in self.inventory.working, self._can_move(wanted, each)) for each in places]
-                return places[ranks.index(max(ranks))], number + 1
+            base = self._find_usable(wanted, wanted.snapshots[number].guid)
+            if base is not None:
+                return base, number + 1
         return None, 0
 
     def _roll_back(self) -> list[PlanStep]:
@@ -179,7 +188,7 @@ class RoundTransfer:
                     spare = f"{holder.name}@{displaced_snapshot_name(snapshot)}"
                     freeing.append(Rename(name, spare))
                     name = spare
-                if snapshot.guid in names:
+                if snapshot.guid in names and name != f"{holder.name}@{names[snapshot.guid]}":
                     naming.append(Rename(name, f"{holder.name}@{names[snapshot.guid]}"))
         return freeing + naming
 
@@ -242,10 +251,9 @@ class RoundTransfer:
         base = wanted.snapshots[start - 1].guid if start else None
         origin = None
         if not start and wanted.origin is not None:
-            places = [each for each in self.inventory.find(wanted.origin) if not self._follows_foreign(each)]
-            if places:
-                base = wanted.origin
-                origin = max(places, key=lambda each: each.dataset.name in self.inventory.working).name
+            place = self._find_usable(wanted, wanted.origin)
+            if place is not None:
+                base, origin = wanted.origin, place.name
         partial = self.inventory.datasets[target].partial if target in self.inventory.datasets else None
         receives = []
         for snapshot in wanted.snapshots[start:]:
