@@ -35,6 +35,8 @@ nav:
       - first-cluster.md
       - choose-votes.md
       - single.md
+      - from-clusterpro.md
+      - from-clusterpro.ja.md
       - trial.md
       - glossary.md
   - Operation:

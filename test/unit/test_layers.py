@@ -41,6 +41,7 @@ quorum:        config core net
 monitor:       config dns_messages net scripts system
 method:        control resource solaris system
 peer_requests: config control net resource
+clusterpro:    config control resource secret
 rehearsal:     config core incident resource
 trial:         config resource solaris system
 console:       config control core journal language net resource solaris system
@@ -54,7 +55,7 @@ daemon:        alert alertd config control core failfast fence health incident j
                peer_requests quorum replication resource scripts secret solaris system witness
 backup:        config control core daemon journal net peer_requests quorum resource secret solaris system
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
-               rehearsal resource scripts secret solaris support system terminal trial
+               clusterpro rehearsal resource scripts secret solaris support system terminal trial
 """
 LAYERS = {layer: [] for layer in f"{SHARED} {INDEPENDENT}".split()} | {
     layer: imported.split() for layer, imported in re.findall(r"(?m)^(\w+):(.*(?:\n .*)*)", DEPENDENCIES)

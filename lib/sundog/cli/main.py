@@ -39,7 +39,7 @@ HELP_SECTIONS: Mapping[str, str] = {
     "Configuration": "check diff apply rollback export schema secret key allow",
     "Nodes, quorum and fencing": "node quorum fence",
     "Failover testing": "preflight simulate rehearse trial",
-    "Setup and recovery": "init invite join backup restore",
+    "Setup and recovery": "init invite join import backup restore",
 }
 OTHER_SECTION = "Other commands"
 

@@ -20,12 +20,16 @@ _PASSWORD = re.compile(
 )
 
 
+def seems_to_contain_password(command: str) -> bool:
+    return _PASSWORD.search(command) is not None
+
+
 def check(top: ParsedSection, report: ProblemCollector) -> None:
     """Warn of passwords in commands, and refuse a distributed file that is also used as a host's local file."""
     local_paths = {str(found.value): found.mark.line for found in scalars(top) if isinstance(found.value, AbsPath)}
     for place in (*resource_values(top), *_monitor_values(top), *_script_values(top)):
         owner = f"{place.group}.{place.resource}" if place.group else place.resource
-        if isinstance(place.word, Command) and _PASSWORD.search(place.word):
+        if isinstance(place.word, Command) and seems_to_contain_password(place.word):
             report.say(
                 place.mark,
                 f"{owner}: a command seems to contain a password, which every user of the host can read with ps "

@@ -25,6 +25,7 @@ READ_ONLY = {
     "fence list",
     "fence test",
     "group list",
+    "import clusterpro",
     "incident list",
     "incident show",
     "link list",

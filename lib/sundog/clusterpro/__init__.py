@@ -1,0 +1,1 @@
+"""Support for sites that move from CLUSTERPRO X (EXPRESSCLUSTER)."""

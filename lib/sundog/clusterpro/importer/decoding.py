@@ -1,0 +1,87 @@
+"""Decodes clp.conf. An XML parser cannot do that itself: it knows neither multi-byte encodings nor the name SJIS."""
+
+import codecs
+import re
+from typing import NamedTuple, Optional
+
+from sundog.clusterpro.importer.errors import InputFault, InputRefused
+from sundog.config.fields import quoted
+
+#: The codecs to try for each encoding. The later ones add vendor characters, such as circled digits.
+_CODECS = {
+    "UTF-8": ("utf-8",),
+    "EUC-JP": ("euc_jp", "euc_jis_2004"),
+    "Shift_JIS": ("shift_jis", "cp932"),
+    "GB2312": ("gb18030",),
+    "ISO-8859-1": ("latin-1",),
+    "ASCII": ("ascii",),
+}
+#: The names that files declare, in lower case and without punctuation.
+_DECLARED_NAMES = {
+    **dict.fromkeys(("utf8", "utf16"), "UTF-8"),  # real UTF-16 is recognised before the declaration is read
+    **dict.fromkeys(("eucjp", "xeucjp", "eucjpms", "ujis", "cp51932"), "EUC-JP"),
+    **dict.fromkeys(("sjis", "shiftjis", "xsjis", "cp932", "ms932", "windows31j", "pck"), "Shift_JIS"),
+    **dict.fromkeys(("gb2312", "gbk", "gb18030", "euccn"), "GB2312"),
+    **dict.fromkeys(("iso88591", "latin1", "windows1252"), "ISO-8859-1"),
+    **dict.fromkeys(("ascii", "usascii", "646"), "ASCII"),
+}
+_DECLARATION = re.compile(rb"""\s*<\?xml[^>]{0,100}?encoding\s*=\s*["']([^"'>]{0,60})["']""")
+#: Short EUC-JP text can be valid UTF-8 by chance, but then reads as characters below this one.
+_FIRST_TELLING_CHARACTER = "\u2000"
+
+
+class DecodedText(NamedTuple):
+    """`encoding` is the one that was used. It differs from `declared` if the file was converted or mislabelled."""
+
+    text: str
+    encoding: str
+    declared: str
+
+
+def decode(data: bytes, file: str) -> DecodedText:
+    """Decode the bytes of clp.conf. Raises InputRefused."""
+    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        try:
+            return DecodedText(data.decode("utf-16"), "UTF-16", "UTF-16")
+        except UnicodeDecodeError:
+            raise _refusal(file, 1, "the file begins as UTF-16, but is cut off or damaged") from None
+    data = data.removeprefix(codecs.BOM_UTF8)
+    match = _DECLARATION.match(data)
+    name = match[1].decode("ascii", "replace") if match else "UTF-8"
+    declared = _DECLARED_NAMES.get(re.sub(r"[^a-z0-9]", "", name.lower()))
+    if data.isascii():
+        return DecodedText(data.decode(), declared or "ASCII", declared or "ASCII")
+    if declared is None:
+        raise _refusal(file, 1, f"the encoding {quoted(name)} is not known")
+    as_utf8 = _try_decode(data, "UTF-8")
+    if as_utf8 is not None and max(as_utf8) >= _FIRST_TELLING_CHARACTER:
+        return DecodedText(as_utf8, "UTF-8", declared)
+    for encoding in (declared, "EUC-JP", "Shift_JIS", "UTF-8"):
+        text = _try_decode(data, encoding)
+        if text is not None:
+            return DecodedText(text, encoding, declared)
+    position = _first_invalid_byte(data, declared)
+    line = data.count(b"\n", 0, position) + 1
+    raise _refusal(file, line, f"byte 0x{data[position]:02x} is not {declared} text")
+
+
+def _try_decode(data: bytes, encoding: str) -> Optional[str]:
+    for codec in _CODECS[encoding]:
+        try:
+            return data.decode(codec)
+        except UnicodeDecodeError:
+            continue
+    return None
+
+
+def _first_invalid_byte(data: bytes, encoding: str) -> int:
+    try:
+        data.decode(_CODECS[encoding][-1])
+    except UnicodeDecodeError as error:
+        return error.start
+    return 0
+
+
+def _refusal(file: str, line: int, text: str) -> InputRefused:
+    remedy = "save the file as UTF-8, or fetch it again with 'clpcfctrl --pull'"
+    return InputRefused(file, [InputFault("encoding", line, 1, text, remedy)])

@@ -1,0 +1,49 @@
+"""Moves passwords out of the configuration and into secrets. No text that this module produces contains one."""
+
+import re
+from typing import Optional
+
+from sundog.clusterpro.importer.draft import STEP, TODO, Draft
+from sundog.clusterpro.importer.elements import CHANGED, Element, KeyPath, Outcome
+from sundog.clusterpro.importer.options import Question
+from sundog.config.install import DIRECTORY
+from sundog.errors import ConfigProblem
+from sundog.secret.validation import normalise
+
+SECRETS_FOLDER = "secrets"
+#: A password without the flag `encrypwd` may be encrypted too. One that looks like this is not trusted to be plain.
+_CIPHER_TEXT = re.compile(r"(?:[0-9a-fA-F]{2}){8,}")
+
+
+def convert_password(draft: Draft, element: Element, path: KeyPath, name: str, is_encrypted: bool) -> None:
+    """Make `path` name the secret `name`, whose value comes from an option, from clp.conf or from the operator.
+
+    CLUSTERPRO's encryption is not public, so an encrypted password is never used.
+    """
+    draft.set(path, f"{DIRECTORY}/{name}")
+    if name not in draft.secrets:
+        value = draft.options.passwords.get(name)
+        if value is None and not is_encrypted:
+            value = _plain_text(element.exact_text)
+        if value is None:
+            value = draft.options.ask(Question("password", name, f"Password for {element.path}"))
+        draft.secrets[name] = value or None
+        if value:
+            command = f"sundog secret set {name} --file {SECRETS_FOLDER}/{name}"
+            draft.add_note(STEP, "set-secret", element, (), f"Store the secret {name} before you apply", command)
+    text = f"it is in the file {SECRETS_FOLDER}/{name}, mode 0600"
+    action = "store it with 'sundog secret set', and delete the file"
+    if draft.secrets[name] is None:
+        text = "the password is encrypted, and cannot be read" if element.text else "clp.conf gives no password"
+        action = f"run 'sundog secret set {name}' before you apply, or import with '--password {name}=FILE'"
+        draft.add_note(TODO, "password-needed", element, path, text, action)
+    element.outcome = Outcome(CHANGED, path, text, action)
+
+
+def _plain_text(text: str) -> Optional[str]:
+    if _CIPHER_TEXT.fullmatch(text.strip()):
+        return None
+    try:
+        return normalise((text.strip() if "\n" in text else text).encode(), "the password")
+    except ConfigProblem:
+        return None

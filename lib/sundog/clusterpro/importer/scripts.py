@@ -1,0 +1,121 @@
+"""Copies the scripts of resources and monitors, so that they travel with the configuration."""
+
+import codecs
+import posixpath
+import re
+import shlex
+
+from sundog.clusterpro.importer.draft import PLACEHOLDER, TODO, Draft, display_name
+from sundog.clusterpro.importer.elements import CARRIED_OVER, CHANGED, NOT_SUPPORTED, Element, KeyPath, Outcome
+from sundog.config.exposed_secrets import seems_to_contain_password
+from sundog.config.fields import quoted
+from sundog.config.script_files import SCRIPTS_PREFIX, ScriptFile
+
+NEC_DIRECTORY = "/opt/nec/clusterpro"
+_SHELL_SAFE = re.compile(r"[\w./@+-]+(?: +[\w./@+=:,%-]+)*", re.ASCII)
+
+
+def convert_script(draft: Draft, element: Element, path: KeyPath, folder: str, new_folder: str) -> None:
+    """Set the command at `path` from a script's path in clp.conf.
+
+    An absolute path names a program that is installed on every server. A relative one is below `folder` of the input,
+    and moves to `new_folder`. Both folders are relative to `scripts`.
+    """
+    if element.text.startswith("/"):
+        _convert_installed_program(draft, element, path)
+        return
+    relative = posixpath.normpath(element.text)
+    if ".." in re.split(r"[/\\]", f"{folder}/{relative}"):
+        text = f"the script {quoted(element.text)} in {quoted(folder)} leaves its folder"
+        draft.add_fault("leaves-folder", element, text, "give a file in that folder, or an absolute path")
+        return
+    name = f"{SCRIPTS_PREFIX}{folder}/{relative}"
+    new_name = f"{SCRIPTS_PREFIX}{new_folder}/{_portable_name(relative)}"
+    draft.set(path, new_name, element)
+    if name in draft.source.files:
+        _copy_file(draft, name, new_name)
+        _copy_neighbours(draft, f"{SCRIPTS_PREFIX}{folder}/", f"{SCRIPTS_PREFIX}{new_folder}/")
+        element.mark_carried(path, "the script travels with the configuration")
+        return
+    parts = name.split("/")
+    above = ("/".join(parts[:length]) for length in range(1, min(len(parts), 20) + 1))
+    unreadable = next((draft.source.unreadable[step] for step in above if step in draft.source.unreadable), None)
+    if unreadable and unreadable.leaves_folder:
+        text = f"{display_name(name)} is not read: {unreadable.reason}"
+        draft.add_fault("leaves-folder", element, text, "replace the link with a copy of the script")
+        return
+    draft.add_item(("scripts",), new_name, new_name)
+    text = f"the script {display_name(name)} " + (
+        f"cannot be read: {unreadable.reason}" if unreadable else "is missing"
+    )
+    action = f"copy it to {new_name} next to cluster.yaml, or import the whole folder of 'clpcfctrl --pull'"
+    element.mark_changed(path, text, action)
+    draft.add_note(TODO, "missing-script", element, ("scripts", new_name), text, action)
+
+
+def _convert_installed_program(draft: Draft, element: Element, path: KeyPath) -> None:
+    """CLUSTERPRO takes a path with arguments, but Sundog runs a shell. Each word is quoted, so that it stays a word."""
+    if seems_to_contain_password(element.text):
+        draft.set(path, PLACEHOLDER)
+        action = "put the command into a script that reads the password from a file, and name that script here"
+        draft.add_todo("password-in-command", element, path, "the command seems to contain a password", action)
+        return
+    command = element.text
+    if not _SHELL_SAFE.fullmatch(command):
+        try:
+            command = shlex.join(shlex.split(command))
+        except ValueError:
+            command = shlex.join(command.split())
+    draft.set(path, command, element)
+    if command.startswith(f"{NEC_DIRECTORY}/"):
+        element.mark_changed(
+            path, "the program is in CLUSTERPRO's directory", "move it before you uninstall CLUSTERPRO"
+        )
+    elif command != element.text:
+        element.mark_changed(path, "the words are quoted, so that no shell expands them", "check the command")
+    else:
+        element.mark_carried(path, "the program must be installed on every node, as before")
+    element.is_public = False  # the arguments may be confidential
+
+
+def _portable_name(name: str) -> str:
+    """Replace each character that a distributed file's name cannot have with its code."""
+    return re.sub(r"[^A-Za-z0-9_./@-]", lambda match: f"+{ord(match[0]):x}+", name)
+
+
+def _copy_neighbours(draft: Draft, folder: str, new_folder: str) -> None:
+    """Copy the other files of a script's folder, which the script may read."""
+    for name in draft.source.files:
+        if name.startswith(folder) and name not in draft.file_outcomes:
+            new_name = new_folder + name.removeprefix(folder)
+            if not ScriptFile.objection(new_name):
+                _copy_file(draft, name, new_name)
+
+
+def _copy_file(draft: Draft, name: str, new_name: str) -> None:
+    data = draft.source.files[name]
+    target = ("scripts", new_name)
+    outcome = Outcome(CARRIED_OVER, target, "byte for byte")
+    first_line = data.partition(b"\n")[0]
+    is_shell_script = name.endswith(".sh") or first_line.removeprefix(codecs.BOM_UTF8).startswith(b"#!")
+    if is_shell_script and (first_line.endswith(b"\r") or data.startswith(codecs.BOM_UTF8)):
+        data = data.removeprefix(codecs.BOM_UTF8).replace(b"\r\n", b"\n")
+        outcome = Outcome(CHANGED, target, "CR LF or a byte order mark was removed, because no shell accepts them")
+    if NEC_DIRECTORY.encode() in data:
+        line = data.count(b"\n", 0, data.index(NEC_DIRECTORY.encode())) + 1
+        outcome = outcome._replace(
+            action=f"line {line} names {NEC_DIRECTORY}: change it before you uninstall CLUSTERPRO"
+        )
+    draft.files[new_name] = data
+    draft.file_outcomes[name] = outcome
+    draft.add_item(("scripts",), new_name, new_name)
+
+
+def account_for_other_files(draft: Draft) -> None:
+    """Give an outcome to each file of the input that was not copied."""
+    action = "if a script needs it, copy it below scripts/ and list it in the key scripts"
+    for name in draft.source.files:
+        text = "no imported resource or monitor uses it, or its name has characters that Sundog does not allow"
+        draft.file_outcomes.setdefault(name, Outcome(NOT_SUPPORTED, (), text, action))
+    for name, unreadable in draft.source.unreadable.items():
+        draft.file_outcomes[name] = Outcome(NOT_SUPPORTED, (), f"it was not read: {unreadable.reason}", action)

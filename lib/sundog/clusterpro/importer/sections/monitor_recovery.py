@@ -1,0 +1,115 @@
+"""Converts the response to a failed monitor: the restarts, the failovers, the final action and the recovery script."""
+
+from typing import Optional
+
+from sundog.clusterpro.importer.elements import KeyPath
+from sundog.clusterpro.importer.sections.groups import ImportedGroup
+from sundog.clusterpro.importer.sections.monitor_types import MonitorJob
+from sundog.clusterpro.importer.sections.resource_types import CLUSTERPRO
+from sundog.clusterpro.importer.sections.settings import DEFAULT_MOVES, DEFAULT_RESTARTS, RESTART_WINDOW_S
+from sundog.clusterpro.importer.yaml_writer import format_duration
+from sundog.config.sections.recovery import MAX_FAILOVERS, MAX_RESTARTS
+
+#: NEC's final actions. Every other number above STOP_SERVICE takes the host down.
+DO_NOTHING, STOP_GROUP, STOP_SERVICE, STOP_RESOURCE = 1, 2, 3, 16
+LOCAL_SERVER = "cls"
+_SCRIPT_SWITCHES = {"userestart": "restart", "usefailover": "move", "use": "final"}
+
+
+def read_final_action(job: MonitorJob) -> int:
+    element = job.element.child("emergency/action")
+    action = job.draft.read_number(element, DO_NOTHING)
+    return DO_NOTHING if job.draft.is_recovery_disabled else action
+
+
+def takes_server_out(action: int) -> bool:
+    """Return whether a final action makes all groups leave the server."""
+    return action >= STOP_SERVICE and action != STOP_RESOURCE
+
+
+def convert_recovery(job: MonitorJob, group: Optional[ImportedGroup], cycle_s: int) -> None:
+    """Set the key `recovery` of a monitor or resource. `cycle_s` is the longest time from a restart to the next."""
+    draft, path = job.draft, job.key("recovery")
+    restart = job.element.child("emergency/threshold/restart")
+    failover = job.element.child("emergency/threshold/fo2", "emergency/threshold/fo")
+    is_local_server = job.element.child("relation/type").text == LOCAL_SERVER
+    can_move = group is not None and len(group.servers) > 1 and not group.is_manual
+    restarts = draft.copy_number(restart, (*path, "restarts"), DEFAULT_RESTARTS, 0, MAX_RESTARTS)
+    draft.copy_number(failover, (*path, "moves"), DEFAULT_MOVES, 0, MAX_FAILOVERS)
+    if is_local_server or group is None or draft.is_recovery_disabled:
+        restarts = 0
+        draft.set(path, {"restarts": 0, "moves": 0})
+        for element in (restart, failover):
+            element.mark_carried(path, "it has no effect with this recovery target, or while recovery is disabled")
+    if 2 * restarts * cycle_s > RESTART_WINDOW_S:
+        hours = -(-2 * restarts * cycle_s // 3600)
+        draft.set((*path, "restart_window"), format_duration(hours * 3600))
+    _convert_final_action(job, group, can_move)
+    if not can_move:
+        del draft.get(path)["moves"]
+    _convert_script(job, group)
+    if draft.get(path) == {"restarts": 0} and group is None:
+        del draft.get(job.path)["recovery"]
+    for tag in ("notreconfirmation", "notrecovery"):
+        text = "a timeout starts recovery only after a longer secondary check has failed too"
+        job.element.child(f"emergency/timeout/{tag}/use").mark_changed(job.path, text)
+    for tag in ("dumpcollect", "infocollect"):
+        job.element.child(f"emergency/{tag}").mark_unsupported("Sundog takes no dump", "collect it in recovery.script")
+
+
+def _convert_final_action(job: MonitorJob, group: Optional[ImportedGroup], can_move: bool) -> None:
+    element = job.element.child("emergency/action")
+    action = read_final_action(job)
+    path = (*job.key("recovery"), "final")
+    if action <= DO_NOTHING:
+        element.mark_carried(path)
+    elif group is None and not (job.draft.is_single and takes_server_out(action) and action != STOP_SERVICE):
+        element.mark_unsupported("a host monitor stops no group and resets no node", "move the monitor into a group")
+    elif action == STOP_GROUP:
+        job.draft.set(path, "stop-group")
+        element.mark_carried(path)
+    elif action == STOP_RESOURCE:
+        job.draft.set(path, "stop-group")
+        element.mark_changed(path, "the whole group stops, not only the resource", "write 'nothing' to keep it online")
+    elif action == STOP_SERVICE:
+        job.draft.set(path, "stop-group")
+        _allow_one_move(job, job.key("recovery"), can_move)
+        element.mark_changed(path, "the group fails over or stops, and the node stays in the cluster")
+    else:
+        job.draft.set(path, "reset-host")
+        _allow_one_move(job, job.key("recovery"), can_move)
+        element.mark_changed(path, "the group fails over first; if that does not help, the host is reset")
+
+
+def _allow_one_move(job: MonitorJob, recovery: KeyPath, can_move: bool) -> None:
+    """Under CLUSTERPRO, taking the server out made its groups fail over."""
+    if can_move:
+        job.draft.set((*recovery, "moves"), max(job.draft.get((*recovery, "moves")), 1))
+
+
+def _convert_script(job: MonitorJob, group: Optional[ImportedGroup]) -> None:
+    draft, path = job.draft, job.key("recovery")
+    section = job.element.child("emergency/preaction")
+    steps = [step for tag, step in _SCRIPT_SWITCHES.items() if draft.read_switch(section.child(tag), False)]
+    runs = job.element.child("emergency/threshold/script")
+    run_count = draft.read_number(runs, 0)
+    runs.mark_carried(path)
+    if run_count:
+        steps = list(dict.fromkeys(["restart", *steps]))
+        runs.mark_changed(path, "the script runs before each restart, and is not a step of its own")
+    script = section.child("path")
+    if not steps or not script.text or draft.is_recovery_disabled:
+        section.mark_unsupported("no recovery action is set to run the script")
+        return
+    job.convert_script(script, (*path, "script"))
+    draft.set((*path, "script_environment"), CLUSTERPRO)
+    if group is None:  # the script of a host monitor runs in place of a restart
+        draft.set((*path, "restarts"), min(run_count or 1, MAX_RESTARTS))
+    else:
+        draft.set((*path, "script_before"), steps)
+    for tag in (*_SCRIPT_SWITCHES, "default"):
+        section.child(tag).mark_carried((*path, "script"))
+    draft.read_number(section.child("timeout"), 0)
+    section.child("timeout").mark_unsupported(
+        "the timeout of a recovery script is fixed", "see docs/reference/daemons.md"
+    )

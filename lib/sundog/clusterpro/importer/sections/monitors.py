@@ -1,0 +1,308 @@
+"""Converts monitor resources, and decides where each belongs.
+
+CLUSTERPRO lists all monitors in one place. `target` names the resource during whose activity a monitor runs, and
+`relation` names what it recovers. In Sundog a monitor belongs to the group that it recovers, or else to the host. The
+monitors that only ask whether a resource is still active become that resource's health check.
+"""
+
+import copy
+from typing import NamedTuple, Optional
+
+from sundog.clusterpro.importer.draft import PLACEHOLDER, Draft
+from sundog.clusterpro.importer.elements import NOTHING_TO_DO, Element, KeyPath
+from sundog.clusterpro.importer.names import Namespace
+from sundog.clusterpro.importer.sections import monitor_recovery
+from sundog.clusterpro.importer.sections.groups import ImportedGroup
+from sundog.clusterpro.importer.sections.monitor_types import MONITOR_TYPES, MonitorJob
+from sundog.clusterpro.importer.sections.overrides import convert_overrides
+from sundog.clusterpro.importer.sections.settings import read_heartbeat_timeout_s
+from sundog.clusterpro.importer.yaml_writer import format_duration
+from sundog.config.fields import quoted
+from sundog.config.sections.monitors import MAX_TRIES
+
+MAX_MONITORS = 1024
+#: The most monitors in cluster.yaml, where one that recovers all groups has a copy in each.
+MAX_COPIES = 4096
+MAX_INTERVAL_S = MAX_START_WAIT_S = 3600
+MAX_TIMEOUT_S = 600
+COMBINATION = "mtw"
+#: The monitors that become a health check: the resource's type, and NEC's interval and timeout.
+_HEALTH_CHECKS = {
+    "fipw": ("fip", 60, 60),
+    "volmgrw": ("volmgr", 60, 120),
+    "pidw": ("exec", 5, 60),
+    "vmw": ("vm", 10, 30),
+    "ddnsw": ("ddns", 60, 120),
+}
+_MIRROR = ("it watches a mirror disk", "a zfs-replica resource has its own health check")
+_SYSTEM = ("Sundog has one monitor for each system resource", "add some of docs/reference/host-monitors.md")
+#: Monitors whose loss leaves no service unwatched.
+_DISPENSABLE = {
+    **dict.fromkeys(("mdw", "mdnw", "hdw", "hdnw"), _MIRROR),
+    **dict.fromkeys(("sraw", "psrw"), _SYSTEM),
+    "arpw": ("the kernel announces a floating address", NOTHING_TO_DO),
+    "vipw": ("it watches a virtual IP resource", NOTHING_TO_DO),
+}
+_REPLACEMENTS = {
+    "mrw": "see the events of docs/reference/cluster-links.md, or use a monitor of type command",
+    "jraw": "use a monitor of type tomcat, wildfly, weblogic or http",
+    "otxw": "use a monitor of type http",
+}
+
+
+class Placement(NamedTuple):
+    """The groups that get a monitor, none for a host monitor, and the resource that it recovers, if it names one."""
+
+    groups: list[ImportedGroup]
+    resource: str = ""
+
+
+class MonitorConverter:
+    def __init__(self, draft: Draft, groups: dict[str, ImportedGroup], host_names: Namespace) -> None:
+        self.draft = draft
+        self.groups = groups
+        self.host_names = host_names
+        self.owners = {key: group for group in groups.values() for key in group.members}
+        self.monitors = draft.index_by_name(draft.list_typed("monitor"), "monitor", MAX_MONITORS)
+        self.unique_names = Namespace(self.monitors)
+        self.paths: dict[str, list[KeyPath]] = {}  # where each monitor of clp.conf now is
+        self.copies = 0
+
+    def convert_all(self) -> None:
+        for element in self.monitors.values():
+            if element.tag in MONITOR_TYPES:
+                self.convert_monitor(element)
+            elif element.tag in _HEALTH_CHECKS:
+                self.convert_health_check(element)
+            elif element.tag == "userw":
+                self.convert_user_space_monitor(element)
+            elif element.tag in _DISPENSABLE:
+                element.mark_unsupported(*_DISPENSABLE[element.tag])
+            elif element.tag != COMBINATION:
+                text = f"Sundog has no monitor for {quoted(element.tag)}, so what it watched is not watched"
+                action = _REPLACEMENTS.get(element.tag, "write a monitor of type command, or do without")
+                self.draft.add_todo("unsupported-monitor", element, (), text, action)
+        for element in self.monitors.values():
+            if element.tag == COMBINATION:
+                self.convert_combination(element)
+
+    def record(self, element: Element, path: KeyPath, checks: list[KeyPath]) -> None:
+        names = [f"{check[1]}.{check[3]}" if check[0] == "groups" else check[1] for check in checks]
+        self.draft.record_name(element, path, "monitors", type=element.tag, **({"checks": names} if names else {}))
+
+    def find_placement(self, element: Element) -> Placement:
+        target, kind, name = element.child("target"), element.child("relation/type"), element.child("relation/name")
+        owner = self.owners.get(target.text)
+        if kind.text == "rsc" and name.text in self.owners:
+            return Placement([self.owners[name.text]], name.text)
+        if kind.text == "grp" and name.text in self.groups:
+            group = self.groups[name.text]
+            return Placement([group], target.text if owner is group else "")
+        if owner is not None:
+            return Placement([owner], target.text)
+        action = monitor_recovery.read_final_action(MonitorJob(self.draft, element, (), ""))
+        moves_all = monitor_recovery.takes_server_out(action) and not self.draft.is_single
+        return Placement(list(self.groups.values()) if _is_for_all_groups(element) or moves_all else [])
+
+    def account_for_placement(self, element: Element, placement: Placement, path: KeyPath) -> None:
+        target, kind, name = element.child("target"), element.child("relation/type"), element.child("relation/name")
+        timing = element.child("polling/timing")
+        self.draft.read_switch(timing, False)
+        owner = self.owners.get(target.text)
+        for part in (target, timing, kind, name):
+            part.mark_carried(path)
+        if target.text and owner is None:
+            target.mark_unsupported("there is no such resource", "check that the monitor is in the right group")
+        elif owner is not None and all(owner is not group for group in placement.groups):
+            text = "the monitor runs with one group and recovers another; in Sundog it runs with the one it recovers"
+            self.draft.add_todo("monitor-of-two-groups", target, path, text, "check that it can work on that node")
+        is_known = name.text in (self.owners if kind.text == "rsc" else self.groups) or _is_for_all_groups(element)
+        if kind.text in ("rsc", "grp") and not is_known:
+            text = "the recovery target does not exist, or has no resources"
+            self.draft.add_todo(
+                "unknown-target", name, path, text, "move the monitor to the group that it should recover"
+            )
+        elif placement.groups and kind.text == "grp":
+            text = "a restart covers the monitor's resource and its dependents, not the whole group"
+            kind.mark_changed(path, text, "to restart more, set 'resource' to one that the others need")
+        if placement.groups and owner is None:
+            where = "each group has a copy, which runs" if len(placement.groups) > 1 else "it runs"
+            text = f"{where} only where the group is online, not on standby nodes"
+            element.mark_changed(path, text, "to be alerted about standbys too, add a host monitor")
+        servers = {server.text for server in element.all("polling/servers/name")}
+        if servers and not servers.issuperset(placement.groups[0].servers if placement.groups else self.draft.nodes):
+            text = "the monitor runs only on some servers, and Sundog runs it on all"
+            action = "check that it can pass on every node"
+            self.draft.add_todo("monitor-servers", element.child("polling/servers"), path, text, action)
+        for server in element.all("polling/servers/name"):
+            server.mark_changed(path, "a monitor runs on every node of its group")
+
+    def allocate_paths(self, element: Element, placement: Placement) -> list[KeyPath]:
+        self.copies += len(placement.groups)
+        if self.copies > MAX_COPIES:
+            text = f"the groups would have more than {MAX_COPIES} monitors"
+            self.draft.add_fault("too-large", element, text, "let each monitor recover one group")
+        if not placement.groups or self.copies > MAX_COPIES:
+            return [("monitors", self.host_names.allocate(element.key, "monitor"))]
+        # CLUSTERPRO lets a monitor have the name of a resource.
+        return [
+            (*group.path, "monitors", group.names.allocate(_distinct_name(element.key, group), "monitor"))
+            for group in placement.groups
+        ]
+
+    def convert_monitor(self, element: Element) -> None:
+        kind = MONITOR_TYPES[element.tag]
+        placement = self.find_placement(element)
+        paths = self.paths[element.key] = self.allocate_paths(element, placement)
+        job = MonitorJob(self.draft, element, paths[0], self.unique_names.allocate(element.key, "monitor"))
+        job.set("type", kind.name)
+        self.record(element, job.path, paths)
+        kind.convert(job)
+        if placement.resource:
+            job.set("resource", placement.groups[0].converted[placement.resource])
+        cycle_s = self.convert_timing(job, kind.interval_s, kind.timeout_s, kind.retries)
+        self.account_for_placement(element, placement, job.path)
+        convert_overrides(self.draft, element, job.path)
+        for path in paths[1:]:
+            self.draft.set(path, copy.deepcopy(self.draft.get(job.path)), element)
+        groups: list[Optional[ImportedGroup]] = [*placement.groups] or [None]
+        for path, group in reversed(list(zip(paths, groups))):
+            monitor_recovery.convert_recovery(job._replace(path=path), group, cycle_s)
+
+    def convert_timing(self, job: MonitorJob, interval_s: int, timeout_s: int, retries: int) -> int:
+        """Return the longest time in which the monitor finds a failure after a start."""
+        draft, polling = self.draft, job.element.child("polling")
+        every_s = draft.copy_seconds(polling.child("interval"), job.key("every"), interval_s, 1, MAX_INTERVAL_S)
+        within_s = draft.copy_seconds(polling.child("timeout"), job.key("within"), timeout_s, 1, MAX_TIMEOUT_S)
+        element = polling.child("reconfirmation")
+        tries = min(draft.read_number(element, retries) + 1, MAX_TRIES)
+        job.set("tries", tries)
+        element.mark_changed(job.key("tries"), f"{tries} bad results confirm a failure; retries follow after 5 s")
+        if tries == 1:
+            element.mark_carried(job.key("tries"))
+        # CLUSTERPRO's retries are a whole interval apart, which gives a service that much longer to come up.
+        waits = [job.element.child("firstmonwait"), job.parameter("waitmonstart")]
+        given_s = sum(draft.read_number(wait, 0) for wait in waits)
+        wait_s = min(given_s + (tries - 1) * every_s, MAX_START_WAIT_S)
+        if wait_s:
+            job.set("start_wait", format_duration(wait_s))
+        for wait in waits:
+            if wait_s == given_s > 0:
+                wait.mark_carried(job.key("start_wait"))
+            else:
+                text = "start_wait also covers the time of CLUSTERPRO's retries, up to 1h; it is 30s if that is zero"
+                wait.mark_changed(job.key("start_wait"), text)
+        return wait_s + every_s + tries * within_s
+
+    def find_watched_resource(self, element: Element, resource_type: str) -> str:
+        """Return the resource whose health check the monitor becomes, or "" if there is none."""
+        candidates = [element.child(tag).text for tag in ("target", "parameters/object", "relation/name")]
+        group = self.groups.get(element.child("relation/name").text)
+        of_type = [key for key, member in group.members.items() if member.tag == resource_type] if group else []
+        for key in (*candidates, *(of_type if len(of_type) == 1 else ())):
+            if key in self.owners and self.owners[key].members[key].tag == resource_type:
+                return key
+        return ""
+
+    def convert_health_check(self, element: Element) -> None:
+        resource_type, interval_s, timeout_s = _HEALTH_CHECKS[element.tag]
+        draft, key = self.draft, self.find_watched_resource(element, resource_type)
+        if not key:
+            element.mark_unsupported(f"it names no {resource_type} resource; every resource has a health check anyway")
+            return
+        group = self.owners[key]
+        path = (*group.path, "resources", group.converted[key])
+        if draft.get((*path, "type")) == PLACEHOLDER or draft.get((*path, "watch")):
+            element.mark_unsupported("its resource is not supported, or another monitor is already its health check")
+            return
+        job = MonitorJob(draft, element, path, self.unique_names.allocate(element.key, "monitor"))
+        self.record(element, (*path, "watch"), [path])
+        self.account_for_placement(element, Placement([group], key), path)
+        element.mark_changed((*path, "watch"), f"it is the health check of {group.name}.{path[-1]}")
+        draft.get(path).pop("oneshot", None)
+        polling = element.child("polling")
+        every_s = draft.copy_seconds(
+            polling.child("interval"), (*path, "watch", "every"), interval_s, 1, MAX_INTERVAL_S
+        )
+        within_s = draft.copy_seconds(polling.child("timeout"), (*path, "watch", "within"), timeout_s, 1, MAX_TIMEOUT_S)
+        for part in (polling.child("reconfirmation"), element.child("firstmonwait")):
+            draft.read_number(part, 0)
+            part.mark_changed((*path, "watch"), "a health check begins after the start, and is repeated once")
+        for tag in ("object", "devname", "type"):
+            job.parameter(tag).mark_carried(path)
+        job.parameter("monmii").mark_changed((*path, "watch"), "the health check always tests the link")
+        monitor_recovery.convert_recovery(job, group, every_s + 2 * within_s)
+        convert_overrides(draft, element, path)
+
+    def convert_user_space_monitor(self, element: Element) -> None:
+        draft, path = self.draft, ("protection", "processes")
+        job = MonitorJob(draft, element, path, "")
+        job.set("action", "reset")
+        uses_heartbeat = draft.read_switch(job.parameter("usehb"), True)
+        timeout = element.child("polling/timeout")
+        draft.copy_seconds(timeout, job.key("within"), 90, 5, 3600)
+        if uses_heartbeat:
+            job.set("within", format_duration(min(max(read_heartbeat_timeout_s(draft), 5), 3600)))
+        self.record(element, path, [])
+        element.mark_changed(path, "Sundog resets a host that runs a group and can start no process for this long")
+        for part in ("target", "relation/type", "relation/name", "parameters/usehb"):
+            element.child(part).mark_carried(path)
+        for part in ("parameters/method", "parameters/action", "polling/interval"):
+            text = "the failfast daemon does this"
+            element.child(part).mark_changed(path, text, "for a hardware watchdog, set protection.watchdog")
+        for tag in ("repopen", "repwrite", "writesize", "mkthread"):
+            job.parameter(tag).mark_changed(("protection",), "Sundog always probes the root disk and new processes")
+
+    def convert_combination(self, element: Element) -> None:
+        """A multi-target monitor fails when all its members do, or a given number of them.
+
+        No published source confirms its parameter names.
+        """
+        draft, placement = self.draft, self.find_placement(element)
+        references = [part for part in element.child("parameters").walk() if part.text in self.monitors]
+        members = list(dict.fromkeys(part.text for part in references))
+        paths = [self.paths.get(member, []) for member in members]
+        if len(members) < 2 or len(placement.groups) > 1 or any(len(found) != 1 for found in paths):
+            text = "a combination needs two or more members that are monitors of one group in Sundog"
+            draft.add_todo(
+                "unsupported-monitor", element, (), text, "add a monitor of type any: docs/reference/monitors.md"
+            )
+            return
+        (path,) = self.allocate_paths(element, placement)
+        job = MonitorJob(draft, element, path, self.unique_names.allocate(element.key, "monitor"))
+        names = [self.add_member(member, found[0], path, placement) for member, found in zip(members, paths)]
+        threshold = job.parameter("errornum", "threshold/error", "info/errnum")
+        failures = min(draft.read_number(threshold, 0) or len(names), len(names))
+        draft.set(path, {"type": "any", "of": names, "least": len(names) - failures + 1})
+        if placement.resource:
+            job.set("resource", placement.groups[0].converted[placement.resource])
+        self.record(element, path, [path])
+        for part in (*references, threshold):
+            part.mark_carried(path)
+        self.account_for_placement(element, placement, path)
+        element.child("polling").mark_unsupported("a combination follows the timing of its members")
+        monitor_recovery.convert_recovery(job, placement.groups[0] if placement.groups else None, 0)
+
+    def add_member(self, key: str, member: KeyPath, combination: KeyPath, placement: Placement) -> str:
+        """Return the name of a member next to its combination.
+
+        A member starts no recovery of its own in Sundog. One that does, or that is elsewhere, is therefore copied.
+        """
+        spec = self.draft.get(member)
+        recovery = spec.get("recovery", {})
+        if member[:-1] == combination[:-1] and not any(recovery.values()):
+            spec.pop("recovery", None)
+            return member[-1]
+        names = placement.groups[0].names if placement.groups else self.host_names
+        name = names.allocate(member[-1], "monitor")
+        check = {item: value for item, value in spec.items() if item not in ("recovery", "resource")}
+        self.draft.set((*combination[:-1], name), check, self.monitors[key])
+        return name
+
+
+def _is_for_all_groups(monitor: Element) -> bool:
+    return monitor.child("relation/type").text == "grp" and monitor.child("relation/name").text in ("", "All Groups")
+
+
+def _distinct_name(name: str, group: ImportedGroup) -> str:
+    return f"{name}-check" if name in group.members else name

@@ -1,0 +1,120 @@
+"""Converts what all resources have: their names, their start order, and the response to a failed start or stop."""
+
+from sundog.clusterpro.importer.draft import PLACEHOLDER, SAFETY, TODO, Draft
+from sundog.clusterpro.importer.elements import Element, KeyPath
+from sundog.clusterpro.importer.names import Namespace
+from sundog.clusterpro.importer.sections.groups import ImportedGroup
+from sundog.clusterpro.importer.sections.networks import NetworkPlan
+from sundog.clusterpro.importer.sections.overrides import convert_overrides
+from sundog.clusterpro.importer.sections.resource_types import ResourceJob, convert_parameters
+
+_ADDRESSES = ("fip", "vip", "ddns", "awsvip", "awseip", "awsdns", "azurepp", "azuredns")
+_MOUNTS = ("disk", "nas", "md", "hd")
+#: The types that a resource without `depend` starts after. Published sources confirm this only for exec.
+DEFAULT_ORDER = {
+    "ddns": ("fip", "vip"),
+    "volmgr": _ADDRESSES,
+    "disk": (*_ADDRESSES, "volmgr"),
+    "nas": _ADDRESSES,
+    "md": ("fip", "vip"),
+    "hd": ("fip", "vip"),
+    "vm": (*_MOUNTS, "volmgr"),
+    "exec": (*_ADDRESSES, *_MOUNTS, "volmgr", "vm"),
+}
+#: NEC's final actions after a failed start or stop. Those above STOP_GROUP stop the cluster service or the host.
+_CONTINUE, _DO_NOTHING, _STOP_GROUP, _SHUT_DOWN = 0, 1, 2, 4
+_STOP_FAILED = ("recovery", "on_stop_failed")
+
+
+def convert_resources(draft: Draft, groups: dict[str, ImportedGroup], plan: NetworkPlan) -> None:
+    for group in groups.values():
+        group.converted = {key: group.names.allocate(key, element.tag[:8]) for key, element in group.members.items()}
+        for key, element in group.members.items():
+            path = (*group.path, "resources", group.converted[key])
+            kind = Namespace().allocate(element.tag, "type")
+            draft.set(path, {})
+            draft.record_name(element, path, "resources", type=kind, resource=f"{group.name}.{path[-1]}")
+            _convert_order(draft, element, path, group)
+            _convert_failed_start(draft, element, path)
+            convert_parameters(ResourceJob(draft, element, path, group, plan))
+            convert_overrides(draft, element, path)
+            if "needs" in draft.get(path):  # the key reads best after the parameters
+                draft.get(path)["needs"] = draft.get(path).pop("needs")
+        _check_pools_of_datasets(draft, group)
+    _convert_failed_stops(draft, [element for group in groups.values() for element in group.members.values()])
+    if groups:
+        text = (
+            "Sundog checks the health of every resource, also of one that had no monitor, and recovers it. It does not "
+            "watch the processes of a synchronous start script"
+        )
+        draft.add_note(SAFETY, "health-checks", draft.root, (), text, "set 'watch: off' where that is not wanted")
+
+
+def _convert_order(draft: Draft, element: Element, path: KeyPath, group: ImportedGroup) -> None:
+    """A `depend` without a name means that the resource depends on nothing."""
+    target = (*path, "needs")
+    rules = element.all("depend")
+    earlier_types = () if rules else DEFAULT_ORDER.get(element.tag, ())
+    needed = [key for key, other in group.members.items() if other.tag in earlier_types]
+    for rule in rules:
+        if rule.key in group.members:
+            needed.append(rule.key)
+        elif rule.key:
+            text = "the group has no such resource"
+            draft.add_fault("unknown-resource", rule, text, "correct the name, or remove the line")
+        rule.mark_carried(target)
+    if needed:
+        draft.set(target, [group.converted[key] for key in dict.fromkeys(needed)], rules[0] if rules else element)
+
+
+def _convert_failed_start(draft: Draft, element: Element, path: KeyPath) -> None:
+    for tag in ("act/timeout", "deact/timeout", "act/retry", "deact/retry", "act/fo", "act/fo2"):
+        draft.read_number(element.child(tag), 0)
+    for tag in ("act/timeout", "deact/timeout"):
+        element.child(tag).mark_changed(path, "Sundog derives this outer limit from the resource's own timeouts")
+    element.child("act/retry").mark_changed(path, "SMF makes up to three attempts at a start")
+    element.child("deact/retry").mark_unsupported("Sundog does not repeat a failed stop")
+    for tag in ("act/fo", "act/fo2"):
+        text = "after a failed start, the group tries each of its other nodes"
+        element.child(tag).mark_changed(path, text, "see docs/reference/recovery.md")
+    action = element.child("act/action")
+    number = draft.read_number(action, _DO_NOTHING)
+    if number == _CONTINUE:
+        text = "a group does not stay online without one of its resources"
+        action.mark_unsupported(text, "let the script exit with 0, or give the resource a group of its own")
+    elif number <= _STOP_GROUP:
+        action.mark_changed(path, "a group that starts on no node stays stopped, and is retried at growing intervals")
+    else:
+        action.mark_unsupported("a failed start never stops the node, whose other groups keep running")
+    for tag in ("act/preaction", "deact/preaction", "preact", "postact", "predeact", "postdeact"):
+        text = "Sundog runs no extra script around a start or stop"
+        element.child(tag).mark_unsupported(text, "add an exec resource with 'needs', or an alert of type command")
+
+
+def _convert_failed_stops(draft: Draft, resources: list[Element]) -> None:
+    """Sundog has one setting for the cluster. The node resets itself if any resource had the server shut down."""
+    actions = [resource.child("deact/action") for resource in resources]
+    resets = [draft.read_number(action, _SHUT_DOWN) > _STOP_GROUP for action in actions]
+    draft.set(_STOP_FAILED, "fence" if any(resets) or not resets else "block")
+    for action, does_reset in zip(actions, resets):
+        if does_reset:
+            action.mark_changed(_STOP_FAILED, "a node whose group fails to stop resets itself, without a shutdown")
+        elif any(resets):
+            text = "a failed stop resets the node, because another resource asks for that and Sundog has one setting"
+            action.mark_changed(_STOP_FAILED, text, "write 'block' to have all groups wait for an operator")
+        else:
+            action.mark_changed(_STOP_FAILED, "a group that fails to stop waits for an operator")
+    if any(resets) and any(resource.tag in _MOUNTS or resource.tag == "volmgr" for resource in resources):
+        text = "Sundog kills no process that keeps a pool or file system busy; such a process can make a stop fail"
+        draft.add_note(SAFETY, "busy-storage", draft.root, (), text, "let each stop script end all that uses the data")
+
+
+def _check_pools_of_datasets(draft: Draft, group: ImportedGroup) -> None:
+    resources = draft.get((*group.path, "resources"), {})
+    pools = {spec.get("pool") for spec in resources.values()}
+    for name, spec in resources.items():
+        pool = spec.get("dataset", PLACEHOLDER).partition("/")[0]
+        if pool != PLACEHOLDER and pool not in pools:
+            path = (*group.path, "resources", name)
+            text = "no resource of the group imports the pool of this dataset"
+            draft.add_note(TODO, "no-pool", draft.origins[path], path, text, "add a zpool resource, and need it")
