@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import enum
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Mapping, NamedTuple, Optional, Union
 
 from sundog.errors import SundogError
@@ -123,6 +124,10 @@ class Manifest:
     round: Round
     stream_format: str
     datasets: tuple[ManifestDataset, ...]
+
+    @cached_property
+    def by_guid(self) -> Mapping[int, tuple[ManifestDataset, ManifestSnapshot]]:
+        return {snapshot.guid: (dataset, snapshot) for dataset in self.datasets for snapshot in dataset.snapshots}
 
 
 @dataclass(frozen=True)

@@ -257,6 +257,10 @@ class ReplicaHosts:
             check(host.pool.inherited(ROOT, "readonly") == "on", "converges", "the standby is writable")
             staged = [each.name for each in host.pool.subtree(STORE) if each.name.startswith(f"{STORE}/sundog-")]
             check(not staged, "converges", staged)
+            for dataset in host.pool.subtree(ROOT):
+                if dataset.origin and dataset.content.family not in self.excused:
+                    origin = self.source.pool.dataset(dataset.name).origin
+                    check(origin and origin.guid == dataset.origin.guid, "converges", f"the origin of {dataset.name}")
 
 
 def without_quotas(state):

@@ -7,7 +7,7 @@ import sys
 from contextlib import suppress
 
 from simulation.replication.memory_pool import PLATFORMS
-from simulation.replication.replica_hosts import ROOT, ReplicaHosts, check, finish
+from simulation.replication.replica_hosts import ROOT, ReplicaHosts, Violation, check, finish
 from sundog.replication.model import PlanRefused, ReceiveSnapshot, RefusalCode
 from sundog.replication.planning.names import ROUND_SNAPSHOT, parent_of
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
@@ -44,7 +44,10 @@ class ReplicaStorm(ReplicaHosts):
     def run(self, events=250):
         for name in self.random.choices(list(EVENTS), list(EVENTS.values()), k=events):
             self.steps.append(("event", name))
-            getattr(self, name)()
+            try:
+                getattr(self, name)()
+            except PlanRefused as error:
+                raise Violation("converges", error) from error
             self.check_nothing_is_lost()
             for host in self.hosts:
                 host.pool.clock += 1

@@ -161,7 +161,9 @@ def _find_misplaced_origins(
     for recorded in record.datasets:
         claims.update((each.name, recorded.name) for each in inventory.find(recorded.tip))
     clones = [each for each in record.datasets if each.origin is not None]
-    turns = [(each.name, each.origin) for each in clones] + [(each.name, None) for each in record.datasets]
+    turns = [(each.name, each.origin) for each in clones]
+    turns += [(each.name, None) for each in record.datasets if each.origin is None]
+    turns += [(each.name, None) for each in clones]
     for name, stop in turns:
         chain: list[str] = []
         holder = holders[name]

@@ -150,23 +150,19 @@ def _find_copied_snapshots(datasets: list[Dataset]) -> set[tuple[str, int]]:
 
 
 def listed_snapshots(manifest: Manifest) -> frozenset[int]:
-    return frozenset(snapshot.guid for dataset in manifest.datasets for snapshot in dataset.snapshots)
+    return frozenset(manifest.by_guid)
 
 
 def resolve_stream(manifest: Manifest, root: str, guid: int, base_guid: Optional[int]) -> StreamSource:
     """Return the source's names for the stream that a standby asks for. Only the manifest's snapshots are sent."""
-    found = {
-        snapshot.guid: (f"{absolute_name(root, dataset.name)}@{snapshot.name}", dataset.is_encrypted)
-        for dataset in manifest.datasets
-        for snapshot in dataset.snapshots
-        if snapshot.guid in (guid, base_guid)
-    }
-    if guid not in found or (base_guid is not None and base_guid not in found):
-        raise PlanRefused(
-            RefusalCode.BAD_MANIFEST, f"the standby asks for a snapshot that is not in the round of {root}"
-        )
-    name, is_encrypted = found[guid]
-    return StreamSource(name, None if base_guid is None else found[base_guid][0], is_encrypted)
+
+    def name_of(wanted: int) -> str:
+        if wanted not in manifest.by_guid:
+            raise PlanRefused(RefusalCode.BAD_MANIFEST, f"the standby asks for a snapshot that is not in the round of {root}")
+        dataset, snapshot = manifest.by_guid[wanted]
+        return f"{absolute_name(root, dataset.name)}@{snapshot.name}"
+
+    return StreamSource(name_of(guid), None if base_guid is None else name_of(base_guid), manifest.by_guid[guid][0].is_encrypted)
 
 
 def plan_prune(view: PoolView, keep: Collection[int], use_holds: bool = True) -> Plan:

@@ -52,7 +52,7 @@ class RoundTransfer:
         self.inventory = inventory
         self.record = record
         self.manifest = manifest
-        self.listed = {snapshot.guid for each in manifest.datasets for snapshot in each.snapshots}
+        self.listed = set(manifest.by_guid)
         self.recorded = inventory.lineage_of_guids(each.tip for each in record.datasets)
         expected = record.expected if record.expected_timeline == manifest.round.timeline else frozenset()
         self.received = expected | inventory.lineage_of_guids(record.retired)
