@@ -79,6 +79,7 @@ nav:
   - Development:
       - developer/architecture.md
       - developer/timing.md
+      - developer/replication.md
       - developer/design-notes.md
       - developer/add-a-type.md
       - developer/libraries.md

@@ -341,7 +341,9 @@ def test_a_standby_that_is_given_up_frees_its_bases_and_later_gets_a_full_copy(s
     ("used", "available", "used_by_snapshots", "expected"),
     [(800, 200, 400, False), (910, 90, 400, True), (910, 90, 1, False), (1000, 0, 1, True), (1000, 0, 0, False)],
 )
-def test_a_standby_is_given_up_only_if_space_is_short_and_snapshots_take_some(used, available, used_by_snapshots, expected):
+def test_a_standby_is_given_up_only_if_space_is_short_and_snapshots_take_some(
+    used, available, used_by_snapshots, expected
+):
     assert retention.is_short_of_space(used, available, used_by_snapshots) is expected
 
 
@@ -628,7 +630,9 @@ def test_only_kept_data_that_nothing_needs_is_discarded(shop):
         assert refusal_of(removal.plan_discard, shop.second.view, name) is RefusalCode.NOT_KEPT
 
 
-@pytest.mark.parametrize("head", ["", "{}", "[2,false,null,[]]", '[1,false,null,["x","","",""]]', "[1,false,null,[[0,3]]]"])
+@pytest.mark.parametrize(
+    "head", ["", "{}", "[2,false,null,[]]", '[1,false,null,["x","","",""]]', "[1,false,null,[[0,3]]]"]
+)
 def test_a_damaged_record_is_refused(head):
     shop = Shop()
     shop.second.pool.set_properties(STORE, {HEAD_PROPERTY: head})

@@ -7,7 +7,14 @@ import pytest
 
 from sundog.replication.manifest_codec import MAX_MANIFEST_BYTES, decode_manifest, encode_manifest
 from sundog.replication.model import (
-    MAX_DATASETS, BranchPoint, Manifest, ManifestDataset, ManifestSnapshot, PlanRefused, RefusalCode, Round,
+    MAX_DATASETS,
+    BranchPoint,
+    Manifest,
+    ManifestDataset,
+    ManifestSnapshot,
+    PlanRefused,
+    RefusalCode,
+    Round,
 )
 
 LARGEST = (1 << 64) - 1

@@ -158,11 +158,15 @@ def resolve_stream(manifest: Manifest, root: str, guid: int, base_guid: Optional
 
     def name_of(wanted: int) -> str:
         if wanted not in manifest.by_guid:
-            raise PlanRefused(RefusalCode.BAD_MANIFEST, f"the standby asks for a snapshot that is not in the round of {root}")
+            raise PlanRefused(
+                RefusalCode.BAD_MANIFEST, f"the standby asks for a snapshot that is not in the round of {root}"
+            )
         dataset, snapshot = manifest.by_guid[wanted]
         return f"{absolute_name(root, dataset.name)}@{snapshot.name}"
 
-    return StreamSource(name_of(guid), None if base_guid is None else name_of(base_guid), manifest.by_guid[guid][0].is_encrypted)
+    return StreamSource(
+        name_of(guid), None if base_guid is None else name_of(base_guid), manifest.by_guid[guid][0].is_encrypted
+    )
 
 
 def plan_prune(view: PoolView, keep: Collection[int], use_holds: bool = True) -> Plan:
