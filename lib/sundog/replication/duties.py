@@ -209,6 +209,7 @@ class TaskOutcome:
     fault: Optional[ReplicationFault] = None
     round: int = 0
     differences: tuple[str, ...] = ()
+    compared: str = ""  # of a verification: what it has compared, and what not; only displayed
 
 
 @dataclass(frozen=True)

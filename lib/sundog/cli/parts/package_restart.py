@@ -20,7 +20,7 @@ from sundog.system.run import run
 Status = Mapping[str, Any]
 Stretch = Mapping[str, Any]
 
-SERVICES = ("failfast", "coordinator", "monitor", "witness", "console")
+SERVICES = ("failfast", "coordinator", "monitor", "replication", "witness", "console")
 #: The shortest lease with which the daemons are restarted.
 LEASE_S = 10
 #: The multiplier expires after this time, for example if the new coordinator does not start.

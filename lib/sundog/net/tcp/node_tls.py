@@ -11,43 +11,18 @@ covers the certificate that it sees, which rules out a man in the middle.
 
 import asyncio
 import hashlib
-import hmac
-import os
 import ssl
 from typing import Any, Callable, Optional
 
-from sundog.net.key_files import accepted_keys
 from sundog.net.tcp.certificate import TemporaryCertificate, unverified_client_context
+from sundog.net.tcp.key_proofs import SIZE as SIZE
+from sundog.net.tcp.key_proofs import build_challenge as build_challenge
+from sundog.net.tcp.key_proofs import build_proof as build_proof
+from sundog.net.tcp.key_proofs import is_tls_offered as is_tls_offered
+from sundog.net.tcp.key_proofs import is_valid_proof as is_valid_proof
 
-SIZE = 32  # bytes in a challenge, a digest or a proof
 TLS_REQUEST = hashlib.sha256(b"sundog: go on in TLS").digest()
-_NONCE_BYTES = 16
 _CHUNK_BYTES = 1 << 16
-
-
-def build_challenge(key: bytes) -> bytes:
-    nonce = os.urandom(_NONCE_BYTES)
-    return nonce + _tls_mark(key, nonce)
-
-
-def is_tls_offered(key: bytes, challenge_bytes: bytes) -> bool:
-    """Return whether the sender of this challenge has the key and supports TLS."""
-    nonce = challenge_bytes[:_NONCE_BYTES]
-    mark = challenge_bytes[_NONCE_BYTES:]
-    return any(hmac.compare_digest(_tls_mark(candidate, nonce), mark) for candidate in accepted_keys(key))
-
-
-def build_proof(key: bytes, *fields: bytes) -> bytes:
-    return hmac.digest(key, b"bundle" + b"".join(fields), "sha256")
-
-
-def is_valid_proof(given: bytes, key: bytes, *fields: bytes) -> bool:
-    """Return whether the proof was made with one of the accepted keys."""
-    return any(hmac.compare_digest(build_proof(candidate, *fields), given) for candidate in accepted_keys(key))
-
-
-def _tls_mark(key: bytes, nonce: bytes) -> bytes:
-    return hmac.digest(key, b"knows TLS" + nonce, "sha256")[: SIZE - _NONCE_BYTES]
 
 
 class TlsStream:

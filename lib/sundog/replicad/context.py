@@ -1,0 +1,135 @@
+"""What the threads of the service share: its settings, and the state of each local copy."""
+
+import threading
+from dataclasses import dataclass, replace
+from typing import Callable, Optional
+
+from sundog.errors import NoThread
+from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, classify_error, log_line
+from sundog.replication import receive_guard
+from sundog.replication.duties import CopyReport, CopyState, Duty, DutyList, FaultCode, KeptDataset
+from sundog.replication.execution import read_view
+from sundog.replication.local_pool import pool_of
+from sundog.replication.model import PoolView, Round
+from sundog.replication.planning.copies import describe_copy
+from sundog.replication.receive_guard import ReceiveGuard
+from sundog.replication.takeover import list_ancestors
+from sundog.replication.transport.channel import IDLE_TIMEOUT_S
+from sundog.replication.transport.channel_pool import PeerChannelPool
+from sundog.replication.zfs.interface import Zfs, ZfsError, ZfsFailure
+
+MAX_ANCESTORS = 64
+
+
+@dataclass(frozen=True)
+class ServiceSettings:
+    control: str = "/var/run/sundog/control"
+    key_file: str = "/var/run/sundog/key"  # the coordinator keeps it up to date during a key rotation
+    directory: str = receive_guard.DIRECTORY
+    idle_timeout_s: float = IDLE_TIMEOUT_S
+    upkeep_interval_s: float = 5.0  # for reading a copy without rounds, and for checking the source's free space
+
+
+@dataclass
+class ServiceContext:
+    zfs: Zfs
+    settings: ServiceSettings
+    channels: PeerChannelPool
+    report_now: Callable[[], None]
+    duties: DutyList = DutyList()
+    has_coordinator: bool = False
+
+
+def start_thread(work: Callable[[], object]) -> threading.Thread:
+    """Raises NoThread."""
+    thread = threading.Thread(target=work, daemon=True)
+    try:
+        thread.start()
+    except RuntimeError as error:
+        raise NoThread(error) from None
+    return thread
+
+
+class DatasetCopy:
+    """This host's copy of one dataset. Jobs on it must not overlap, so each holds `lock`, also to call the methods."""
+
+    def __init__(self, context: ServiceContext, dataset: str) -> None:
+        self.dataset = dataset
+        self.lock = threading.Lock()
+        self.guard = ReceiveGuard(dataset, context.settings.directory)
+        self.report = CopyReport()
+        self._context = context
+        self._logged_error = ""
+
+    def read(self) -> PoolView:
+        """Read the copy, and update `report`. The pool is imported if necessary. Raises FaultError."""
+        try:
+            view = self._read_importing()
+            self.note_view(view)
+        except EXPECTED_ERRORS as error:
+            fault = classify_error(error, self._context.duties.node)
+            self.report = CopyReport(fault=fault)
+            raise FaultError(fault) from None
+        return view
+
+    def _read_importing(self) -> PoolView:
+        zfs = self._context.zfs
+        try:
+            return read_view(zfs, self.dataset)
+        except ZfsError as error:
+            if error.failure is not ZfsFailure.NOT_FOUND:
+                raise
+        try:
+            zfs.import_pool(pool_of(self.dataset))
+        except EXPECTED_ERRORS as error:
+            raise FaultError(
+                replace(classify_error(error, self._context.duties.node), code=FaultCode.NO_POOL)
+            ) from None
+        return read_view(zfs, self.dataset)
+
+    def note_view(self, view: PoolView, completed: Optional[Round] = None) -> None:
+        """Update `report`. `completed` is a round that was recorded after `view` was read. Raises PlanRefused."""
+        summary = describe_copy(view)
+        latest = completed or summary.round
+        if latest is not None or summary.is_source:
+            state = CopyState.COMPLETE
+        elif not summary.exists:
+            state = CopyState.NONE
+        else:
+            state = CopyState.PARTIAL if summary.is_managed else CopyState.FOREIGN
+        guid = latest.guid if latest else 0
+        times = (each.created for dataset in view.live.datasets for each in dataset.snapshots if each.guid == guid)
+        self.report = CopyReport(
+            state,
+            guid,
+            list_ancestors(view, latest)[:MAX_ANCESTORS] if latest else (),
+            summary.is_source,
+            tuple(self._describe_kept(view, name) for name in summary.kept),
+            created=next(times, 0),
+        )
+
+    def _describe_kept(self, view: PoolView, name: str) -> KeptDataset:
+        """A kept tree does not change, so its size is read once."""
+        created = max(
+            (each.created for dataset in view.store.datasets if dataset.name == name for each in dataset.snapshots),
+            default=None,
+        )
+        for known in self.report.kept:
+            if (known.name, known.created) == (name, created) and known.used is not None:
+                return known
+        try:
+            return KeptDataset(name, self._context.zfs.read_space(name).used, created)
+        except ZfsError:
+            return KeptDataset(name, None, created)
+
+    def log_cleanup_error(self, text: str) -> None:
+        """Log the error of a step that each round tries again, unless it is the same as last time."""
+        if text != self._logged_error:
+            self._logged_error = text
+            log_line(text)
+
+
+def is_same_assignment(first: Duty, second: Duty) -> bool:
+    """Return whether transfers that began under one duty may go on under the other."""
+    fields = ("dataset", "role", "source", "epoch", "peers")
+    return all(getattr(first, name) == getattr(second, name) for name in fields)

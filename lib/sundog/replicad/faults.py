@@ -1,0 +1,97 @@
+"""Turns the errors of replication into the faults that the service reports, and logs them."""
+
+import threading
+from typing import Optional
+
+from sundog.errors import SundogError
+from sundog.replication.duties import FaultCode, ReplicationFault
+from sundog.replication.model import PlanRefused, RefusalCode
+from sundog.replication.receive_guard import CopyInUse
+from sundog.replication.transport.channel import ChannelBroken, MessageTooLarge
+from sundog.replication.transport.streams import TransferCancelled
+from sundog.replication.zfs.interface import ZfsError, ZfsFailure
+from sundog.system.log import log
+
+#: The errors that a job may end with. Any other is a defect, and ends the service so that SMF starts a new one.
+EXPECTED_ERRORS = (SundogError, ChannelBroken, TransferCancelled, OSError)
+MAX_DETAIL_LENGTH = 500
+
+_REFUSALS = {
+    RefusalCode.NO_DATASET: FaultCode.NO_DATASET,
+    RefusalCode.FOREIGN_DATA: FaultCode.FOREIGN_DATA,
+    RefusalCode.NOT_SOURCE: FaultCode.REFUSED,
+    RefusalCode.STREAM_FORMAT: FaultCode.MIXED_PLATFORMS,
+    RefusalCode.TREE_CHANGED: FaultCode.BUSY,
+    RefusalCode.KEPT_IN_USE: FaultCode.BUSY,
+}
+_ZFS_FAILURES = {
+    ZfsFailure.NO_SPACE: (
+        FaultCode.NO_SPACE,
+        "free space in the pool on {node}, or raise the quota: zfs list -o space",
+    ),
+    ZfsFailure.BUSY: (FaultCode.BUSY, "end the programs that use this dataset on {node}"),
+    ZfsFailure.SUSPENDED: (FaultCode.NO_POOL, "run 'zpool status -x' on {node}"),
+}
+
+
+class FaultError(SundogError):
+    """A failure that already has its fault, such as one that a peer has reported."""
+
+    def __init__(self, fault: ReplicationFault, zfs_failure: str = "") -> None:
+        super().__init__(fault.detail, fault.remedy, code=f"replica-{fault.code.value}")
+        self.fault = fault
+        self.zfs_failure = zfs_failure
+
+
+def refusal(detail: str) -> FaultError:
+    return FaultError(ReplicationFault(FaultCode.REFUSED, detail))
+
+
+def classify_error(error: Exception, node: str, peer: str = "the peer") -> ReplicationFault:
+    """Return the fault for one of EXPECTED_ERRORS. It has occurred on `node`, possibly in talking to `peer`."""
+    if isinstance(error, FaultError):
+        return error.fault
+    if isinstance(error, MessageTooLarge):
+        return ReplicationFault(FaultCode.FAILED, str(error), "destroy snapshots that are no longer needed")
+    if isinstance(error, ChannelBroken):
+        return ReplicationFault(
+            FaultCode.UNREACHABLE,
+            f"{node} has no connection to {peer}: {error}"[:MAX_DETAIL_LENGTH],
+            f"check the replication link, and run 'svcs -x sundog/replication' on {peer}",
+        )
+    if isinstance(error, TransferCancelled):
+        return ReplicationFault(FaultCode.REFUSED, f"{node} has given up the round")
+    if not isinstance(error, SundogError):
+        return ReplicationFault(FaultCode.FAILED, f"{node}: {error}"[:MAX_DETAIL_LENGTH])
+    code, remedy = FaultCode.FAILED, error.remedy
+    if isinstance(error, CopyInUse):
+        code = FaultCode.REFUSED
+    elif isinstance(error, PlanRefused):
+        code = _REFUSALS.get(error.refusal, code)
+    elif isinstance(error, ZfsError) and error.failure in _ZFS_FAILURES:
+        code, template = _ZFS_FAILURES[error.failure]
+        remedy = template.format(node=node)
+    said = f" ({error.said})" if error.said else ""
+    return ReplicationFault(code, f"{node}: {error.what}{said}"[:MAX_DETAIL_LENGTH], remedy)
+
+
+def log_line(text: str) -> None:
+    """Write a line to the SMF log."""
+    log(f"sundog-replicad: {text}")
+
+
+class FaultLog:
+    """Logs the beginning and the end of a fault, but not its repetitions."""
+
+    def __init__(self, subject: str) -> None:
+        self._subject = subject
+        self._code: Optional[FaultCode] = None
+        self._lock = threading.Lock()
+
+    def note(self, fault: Optional[ReplicationFault]) -> None:
+        with self._lock:
+            previous, self._code = self._code, None if fault is None else fault.code
+        if fault is not None and fault.code is not previous:
+            log_line(f"{self._subject} fails ({fault.code.value}): {fault.detail}")
+        elif fault is None and previous is not None:
+            log_line(f"{self._subject} works again")

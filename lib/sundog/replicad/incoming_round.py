@@ -1,0 +1,158 @@
+"""Applies one round on a standby: plans it, fetches its streams in parallel, and runs the other steps."""
+
+import contextlib
+import itertools
+import threading
+from collections import deque
+from typing import Callable, Iterator, Optional, Sequence
+
+from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
+from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, log_line
+from sundog.replicad.peer_protocol import PeerOperation, ReplicaAddressing, ServiceRequest, WantedStream, check_reply
+from sundog.replication.duties import ReplicaPeer, encode_message
+from sundog.replication.execution import JobProgress, run_step
+from sundog.replication.model import Manifest, PlanStep, ReceiveSnapshot
+from sundog.replication.planning.standby import plan_round
+from sundog.replication.transport.channel import PeerChannel
+from sundog.replication.transport.streams import POLL_INTERVAL_S, TransferCancelled, receive_stream
+from sundog.replication.zfs.interface import ZfsError, ZfsFailure
+
+MAX_PARALLEL_STREAMS = 3
+
+
+class IncomingRound:
+    """One attempt to apply a round. The caller holds the copy's lock and its guard."""
+
+    def __init__(
+        self,
+        context: ServiceContext,
+        copy: DatasetCopy,
+        source: ReplicaPeer,
+        addressing: ReplicaAddressing,
+        manifest: Manifest,
+        is_cancelled: Callable[[], bool],
+    ) -> None:
+        self._context = context
+        self._copy = copy
+        self._source = source
+        self._addressing = addressing
+        self._manifest = manifest
+        self._is_cancelled = is_cancelled
+        self._modified: set[str] = set()
+        self._must_replan = False
+        self._changed = threading.Condition()  # protects the rest
+        self._channels: set[PeerChannel] = set()  # one for each running receive
+        self._workers = 0
+        self._error: Optional[Exception] = None
+
+    def apply(self) -> Sequence[PlanStep]:
+        """Return when the round is durable, with the steps that clean up after it. Raises one of EXPECTED_ERRORS."""
+        progress = JobProgress(self._copy.dataset)
+        kept_before = {each.name for each in self._copy.report.kept}
+        while True:
+            view = self._copy.read()
+            plan = plan_round(view, self._manifest, self._modified)
+            progress.begin_stage(plan)
+            self._modified = set()
+            self._must_replan = False
+            self._run_steps(plan.steps)
+            if plan.is_last and not self._must_replan:
+                break
+        self._copy.note_view(view, self._manifest.round)
+        for name in {each.name for each in self._copy.report.kept} - kept_before:
+            log_line(f"{self._copy.dataset} had data that {self._source.node} lacks; it is kept as {name}")
+        return plan.cleanup
+
+    def _run_steps(self, steps: Sequence[PlanStep]) -> None:
+        for is_receive, run in itertools.groupby(steps, key=lambda step: isinstance(step, ReceiveSnapshot)):
+            if self._must_replan:
+                return
+            if is_receive:
+                self._receive_all([step for step in run if isinstance(step, ReceiveSnapshot)])
+                continue
+            for step in run:
+                if self._is_cancelled():
+                    raise TransferCancelled
+                run_step(self._context.zfs, step)
+
+    def _receive_all(self, steps: Sequence[ReceiveSnapshot]) -> None:
+        """Receive the datasets in parallel, and each one's snapshots in order. No receive outlasts this call."""
+        by_dataset: dict[str, list[ReceiveSnapshot]] = {}
+        for step in steps:
+            by_dataset.setdefault(step.dataset, []).append(step)
+        waiting = deque(by_dataset.values())
+        with self._changed:
+            for _ in range(min(len(waiting), MAX_PARALLEL_STREAMS)):
+                start_thread(lambda: self._work(waiting))
+                self._workers += 1
+            while self._workers and self._error is None:
+                self._changed.wait(POLL_INTERVAL_S)
+                if self._is_cancelled():
+                    self._error = TransferCancelled()
+            if self._error is None:
+                return
+            # A worker that is still connecting is not waited for. It sees the error before it begins to receive.
+            for channel in self._channels:
+                channel.abort()
+            self._changed.wait_for(lambda: not self._channels)
+            raise self._error
+
+    def _work(self, waiting: "deque[list[ReceiveSnapshot]]") -> None:
+        failure = None
+        try:
+            while True:
+                with self._changed:
+                    if not waiting or self._error is not None:
+                        break
+                    steps = waiting.popleft()
+                self._receive_dataset(steps)
+        except EXPECTED_ERRORS as error:
+            failure = error
+        with self._changed:
+            self._error = self._error or failure
+            self._workers -= 1
+            self._changed.notify_all()
+
+    def _receive_dataset(self, steps: Sequence[ReceiveSnapshot]) -> None:
+        for step in steps:
+            try:
+                self._receive(step)
+            except ZfsError as error:
+                if error.failure is not ZfsFailure.MODIFIED:
+                    raise
+                self._modified.add(step.dataset)
+                self._must_replan = True
+                return
+
+    def _receive(self, step: ReceiveSnapshot) -> None:
+        zfs = self._context.zfs
+        wanted = WantedStream(self._manifest.round.guid, step.guid, step.base_guid, step.resume_token)
+
+        def is_stopped() -> bool:
+            return self._error is not None
+
+        def receive(fd: int) -> None:
+            zfs.receive(step.snapshot, fd, is_stopped, origin=step.origin)
+
+        with self._context.channels.borrow(self._source) as channel, self._running(channel):
+            channel.send_message(encode_message(ServiceRequest(PeerOperation.STREAM, self._addressing, stream=wanted)))
+            try:
+                receive_stream(channel, receive, check_reply, is_stopped)
+            except (FaultError, ZfsError) as error:
+                failure = error.zfs_failure if isinstance(error, FaultError) else error.failure.value
+                if failure == ZfsFailure.CANNOT_RESUME.value:
+                    zfs.abort_receive(step.dataset)  # the next attempt begins this stream again
+                raise
+
+    @contextlib.contextmanager
+    def _running(self, channel: PeerChannel) -> Iterator[None]:
+        with self._changed:
+            if self._error is not None:
+                raise TransferCancelled
+            self._channels.add(channel)
+        try:
+            yield
+        finally:
+            with self._changed:
+                self._channels.remove(channel)
+                self._changed.notify_all()

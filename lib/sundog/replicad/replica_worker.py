@@ -1,0 +1,139 @@
+"""The thread that puts the duty for one group into effect, and looks after its copy between rounds."""
+
+import contextlib
+import threading
+import time
+from typing import Callable, Optional, Sequence, Union
+
+from sundog.replicad.context import DatasetCopy, ServiceContext, is_same_assignment, start_thread
+from sundog.replicad.faults import FaultError, FaultLog
+from sundog.replicad.source_role import SourceRole
+from sundog.replicad.standby_role import StandbyRole
+from sundog.replication.duties import CopyState, Duty, ReplicaReport, ReplicaRole, StandbyReport
+
+#: How often a copy is read while the cluster waits for it to be created or taken over.
+UNDECIDED_INTERVAL_S = 1.0
+#: How often an import is tried again. Each try reads the labels of all disks.
+NO_POOL_INTERVALS_S = (1.0, 2.0, 5.0, 10.0, 30.0)
+
+ActiveRole = Union[SourceRole, StandbyRole]
+
+
+class ReplicaWorker:
+    """`on_pool` is called whenever the pool is there. `known` are the standbys' reports of an earlier worker."""
+
+    def __init__(
+        self,
+        context: ServiceContext,
+        copy: DatasetCopy,
+        duty: Duty,
+        known: Sequence[StandbyReport],
+        on_pool: Callable[[str], None],
+    ) -> None:
+        self.copy = copy
+        self._context = context
+        self._on_pool = on_pool
+        self._known = known
+        self._log = FaultLog(f"reading {copy.dataset}")
+        self._read_failures = 0
+        self._read_at = float("-inf")
+        self._wakeup = threading.Event()
+        self._changed = threading.Condition()  # protects the rest
+        self._wanted: Optional[Duty] = duty  # None once the worker is stopped
+        self._in_effect: Optional[Duty] = None
+        self._role: Optional[ActiveRole] = None
+        start_thread(self._run)
+
+    def assign(self, duty: Optional[Duty]) -> None:
+        """Change the duty, or stop the worker. Transfers that the new duty forbids are cancelled at once."""
+        with self._changed:
+            previous, self._wanted = self._wanted, duty
+            if duty is None or previous is None or not is_same_assignment(previous, duty):
+                self._end_role()
+            elif isinstance(self._role, SourceRole):
+                self._role.update(duty)
+        self._wakeup.set()
+
+    @property
+    def known_standbys(self) -> Sequence[StandbyReport]:
+        with self._changed:
+            return self._role.standbys if isinstance(self._role, SourceRole) else self._known
+
+    @property
+    def report(self) -> Optional[ReplicaReport]:
+        """Return None until a duty is in effect. This never waits for ZFS."""
+        with self._changed:
+            duty = self._in_effect
+            if duty is None:
+                return None
+            standbys = tuple(self.known_standbys) if duty.role is ReplicaRole.SOURCE else ()
+            final = self._role.final if isinstance(self._role, SourceRole) else None
+        return ReplicaReport(
+            duty.group, duty.dataset, duty.role, duty.source, duty.epoch, self.copy.report, standbys, final
+        )
+
+    def await_role(self, is_expected: Callable[[Duty], bool], within_s: float) -> Optional[ActiveRole]:
+        """Return the role once its duty is the expected one. Two nodes learn of a change at slightly different
+        times.
+        """
+        with self._changed:
+            is_there = self._changed.wait_for(
+                lambda: self._role is not None and self._in_effect is not None and is_expected(self._in_effect),
+                within_s,
+            )
+            return self._role if is_there else None
+
+    def _end_role(self) -> None:
+        self._known = self.known_standbys
+        if self._role is not None:
+            self._role.stop()
+        self._role = None
+
+    def _run(self) -> None:
+        while True:
+            self._wakeup.clear()
+            with self._changed:
+                duty, role = self._wanted, self._role
+            if duty is None:
+                return
+            is_new = self._in_effect is None or not is_same_assignment(self._in_effect, duty)
+            if is_new or (role is None and duty.role is not ReplicaRole.NONE):
+                self._begin(duty)
+            elif isinstance(role, SourceRole) and self.copy.report.was_source:
+                role.keep_up()
+            else:
+                served_at = role.served_at if isinstance(role, StandbyRole) else self._read_at
+                if time.monotonic() >= max(served_at, self._read_at) + self._interval_s(duty):
+                    self._read()
+            self._wakeup.wait(self._interval_s(duty))
+
+    def _interval_s(self, duty: Duty) -> float:
+        if self._read_failures:
+            return NO_POOL_INTERVALS_S[min(self._read_failures, len(NO_POOL_INTERVALS_S)) - 1]
+        interval_s = self._context.settings.upkeep_interval_s
+        return min(interval_s, UNDECIDED_INTERVAL_S) if duty.role is ReplicaRole.NONE else interval_s
+
+    def _begin(self, duty: Duty) -> None:
+        """Report the duty only with a copy that was read after the last job of the previous duty."""
+        self._read()
+        with self._changed:
+            if self._wanted is None or not is_same_assignment(self._wanted, duty):
+                return
+            self._in_effect = duty = self._wanted
+            if duty.role is ReplicaRole.SOURCE:
+                self._role = SourceRole(self._context, self.copy, duty, self._known, self._wakeup.set)
+            elif duty.role is ReplicaRole.STANDBY:
+                self._role = StandbyRole(self._context, self.copy, duty)
+                self._known = ()
+            self._changed.notify_all()
+        self._context.report_now()
+
+    def _read(self) -> None:
+        with self.copy.lock, contextlib.suppress(FaultError):
+            self.copy.read()
+        report = self.copy.report
+        self._read_at = time.monotonic()
+        self._read_failures = self._read_failures + 1 if report.state is CopyState.UNKNOWN else 0
+        self._log.note(report.fault)
+        if not self._read_failures:
+            self._on_pool(self.copy.dataset)

@@ -1,0 +1,232 @@
+"""The replication service: one worker for each duty, the peers' connections, and the operators' tasks."""
+
+import contextlib
+import os
+import threading
+from dataclasses import replace
+from typing import Optional, Sequence
+
+from sundog import directories
+from sundog.net.key_files import load_key
+from sundog.net.tcp.certificate import create_certificate
+from sundog.replicad.context import DatasetCopy, ServiceContext, ServiceSettings, start_thread
+from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, FaultLog, classify_error, log_line, refusal
+from sundog.replicad.peer_protocol import PeerOperation, ServiceReply, ServiceRequest, address_replica, failure_reply
+from sundog.replicad.replica_worker import ActiveRole, ReplicaWorker
+from sundog.replicad.source_role import SourceRole
+from sundog.replication import takeover
+from sundog.replication.duties import (
+    Duty,
+    DutyList,
+    FaultCode,
+    ReplicaReport,
+    ReplicaRole,
+    ReplicaTask,
+    ReplicationFault,
+    ServiceReport,
+    StandbyReport,
+    TaskKind,
+    TaskOutcome,
+    TaskResult,
+    decode_message,
+    encode_message,
+)
+from sundog.replication.execution import run_job
+from sundog.replication.local_pool import mount_unreplicated, pool_of
+from sundog.replication.planning.removal import plan_discard
+from sundog.replication.transport.channel import ChannelBroken, PeerChannel
+from sundog.replication.transport.channel_pool import MAX_IDLE_S, PeerChannelPool
+from sundog.replication.transport.listener import Endpoint, PeerListener
+from sundog.replication.zfs.interface import Zfs
+
+#: How long a peer's request waits for this node to learn of the same source and epoch.
+DUTY_WAIT_S = 1.0
+#: How long a task waits for a duty that is being put into effect.
+TASK_WAIT_S = 30.0
+
+
+class ReplicationService:
+    """No method waits for ZFS or for a peer. `report_wanted` is set when there is news. Raises SundogError."""
+
+    def __init__(self, zfs: Zfs, settings: ServiceSettings) -> None:
+        def read_key() -> bytes:
+            return load_key(settings.key_file)
+
+        self.report_wanted = threading.Event()
+        channels = PeerChannelPool(read_key, settings.idle_timeout_s)
+        self._context = ServiceContext(zfs, settings, channels, self.report_wanted.set)
+        self._listener = PeerListener(create_certificate(), read_key, self._serve, settings.idle_timeout_s)
+        self._listen_log = FaultLog("listening")
+        self._lock = threading.Lock()  # protects the rest
+        self._unbound: dict[Endpoint, str] = {}
+        self._copies: dict[str, DatasetCopy] = {}  # by dataset
+        self._workers: dict[str, ReplicaWorker] = {}  # by group
+        # A coordinator that has restarted has no duties until its first lease, and then needs these again.
+        self._last_standbys: dict[str, Sequence[StandbyReport]] = {}  # by dataset
+        self._results: dict[str, Optional[TaskResult]] = {}  # by task; None while it runs
+
+    def assign(self, duties: DutyList) -> None:
+        with self._lock:
+            self._context.duties = duties
+            self._context.has_coordinator = True
+            self._listen()
+            wanted = {duty.group: duty for duty in duties.duties}
+            for group, worker in list(self._workers.items()):
+                if group not in wanted or wanted[group].dataset != worker.copy.dataset:
+                    self._workers.pop(group).assign(None)
+                    self._last_standbys[worker.copy.dataset] = worker.known_standbys
+            for group, duty in wanted.items():
+                if group in self._workers:
+                    self._workers[group].assign(duty)
+                else:
+                    known = self._last_standbys.pop(duty.dataset, ())
+                    copy = self._copy_of(duty.dataset)
+                    self._workers[group] = ReplicaWorker(self._context, copy, duty, known, self._mount_rest_of_pool)
+            new_tasks = [task for task in duties.tasks if task.id not in self._results]
+            self._results = {task.id: self._results.get(task.id) for task in duties.tasks}
+            for task in new_tasks:
+                self._start_task(task)
+        self.report_wanted.set()
+
+    def note_coordinator_lost(self) -> None:
+        """Accept no new round: this node would not learn that its source has changed."""
+        self._context.has_coordinator = False
+
+    def tick(self) -> None:
+        """Call this about once a second."""
+        self._context.channels.close_idle()
+        with self._lock:
+            if self._unbound:
+                self._listen()
+
+    def build_report(self) -> ServiceReport:
+        with self._lock:
+            replicas = (self._report_on(duty) for duty in self._context.duties.duties)
+            return ServiceReport(tuple(filter(None, replicas)), tuple(filter(None, self._results.values())))
+
+    def _report_on(self, duty: Duty) -> Optional[ReplicaReport]:
+        report = self._workers[duty.group].report
+        endpoints = [(address, duty.port) for address in duty.addresses]
+        if report is None or report.copy.fault or not endpoints or any(each not in self._unbound for each in endpoints):
+            return report
+        return replace(report, copy=replace(report.copy, fault=self._describe_unbound(endpoints[0])))
+
+    def _copy_of(self, dataset: str) -> DatasetCopy:
+        if dataset not in self._copies:
+            self._copies[dataset] = DatasetCopy(self._context, dataset)
+        return self._copies[dataset]
+
+    def _mount_rest_of_pool(self, dataset: str) -> None:
+        """Do what the import at boot would have done, once in each boot."""
+        pool = pool_of(dataset)
+        directory = os.path.join(self._context.settings.directory, "mounted")
+        try:
+            directories.make_directory(directory, 0o700)
+            os.close(os.open(os.path.join(directory, pool), os.O_CREAT | os.O_EXCL, 0o600))
+            mount_unreplicated(pool, [duty.dataset for duty in self._context.duties.duties])
+        except FileExistsError:
+            return
+        except EXPECTED_ERRORS as error:
+            log_line(f"cannot mount the other file systems of {pool}: {error}")
+
+    # ---- peers
+
+    def _listen(self) -> None:
+        endpoints = {(address, duty.port) for duty in self._context.duties.duties for address in duty.addresses}
+        self._unbound = self._listener.listen_on(endpoints)
+        self._listen_log.note(next(map(self._describe_unbound, self._unbound), None))
+
+    def _describe_unbound(self, endpoint: Endpoint) -> ReplicationFault:
+        address, port = endpoint
+        return ReplicationFault(
+            FaultCode.UNREACHABLE,
+            f"{self._context.duties.node} cannot listen on {address} port {port}: {self._unbound[endpoint]}",
+            "check the address with 'ipadm show-addr', and the port with 'netstat -an'",
+        )
+
+    def _serve(self, channel: PeerChannel) -> None:
+        """Serve the requests of one connection. Raises ChannelBroken at its end."""
+        while True:
+            message = channel.receive_message(timeout_s=2 * MAX_IDLE_S)
+            channel.send_message(encode_message(self._answer(channel, message)))
+
+    def _answer(self, channel: PeerChannel, message: object) -> ServiceReply:
+        node = self._context.duties.node
+        try:
+            request = decode_message(ServiceRequest, message)
+        except ValueError as error:
+            return ServiceReply(ReplicationFault(FaultCode.FAILED, f"{node} cannot read the request: {error}"[:200]))
+        try:
+            return self._find_role(request).serve(channel, request)
+        except ChannelBroken:
+            raise
+        except EXPECTED_ERRORS as error:
+            return failure_reply(error, node, "its peer")
+
+    def _find_role(self, request: ServiceRequest) -> ActiveRole:
+        """Return the role that may serve the request. Both nodes must agree on the source and the epoch."""
+        context, replica = self._context, request.replica
+        node = context.duties.node
+        wants_source = request.operation is PeerOperation.STREAM
+        role = ReplicaRole.SOURCE if wants_source else ReplicaRole.STANDBY
+        standby = replica.standby if wants_source else node
+
+        def is_expected(duty: Duty) -> bool:
+            return duty.role is role and address_replica(context.duties, duty, standby) == replica
+
+        if not wants_source and not context.has_coordinator:
+            raise refusal(f"the replication service on {node} has no connection to its coordinator")
+        worker = self._workers.get(replica.group)
+        found = worker.await_role(is_expected, DUTY_WAIT_S) if worker else None
+        if found is None:
+            raise refusal(
+                f"{node} does not know {replica.source} as the source of {replica.group} at epoch {replica.epoch}"
+            )
+        return found
+
+    # ---- tasks
+
+    def _start_task(self, task: ReplicaTask) -> None:
+        copy = self._copy_of(task.dataset)
+        duty = next((each for each in self._context.duties.duties if each.dataset == task.dataset), None)
+        worker = self._workers.get(task.group)
+
+        def run() -> None:
+            node = self._context.duties.node
+            try:
+                outcomes = self._carry_out(task, copy, duty, worker)
+            except EXPECTED_ERRORS as error:
+                outcomes = tuple(TaskOutcome(each, classify_error(error, node)) for each in task.nodes or (node,))
+            with self._lock:
+                if task.id in self._results:
+                    self._results[task.id] = TaskResult(task.id, outcomes)
+            self.report_wanted.set()
+
+        start_thread(run)
+
+    def _carry_out(
+        self, task: ReplicaTask, copy: DatasetCopy, duty: Optional[Duty], worker: Optional[ReplicaWorker]
+    ) -> tuple[TaskOutcome, ...]:
+        node = self._context.duties.node
+        is_source = duty is not None and duty.role is ReplicaRole.SOURCE
+        role = worker.await_role(lambda _: True, TASK_WAIT_S) if worker and is_source else None
+        source = role if isinstance(role, SourceRole) else None
+        if task.kind in (TaskKind.SYNC, TaskKind.VERIFY):
+            if source is None:
+                raise refusal(f"{node} is not the source of {task.group}")
+            return source.run_task(task)
+        if task.kind is TaskKind.RELEASE and duty is not None:
+            raise FaultError(ReplicationFault(FaultCode.BUSY, f"{task.dataset} is still replicated for {duty.group}"))
+        # A standby's group may start at any moment, and its takeover must not meet a discard.
+        guard = contextlib.nullcontext() if duty is None or is_source else copy.guard.receiving(duty.epoch)
+        with copy.lock, guard:
+            copy.read()
+            if task.kind is TaskKind.RELEASE:
+                takeover.release(task.dataset, self._context.zfs)
+            else:
+                run_job(self._context.zfs, task.dataset, lambda view: plan_discard(view, task.name))
+                log_line(f"{task.name} was discarded on an operator's request")
+            copy.read()
+            if source is not None:
+                source.rounds.view = None
+        return (TaskOutcome(node),)

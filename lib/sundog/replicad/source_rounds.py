@@ -1,0 +1,174 @@
+"""The source's snapshots: takes the rounds that its senders share, prunes, and protects the pool's free space.
+
+A snapshot is taken only when a standby is ready for it, so an absent standby causes none.
+"""
+
+import hashlib
+import threading
+import time
+from dataclasses import replace
+from typing import Collection, NamedTuple, Optional
+
+from sundog.failfast.server import now
+from sundog.replicad.context import DatasetCopy, ServiceContext
+from sundog.replicad.faults import EXPECTED_ERRORS
+from sundog.replication.duties import Duty
+from sundog.replication.execution import new_token, run_cleanup, run_step
+from sundog.replication.model import Dataset, Manifest, PoolView
+from sundog.replication.planning.names import round_snapshot_name
+from sundog.replication.planning.retention import SnapshotNeeds, is_short_of_space
+from sundog.replication.planning.source import build_manifest, plan_prune, plan_snapshot
+from sundog.replication.transport.streams import TransferCancelled
+
+
+class OfferedRound(NamedTuple):
+    manifest: Manifest
+    taken_at: float  # on the coordinator's clock
+    final_token: str  # of the request that this round fulfils, if any
+
+
+class SourceRounds:
+    """Methods may be called from any thread, and raise one of EXPECTED_ERRORS."""
+
+    def __init__(self, context: ServiceContext, copy: DatasetCopy, duty: Duty, stopped: threading.Event) -> None:
+        self.duty = duty
+        self._context = context
+        self._copy = copy
+        self._stopped = stopped
+        self.view: Optional[PoolView] = None  # None if it must be read again
+        self._needs: Optional[SnapshotNeeds] = None
+        self._token = 0  # of the latest round
+        self._taken_at: Optional[float] = None
+        self._final_token = ""
+        self._is_pruned = False
+        self.read_at = float("-inf")
+
+    def note_inventory(self, standby: str, needed: Collection[int]) -> None:
+        with self._copy.lock:
+            self._read()[1].note_report(standby, needed)
+
+    def offer_round(self, standby: str, not_before: float) -> OfferedRound:
+        """Return a round whose snapshot is no older than `not_before`, or the final round if the group has stopped."""
+        with self._copy.lock:
+            try:
+                final = self.duty.final
+                if final is not None:
+                    if final.token != self._final_token:
+                        self._take_final(final.token)
+                elif self._taken_at is None or self._taken_at < not_before or self._final_token:
+                    self._take(new_token(), is_final=False)
+                view, needs = self._recall()
+                manifest = build_manifest(view, needs.needed, self._token)
+            except EXPECTED_ERRORS:
+                self.view = self._taken_at = None
+                self._final_token = ""
+                raise
+            needs.note_offer(standby, manifest)
+            assert self._taken_at is not None
+            return OfferedRound(manifest, self._taken_at, self._final_token)
+
+    def note_acknowledgement(self, standby: str, manifest: Manifest) -> None:
+        with self._copy.lock:
+            assert self._needs is not None
+            self._needs.note_acknowledgement(standby, manifest)
+
+    def refresh(self) -> None:
+        with self._copy.lock:
+            self._read()
+
+    def prune(self) -> None:
+        """Prune once for each reading of the pool. While replication is paused, nothing is held."""
+        with self._copy.lock:
+            if not self._is_pruned and self.view is not None and self._copy.report.was_source:
+                self._prune()
+
+    def give_up_if_short(self, standbys: Collection[str], bytes_behind: Optional[int]) -> bool:
+        """Stop keeping snapshots for these standbys if that endangers the pool, and return whether it did."""
+        space = self._context.zfs.read_space(self._copy.dataset)
+        # Users' snapshots count in that property too, but ours can hold no more than has changed since.
+        held = space.used_by_snapshots if bytes_behind is None else min(space.used_by_snapshots, bytes_behind)
+        if not is_short_of_space(space.used, space.available, held):
+            return False
+        with self._copy.lock:
+            needs = self._read()[1]
+            for standby in standbys:
+                needs.give_up(standby)
+            self._prune()
+            # The latest round is never pruned, and it may be the one that holds the space.
+            self._take(new_token(), is_final=False)
+            self._prune()
+        return True
+
+    def _take_final(self, request: str) -> None:
+        """The snapshot is named after the request, so that a restarted service finds the round that it has sent."""
+        view = self._recall()[0]
+        digest = hashlib.sha256(f"{self.duty.epoch} {request}".encode()).digest()
+        token = int.from_bytes(digest[:8], "big")
+        name = round_snapshot_name(token, is_final=True)
+        if any(each.name == name for dataset in view.live.datasets for each in dataset.snapshots):
+            if all(_is_unchanged_since(each, name) for each in view.live.datasets):
+                self._token, self._taken_at = token, now()
+                self._final_token = request
+                return
+            token = new_token()
+        self._take(token, is_final=not self._copy.guard.is_claimed(0))
+        self._final_token = request
+
+    def _take(self, token: int, is_final: bool) -> None:
+        view = self._recall()[0]
+        plan = plan_snapshot(view, token, is_final)
+        taken_at = now()
+        self.view = self._taken_at = None
+        self._final_token = ""
+        for step in plan.steps:
+            run_step(self._context.zfs, step)
+        # The store of a source changes only by a discard, which resets `view`.
+        self._note(replace(view, live=self._context.zfs.read_tree(self._copy.dataset)))
+        self._token, self._taken_at = token, taken_at
+
+    def _prune(self) -> None:
+        view, needs = self._recall()
+        self._is_pruned = True
+        plan = plan_prune(view, needs.keep, use_holds=not self.duty.paused)
+        run_cleanup(self._context.zfs, plan.cleanup, self._copy.log_cleanup_error)
+
+    def _recall(self) -> tuple[PoolView, SnapshotNeeds]:
+        if self._stopped.is_set():
+            raise TransferCancelled
+        if self.view is None or self._needs is None or not self._copy.report.was_source:
+            return self._read()
+        return self.view, self._needs
+
+    def _read(self) -> tuple[PoolView, SnapshotNeeds]:
+        if self._stopped.is_set():
+            raise TransferCancelled
+        view = self._copy.read()
+        self._note(view)
+        if self._needs is None:
+            self._needs = SnapshotNeeds(view, [peer.node for peer in self.duty.peers])
+        return view, self._needs
+
+    def _note(self, view: PoolView) -> None:
+        self._copy.note_view(view)
+        self.view = view
+        self.read_at = time.monotonic()
+        self._is_pruned = False
+
+
+def _is_unchanged_since(dataset: Dataset, snapshot: str) -> bool:
+    return not dataset.written and [each.name for each in dataset.snapshots[-1:]] == [snapshot]
+
+
+def count_bytes_behind(view: Optional[PoolView], acknowledged: Optional[Manifest]) -> Optional[int]:
+    """Return how much has been written since a round, if ZFS tells."""
+    if view is None or acknowledged is None or any(each.written is None for each in view.live.datasets):
+        return None
+    tips = {dataset.snapshots[-1].guid for dataset in acknowledged.datasets}
+    total = 0
+    for dataset in view.live.datasets:
+        total += dataset.written or 0
+        for snapshot in reversed(dataset.snapshots):
+            if snapshot.guid in tips:
+                break
+            total += snapshot.written or 0
+    return total

@@ -1,0 +1,113 @@
+"""Serves the source's requests on a standby, for one source at one epoch."""
+
+import contextlib
+import threading
+import time
+from typing import Callable, Optional
+
+from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
+from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, refusal
+from sundog.replicad.incoming_round import IncomingRound
+from sundog.replicad.peer_protocol import PeerOperation, ServiceReply, ServiceRequest, failure_reply
+from sundog.replicad.verification import list_differences
+from sundog.replication.duties import Duty
+from sundog.replication.execution import run_cleanup
+from sundog.replication.manifest_codec import decode_manifest
+from sundog.replication.planning.standby import needed_snapshots
+from sundog.replication.transport.channel import KEEPALIVE_INTERVAL_S, ChannelBroken, PeerChannel
+from sundog.replication.transport.streams import TransferCancelled
+
+
+class _StandbyJob:
+    """One request. It runs in its own thread, while the connection's thread sends keepalives."""
+
+    def __init__(self, request: ServiceRequest) -> None:
+        self.request = request
+        self.is_cancelled = False
+        self.reply = ServiceReply()
+        self.replied = threading.Event()
+
+    def finish(self, reply: ServiceReply) -> None:
+        if not self.replied.is_set():
+            self.reply = reply
+            self.replied.set()
+
+
+class StandbyRole:
+    """A source has one request under way at a time, so a new request cancels any that is left from before."""
+
+    def __init__(self, context: ServiceContext, copy: DatasetCopy, duty: Duty) -> None:
+        self._context = context
+        self._copy = copy
+        self._duty = duty
+        self._is_stopped = False
+        self._lock = threading.Lock()
+        self._job: Optional[_StandbyJob] = None
+        self.served_at = float("-inf")
+
+    def stop(self) -> None:
+        """Cancel the running job. It has ended once the copy's lock is free."""
+        self._is_stopped = True
+
+    def serve(self, channel: PeerChannel, request: ServiceRequest) -> ServiceReply:
+        """Raises ChannelBroken, NoThread."""
+        job = _StandbyJob(request)
+        with self._lock:
+            if self._job is not None and not self._job.replied.is_set():
+                self._job.is_cancelled = True
+            self._job = job
+        start_thread(lambda: self._run(job))
+        try:
+            while not job.replied.wait(KEEPALIVE_INTERVAL_S):
+                if channel.has_input():
+                    raise ChannelBroken("the source has given up its request")
+                channel.send_keepalive()
+        except ChannelBroken:
+            job.is_cancelled = True
+            raise
+        return job.reply
+
+    def _run(self, job: _StandbyJob) -> None:
+        def is_cancelled() -> bool:
+            return job.is_cancelled or self._is_stopped or self._copy.guard.is_claimed(self._duty.epoch)
+
+        try:
+            with self._copy.lock:
+                if job.is_cancelled or self._is_stopped:
+                    raise TransferCancelled
+                self._carry_out(job, is_cancelled)
+                self.served_at = time.monotonic()
+        except EXPECTED_ERRORS as error:
+            job.finish(failure_reply(error, self._context.duties.node, self._duty.source))
+        self._context.report_now()
+
+    def _carry_out(self, job: _StandbyJob, is_cancelled: Callable[[], bool]) -> None:
+        request = job.request
+        if request.operation is PeerOperation.INVENTORY:
+            needed = needed_snapshots(self._copy.read())
+            job.finish(ServiceReply(round=self._copy.report.round, needed=tuple(needed)))
+        elif request.operation is PeerOperation.VERIFY:
+            differences = list_differences(self._copy.read(), decode_manifest(request.manifest.encode()))
+            job.finish(ServiceReply(differences=differences))
+        else:
+            with self._copy.guard.receiving(self._duty.epoch):
+                self._apply_round(job, is_cancelled)
+
+    def _apply_round(self, job: _StandbyJob, is_cancelled: Callable[[], bool]) -> None:
+        manifest = decode_manifest(job.request.manifest.encode())
+        source = next((peer for peer in self._duty.peers if peer.node == self._duty.source), None)
+        if source is None:
+            raise refusal(f"{self._context.duties.node} has no address of {self._duty.source}")
+        incoming = IncomingRound(self._context, self._copy, source, job.request.replica, manifest, is_cancelled)
+        try:
+            cleanup = incoming.apply()
+        except EXPECTED_ERRORS:
+            if not is_cancelled():
+                with contextlib.suppress(FaultError):
+                    self._copy.read()  # the round may have been recorded before the failure
+            raise
+        job.finish(ServiceReply())
+        self._context.report_now()
+        for step in cleanup:
+            if not is_cancelled():
+                run_cleanup(self._context.zfs, [step], self._copy.log_cleanup_error)

@@ -1,0 +1,266 @@
+"""The thread on a source that keeps one standby up to date. A slow or absent standby delays no other."""
+
+import threading
+from dataclasses import replace
+from typing import Callable, Optional
+
+from sundog.failfast.server import now
+from sundog.replicad.context import ServiceContext
+from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, FaultLog, classify_error
+from sundog.replicad.outgoing_round import OutgoingRound
+from sundog.replicad.peer_protocol import PeerOperation, ServiceReply, ServiceRequest, address_replica, call_peer
+from sundog.replicad.source_rounds import OfferedRound, SourceRounds, count_bytes_behind
+from sundog.replicad.verification import describe_comparison
+from sundog.replication.duties import (
+    FaultCode,
+    FullCopyProgress,
+    ReplicaPeer,
+    ReplicationFault,
+    StandbyReport,
+    TaskKind,
+    TaskOutcome,
+)
+from sundog.replication.manifest_codec import encode_manifest
+from sundog.replication.model import Manifest, PlanRefused, RefusalCode
+from sundog.replication.transport.channel import PeerChannel
+from sundog.replication.transport.rate_limit import StreamRateLimiter
+from sundog.replication.transport.streams import TransferCancelled
+
+#: The pauses after consecutive failures that cost the hosts nothing, and after those that may have cost a transfer.
+CONTACT_PAUSES_S = (0.1, 0.2, 0.5, 1.0, 2.0)
+FAILURE_PAUSES_S = (0.2, 1.0, 2.0, 4.0, 8.0, 15.0, 30.0)
+_CONTACT_FAULTS = (FaultCode.UNREACHABLE, FaultCode.REFUSED)
+#: A round is taken again at once this many times if a dataset was created or rolled back during it.
+_TREE_CHANGE_RETRIES = 3
+_NEVER = float("inf")
+
+
+class SenderTask:
+    """An operator's request for one standby."""
+
+    def __init__(self, kind: TaskKind, node: str) -> None:
+        self.kind = kind
+        self.requested_at = now()
+        self.outcome = TaskOutcome(node, ReplicationFault(FaultCode.REFUSED, "the group has moved or was restarted"))
+        self.done = threading.Event()
+
+
+class StandbySender:
+    """`known` is what this service knew of the standby before. `on_round` is called after each attempt."""
+
+    def __init__(
+        self,
+        context: ServiceContext,
+        rounds: SourceRounds,
+        peer: ReplicaPeer,
+        limiter: StreamRateLimiter,
+        known: StandbyReport,
+        on_round: Callable[[], None],
+    ) -> None:
+        self.node = peer.node
+        self.failures = 0
+        self.is_given_up = False
+        self.outgoing: Optional[OutgoingRound] = None
+        #: The token of the last final request that was tried, and the outcome.
+        self.final: tuple[str, TaskOutcome] = ("", TaskOutcome(peer.node))
+        self._context = context
+        self._rounds = rounds
+        self._peer = peer
+        self._limiter = limiter
+        self._on_round = on_round
+        self._addressing = address_replica(context.duties, rounds.duty, peer.node)
+        self._log = FaultLog(f"replication of {rounds.duty.dataset} to {peer.node}")
+        self._report = StandbyReport(peer.node, known.round, known.taken_at, known.epoch)
+        self._acknowledged: Optional[OfferedRound] = None
+        self._unacknowledged: Optional[Manifest] = None
+        self._interrupted: Optional[FullCopyProgress] = None
+        self._has_inventory = False
+        self._retry_at = -_NEVER
+        self._changed = threading.Condition()  # protects the rest
+        self._is_stopped = False
+        self._tasks: list[SenderTask] = []
+        self._channel: Optional[PeerChannel] = None
+
+    @property
+    def report(self) -> StandbyReport:
+        report, outgoing, acknowledged = self._report, self.outgoing, self._acknowledged
+        fault = report.fault
+        if fault is not None and fault.code in _CONTACT_FAULTS and outgoing is not None and outgoing.sent:
+            fault = None  # data flows again, though the round may take hours
+        elif self.is_given_up:
+            fault = ReplicationFault(
+                FaultCode.GIVEN_UP,
+                f"the source was short of space, and no longer keeps the snapshots that {self.node} needs"
+                + (f"; {fault.detail}" if fault else ""),
+                f"free space on the source; {self.node} gets a full copy when replication continues",
+            )
+        return replace(
+            report,
+            bytes_behind=count_bytes_behind(self._rounds.view, acknowledged.manifest if acknowledged else None),
+            full_copy=outgoing.full_copy if outgoing else None,
+            fault=fault,
+        )
+
+    def wake(self) -> None:
+        with self._changed:
+            self._changed.notify()
+
+    def submit(self, kind: TaskKind) -> SenderTask:
+        task = SenderTask(kind, self.node)
+        with self._changed:
+            self._tasks.append(task)
+            if self._is_stopped:
+                task.done.set()
+            self._changed.notify()
+        return task
+
+    def stop(self) -> None:
+        with self._changed:
+            self._is_stopped = True
+            for task in self._tasks:
+                task.done.set()
+            if self._channel is not None:
+                self._channel.abort()
+            self._changed.notify()
+
+    def run(self) -> None:
+        while True:
+            with self._changed:
+                while not self._is_stopped and not self._tasks and (wait_s := self._due_at() - now()) > 0:
+                    self._changed.wait(min(wait_s, threading.TIMEOUT_MAX))
+                if self._is_stopped:
+                    return
+                task = self._tasks[0] if self._tasks else None
+            if task is None:
+                self._run_round(self._oldest_useful_time())
+                continue
+            task.outcome = self._run_round(task.requested_at) if task.kind is TaskKind.SYNC else self._verify()
+            with self._changed:
+                self._tasks.remove(task)
+            task.done.set()
+
+    def _due_at(self) -> float:
+        duty = self._rounds.duty
+        if duty.final is not None:
+            token, outcome = self.final
+            if token != duty.final.token:
+                return -_NEVER
+            return _NEVER if outcome.fault is None else self._retry_at
+        if not duty.active or duty.paused:
+            return _NEVER
+        if self.failures or self._acknowledged is None:
+            return self._retry_at
+        return self._acknowledged.taken_at + duty.every_s
+
+    def _oldest_useful_time(self) -> float:
+        """Accept a round that was just taken for another standby, so that all standbys come to share their rounds."""
+        if self.failures or self._acknowledged is None:
+            return now()
+        return max(now() - self._rounds.duty.every_s / 2, self._acknowledged.taken_at + 1e-6)
+
+    def _run_round(self, not_before: float) -> TaskOutcome:
+        final = self._rounds.duty.final
+        token = final.token if final else ""
+        try:
+            offered = self._transfer(not_before)
+        except EXPECTED_ERRORS as error:
+            outcome = TaskOutcome(self.node, self._note_failure(error))
+        else:
+            token = offered.final_token
+            outcome = TaskOutcome(self.node, round=offered.manifest.round.guid)
+        if token:
+            self.final = (token, outcome)
+        self._on_round()
+        return outcome
+
+    def _transfer(self, not_before: float) -> OfferedRound:
+        if not self._has_inventory:
+            self._rounds.note_inventory(self.node, self._call(PeerOperation.INVENTORY).needed)
+            self._has_inventory = True
+        offered = self._offer(not_before)
+        manifest = self._unacknowledged = offered.manifest
+        duty = self._rounds.duty
+        outgoing = OutgoingRound(self._context, duty.dataset, self.node, manifest, self._limiter, self._interrupted)
+        self.outgoing = outgoing
+        try:
+            self._call(PeerOperation.ROUND, manifest)
+            self._report = StandbyReport(self.node, manifest.round.guid, offered.taken_at, duty.epoch)
+            self.is_given_up = False
+        finally:
+            outgoing.end()
+            self._interrupted = outgoing.full_copy or self._interrupted
+            self.outgoing = None
+        self._acknowledged = offered
+        self._unacknowledged = self._interrupted = None
+        self.failures = 0
+        self._log.note(None)
+        self._context.report_now()
+        self._rounds.note_acknowledgement(self.node, manifest)
+        return offered
+
+    def _offer(self, not_before: float) -> OfferedRound:
+        for _ in range(_TREE_CHANGE_RETRIES):
+            try:
+                return self._rounds.offer_round(self.node, not_before)
+            except PlanRefused as error:
+                if error.refusal is not RefusalCode.TREE_CHANGED:
+                    raise
+        return self._rounds.offer_round(self.node, not_before)
+
+    def _note_failure(self, error: Exception) -> ReplicationFault:
+        fault = classify_error(error, self._context.duties.node, self.node)
+        pauses = CONTACT_PAUSES_S if fault.code in _CONTACT_FAULTS else FAILURE_PAUSES_S
+        is_same_kind = self._report.fault is None or (self._report.fault.code in _CONTACT_FAULTS) == (
+            fault.code in _CONTACT_FAULTS
+        )
+        self.failures = self.failures + 1 if is_same_kind else 1
+        self._retry_at = now() + pauses[min(self.failures, len(pauses)) - 1]
+        self._has_inventory = False
+        self._report = replace(self._report, fault=fault)
+        if not self._is_stopped:
+            self._log.note(fault)
+        return fault
+
+    def _verify(self) -> TaskOutcome:
+        """Rounds wait meanwhile, so the standby stays at the round that is compared."""
+        try:
+            manifest = self._find_common_round()
+            differences = self._call(PeerOperation.VERIFY, manifest).differences
+        except EXPECTED_ERRORS as error:
+            return TaskOutcome(self.node, classify_error(error, self._context.duties.node, self.node))
+        duty = self._rounds.duty
+        fault = ReplicationFault(
+            FaultCode.DIFFERS,
+            f"the copy of {duty.dataset} on {self.node} differs from the source",
+            f"run 'sundog replica sync {duty.group}', which keeps the standby's own data aside",
+        )
+        compared = describe_comparison(manifest, self._context.zfs.capabilities.has_written)
+        return TaskOutcome(self.node, fault if differences else None, manifest.round.guid, differences, compared)
+
+    def _find_common_round(self) -> Manifest:
+        guid = self._call(PeerOperation.INVENTORY).round
+        if self._unacknowledged is not None and self._unacknowledged.round.guid == guid:
+            return self._unacknowledged
+        if self._acknowledged is None:
+            group = self._rounds.duty.group
+            raise FaultError(
+                ReplicationFault(
+                    FaultCode.FAILED,
+                    f"{self.node} has completed no round since the group or the replication service started",
+                    f"run 'sundog replica sync {group}' first",
+                )
+            )
+        return self._acknowledged.manifest
+
+    def _call(self, operation: PeerOperation, manifest: Optional[Manifest] = None) -> ServiceReply:
+        request = ServiceRequest(operation, self._addressing, encode_manifest(manifest).decode() if manifest else "")
+        with self._context.channels.borrow(self._peer) as channel:
+            with self._changed:
+                if self._is_stopped:
+                    raise TransferCancelled
+                self._channel = channel
+            try:
+                return call_peer(channel, request)
+            finally:
+                with self._changed:
+                    self._channel = None

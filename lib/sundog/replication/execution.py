@@ -1,0 +1,121 @@
+"""Carries out the planner's steps with a ZFS adapter."""
+
+import os
+from typing import Callable, Sequence
+
+from sundog.errors import SundogError
+from sundog.replication import model
+from sundog.replication.model import HOLD_TAG, Plan, PlanStep, PoolView, store_name
+from sundog.replication.zfs.interface import Zfs, ZfsError, ZfsFailure
+from sundog.system.log import log
+
+#: A job that needs more stages is in a race with somebody who keeps changing the datasets.
+MAX_STAGES = 10 * model.MAX_DATASETS
+
+
+class JobDoesNotEnd(SundogError):
+    """The planner asks for the same steps again, so they have had no effect."""
+
+
+def new_token() -> int:
+    return int.from_bytes(os.urandom(8), "big")
+
+
+def read_view(zfs: Zfs, dataset: str) -> PoolView:
+    """Read one host's copy. Raises ZfsError."""
+    capabilities = zfs.capabilities
+    return PoolView(
+        zfs.read_tree(dataset),
+        zfs.read_tree(store_name(dataset)),
+        capabilities.stream_format,
+        capabilities.can_send_raw,
+    )
+
+
+def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan]) -> None:
+    """Plan and run the stages of a job that receives nothing. Raises PlanRefused, ZfsError, JobDoesNotEnd."""
+    progress = JobProgress(dataset)
+    while True:
+        plan = plan_stage(read_view(zfs, dataset))
+        progress.begin_stage(plan)
+        for step in plan.steps:
+            run_step(zfs, step)
+        if plan.is_last:
+            run_cleanup(zfs, plan.cleanup)
+            return
+
+
+class JobProgress:
+    """Ends a job that makes no progress."""
+
+    def __init__(self, dataset: str) -> None:
+        self._dataset = dataset
+        self._recent: list[Plan] = []
+        self._stages = 0
+
+    def begin_stage(self, plan: Plan) -> None:
+        """Raise JobDoesNotEnd if `plan` has just been run twice, or if the job has had too many stages."""
+        self._stages += 1
+        if self._recent.count(plan) >= 2 or self._stages > MAX_STAGES:
+            raise JobDoesNotEnd(
+                f"{self._dataset} keeps changing while Sundog works on it", "stop the program that uses this copy"
+            )
+        self._recent = [*self._recent[-7:], plan]
+
+
+def run_cleanup(zfs: Zfs, steps: Sequence[PlanStep], report: Callable[[str], None] = log) -> None:
+    """Run steps that the next job repeats if they fail."""
+    for step in steps:
+        try:
+            run_step(zfs, step)
+        except ZfsError as error:
+            report(f"{error}; this is tried again later")
+
+
+def run_step(zfs: Zfs, step: PlanStep) -> None:
+    """Run any step except a receive, which needs a peer. Raises ZfsError."""
+    if isinstance(step, model.CreateStore):
+        _create_store(zfs, step)
+    elif isinstance(step, model.TakeSnapshot):
+        zfs.snapshot(step.snapshot, recursive=True)
+    elif isinstance(step, model.AbortReceive):
+        zfs.abort_receive(step.dataset)
+    elif isinstance(step, model.RollBack):
+        zfs.rollback(step.snapshot)
+    elif isinstance(step, model.CloneSnapshot):
+        zfs.clone(step.snapshot, step.dataset)
+    elif isinstance(step, model.PromoteClone):
+        zfs.promote(step.dataset)
+    elif isinstance(step, model.Rename):
+        zfs.rename(step.name, step.new_name)
+    elif isinstance(step, model.SetProperties):
+        zfs.set_properties(step.dataset, step.properties)
+    elif isinstance(step, model.ClearProperty):
+        zfs.clear_property(step.dataset, step.name)
+    elif isinstance(step, model.UnmountDataset):
+        zfs.unmount(step.dataset)
+    elif isinstance(step, model.DestroySnapshots):
+        zfs.destroy_snapshots(step.snapshots)
+    elif isinstance(step, model.DestroyDataset):
+        zfs.destroy(step.dataset)
+    elif isinstance(step, model.HoldSnapshots):
+        zfs.hold(HOLD_TAG, step.snapshots)
+    elif isinstance(step, model.ReleaseSnapshots):
+        zfs.release(HOLD_TAG, step.snapshots)
+    else:
+        raise TypeError(f"{step} needs a peer")
+
+
+def _create_store(zfs: Zfs, step: model.CreateStore) -> None:
+    """A missing parent is not created: its mount point and other properties are the operator's choice."""
+    try:
+        zfs.create(step.dataset, step.properties)
+    except ZfsError as error:
+        if error.failure is not ZfsFailure.NOT_FOUND:
+            raise
+        parent = step.dataset.rpartition("/")[0]
+        raise model.PlanRefused(
+            model.RefusalCode.NO_DATASET,
+            f"{parent}, the parent of the replicated dataset, does not exist",
+            f"create it there with the same mount point as on the source: zfs create -p {parent}",
+        ) from None

@@ -1,0 +1,48 @@
+"""Imports the local pool of a replica, and mounts what does not belong to a replica.
+
+The host does not import such a pool at boot, because it would mount a standby's copy.
+"""
+
+from typing import Callable, Collection
+
+from sundog.errors import SundogError
+from sundog.replication.model import store_name
+from sundog.replication.planning.names import is_within
+from sundog.solaris.storage import zfs
+from sundog.system.log import log
+from sundog.system.run import Run, run
+
+
+def pool_of(dataset: str) -> str:
+    return dataset.partition("/")[0]
+
+
+def mount_ancestors(dataset: str, run: Run = run) -> None:
+    """Mount the file systems above a replica, which could not be mounted after it. Raises CommandFailed."""
+    file_systems = zfs.list_file_systems(run, pool_of(dataset))
+    _mount_where(run, file_systems, lambda name: dataset.startswith(f"{name}/"))
+
+
+def mount_unreplicated(pool: str, replicas: Collection[str], run: Run = run) -> None:
+    """Mount and share what an import would, except `replicas` and any other copy. Raises CommandFailed."""
+    file_systems = zfs.list_file_systems(run, pool)
+    names = {each.name for each in file_systems}
+    roots = {*replicas, *(name for name in names if store_name(name) in names)}
+    excluded = {*roots, *map(store_name, roots)}
+    _mount_where(run, file_systems, lambda name: not any(is_within(name, top) for top in excluded))
+
+
+def _mount_where(run: Run, file_systems: list[zfs.ZfsFileSystem], is_wanted: Callable[[str], bool]) -> None:
+    """Mount the wanted file systems. A failure is only logged: the replica does not depend on them."""
+    missing = zfs.find_unmounted(run, [each for each in file_systems if is_wanted(each.name)])
+    mounted = set()
+    for file_system in sorted(missing, key=lambda each: each.mountpoint):
+        try:
+            zfs.mount(run, file_system.name)
+            mounted.add(file_system.name)
+        except SundogError as error:
+            log(f"sundog: {file_system.name} is not mounted: {error}")
+    if mounted:
+        shares = zfs.list_configured_shares(run, file_systems[0].name)
+        for message in zfs.share_missing(run, [share for share in shares if share.name in mounted]):
+            log(f"sundog: {message}")

@@ -1,0 +1,92 @@
+"""What the resource type zfs-replica does to the local copy. Nothing here needs the replication service.
+
+All functions raise ZfsError. Mounting and unmounting the replica are left to the resource type.
+"""
+
+from typing import Optional
+
+from sundog.errors import SundogError
+from sundog.replication import receive_guard
+from sundog.replication.execution import new_token, read_view, run_job
+from sundog.replication.local_pool import mount_ancestors, pool_of
+from sundog.replication.model import CopySummary, PoolView, Round
+from sundog.replication.planning.copies import describe_copy
+from sundog.replication.planning.names import is_round_snapshot
+from sundog.replication.planning.removal import plan_release
+from sundog.replication.planning.takeover import plan_takeover
+from sundog.replication.receive_guard import ReceiveGuard
+from sundog.replication.zfs.interface import Zfs
+from sundog.replication.zfs.selection import open_zfs
+
+
+class RoundMissing(SundogError):
+    """The copy lacks the round that the cluster believes it to have."""
+
+    code = "replica-round-missing"
+
+
+def take_over(
+    dataset: str,
+    epoch: int,
+    *,
+    may_adopt: bool,
+    required_round: int = 0,
+    zfs: Optional[Zfs] = None,
+    directory: str = receive_guard.DIRECTORY,
+) -> None:
+    """Make the local copy the source: import its pool, end all receives, and roll back to the last complete round.
+
+    A copy that already is the source keeps its writes. A dataset without any round is accepted only with `may_adopt`.
+    The copy must have `required_round` or descend from it. Raises PlanRefused, RoundMissing, CopyInUse, and the errors
+    of an import.
+    """
+    zfs = zfs or open_zfs()
+    zfs.import_pool(pool_of(dataset))
+    token = new_token()
+    guard = ReceiveGuard(dataset, directory)
+    try:
+        with guard.claiming(epoch):
+            if required_round:
+                _require_round(read_view(zfs, dataset), required_round)
+            run_job(zfs, dataset, lambda view: plan_takeover(view, token, may_adopt=may_adopt))
+        mount_ancestors(dataset)
+    except SundogError:
+        guard.drop_claim()
+        raise
+
+
+def _require_round(view: PoolView, guid: int) -> None:
+    latest = describe_copy(view).round
+    if latest is None or guid not in (latest.guid, *list_ancestors(view, latest)):
+        raise RoundMissing(
+            f"{view.live.root} on this host lacks the last round of the previous owner",
+            "start the group on that node, and run 'sundog replica verify'",
+        )
+
+
+def list_ancestors(view: PoolView, latest: Round) -> tuple[int, ...]:
+    """Return the GUIDs of the earlier rounds that are still there or began a takeover, newest first."""
+    rounds = [
+        snapshot.guid
+        for dataset in view.live.datasets
+        if dataset.name == view.live.root
+        for snapshot in reversed(dataset.snapshots)
+        if is_round_snapshot(snapshot)
+    ]
+    earlier = rounds[rounds.index(latest.guid) + 1 :] if latest.guid in rounds else []
+    return tuple(dict.fromkeys([*earlier, *(point.guid for point in reversed(latest.history))]))
+
+
+def end_ownership(dataset: str, directory: str = receive_guard.DIRECTORY) -> None:
+    """Allow receives again. Call this when the dataset is unmounted. The copy stays the source until it receives."""
+    ReceiveGuard(dataset, directory).drop_claim()
+
+
+def read_local_copy(dataset: str, zfs: Optional[Zfs] = None) -> CopySummary:
+    """Describe the local copy, without changing anything. If its pool is not imported, the failure is NOT_FOUND."""
+    return describe_copy(read_view(zfs or open_zfs(), dataset))
+
+
+def release(dataset: str, zfs: Optional[Zfs] = None) -> None:
+    """Remove Sundog's holds, snapshots and records, after the resource has been removed. All data stays."""
+    run_job(zfs or open_zfs(), dataset, plan_release)

@@ -1,0 +1,83 @@
+"""Opens a TLS connection on which both ends have proved that they have the cluster key.
+
+The steps are those of net/tcp/node_tls.py. The proofs have their own labels, so that none is valid at a coordinator.
+During a key rotation, a proof made with either key is accepted.
+"""
+
+import socket
+import ssl
+import time
+from functools import lru_cache
+
+from sundog.net.tcp.certificate import TemporaryCertificate, unverified_client_context
+from sundog.net.tcp.key_proofs import SIZE, build_challenge, build_proof, is_tls_offered, is_valid_proof
+from sundog.replication.transport.channel import ChannelBroken, describe_socket_error
+
+CONNECT_TIMEOUT_S = 3.0
+#: The limit for each part of the handshake as a whole, so that a slow trickle of bytes does not extend it.
+HANDSHAKE_TIMEOUT_S = 5.0
+_REQUEST = b"replication request"
+_SERVER = b"replication server"
+_CLIENT = b"replication client"
+
+_client_context = lru_cache(maxsize=None)(unverified_client_context)
+
+
+def connect(address: str, port: int, key: bytes) -> ssl.SSLSocket:
+    """Connect to the replication service at an IP address. Raises ChannelBroken."""
+    connection = socket.socket(address_family(address), socket.SOCK_STREAM)
+    try:
+        connection.settimeout(CONNECT_TIMEOUT_S)
+        connection.connect((address, port))
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        challenge = _read_proof(connection)
+        _require(is_tls_offered(key, challenge))
+        connection.sendall(build_proof(key, _REQUEST, challenge))
+        connection.settimeout(HANDSHAKE_TIMEOUT_S)
+        connection = secured = _client_context().wrap_socket(connection)
+        certificate = secured.getpeercert(binary_form=True) or b""
+        _require(is_valid_proof(_read_proof(secured), key, _SERVER, challenge, certificate))
+        secured.sendall(build_proof(key, _CLIENT, challenge, certificate))
+        return secured
+    except OSError as error:
+        connection.close()
+        raise ChannelBroken(describe_socket_error(error)) from None
+
+
+def accept(connection: socket.socket, certificate: TemporaryCertificate, key: bytes) -> ssl.SSLSocket:
+    """Authenticate a client. Raises ChannelBroken, after closing the connection."""
+    try:
+        connection.settimeout(HANDSHAKE_TIMEOUT_S)
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        challenge = build_challenge(key)
+        connection.sendall(challenge)
+        _require(is_valid_proof(_read_proof(connection), key, _REQUEST, challenge))
+        connection.settimeout(HANDSHAKE_TIMEOUT_S)
+        connection = secured = certificate.context.wrap_socket(connection, server_side=True)
+        secured.sendall(build_proof(key, _SERVER, challenge, certificate.der))
+        _require(is_valid_proof(_read_proof(secured), key, _CLIENT, challenge, certificate.der))
+        return secured
+    except OSError as error:
+        connection.close()
+        raise ChannelBroken(describe_socket_error(error)) from None
+
+
+def address_family(address: str) -> socket.AddressFamily:
+    return socket.AF_INET6 if ":" in address else socket.AF_INET
+
+
+def _require(is_authentic: bool) -> None:
+    if not is_authentic:
+        raise PermissionError("the peer does not have this cluster's key")
+
+
+def _read_proof(connection: socket.socket) -> bytes:
+    deadline = time.monotonic() + HANDSHAKE_TIMEOUT_S
+    proof = b""
+    while len(proof) < SIZE:
+        connection.settimeout(max(deadline - time.monotonic(), 0.001))
+        part = connection.recv(SIZE - len(proof))
+        if not part:
+            raise ConnectionError("the peer closed the connection during authentication")
+        proof += part
+    return proof

@@ -1,0 +1,115 @@
+"""Accepts connections on the addresses of the replication link, and serves each in its own thread."""
+
+import contextlib
+import select
+import socket
+import threading
+import time
+from collections import Counter
+from typing import AbstractSet, Callable
+
+from sundog.errors import SundogError
+from sundog.net.tcp.certificate import TemporaryCertificate
+from sundog.replication.transport import handshake
+from sundog.replication.transport.channel import ChannelBroken, PeerChannel, describe_socket_error
+
+#: Each connection costs a thread. Further ones are closed at once.
+MAX_UNAUTHENTICATED = 32
+#: One address must not be able to lock out all others.
+MAX_UNAUTHENTICATED_PER_ADDRESS = 16
+_POLL_INTERVAL_S = 1.0
+_PAUSE_WITHOUT_DESCRIPTORS_S = 0.5
+
+Endpoint = tuple[str, int]
+
+
+class PeerListener:
+    """Listens on a changing set of endpoints, and calls `serve` with every authenticated channel.
+
+    `load_key` is called for each connection, so that a key rotation needs no restart.
+    """
+
+    def __init__(
+        self,
+        certificate: TemporaryCertificate,
+        load_key: Callable[[], bytes],
+        serve: Callable[[PeerChannel], None],
+        idle_timeout_s: float,
+    ) -> None:
+        self._certificate = certificate
+        self._load_key = load_key
+        self._serve = serve
+        self._idle_timeout_s = idle_timeout_s
+        self._stops: dict[Endpoint, threading.Event] = {}
+        self._lock = threading.Lock()
+        self._unauthenticated: Counter[str] = Counter()
+
+    def listen_on(self, endpoints: AbstractSet[Endpoint]) -> dict[Endpoint, str]:
+        """Listen on exactly these endpoints. Return those that cannot be bound now, each with the reason."""
+        for endpoint in self._stops.keys() - endpoints:
+            self._stops.pop(endpoint).set()
+        errors = {}
+        for endpoint in endpoints - self._stops.keys():
+            try:
+                server = socket.create_server(endpoint, family=handshake.address_family(endpoint[0]))
+            except OSError as error:
+                errors[endpoint] = describe_socket_error(error).partition(" (")[0]
+                continue
+            stop = self._stops[endpoint] = threading.Event()
+            threading.Thread(target=self._accept_until, args=(server, stop), daemon=True).start()
+        return errors
+
+    def _accept_until(self, server: socket.socket, stop: threading.Event) -> None:
+        with server:
+            server.setblocking(False)
+            poll = select.poll()
+            poll.register(server, select.POLLIN)
+            while True:
+                is_ready = poll.poll(_POLL_INTERVAL_S * 1000)
+                if stop.is_set():
+                    return
+                if is_ready:
+                    self._accept(server)
+
+    def _accept(self, server: socket.socket) -> None:
+        try:
+            connection, (address, *_) = server.accept()
+        except (BlockingIOError, ConnectionError):
+            return  # the client has already left
+        except OSError:
+            time.sleep(_PAUSE_WITHOUT_DESCRIPTORS_S)
+            return
+        if not self._admit(address):
+            connection.close()
+            return
+        try:
+            threading.Thread(target=self._authenticate_and_serve, args=(connection, address), daemon=True).start()
+        except RuntimeError:
+            self._dismiss(address)
+            connection.close()
+
+    def _admit(self, address: str) -> bool:
+        with self._lock:
+            if (
+                self._unauthenticated[address] >= MAX_UNAUTHENTICATED_PER_ADDRESS
+                or sum(self._unauthenticated.values()) >= MAX_UNAUTHENTICATED
+            ):
+                return False
+            self._unauthenticated[address] += 1
+            return True
+
+    def _dismiss(self, address: str) -> None:
+        with self._lock:
+            self._unauthenticated -= Counter({address: 1})
+
+    def _authenticate_and_serve(self, connection: socket.socket, address: str) -> None:
+        try:
+            secured = handshake.accept(connection, self._certificate, self._load_key())
+        except (ChannelBroken, SundogError):
+            connection.close()  # a node reports its own failure to connect, and others must not fill the log
+            return
+        finally:
+            self._dismiss(address)
+        channel = PeerChannel(secured, self._idle_timeout_s)
+        with contextlib.closing(channel), contextlib.suppress(ChannelBroken):
+            self._serve(channel)

@@ -1,0 +1,27 @@
+"""Runs sundog-replicad with the settings in its argument, a JSON object.
+
+`stream_format` makes the service believe that it runs on another platform. `implementation` names a ZFS adapter.
+"""
+
+import json
+import sys
+from dataclasses import replace
+
+from sundog.replicad import main
+from sundog.replicad.context import ServiceSettings
+from sundog.replication.zfs import selection
+
+settings = json.loads(sys.argv[1])
+stream_format = settings.pop("stream_format", None)
+implementation = settings.pop("implementation", None)
+
+
+def open_zfs():
+    zfs = selection.open_zfs(implementation)
+    if stream_format:
+        type(zfs).capabilities = replace(zfs.capabilities, stream_format=stream_format)
+    return zfs
+
+
+main.open_zfs = open_zfs
+main.run_service(ServiceSettings(**settings))
