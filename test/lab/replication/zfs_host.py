@@ -25,13 +25,13 @@ CLONE_FS = 0x200
 
 
 class ZfsHost:
-    """`folder` holds the files of the pools, and their mount points."""
+    """`folder` holds the mount points of the pools."""
 
     is_openzfs = IS_OPENZFS
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.pools: list[str] = []
+        self.pools: dict[str, str] = {}  # the device of each pool
 
     def run(self, *argv: str, check: bool = True) -> str:
         """Run a command such as ("zfs", "list"), and return its output."""
@@ -41,17 +41,22 @@ class ZfsHost:
         assert not check or done.returncode == 0, f"{' '.join(argv)}: exit {done.returncode}: {done.stderr}"
         return done.stdout
 
-    def create_pool(self, name: str, size_mib: int = 256) -> Path:
+    def create_pool(self, name: str, size_mib: int = 256, *options: str) -> Path:
         """Create a pool, and return its mount point. `zpool import` finds it without -d."""
-        with open(f"/dev/dsk/{name}.img", "wb") as disk:
+        device = f"/dev/dsk/{name}.img"
+        with open(device, "wb") as disk:
             disk.truncate(size_mib << 20)
-        self.run("zpool", "create", "-o", "cachefile=none", "-m", str(self.folder / name), name, f"/dev/dsk/{name}.img")
-        self.pools.append(name)
+        if IS_OPENZFS:
+            device = self.run("losetup", "--find", "--show", device).strip()  # Linux searches only block devices
+        self.run("zpool", "create", *options, "-o", "cachefile=none", "-m", str(self.folder / name), name, device)
+        self.pools[name] = device
         return self.folder / name
 
     def destroy_pool(self, name: str) -> None:
-        self.pools.remove(name)
+        device = self.pools.pop(name)
         self.run("zpool", "destroy", "-f", name)
+        if IS_OPENZFS:
+            self.run("losetup", "--detach", device)
         os.unlink(f"/dev/dsk/{name}.img")
 
     def get(self, name: str, prop: str) -> str:
@@ -70,7 +75,7 @@ def open_zfs_host() -> Iterator[ZfsHost]:
     with contextlib.ExitStack() as stack:
         host = ZfsHost(Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="sundog-zfs-"))))
         if IS_OPENZFS:
-            stack.callback(lambda: [host.destroy_pool(name) for name in host.pools[:]])
+            stack.callback(lambda: [host.destroy_pool(name) for name in list(host.pools)])
         else:
             stack.enter_context(private_mounts())
             linux.mount("tmpfs", str(host.folder), "tmpfs")

@@ -240,9 +240,17 @@ class CommandZfs:
             raise ZfsError(ZfsFailure.CANNOT_RESUME, "resume sending", request.snapshot, error.said) from error
 
     def receive(
-        self, snapshot: str, fd: int, is_cancelled: IsCancelled = never_cancelled, *, origin: Optional[str] = None
+        self,
+        snapshot: str,
+        fd: int,
+        is_cancelled: IsCancelled = never_cancelled,
+        *,
+        origin: Optional[str] = None,
+        guid: int = 0,
     ) -> None:
         options = ["-u"]
+        if self._dialect.is_solaris:
+            self._reader.arriving_guids[snapshot.partition("@")[0]] = guid
         if self._can_save_partial_state(check_name(snapshot, "@")):
             # Without -o origin, zfs takes any snapshot of the pool that has the right GUID.
             options += ["-s", *(["-o", f"origin={check_name(origin, '@')}"] if origin else [])]

@@ -172,12 +172,19 @@ class Zfs(Protocol):
         """
 
     def receive(
-        self, snapshot: str, fd: int, is_cancelled: IsCancelled = never_cancelled, *, origin: Optional[str] = None
+        self,
+        snapshot: str,
+        fd: int,
+        is_cancelled: IsCancelled = never_cancelled,
+        *,
+        origin: Optional[str] = None,
+        guid: int = 0,
     ) -> None:
         """Create `snapshot` from the stream in a blocking pipe. Nothing is rolled back or overwritten.
 
         `origin` is needed if the stream creates a clone. Where ZFS can resume, an interrupted receive leaves a token in
-        the tree. A receive is cancelled like a send.
+        the tree. Sundog cannot read a Solaris token, so the adapter remembers `guid`, that of the arriving snapshot,
+        for it. A receive is cancelled like a send.
         """
 
     def abort_receive(self, dataset: str) -> None:

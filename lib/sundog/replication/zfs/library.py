@@ -180,10 +180,16 @@ class LibraryZfs(CommandZfs):
         return [{"-L": "large_blocks", "-c": "compress"}[option] for option in self._dialect.send_options]
 
     def receive(
-        self, snapshot: str, fd: int, is_cancelled: IsCancelled = never_cancelled, *, origin: Optional[str] = None
+        self,
+        snapshot: str,
+        fd: int,
+        is_cancelled: IsCancelled = never_cancelled,
+        *,
+        origin: Optional[str] = None,
+        guid: int = 0,
     ) -> None:
         if not self._can_save_partial_state(check_name(snapshot, "@")):
-            super().receive(snapshot, fd, is_cancelled, origin=origin)
+            super().receive(snapshot, fd, is_cancelled, origin=origin, guid=guid)
             return
         with _translate_errors("receive", snapshot, _RECEIVE_FAILURES, is_cancelled):
             self._core.receive_resumable(snapshot, origin and check_name(origin, "@"), fd)

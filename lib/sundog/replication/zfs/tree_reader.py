@@ -46,6 +46,8 @@ class TreeReader:
             self._columns.append("receive_resume_token")
         if dialect.encryption_property:
             self._columns.append(dialect.encryption_property)
+        #: On Solaris: the GUID of the snapshot that this process last began to receive into each dataset.
+        self.arriving_guids: dict[str, int] = {}
         self._confirmed_keys: dict[str, list[PropertyKey]] = {}
 
     def read(self, root: str) -> Tree:
@@ -105,7 +107,10 @@ class TreeReader:
     def _read_partials(self, root: str, states: dict[str, dict[str, str]]) -> dict[str, PartialReceive]:
         if self._dialect.is_solaris and self._dialect.capabilities.can_resume:
             names = resume_tokens.list_solaris_incomplete(root)
-            return {name: PartialReceive(resume_tokens.read_solaris_checkpoint(name), 0) for name in names}
+            return {
+                name: PartialReceive(resume_tokens.read_solaris_checkpoint(name), self.arriving_guids.get(name, 0))
+                for name in names
+            }
         tokens = {name: state.get("receive_resume_token") for name, state in states.items()}
         return {
             name: PartialReceive(token, resume_tokens.read_snapshot_guid(token))

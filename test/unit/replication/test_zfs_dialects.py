@@ -1,0 +1,106 @@
+"""The parts of the ZFS adapter that no ZFS in the tests can reach: Solaris 11.4, and the rules for libzfs_core.
+
+The Solaris command here is a script that records its arguments. It shows what Sundog asks for, not what Solaris does.
+"""
+
+import ast
+import os
+import struct
+import zlib
+
+import pytest
+
+from sundog.replication.zfs import ctypes_binding, dialect, invocation, resume_tokens
+from sundog.replication.zfs.command import CommandZfs
+from sundog.replication.zfs.interface import SendRequest, ZfsError, ZfsFailure
+from unit.test_layers import SUNDOG, sources
+
+SOLARIS_USAGE = "usage:\n\tsend [-vnDbpC] [-w compress|crypto|none] [-[iI] snapshot] <snapshot>\n"
+SOLARIS_ZFS = """#!/bin/sh
+echo "$*" >> "$0.log"
+case "$*" in
+"get -Hpr"*) echo "cannot open 'tank/shop': filesystem does not exist" >&2; exit 1 ;;
+"list -H -r -I resumable"*) printf 'tank/shop\\ntank/shopping\\n' ;;
+"receive -C"*) printf '\\000\\377checkpoint' ;;
+"send -C"*gone) echo "a message that Sundog does not know" >&2; exit 1 ;;
+"send -C"*) cat ;;
+esac
+"""
+
+
+@pytest.fixture
+def solaris(tmp_path, monkeypatch):
+    """Return an adapter for Solaris, and a function that returns the commands that it has run."""
+    script = tmp_path / "zfs"
+    script.write_text(SOLARIS_ZFS)
+    script.chmod(0o755)
+    monkeypatch.setattr(invocation, "ZFS", str(script))
+    adapter = CommandZfs(dialect.parse_solaris_usage(SOLARIS_USAGE))
+    return adapter, lambda: (tmp_path / "zfs.log").read_text().splitlines()
+
+
+def test_solaris_resumes_from_the_checkpoint_of_a_hidden_dataset(solaris, tmp_path):
+    zfs, commands = solaris
+    with open(os.devnull, "rb") as nothing:
+        zfs.receive("tank/shop@1", nothing.fileno(), guid=7)
+    assert commands() == ["receive -u tank/shop@1"]
+    (dataset,) = zfs.read_tree("tank/shop").datasets
+    assert (dataset.name, dataset.partial.guid) == ("tank/shop", 7)
+    with open(tmp_path / "stream", "wb") as stream:
+        zfs.send(SendRequest("tank/shop@1", None, False, dataset.partial.token), stream.fileno())
+        assert commands()[-1] == "send -C -w compress tank/shop@1"
+        with pytest.raises(ZfsError) as caught:
+            zfs.send(SendRequest("tank/shop@gone", None, False, dataset.partial.token), stream.fileno())
+    assert (tmp_path / "stream").read_bytes() == b"\0\xffcheckpoint"
+    assert caught.value.failure is ZfsFailure.CANNOT_RESUME
+    zfs.abort_receive("tank/shop")
+    assert commands()[-1] == "destroy tank/shop"
+
+
+def test_solaris_gets_one_operand_for_each_command_and_sends_encrypted_data_as_stored(solaris):
+    zfs, commands = solaris
+    zfs.set_properties("tank/shop", {"atime": "off", "quota": "0"})
+    zfs.destroy_snapshots(["tank/shop@1", "tank/shop@2"])
+    with open(os.devnull, "wb") as nowhere:
+        zfs.send(SendRequest("tank/shop@4", "tank/shop@3", True), nowhere.fileno())
+    assert sorted(commands()) == [
+        "destroy tank/shop@1",
+        "destroy tank/shop@2",
+        "send -w crypto -i tank/shop@3 tank/shop@4",
+        "set atime=off tank/shop",
+        "set quota=none tank/shop",
+    ]
+
+
+def test_encrypted_data_is_never_sent_decrypted():
+    zfs = CommandZfs(dialect.parse_solaris_usage(SOLARIS_USAGE.replace("|crypto", "")))
+    with pytest.raises(ZfsError) as caught:
+        zfs.send(SendRequest("tank/shop@1", None, True), -1)
+    assert caught.value.failure is ZfsFailure.UNSUPPORTED
+
+
+def test_a_name_in_a_message_does_not_decide_the_failure():
+    assert invocation.classify("cannot open 'tank/out of space': dataset does not exist") is ZfsFailure.NOT_FOUND
+
+
+def pack_token(*pairs):
+    packed = bytes(12)
+    for name, value in pairs:
+        packed += struct.pack("=ih2xii8sQ", 32, len(name) + 1, 1, 8, name, value)
+    return f"1-0-0-{zlib.compress(packed + bytes(4)).hex()}"
+
+
+def test_a_token_yields_its_guid_and_a_damaged_one_yields_none():
+    token = pack_token((b"object", 1), (b"toguid", 2**64 - 2))
+    assert resume_tokens.read_snapshot_guid(token) == 2**64 - 2
+    for damaged in ("", "1-2-3-x", "1-2-3-00", token[:20], pack_token((b"object", 1))):
+        assert resume_tokens.read_snapshot_guid(damaged) == 0
+
+
+def test_the_product_never_names_lzc_receive_or_forces_a_receive():
+    """illumos has the arguments `force` and `raw` of lzc_receive in the opposite order, so raw would mean force."""
+    assert [name for name in ctypes_binding.CORE_PROTOTYPES if "receive" in name] == ["lzc_receive_resumable"]
+    for path in sources(SUNDOG / "replication") + sources(SUNDOG / "replicad"):
+        for node in ast.walk(ast.parse(path.read_text())):
+            words = [getattr(node, field, None) for field in ("id", "attr", "name", "value")]
+            assert not {"lzc_receive", "lzc_recv", "-F"} & {word for word in words if isinstance(word, str)}, path
