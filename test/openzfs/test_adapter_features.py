@@ -168,8 +168,8 @@ def test_a_volume_is_copied_resized_rolled_back_and_cloned(bench: Bench):
     assert bench.read(f"{bench.target}-aside")[f"{bench.target}-aside"].is_volume
 
 
-def test_a_pool_without_features_receives_without_resuming(bench: Bench):
-    bench.host.create_pool("old", 64, "-d")
+def test_a_pool_that_cannot_save_partial_state_still_receives(bench: Bench):
+    bench.host.create_pool("old", 64, "-d", "-o", "feature@lz4_compress=enabled")
     bench.write_and_snapshot("1", b"data")
     bench.receive("old/copy@1", bench.send(SendRequest(f"{bench.source}@1", None, False)))
     assert bench.mount("old/copy").joinpath("file").read_bytes() == b"data"

@@ -80,6 +80,7 @@ def test_a_new_mount_point_or_share_mounts_a_file_system_but_canmount_does_not(h
 def test_the_global_zone_cannot_rename_a_zoned_dataset_or_set_its_mount_point(host: Target, data: str) -> None:
     host.do(f"zfs set zoned=on {COPY}")
     assert "non-global zone" in host.fails(f"zfs set mountpoint=legacy {COPY}")
+    assert "non-global zone" in host.fails(f"zfs set mountpoint=legacy {POOL}")
     assert "non-global zone" in host.fails(f"zfs rename {COPY} {COPY}2")
 
 

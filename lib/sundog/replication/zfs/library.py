@@ -30,6 +30,7 @@ ZFS_ERR_STREAM_TRUNCATED = 1040
 
 _FAILURES = {
     errno.ENOENT: ZfsFailure.NOT_FOUND,
+    errno.ESRCH: ZfsFailure.NOT_FOUND,  # a bookmark, or the target of a rollback
     errno.EEXIST: ZfsFailure.EXISTS,
     errno.EBUSY: ZfsFailure.BUSY,
     errno.ENOSPC: ZfsFailure.NO_SPACE,
@@ -38,7 +39,7 @@ _FAILURES = {
     errno.ENOTSUP: ZfsFailure.UNSUPPORTED,
     errno.EAGAIN: ZfsFailure.SUSPENDED,
 }
-_DEPENDENT_FAILURES = {errno.EEXIST: ZfsFailure.HAS_DEPENDENTS, errno.ESRCH: ZfsFailure.NOT_FOUND}
+_DEPENDENT_FAILURES = {errno.EEXIST: ZfsFailure.HAS_DEPENDENTS}
 #: pyzfs turns EXDEV into ENODEV. The kernel reports a failed write of the stream as EINTR or EPIPE.
 _SEND_FAILURES = {
     **dict.fromkeys((errno.EXDEV, errno.ENODEV), ZfsFailure.WRONG_BASE),

@@ -43,8 +43,10 @@ def affects_mounts(prop: str) -> bool:
 
 
 def read_mount_states(top: str) -> list[MountState]:
-    """Return the file systems from `top` down, parents first."""
-    output = call_zfs("list", top, "list", "-H", "-r", "-t", "filesystem", "-o", ",".join(MountState._fields), top)
+    """Return the datasets from `top` down, parents first. A volume has "-" for most properties."""
+    output = call_zfs(
+        "list", top, "list", "-H", "-r", "-t", "filesystem,volume", "-o", ",".join(MountState._fields), top
+    )
     rows = (line.split("\t") for line in output.splitlines())
     return [MountState(*row) for row in rows if len(row) == len(MountState._fields)]
 
