@@ -132,7 +132,7 @@ class IncomingRound:
             return self._error is not None
 
         def receive(fd: int) -> None:
-            zfs.receive(step.snapshot, fd, is_stopped, origin=step.origin)
+            zfs.receive(step.snapshot, fd, is_stopped, origin=step.origin, guid=step.guid)
 
         with self._context.channels.borrow(self._source) as channel, self._running(channel):
             channel.send_message(encode_message(ServiceRequest(PeerOperation.STREAM, self._addressing, stream=wanted)))
