@@ -51,6 +51,7 @@ nav:
   - Configuration reference:
       - reference/configuration.md
       - reference/resources.md
+      - reference/applications.md
       - reference/scripts.md
       - reference/placement.md
       - reference/monitors.md

@@ -7,6 +7,7 @@ import ipaddress
 from typing import Callable, Iterator, NamedTuple, Sequence
 
 from sundog.config import nested_share_warnings
+from sundog.config.application_fields import ApplicationPath
 from sundog.config.fields import BadValue, Cidr, Command, Field, FileName, Fmri, ZoneName, quoted
 from sundog.config.implied_dependencies import implied_uses
 from sundog.config.schema import COMMON_RESOURCE_KEYS
@@ -328,6 +329,7 @@ def check_zone_addresses(group: str, resources: ParsedSection, texts: dict[str, 
     served = any(
         isinstance(one.word, (Fmri, Command)) or one.word.before_address for places in held.values() for one in places
     )
+    served = served or any(map(is_global_application, held.values()))
     for name, places in held.items():
         if not any(isinstance(one.word, Cidr) for one in places):
             continue
@@ -359,6 +361,13 @@ def check_zone_addresses(group: str, resources: ParsedSection, texts: dict[str, 
                 removal_remedy if address_refusals.get(one) else f"write zone: {one}, needs: [{zones[one]}]",
                 WARNING,
             )
+
+
+def is_global_application(places: list[ResourceValue]) -> bool:
+    """Return whether these are the values of an application that runs in the global zone."""
+    words = [place.word for place in places]
+    has_zone = any(isinstance(word, ZoneName) for word in words)
+    return not has_zone and any(isinstance(word, ApplicationPath) for word in words)
 
 
 def check_allowed_address(

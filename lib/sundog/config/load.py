@@ -11,7 +11,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
 
-from sundog.config import exposed_secrets, group_checks, replicas, schema, size_limits
+from sundog.config import exposed_secrets, group_checks, implied_needs, replicas, schema, size_limits
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE, resolve_file, shadowed_files
 from sundog.config.model import Cluster, Group, Recovery, Resource, Steps, Timing
@@ -117,6 +117,7 @@ def validate(
         topology = Topology(top)
         topology.check(report)
         heartbeat_links.check(top, report)
+        implied_needs.add_implied_needs(top, report)
         try:
             fetch_bounded = with_size_limits(fetch, text, in_force)
             files = group_checks.check(top, topology, fetch_bounded, report)

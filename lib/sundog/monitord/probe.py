@@ -68,19 +68,23 @@ class CheckHost(Host):
         self.variables = order.spec.variables
         self._cache = cache
         self._after = order.after
-        self._within_s = order.spec.within_s
+        self.check_timeout_s = order.spec.within_s
         self.newest = order.after
         self.timed_out = False
 
+    def uncached(self) -> Host:
+        self.newest = max(self.newest, time.monotonic())
+        return Host()
+
     def _run_cached(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
-        done, began_at = self._cache.get_or_run(argv, self._after, min(timeout_s, self._within_s), input)
+        done, began_at = self._cache.get_or_run(argv, self._after, min(timeout_s, self.check_timeout_s), input)
         self.newest = max(self.newest, began_at)
         self.timed_out = self.timed_out or done.timed_out
         return done
 
     def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
         self.newest = max(self.newest, time.monotonic())
-        return super().run_as(user, argv, timeout_s=self._within_s)
+        return super().run_as(user, argv, timeout_s=self.check_timeout_s)
 
 
 def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[ConnectionPool] = None) -> ProbeOutcome:

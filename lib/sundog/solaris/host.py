@@ -16,12 +16,13 @@ class Host:
 
     `fmri` is the SMF instance of the resource in question, if the caller has set it. `stretch` is the timeout
     multiplier, which `run` applies by itself. `variables` are those that the coordinator gives to an operator's
-    commands.
+    commands. `check_timeout_s` is the timeout of one health check.
     """
 
     fmri = ""
     stretch = 1.0
     variables: Mapping[str, str] = {}
+    check_timeout_s = 30.0
 
     def __init__(self, run: Run = run) -> None:
         self.run = run
@@ -31,6 +32,10 @@ class Host:
         host = Host(lambda argv, *, timeout_s, **more: self.run(argv, timeout_s=timeout_s * factor, **more))
         host.stretch = factor
         return host
+
+    def uncached(self) -> "Host":
+        """Return a host that runs every command anew and with its own timeout, also during a health check."""
+        return self
 
     def ahead(self, argv: Sequence[str], *, timeout_s: float) -> Run:
         """Start a command in the background. Return a `Run` that must be called exactly once, for that command."""

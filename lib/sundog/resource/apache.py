@@ -1,0 +1,129 @@
+"""Resource type apache: an Apache HTTP Server 2.4, given by its configuration file."""
+
+import posixpath
+import re
+from typing import Any, Collection, Mapping
+
+from sundog.resource.parts.application.hooks import ApplicationHooks
+from sundog.resource.parts.application.processes import list_processes
+from sundog.resource.parts.application.server import ReplyKind, ServerReply, ServerSetup, StopStage
+from sundog.resource.parts.application.server_log import explain_failure
+from sundog.resource.parts.application.shell import SH
+from sundog.resource.parts.application.web_server import WebServer, WebServerParams, parse_address
+
+TITLE = "Apache HTTP Server"
+EXAMPLE = "{type: apache, config: /shop/web/httpd.conf}"
+IN_CONTRACT = ASKS_ALONE = True
+
+Params = WebServerParams
+
+#: The service of Solaris and OpenIndiana runs this file without naming it in a property.
+PLATFORM_SERVICE = "svc:/network/http:apache24"
+PLATFORM_CONFIG = "/etc/apache2/2.4/httpd.conf"
+#: Runs a command with the variables in the file $1, as apachectl does.
+_WITH_VARIABLES = 'file=$1; shift; [ -r "$file" ] && . "$file"; exec "$@"'
+#: The messages of the prefork, worker and event modules: a start or reload, and all workers in use.
+_STARTED = re.compile(r"AH00163|AH00292|AH00489")
+_FULL = re.compile(r"AH00161|AH00286|AH00287|AH00484|AH00485|AH03490|AH10159")
+_SEARCHED_LOG_BYTES = 256 * 1024
+
+
+class ApacheServer(WebServer):
+    TYPE = "apache"
+    PRODUCT = "Apache"
+    PROGRAMS = ("httpd", "apache2")
+    DIRECTORIES = (
+        "/opt/ooce/apache-*/bin",  # OmniOS
+        "/usr/apache2/*/bin",  # Solaris and OpenIndiana
+        "/opt/local/sbin",  # pkgsrc
+        "/usr/pkg/sbin",
+        "/usr/sbin",  # Debian
+        "/usr/local/apache2/bin",
+    )
+    VERSION_OPTION = "-v"
+    SERVICES = ("*apache*",)
+    STOP_STAGES = (StopStage("graceful stop", "WINCH", 0.25), StopStage("immediate stop", "TERM", 1.0))
+    ERROR_LINE = r"Syntax error|:(emerg|alert|crit|error)\]|^\(\d+\)|^(\S+: )?AH(?!00558|00557|00112)\d+"
+    REMEDIES = {r"No MPM loaded": "add a LoadModule line for mpm_event_module to the configuration"}
+
+    def is_run_by_service(self, name: str, words: Collection[str]) -> bool:
+        is_default = (name, self.subject) == (PLATFORM_SERVICE, PLATFORM_CONFIG) and "-f" not in words
+        return is_default or super().is_run_by_service(name, words)
+
+    def _with_variables(self, *argv: str) -> list[str]:
+        return [SH, "-c", _WITH_VARIABLES, "sh", posixpath.join(posixpath.dirname(self.subject), "envvars"), *argv]
+
+    def _command(self, setup: ServerSetup, *options: str) -> list[str]:
+        return self._with_variables(setup.installation.program, "-f", self.subject, *options)
+
+    def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
+        """Let the server resolve its includes and paths. Only its addresses must be read from the files."""
+        environment = self.shell.run(self._with_variables("env"), setup.user).out
+        variables = dict(re.findall(r"(?m)^(\w+)=(.*)$", environment))
+        text = _expand(self.shell.read(self.subject), variables)
+        self.create_volatile_parents(setup, text)
+        for directory in _arguments(text, "DefaultRuntimeDir"):
+            self.shell.create_volatile_directory(directory, setup.user)
+        is_valid, dump = self.capture(setup, self._command(setup, "-t", "-D", "DUMP_RUN_CFG", "-D", "DUMP_INCLUDES"))
+        pid_file = re.search(r'(?m)^PidFile: "(.*)"', dump)
+        if not is_valid:
+            raise explain_failure(self, "refuses its configuration", dump)
+        variables.update(re.findall(r"(?m)^Define: (\w+)=(.*)$", dump))
+        files = re.findall(r"(?m)^ +\((?:\*|\d+)\) (/.*)$", dump) or [self.subject]
+        text = _expand(self.shell.read(*dict.fromkeys(files)), variables)
+        log = re.search(r'(?m)^Main ErrorLog: "(/[^|"]*)"', dump)
+        has_pid_file = (
+            pid_file is not None and _arguments(text, "PidFile") and not self._is_of_other_server(pid_file[1])
+        )
+        return {
+            "pid_file": pid_file[1] if pid_file and has_pid_file else self.own_pid_file,
+            "log": log[1] if log else "",
+            "addresses": self.choose_addresses(map(parse_address, _arguments(text, "Listen"))),
+        }
+
+    def _is_of_other_server(self, pid_file: str) -> bool:
+        """Return whether the file names a process of another Apache, which may depend on the file."""
+        if not self.shell.exists(pid_file):
+            return False
+        servers = [process for process in list_processes(self.shell) if process.name in self.PROGRAMS]
+        named = self.named_in_pid_file(servers, pid_file)
+        return bool(named) and not self.select_processes(named)
+
+    def launch(self, setup: ServerSetup) -> int:
+        """Apache refuses to start if its pid file is empty or names any process. It would detach into /."""
+        pid_file = setup.settings["pid_file"]
+        self.shell.create_volatile_directory(posixpath.dirname(pid_file), setup.user)
+        self.shell.remove([pid_file], setup.user)
+        return self.run_in_background(setup, self._command(setup, "-c", f'PidFile "{pid_file}"', "-D", "FOREGROUND"))
+
+    def explain_silence(self, setup: ServerSetup) -> ServerReply:
+        """A full Apache is as silent as a hung one. It logs that it is full, but only once after each start."""
+        log = self.shell.read_end(setup.settings["log"] or self.log_file, _SEARCHED_LOG_BYTES)
+        if not _FULL.search(_STARTED.split(log)[-1]):
+            return ServerReply(ReplyKind.SILENT, "no response")
+        warning = f"{self.title} has run out of workers; find the slow requests, or raise MaxRequestWorkers"
+        return ServerReply(ReplyKind.NOT_READY, "the server does not respond, because it is full", warning)
+
+
+def _arguments(configuration: str, directive: str) -> list[str]:
+    """Return the first argument of each use of a directive."""
+    return re.findall(rf'(?im)^[ \t]*{directive}[ \t]+"?([^\s"]+)', configuration)
+
+
+def _expand(configuration: str, variables: Mapping[str, str]) -> str:
+    return re.sub(r"\$\{(\w+)\}", lambda match: variables.get(match[1], match[0]), configuration)
+
+
+_hooks = ApplicationHooks(ApacheServer)
+start = _hooks.start
+stop = _hooks.stop
+end = _hooks.end
+has_ended = _hooks.has_ended
+probe = _hooks.probe
+second_look = _hooks.second_look
+known = _hooks.known
+preflight = _hooks.preflight
+can_die = _hooks.can_die
+newer_keys = _hooks.newer_keys
+stopped_within_s = _hooks.stopped_within_s
+in_smf = _hooks.in_smf

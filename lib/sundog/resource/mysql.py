@@ -1,0 +1,252 @@
+"""Resource type mysql: a MySQL or MariaDB server, given by its data directory.
+
+The server runs without mysqld_safe, which would restart it behind the cluster's back and hide it from a stop.
+"""
+
+import posixpath
+import re
+from typing import Annotated, Any, Mapping, NamedTuple, Optional, Sequence
+
+from sundog.config.application_fields import (
+    ApplicationPath,
+    ApplicationTimeout,
+    ApplicationUser,
+    DataDirectory,
+    ProgramDirectory,
+    StartTimeoutKey,
+    StopTimeoutKey,
+    ZoneKey,
+)
+from sundog.config.fields import AbsPath
+from sundog.config.monitor_fields import Port
+from sundog.errors import ConfigProblem
+from sundog.resource.parts.application.hooks import ApplicationHooks
+from sundog.resource.parts.application.processes import ServerProcess
+from sundog.resource.parts.application.server import (
+    START_QUERY_S,
+    Application,
+    Installation,
+    ReplyKind,
+    ServerReply,
+    ServerSetup,
+    StopStage,
+)
+from sundog.resource.parts.application.server_log import explain_failure, quote_line
+
+TITLE = "MySQL or MariaDB server"
+EXAMPLE = "{type: mysql, data: /shop/mysql}"
+IN_CONTRACT = ASKS_ALONE = True
+
+QUERY = "select 1 from information_schema.schemata limit 1"
+CANNOT_CONNECT = 2002
+#: The files in which a server records the version of its data. MySQL 8.0 has none.
+VERSION_FILES = ("mysql_upgrade_info", "mariadb_upgrade_info", "mysql_upgrade_history")
+
+
+class Params(NamedTuple):
+    data: Annotated[DataDirectory, "the data directory"]
+    zone: ZoneKey = None
+    user: Annotated[Optional[ApplicationUser], "the user who runs the server", "the owner of `data`"] = None
+    bin: Annotated[
+        Optional[ProgramDirectory],
+        "the directory of `mysqld` or `mariadbd`",
+        "the installed version that matches `data`",
+    ] = None
+    config: Annotated[
+        Optional[ApplicationPath], "the only option file", "my.cnf in `data`, or else the host's option files"
+    ] = None
+    socket: Annotated[
+        Optional[AbsPath], "the server's Unix socket", "the one in `config`, or else its own in /var/run"
+    ] = None
+    port: Annotated[Optional[Port], "the server's port", "the port in `config`"] = None
+    timeout: StartTimeoutKey = ApplicationTimeout("5m")
+    stop_timeout: StopTimeoutKey = ApplicationTimeout("5m")
+
+
+def release_series(installation: Installation) -> tuple[str, tuple[int, ...]]:
+    return installation.product, installation.numbers[:2]
+
+
+class MySQLServer(Application):
+    """Its settings are `options`, `socket` and `log`."""
+
+    TYPE = "mysql"
+    PRODUCT = "MySQL or MariaDB"
+    PROGRAMS = ("mariadbd", "mysqld")
+    DIRECTORIES = (
+        "/opt/ooce/mariadb-*/bin",  # OmniOS
+        "/usr/mysql/*/bin",  # Solaris
+        "/usr/mariadb/*/bin",  # OpenIndiana
+        "/usr/percona-server/*/bin",
+        "/opt/local/sbin",  # pkgsrc
+        "/usr/pkg/sbin",
+        "/usr/sbin",  # Debian
+        "/usr/libexec",
+        "/opt/mysql/mysql/bin",
+        "/usr/local/mysql/bin",
+    )
+    SERVICES = ("*mysql*", "*mariadb*", "*percona*")
+    STOP_STAGES = (StopStage("normal shutdown", "TERM", 1.0),)
+    ERROR_LINE = r"\[ERROR\]|(?i:^error|fatal error)"
+    REMEDIES = {
+        r"Unable to lock|Can't lock aria control file": "another server has the data open: stop that server",
+        r"unknown (variable|option)": "remove that option from the option file, or set bin to a version that has it",
+        r"(?i)upgrade after a crash|unsupported redo log": (
+            "start and stop the data once with the version that last ran it, by setting bin"
+        ),
+    }
+
+    @property
+    def subject(self) -> str:
+        return str(self.params.data.identity)
+
+    @property
+    def title(self) -> str:
+        return f"the database server ({self.subject})"
+
+    def parse_version(self, program: str, output: str) -> Optional[Installation]:
+        version = re.search(r"Ver (\d+\.\d+\.\d+)(-MariaDB)?", output)
+        return Installation(program, "MariaDB" if version[2] else "MySQL", version[1]) if version else None
+
+    def _read_data_version(self) -> Installation:
+        """Return the product and version that have written the data. Either is empty if the files do not show it."""
+        text = self.shell.read(*(f"{self.subject}/{name}" for name in VERSION_FILES))
+        versions = re.findall(r"(\d{1,2}\.\d+\.\d+)(-MariaDB)?", text)
+        if versions:
+            recorded = (Installation("", "MariaDB" if suffix else "MySQL", number) for number, suffix in versions)
+            return max(recorded, key=lambda installation: installation.numbers)
+        if self.shell.exists(f"{self.subject}/mysql.ibd"):
+            return Installation("", "MySQL", "8.0")
+        return Installation("", "MariaDB" if self.shell.exists(f"{self.subject}/aria_log_control") else "", "")
+
+    def choose_installation(self, installed: Sequence[Installation]) -> Installation:
+        """Choose the data's own release series. A later one converts the data for good, so only `bin` selects it."""
+        if not self.shell.exists(f"{self.subject}/mysql"):
+            raise ConfigProblem(
+                f"{self.subject} is not a MySQL or MariaDB data directory: it has no directory mysql",
+                "check that its storage is mounted, or create the database with mariadb-install-db or "
+                "'mysqld --initialize'",
+            )
+        data = self._read_data_version()
+        names = ", ".join(map(str, installed))
+        if self.params.bin is not None:
+            if data.product in ("", installed[0].product) and installed[0].numbers[:2] >= data.numbers[:2]:
+                return installed[0]
+            raise ConfigProblem(f"{self.subject} was written by {data}, and bin has {names}", "correct bin")
+        fitting = [
+            installation
+            for installation in installed
+            if data.product in ("", installation.product) and data.numbers[:2] in ((), installation.numbers[:2])
+        ]
+        if not fitting:
+            raise ConfigProblem(
+                f"{self.subject} was written by {data}, but {self.shell.where} there is only {names}",
+                f"install {data}; to upgrade the data, set bin to the directory of the later version",
+            )
+        if len(set(map(release_series, fitting))) > 1:
+            raise ConfigProblem(
+                f"{self.subject} does not show which version has written it, and there are {names}",
+                "set bin to the directory of the right one",
+            )
+        return fitting[0]
+
+    def can_replace(self, standby: Installation, owner: Installation) -> bool:
+        """Before 8.0.34, MySQL refuses data that a later patch release has opened."""
+        refuses_downgrade = standby.product == "MySQL" and (8, 0) <= standby.numbers < (8, 0, 34)
+        is_too_old = refuses_downgrade and standby.numbers < owner.numbers
+        return release_series(standby) == release_series(owner) and not is_too_old
+
+    def find_client(self, installation: Installation) -> str:
+        names = ("mariadb", "mysql") if installation.product == "MariaDB" else ("mysql",)
+        places = (installation.sibling(f"{directory}/{name}") for directory in ("../bin", ".") for name in names)
+        return self.require_program(*map(posixpath.normpath, places))
+
+    def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
+        """Use no pid file, because the server writes it only after its crash recovery."""
+        return [process for process in running if process.name in self.PROGRAMS][:1]
+
+    def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
+        config = self.params.config
+        if config is None and self.shell.exists(f"{self.subject}/my.cnf"):
+            config = f"{self.subject}/my.cnf"
+        options = [] if config is None else [f"--defaults-file={config}"]
+        result = self.shell.run([setup.installation.program, *options, "--print-defaults"], setup.user)
+        if not result.ok:
+            raise explain_failure(self, "cannot read its option file", result.err)
+        pairs = (option.strip().partition("=") for option in re.split(r"\s--", result.out)[1:])
+        configured = {name.replace("_", "-"): value for name, _, value in pairs}
+        socket = self.params.socket or configured.get("socket") or f"{self.user_directory}/mysql.sock"
+        socket = posixpath.join(self.subject, socket)
+        options += [f"--datadir={self.subject}", f"--socket={socket}", f"--pid-file={self.user_directory}/mysqld.pid"]
+        if self.params.port is not None:
+            options.append(f"--port={self.params.port}")
+        log = configured.get("log-error", "")
+        if "log-error" in configured and not log:
+            # The default name would follow that of the pid file.
+            log = self.log_file
+            options.append(f"--log-error={log}")
+        if log and not posixpath.splitext(log)[1]:
+            log += ".err"
+        return {"options": options, "socket": socket, "log": log and posixpath.join(self.subject, log)}
+
+    def launch(self, setup: ServerSetup) -> int:
+        if not setup.user.uid:
+            raise ConfigProblem(
+                f"{self.title} would run as root", f"chown -R mysql {self.subject}, and do not set user to root"
+            )
+        socket = setup.settings["socket"]
+        # The server would replace the socket of another instance without a word.
+        if self.shell.exists(socket) and self.ask(setup, START_QUERY_S).kind is not ReplyKind.REFUSED:
+            raise ConfigProblem(
+                f"another server listens at {socket}, the socket of {self.title}",
+                "stop that server, or give this one its own socket and port",
+            )
+        self.shell.create_volatile_directory(posixpath.dirname(socket), setup.user)
+        self.shell.remove([socket, f"{socket}.lock", f"{self.user_directory}/mysqld.pid"], setup.user)
+        return self.run_in_background(setup, [setup.installation.program, *setup.settings["options"]])
+
+    def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
+        socket = setup.settings["socket"]
+        login = ["--no-defaults", "--protocol=socket", f"--socket={socket}", f"--user={setup.user.name}"]
+        result = self.shell.attempt([setup.settings["client"], *login, "-NBe", QUERY], setup.user, timeout_s)
+        if result.timed_out:
+            return ServerReply(ReplyKind.SILENT, "no response")
+        if result.ok:
+            return ServerReply(ReplyKind.ANSWERS, "read succeeded")
+        message = quote_line(result.last_line)
+        # A client that has asked for TLS reports the server's error inside one of its own.
+        numbers = re.findall(r"ERROR (\d+)|: (\d{4}) - ", result.err)
+        if not numbers:
+            return ServerReply(ReplyKind.NOT_READY, f"{setup.settings['client']} fails: {message}")
+        number = int("".join(numbers[-1]))
+        if number != CANNOT_CONNECT:
+            return _classify_error(number, message)
+        if self.shell.exists(socket):
+            return ServerReply(ReplyKind.REFUSED, f"the server accepts no connection: {message}")
+        return ServerReply(ReplyKind.BROKEN, f"its socket {socket} does not exist")
+
+
+def _classify_error(number: int, message: str) -> ServerReply:
+    from sundog.monitor.mysql import CAUSES
+    from sundog.monitor.parts.sql.database_check import SqlErrorKind
+
+    if number in CAUSES[SqlErrorKind.FAILURE]:
+        return ServerReply(ReplyKind.BROKEN, f"database failure: {message}")
+    if number in CAUSES[SqlErrorKind.PASSING]:
+        return ServerReply(ReplyKind.NOT_READY, f"the server reports {message}")
+    return ServerReply(ReplyKind.ANSWERS, "the server responds", f"the health check cannot log in: {message}")
+
+
+_hooks = ApplicationHooks(MySQLServer)
+start = _hooks.start
+stop = _hooks.stop
+end = _hooks.end
+has_ended = _hooks.has_ended
+probe = _hooks.probe
+second_look = _hooks.second_look
+known = _hooks.known
+preflight = _hooks.preflight
+can_die = _hooks.can_die
+newer_keys = _hooks.newer_keys
+stopped_within_s = _hooks.stopped_within_s
+in_smf = _hooks.in_smf

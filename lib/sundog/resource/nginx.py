@@ -1,0 +1,145 @@
+"""Resource type nginx: an nginx web server, given by its configuration file."""
+
+import posixpath
+import re
+from typing import Any, Collection, Iterator, Mapping, Optional
+
+from sundog.resource.parts.application.hooks import ApplicationHooks
+from sundog.resource.parts.application.server import ReplyKind, ServerReply, ServerSetup, StopStage
+from sundog.resource.parts.application.server_log import explain_failure
+from sundog.resource.parts.application.web_server import WebServer, WebServerParams, parse_address
+
+TITLE = "nginx server"
+EXAMPLE = "{type: nginx, config: /shop/web/nginx.conf}"
+IN_CONTRACT = ASKS_ALONE = True
+
+Params = WebServerParams
+
+#: The build of OmniOS keeps its temporary files here, and leaves it to its start method to create the directory.
+OMNIOS_PREFIX = "/opt/ooce/"
+OMNIOS_TEMPORARY = "/tmp/.nginx"
+_FILE_HEADER = re.compile(r"(?m)^# configuration file (.*):$")
+_TOKEN = re.compile(r"""#.*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[;{}]|(?:\$\{\w+\}|[^\s;{}])+""")
+_MAX_INCLUDE_DEPTH = 16
+
+#: The outermost block that contains a directive, or "" at the top level; and the directive's words.
+Directive = tuple[str, list[str]]
+
+
+def parse_dump(dump: str) -> list[Directive]:
+    """Return the directives in the output of `nginx -T`, with each included file in its place."""
+    parts = _FILE_HEADER.split(dump)[1:]
+    files = dict(zip(parts[::2], parts[1::2]))
+    return list(_parse_file(files, parts[0], "", 0)) if parts else []
+
+
+def _parse_file(files: Mapping[str, str], path: str, outer: str, depth: int) -> Iterator[Directive]:
+    from fnmatch import fnmatchcase
+
+    blocks = [outer] if outer else []
+    words: list[str] = []
+    for token in _TOKEN.findall(files[path]):
+        if token not in (";", "{", "}"):
+            words += [] if token.startswith("#") else [token.strip("\"'")]
+            continue
+        context = "".join(blocks[:1])
+        if token == "{":
+            blocks.append("".join(words[:1]))
+        elif token == "}":
+            blocks = blocks[:-1]
+        elif words[:1] == ["include"] and depth < _MAX_INCLUDE_DEPTH:
+            pattern = posixpath.join(posixpath.dirname(next(iter(files))), words[-1])
+            for included in (name for name in files if fnmatchcase(name, pattern)):
+                yield from _parse_file(files, included, context, depth + 1)
+        elif words[1:]:
+            yield context, words
+        words = []
+
+
+def parse_listen(argument: str) -> Optional[tuple[str, int]]:
+    if argument.startswith("unix:"):
+        return argument.removeprefix("unix:"), 0
+    return parse_address(argument) or parse_address(f"{argument}:80")
+
+
+class NginxServer(WebServer):
+    """It also has the settings `options` and `sockets`."""
+
+    TYPE = "nginx"
+    PRODUCT = "nginx"
+    PROGRAMS = ("nginx",)
+    DIRECTORIES = (
+        "/opt/ooce/nginx*/sbin",  # OmniOS
+        "/usr/sbin",  # OpenIndiana and Debian
+        "/opt/local/sbin",  # pkgsrc
+        "/usr/pkg/sbin",
+        "/usr/local/nginx/sbin",
+    )
+    VERSION_OPTION = "-v"
+    SERVICES = ("*nginx*",)
+    STOP_STAGES = (StopStage("graceful shutdown", "QUIT", 0.25), StopStage("fast shutdown", "TERM", 1.0))
+    ERROR_LINE = r"\[(emerg|crit)\]"
+
+    def is_run_by_service(self, name: str, words: Collection[str]) -> bool:
+        """The service of OpenIndiana names only the directory of nginx.conf."""
+        directory, file = posixpath.split(self.subject)
+        return super().is_run_by_service(name, words) or (file == "nginx.conf" and directory in words)
+
+    def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
+        program = setup.installation.program
+        self.create_volatile_parents(setup, self.shell.read(self.subject))
+        if program.startswith(OMNIOS_PREFIX):
+            self.shell.script('mkdir -p "$1"', OMNIOS_TEMPORARY, user=setup.user)
+        options = ["-c", self.subject, "-g", f"pid {self.own_pid_file};"]
+        is_valid, dump = self.capture(setup, [program, "-T", *options])
+        if not is_valid and '"pid" directive is duplicate' in dump:
+            options = options[:2]
+            is_valid, dump = self.capture(setup, [program, "-T", *options])
+        if not is_valid:
+            raise explain_failure(self, "refuses its configuration", dump)
+        directives = parse_dump(dump)
+        top_level = {words[0]: words[1] for context, words in directives if not context}
+        listens = [(context, words[1]) for context, words in directives if words[0] == "listen" and "quic" not in words]
+        http_listens = [argument for context, argument in listens if context == "http"]
+        if not http_listens and any(context == "http" for context, _ in directives):
+            http_listens = ["8000" if setup.user.uid else "80"]
+        log = top_level.get("error_log", "stderr")
+        return {
+            "options": options,
+            "pid_file": self._resolve(setup, top_level.get("pid", self.own_pid_file)),
+            "log": "" if log == "stderr" or ":" in log else self._resolve(setup, log),
+            "sockets": [argument.removeprefix("unix:") for _, argument in listens if argument.startswith("unix:")],
+            "addresses": self.choose_addresses(map(parse_listen, http_listens)),
+        }
+
+    def _resolve(self, setup: ServerSetup, path: str) -> str:
+        """Return an absolute path. A relative one begins at the prefix with which nginx was built."""
+        if path.startswith("/"):
+            return path
+        prefix = re.search(r"--prefix=(\S+)", self.shell.run([setup.installation.program, "-V"], setup.user).said)
+        return posixpath.join(prefix[1].strip("'") if prefix else "/usr/local/nginx", path)
+
+    def launch(self, setup: ServerSetup) -> int:
+        """nginx overwrites a stale pid file, but cannot bind a Unix socket that a crash has left."""
+        if setup.settings["sockets"]:
+            self.shell.remove(setup.settings["sockets"], setup.user)
+        return self.run_in_background(setup, [setup.installation.program, *setup.settings["options"]])
+
+    def explain_silence(self, setup: ServerSetup) -> ServerReply:
+        """A full nginx closes new connections, so silence has no harmless cause."""
+        return ServerReply(ReplyKind.SILENT, "no response")
+
+
+_hooks = ApplicationHooks(NginxServer)
+start = _hooks.start
+stop = _hooks.stop
+end = _hooks.end
+has_ended = _hooks.has_ended
+probe = _hooks.probe
+second_look = _hooks.second_look
+known = _hooks.known
+preflight = _hooks.preflight
+can_die = _hooks.can_die
+newer_keys = _hooks.newer_keys
+stopped_within_s = _hooks.stopped_within_s
+in_smf = _hooks.in_smf

@@ -1,0 +1,314 @@
+"""Resource type oracle: an Oracle Database instance, a listener, or both.
+
+All statements go through `sqlplus / as sysdba`. That needs no password, and is admitted even while Resource Manager
+holds other sessions back. Results are recognised by markers and ORA numbers, which do not depend on the language.
+"""
+
+import re
+from typing import Annotated, Any, Mapping, NamedTuple, Optional, Sequence
+
+from sundog.config.application_fields import (
+    ApplicationPath,
+    ApplicationTimeout,
+    ApplicationUser,
+    ApplicationValue,
+    StartTimeoutKey,
+    StopTimeoutKey,
+    ZoneKey,
+)
+from sundog.config.fields import LETTERS, Boolean, strangers
+from sundog.errors import ConfigProblem
+from sundog.kinds import Problem
+from sundog.resource.parts.application.hooks import ApplicationHooks
+from sundog.resource.parts.application.processes import ServerProcess, list_processes, select_in_directory, send_signal
+from sundog.resource.parts.application.server import (
+    Application,
+    Installation,
+    ReplyKind,
+    ServerReply,
+    ServerSetup,
+    StopStage,
+)
+from sundog.resource.parts.application.server_log import explain_failure, quote_line
+from sundog.resource.parts.application.shell import SH
+from sundog.system.run import CommandResult
+
+TITLE = "Oracle instance and listener"
+EXAMPLE = "{type: oracle, home: /u01/app/oracle/product/19c, sid: SHOP, listener: LISTENER}"
+IN_CONTRACT = ASKS_ALONE = True
+
+STATE_QUERY = "select 'STATE=' || status || ',' || database_role from v$instance, v$database;"
+BACKUP_QUERY = "select 'BACKUP=' || count(*) from v$backup where status = 'ACTIVE';"
+#: ps(1) of illumos shows only this much of a command line.
+SHOWN_ARGUMENTS = 79
+LISTENER_STOP_S = 20.0
+#: Passes each argument after the program to it as one line of input.
+_FEED_SQLPLUS = """program=$1; shift; printf '%s\\n' "$@" | "$program" -S -L '/ as sysdba'"""
+#: ORA-32004 only warns of an obsolete parameter.
+_ORA_ERROR = re.compile(r"ORA-(?!32004)(\d{5}).*")
+NOTHING_TO_RUN = Problem("the oracle resource has neither sid nor listener", "set one of them, or both")
+
+
+class OracleHome(ApplicationPath):
+    example = "/u01/app/oracle/product/19c"
+    is_incomplete = True
+
+
+class OracleName(ApplicationValue):
+    kind = "the name of an instance or listener"
+    example = "SHOP"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        if text[:1] not in LETTERS:
+            return "it does not begin with a letter"
+        return strangers(text, "_") or ("it is longer than 30 characters" if len(text) > 30 else "")
+
+
+class InstanceName(OracleName):
+    unique_in_zone = "instance name"
+
+
+class ListenerName(OracleName):
+    example = "LISTENER"
+    unique_in_zone = "listener name"
+
+    @property
+    def identity(self) -> str:
+        return self.upper()
+
+
+class Params(NamedTuple):
+    home: Annotated[OracleHome, "ORACLE_HOME"]
+    sid: Annotated[Optional[InstanceName], "ORACLE_SID of the instance", "no instance"] = None
+    listener: Annotated[Optional[ListenerName], "the name of the listener in listener.ora", "no listener"] = None
+    zone: ZoneKey = None
+    user: Annotated[Optional[ApplicationUser], "the user who runs them", "the owner of bin/oracle in `home`"] = None
+    end_backup: Annotated[Optional[Boolean], "end a hot backup that a crash has interrupted", "`false`"] = None
+    timeout: StartTimeoutKey = ApplicationTimeout("10m")
+    stop_timeout: StopTimeoutKey = ApplicationTimeout("10m")
+
+
+class OracleServer(Application):
+    TYPE = "oracle"
+    PRODUCT = "Oracle"
+    PROGRAMS = ("sqlplus",)
+    STOP_STAGES = (StopStage("shutdown immediate", "immediate", 0.7), StopStage("shutdown abort", "abort", 1.0))
+    ERROR_LINE = r"ORA-(?!32004)\d{5}|(TNS|SP2|LRM)-\d+"
+    REMEDIES = {
+        r"ORA-10873|ORA-01113": (
+            "if the database crashed during a hot backup, set end_backup: true; if files were restored, recover them"
+        ),
+        r"ORA-01078|LRM-00109": "correct sid, or put its parameter file into dbs below home on every node",
+        r"ORA-01031|ORA-01017": "add the user to the dba group, and allow operating system authentication in "
+        "sqlnet.ora",
+        r"ORA-27102|ORA-27125": "raise project.max-shm-memory of the user's project, or reduce the SGA",
+        r"ORA-09925": "create the directory audit_file_dest on every node",
+        r"ORA-00205|ORA-01157": "add the storage that has this file to the group",
+        r"ORA-01102": "another instance has mounted the database: stop that instance",
+        r"TNS-12542|TNS-01106": "another listener uses its address: give each its own port or address in listener.ora",
+        r"TNS-12545": "correct the host in listener.ora, or add its floating-ip resource to this resource's needs",
+        r"TNS-01151": "correct listener, or define that name in listener.ora on every node",
+    }
+
+    @property
+    def subject(self) -> str:
+        return " and ".join(self._parts)
+
+    @property
+    def _parts(self) -> list[str]:
+        names = {"instance": self.params.sid, "listener": self.params.listener}
+        return [f"{part} {name}" for part, name in names.items() if name is not None]
+
+    @property
+    def _home(self) -> str:
+        return str(self.params.home.identity)
+
+    @property
+    def owned_path(self) -> str:
+        return f"{self._home}/bin/oracle"
+
+    @property
+    def working_directory(self) -> str:
+        return "/"
+
+    @property
+    def program_directory(self) -> str:
+        return f"{self._home}/bin"
+
+    # ---- programs
+
+    def _with_environment(self, *argv: str) -> list[str]:
+        """Return a command with Oracle's variables. Those of a login profile could lead to another database."""
+        variables = [
+            f"ORACLE_HOME={self._home}",
+            f"LD_LIBRARY_PATH={self._home}/lib",
+            f"ORACLE_SID={self.params.sid or ''}",
+        ]
+        return [SH, "-c", 'unset TWO_TASK ORACLE_PATH SQLPATH; exec env "$@"', "sh", *variables, *argv]
+
+    def _sqlplus(self, *statements: str) -> list[str]:
+        lines = ("set heading off feedback off pagesize 0", *statements, "exit")
+        return self._with_environment(SH, "-c", _FEED_SQLPLUS, "sh", f"{self._home}/bin/sqlplus", *lines)
+
+    def _lsnrctl(self, setup: ServerSetup, command: str, timeout_s: float) -> CommandResult:
+        argv = self._with_environment(f"{self._home}/bin/lsnrctl", command, self.params.listener)
+        return self.shell.attempt(argv, setup.user, timeout_s)
+
+    def version_command(self, program: str) -> list[str]:
+        return self._with_environment(program, "-V")
+
+    def parse_version(self, program: str, output: str) -> Optional[Installation]:
+        """Since 18c, a second line has the release update."""
+        versions = re.findall(r"\d+(?:\.\d+){4}", output)
+        return Installation(program, self.PRODUCT, versions[-1]) if versions else None
+
+    def can_replace(self, standby: Installation, owner: Installation) -> bool:
+        """A release update changes the data dictionary too, so the versions must be equal."""
+        return standby.numbers[:4] == owner.numbers[:4]
+
+    def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
+        if not self._parts:
+            raise ConfigProblem(*NOTHING_TO_RUN)
+        return {}
+
+    # ---- processes
+
+    def _is_of_instance(self, process: ServerProcess, role: str = r"\w{4}") -> bool:
+        """Recognise a background process with this role, or with any role a process that serves a client too."""
+        name = "".join(process.arguments.split()[:1])
+        sid = self.params.sid
+        is_background = sid is not None and re.fullmatch(f"ora_{role}_{sid}", name) is not None
+        return is_background or (sid is not None and role != "pmon" and name == f"oracle{sid}")
+
+    def _is_listener(self, process: ServerProcess) -> bool:
+        expected = f"{self._home}/bin/tnslsnr {self.params.listener} ".lower()[:SHOWN_ARGUMENTS]
+        return self.params.listener is not None and f"{process.arguments} ".lower().startswith(expected)
+
+    def select_processes(self, everything: Sequence[ServerProcess]) -> list[ServerProcess]:
+        """The root directory excludes an instance of the same name in another zone."""
+        named = [process for process in everything if self._is_of_instance(process) or self._is_listener(process)]
+        return select_in_directory(self.shell, named, "root", "/")
+
+    def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
+        pmon = [process for process in running if self._is_of_instance(process, "pmon")]
+        main = pmon[:1] + list(filter(self._is_listener, running))[:1]
+        return main if len(main) == len(self._parts) else []
+
+    def is_orphaned(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> bool:
+        """An instance that has only lost its listener needs its full time to shut down."""
+        return not any(self._is_of_instance(process, "pmon") or self._is_listener(process) for process in running)
+
+    # ---- start
+
+    def launch(self, setup: ServerSetup) -> int:
+        """Start the listener first, so that the instance registers with it at once."""
+        timeout_s = self.params.timeout.seconds * self.shell.host.stretch
+        if self.params.listener is not None:
+            result = self._lsnrctl(setup, "start", timeout_s)
+            if not result.ok:
+                raise explain_failure(self, "cannot start the listener", result.said)
+        if self.params.sid is None:
+            return 0
+        # FORCE removes the shared memory of a crashed instance, which would cause ORA-01081.
+        result = self.shell.attempt(
+            self._sqlplus("startup force mount", STATE_QUERY, BACKUP_QUERY), setup.user, timeout_s
+        )
+        state = re.search(r"STATE=MOUNTED,(.*)", result.out)
+        if state is None:
+            problem = (
+                f"has not mounted the database within {timeout_s:g} s"
+                if result.timed_out
+                else "cannot mount the database"
+            )
+            raise explain_failure(self, problem, result.said, "its alert log")
+        if state[1].strip() != "PRIMARY":
+            return 0  # opening a Data Guard standby needs a licence of its own
+        ends_backup = self.params.end_backup == "true" and re.search(r"BACKUP=[1-9]", result.out)
+        statements = ["alter database end backup;"] if ends_backup else []
+        # Crash recovery happens during the open, and may take hours.
+        return self.run_in_background(setup, self._sqlplus(*statements, "alter database open;"))
+
+    def has_start_ended(self, running: Sequence[ServerProcess], launched: int) -> bool:
+        return all(process.pid != launched for process in running) if launched else not self.find_main(running, None)
+
+    # ---- health check
+
+    def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
+        reply = ServerReply(ReplyKind.ANSWERS, "the listener responds")
+        if self.params.listener is not None:
+            result = self._lsnrctl(setup, "status", timeout_s)
+            if result.timed_out:
+                return ServerReply(ReplyKind.SILENT, "no response")
+            if not result.ok:
+                error = re.search(r"TNS-\d+.*", result.said)
+                return ServerReply(
+                    ReplyKind.REFUSED, f"lsnrctl reports {quote_line(error[0] if error else result.last_line)}"
+                )
+            timeout_s = max(timeout_s - result.took_s, 1.0)
+        return reply if self.params.sid is None else self._ask_instance(setup, timeout_s)
+
+    def _ask_instance(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
+        from sundog.monitor.oracle import CAUSES
+        from sundog.monitor.parts.sql.database_check import SqlErrorKind
+
+        result = self.shell.attempt(self._sqlplus(STATE_QUERY), setup.user, timeout_s)
+        if result.timed_out:
+            return ServerReply(ReplyKind.SILENT, "no response")
+        state = re.search(r"(?m)^STATE=([A-Z ]+),([A-Z ]*[A-Z])", result.out)
+        if state is not None:
+            is_ready = state[1] == "OPEN" or state[2] != "PRIMARY"
+            text = f"the database is {state[1].lower()}, in the role {state[2].lower()}"
+            return ServerReply(ReplyKind.ANSWERS if is_ready else ReplyKind.NOT_READY, text)
+        error = _ORA_ERROR.search(result.said)
+        number = int(error[1]) if error else 0
+        message = quote_line(error[0] if error else result.last_line)
+        if number in CAUSES[SqlErrorKind.FAILURE]:
+            return ServerReply(ReplyKind.BROKEN, f"database failure: {message}")
+        if number in CAUSES[SqlErrorKind.FULL]:
+            return ServerReply(ReplyKind.ANSWERS, "the instance responds", f"the health check cannot log in: {message}")
+        return ServerReply(ReplyKind.NOT_READY, f"sqlplus reports {message}")
+
+    # ---- stop
+
+    def request_stop(
+        self, stage: StopStage, running: Sequence[ServerProcess], setup: Optional[ServerSetup], timeout_s: float
+    ) -> bool:
+        """Stop the listener first, so that no new client delays the shutdown."""
+        if setup is None:
+            from sundog.resource.parts.application.discovery import discover_setup
+
+            setup = discover_setup(self)
+        if any(map(self._is_listener, running)):
+            result = self._lsnrctl(setup, "stop", min(LISTENER_STOP_S, timeout_s / 2))
+            timeout_s -= result.took_s
+            if not result.ok:
+                send_signal(
+                    self.shell,
+                    "KILL",
+                    list(filter(self._is_listener, self.select_processes(list_processes(self.shell)))),
+                )
+        if not any(map(self._is_of_instance, running)):
+            return True
+        result = self.shell.attempt(self._sqlplus(f"shutdown {stage.request}"), setup.user, max(timeout_s, 1.0))
+        # A database that was not open or not mounted reports that, and shuts down all the same.
+        return result.ok and set(_ORA_ERROR.findall(result.said)) <= {"01109", "01507"}
+
+
+def lacks(params: Params, files: Mapping[str, str]) -> list[Problem]:
+    return [NOTHING_TO_RUN] if params.sid is None and params.listener is None else []
+
+
+_hooks = ApplicationHooks(OracleServer)
+start = _hooks.start
+stop = _hooks.stop
+end = _hooks.end
+has_ended = _hooks.has_ended
+probe = _hooks.probe
+second_look = _hooks.second_look
+known = _hooks.known
+preflight = _hooks.preflight
+can_die = _hooks.can_die
+newer_keys = _hooks.newer_keys
+stopped_within_s = _hooks.stopped_within_s
+in_smf = _hooks.in_smf

@@ -1,0 +1,103 @@
+"""Finds the user and the programs of a server, and saves the result for its health checks."""
+
+import json
+from typing import Optional
+
+from sundog.errors import ConfigProblem
+from sundog.resource.parts.application.server import Application, Installation, ServerSetup
+from sundog.resource.parts.application.shell import ServerAccount
+
+#: Prints the programs that match the patterns, each only once although links may lead to it.
+_FIND_BY_PATTERN = (
+    'seen=; for f in $*; do [ -f "$f" ] && [ -x "$f" ] || continue; '
+    'for g in $seen; do [ "$f" -ef "$g" ] && continue 2; done; seen="$seen $f"; echo "$f"; done; :'
+)
+_FIND_FIRST = 'for f; do [ -f "$f" ] && [ -x "$f" ] && echo "$f" && break; done; :'
+_CREATE_FILES = (
+    'umask 77; owner=$1; mkdir -p "$2" "$3" && chmod 755 "$2" "$3" && shift 2 && touch "$2" "$3" && chown "$owner" "$@"'
+)
+
+
+def discover_setup(server: Application) -> ServerSetup:
+    """Find out how to run the server, and create its log file and run directory. Raises SundogError."""
+    user = find_user(server)
+    server.shell.require(
+        _CREATE_FILES,
+        f"{user.uid}:{user.gid}",
+        server.run_directory,
+        server.user_directory,
+        server.scratch_file,
+        server.log_file,
+    )
+    setup = ServerSetup(user, server.choose_installation(list_installations(server, user)))
+    return setup._replace(settings={"client": server.find_client(setup.installation), **server.read_settings(setup)})
+
+
+def find_user(server: Application) -> ServerAccount:
+    shell = server.shell
+    status = shell.read_owner_and_size(server.owned_path)
+    if status is None:
+        raise ConfigProblem(
+            f"{server.owned_path} does not exist {shell.where}",
+            "correct the path, or add the storage that has it to the group",
+        )
+    name = server.params.user
+    user = shell.find_account(name or str(status[0]))
+    if user is not None:
+        return user
+    if name is not None:
+        raise ConfigProblem(f"there is no user {name} {shell.where}", "create the user, or correct the name")
+    raise ConfigProblem(
+        f"{server.owned_path} belongs to user ID {status[0]}, which does not exist {shell.where}",
+        f"give the server's user the same ID on every node: usermod -u {status[0]} USER",
+    )
+
+
+def find_programs(server: Application) -> list[str]:
+    """Return the installed server programs. Raises ConfigProblem if there is none."""
+    directory = server.program_directory
+    if directory is not None:
+        output = server.shell.require(_FIND_FIRST, *(f"{directory}/{name}" for name in server.PROGRAMS))
+        problem = f"there is no {directory}/{server.PROGRAMS[0]} {server.shell.where}"
+        remedy = f"install {server.PRODUCT} there, or correct the path"
+    else:
+        patterns = [f"{pattern}/{name}" for pattern in server.DIRECTORIES for name in server.PROGRAMS]
+        output = server.shell.require(_FIND_BY_PATTERN, *patterns)
+        problem = f"{server.PRODUCT} is not installed {server.shell.where}"
+        remedy = f"install its package, or set bin to the directory that has {server.PROGRAMS[0]}"
+    if not output:
+        raise ConfigProblem(problem, remedy)
+    return output.splitlines()
+
+
+def list_installations(server: Application, user: ServerAccount) -> list[Installation]:
+    """Return the installations, newest first. Root does not run the programs, because `user` may own them."""
+    results = {program: server.shell.run(server.version_command(program), user) for program in find_programs(server)}
+    parsed = (server.parse_version(program, result.said) for program, result in results.items() if result.ok)
+    installed = sorted(filter(None, parsed), key=lambda installation: installation.numbers, reverse=True)
+    if not installed:
+        program, result = next(iter(results.items()))
+        raise ConfigProblem(
+            f"{program} does not report its version to user {user.name} {server.shell.where}",
+            "check that this user may run it, and that its libraries are installed",
+            result.last_line or None,
+        )
+    return installed
+
+
+def save_setup(server: Application, setup: ServerSetup) -> None:
+    script = 'umask 22; printf %s "$2" >"$1.new" && mv -f "$1.new" "$1"'
+    server.shell.require(script, _setup_file(server), json.dumps(setup))
+
+
+def load_setup(server: Application) -> Optional[ServerSetup]:
+    """Return the setup of the last start since the boot, or None if there was none."""
+    try:
+        user, installation, settings = json.loads(server.shell.read(_setup_file(server)))
+        return ServerSetup(ServerAccount(*user), Installation(*installation), dict(settings))
+    except (ValueError, TypeError):
+        return None
+
+
+def _setup_file(server: Application) -> str:
+    return f"{server.run_directory}/setup"

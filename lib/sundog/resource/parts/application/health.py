@@ -1,0 +1,44 @@
+"""Checks a server by its processes and by one request.
+
+Any reply shows that the server is alive, even a refusal. Silence gives an unknown result, because a slow server is
+silent too. After three unknown results monitord takes a second look, which waits longer and then counts silence as a
+hang. A server that says that it is starting or recovering never fails a check.
+"""
+
+import time
+
+from sundog.kinds import Condition, State
+from sundog.resource.parts.application import discovery
+from sundog.resource.parts.application.processes import ProcessTracker
+from sundog.resource.parts.application.server import Application, ReplyKind
+
+RETRY_PAUSE_S = 1.0
+SHORTEST_QUERY_S = 0.5
+_NO_REPLY = (ReplyKind.SILENT, ReplyKind.REFUSED)
+_CONDITIONS = {ReplyKind.ANSWERS: Condition.ONLINE, ReplyKind.BROKEN: Condition.FAILED}
+
+
+def check_server(server: Application, timeout_s: float, is_second_look: bool) -> State:
+    deadline = time.monotonic() + timeout_s
+    hang = Condition.FAILED if is_second_look else Condition.UNKNOWN
+    running = ProcessTracker(server.shell, server.select_processes).list_current()
+    if not running:
+        return State(Condition.OFFLINE, f"{server.title} is not running")
+    setup = discovery.load_setup(server) or discovery.discover_setup(server)
+    main = server.find_main(running, setup)
+    if not main:
+        return State(Condition.FAILED, f"{server.title} has lost its main process")
+    workers = [process for process in running if process not in main]
+    stopped = [process for process in main if process.is_stopped]
+    if not stopped and all(process.is_stopped for process in workers):
+        stopped = workers
+    if stopped:
+        return State(hang, f"process {stopped[0].pid} of {server.title} is stopped, by a signal or a debugger")
+    reply = server.ask(setup, max(deadline - time.monotonic(), SHORTEST_QUERY_S))
+    while is_second_look and reply.kind in _NO_REPLY and time.monotonic() + 2 * RETRY_PAUSE_S < deadline:
+        time.sleep(RETRY_PAUSE_S)
+        reply = server.ask(setup, deadline - time.monotonic())
+    if reply.kind is ReplyKind.SILENT:
+        return State(hang, f"{server.title} did not respond within {timeout_s:g} s")
+    condition = hang if reply.kind is ReplyKind.REFUSED else _CONDITIONS.get(reply.kind, Condition.UNKNOWN)
+    return State(condition, reply.text, warning=reply.warning)

@@ -1,0 +1,87 @@
+"""The hooks of a resource type (resource/__init__.py) for a subclass of `Application`.
+
+Each hook imports the module that does its work, because reading a configuration or running one method needs few of
+them.
+"""
+
+from math import ceil
+from typing import Any, Mapping
+
+from sundog.kinds import Permit, Problem, State
+from sundog.resource.parts.application.server import Application
+from sundog.resource.parts.application.shell import COMMAND_TIMEOUT_S, ServerShell
+from sundog.solaris.host import Host
+
+#: The time that a method needs besides its timeouts, for SIGKILL and for its own commands.
+METHOD_MARGIN_S = 60
+
+
+class ApplicationHooks:
+    def __init__(self, application: type[Application]) -> None:
+        self._application = application
+
+    def _server(self, host: Host, params: Any, timeout_s: float = COMMAND_TIMEOUT_S) -> Application:
+        return self._application(ServerShell(host, params.zone or "", timeout_s), params)
+
+    def start(self, host: Host, params: Any, permit: Permit) -> None:
+        from sundog.resource.parts.application.start import start_server
+
+        start_server(self._server(host, params))
+
+    def stop(self, host: Host, params: Any) -> None:
+        from sundog.resource.parts.application import supervisor
+
+        self.end(host, params, supervisor.current_unit())
+
+    def end(self, host: Host, params: Any, fmri: str) -> None:
+        from sundog.resource.parts.application import supervisor
+        from sundog.resource.parts.application.stop import stop_server
+
+        try:
+            stop_server(self._server(host, params))
+        finally:
+            supervisor.kill_remaining(host, fmri)
+
+    def has_ended(self, host: Host, params: Any) -> bool:
+        from sundog.resource.parts.application import supervisor
+
+        return self.can_die(params) and not supervisor.has_processes(host, supervisor.current_unit())
+
+    def probe(self, host: Host, params: Any) -> State:
+        from sundog.resource.parts.application.health import check_server
+
+        return check_server(self._server(host.uncached(), params, host.check_timeout_s), host.check_timeout_s, False)
+
+    def second_look(self, host: Host, params: Any) -> State:
+        from sundog.monitor import PATIENT
+        from sundog.resource.parts.application.health import check_server
+
+        timeout_s = PATIENT * host.check_timeout_s
+        return check_server(self._server(host.uncached(), params, timeout_s), timeout_s, True)
+
+    def known(self, host: Host, params: Any) -> dict[str, str]:
+        from sundog.resource.parts.application.standby import describe_requirements
+
+        return describe_requirements(self._server(host.uncached(), params))
+
+    def preflight(self, host: Host, params: Any, known: Mapping[str, str] = {}) -> list[Problem]:
+        from sundog.resource.parts.application.standby import check_standby
+
+        return check_standby(self._server(host, params), known)
+
+    def can_die(self, params: Any) -> bool:
+        return params.zone is None
+
+    def newer_keys(self, params: Any) -> list[str]:
+        return [f"type: {self._application.TYPE}"]
+
+    def stopped_within_s(self, params: Any) -> int:
+        return int(ceil(params.stop_timeout.seconds)) + METHOD_MARGIN_S
+
+    def in_smf(self, params: Any) -> Mapping[str, Mapping[str, str]]:
+        from sundog.resource.parts.application import supervisor
+        from sundog.resource.parts.application.start import LONGEST_START_S
+
+        stop_s = self.stopped_within_s(params)
+        # A start may first stop a server that it finds, and stops its own after a failure.
+        return supervisor.unit_properties(params.zone or "", LONGEST_START_S + 2 * stop_s, stop_s)

@@ -1,0 +1,216 @@
+"""The base class in which an application type states the facts about its server."""
+
+import posixpath
+import re
+import zlib
+from abc import ABC, abstractmethod
+from enum import Enum, auto
+from typing import Any, ClassVar, Collection, Mapping, NamedTuple, Optional, Sequence
+
+from sundog.errors import ConfigProblem
+from sundog.resource.parts.application import processes
+from sundog.resource.parts.application.processes import ServerProcess
+from sundog.resource.parts.application.shell import ServerAccount, ServerShell
+
+RUN_DIRECTORY = "/var/run"
+LOG_DIRECTORY = "/var/log"
+#: The timeout of each question to a server that is starting.
+START_QUERY_S = 5.0
+
+
+class Installation(NamedTuple):
+    """An installed server program."""
+
+    program: str
+    product: str
+    version: str
+
+    @property
+    def numbers(self) -> tuple[int, ...]:
+        return tuple(int(number) for number in re.findall(r"\d+", self.version))
+
+    def sibling(self, name: str) -> str:
+        return posixpath.join(posixpath.dirname(self.program), name)
+
+    def __str__(self) -> str:
+        return f"{self.product} {self.version}".strip()
+
+
+class ServerSetup(NamedTuple):
+    """What a start has found out about a server. It is saved, so that health checks need not repeat the search."""
+
+    user: ServerAccount
+    installation: Installation
+    settings: Mapping[str, Any] = {}  # the type's own values, which JSON can store
+
+
+class ReplyKind(Enum):
+    ANSWERS = auto()  # also with a refusal, such as "too many connections"
+    NOT_READY = auto()  # it is starting, recovering or overloaded, and a restart would not help
+    SILENT = auto()  # no reply in time
+    REFUSED = auto()  # the socket accepts no connection, as when its queue is full
+    BROKEN = auto()
+
+
+class ServerReply(NamedTuple):
+    kind: ReplyKind
+    text: str
+    warning: str = ""
+
+
+class StopStage(NamedTuple):
+    """One way to stop a server. It is given up when the fraction `until` of `stop_timeout` has passed."""
+
+    name: str
+    request: str  # a signal's name, unless the type overrides `request_stop`
+    until: float
+
+
+class Application(ABC):
+    """One server, as the parameters of a resource describe it. Methods may raise SundogError."""
+
+    TYPE: ClassVar[str]
+    PRODUCT: ClassVar[str]
+    #: The names of the server program, and shell patterns for the directories in which packages install it.
+    PROGRAMS: ClassVar[tuple[str, ...]]
+    DIRECTORIES: ClassVar[tuple[str, ...]] = ()
+    VERSION_OPTION: ClassVar[str] = "--version"
+    #: Patterns for the names of the host's own services that may run the same server.
+    SERVICES: ClassVar[tuple[str, ...]] = ()
+    STOP_STAGES: ClassVar[tuple[StopStage, ...]]
+    #: A regular expression for the server's error messages, and the remedies for some of them.
+    ERROR_LINE: ClassVar[str]
+    REMEDIES: ClassVar[Mapping[str, str]] = {}
+
+    def __init__(self, shell: ServerShell, params: Any) -> None:
+        self.shell = shell
+        self.params = params
+        words = re.sub(r"[^A-Za-z0-9]+", "-", self.subject)[-24:].strip("-")
+        self.name = f"{self.TYPE}-{words}-{zlib.crc32(self.subject.encode()):08x}"
+        self.run_directory = f"{RUN_DIRECTORY}/sundog-{self.name}"
+        #: The server's user may write to this directory and these files, but not to `run_directory`.
+        self.user_directory = f"{self.run_directory}/server"
+        self.scratch_file = f"{self.run_directory}/output"
+        self.log_file = f"{LOG_DIRECTORY}/sundog-{self.name}.log"
+
+    # ---- identity
+
+    @property
+    @abstractmethod
+    def subject(self) -> str:
+        """The path or name that distinguishes this server from others of its type."""
+
+    @property
+    def title(self) -> str:
+        return f"{self.PRODUCT} ({self.subject})"
+
+    @property
+    def owned_path(self) -> str:
+        """The file or directory whose owner runs the server."""
+        return self.subject
+
+    @property
+    def working_directory(self) -> str:
+        return self.subject
+
+    @property
+    def program_directory(self) -> Optional[str]:
+        """The directory of the programs, if the configuration names it."""
+        return None if self.params.bin is None else str(self.params.bin.identity)
+
+    def is_run_by_service(self, name: str, words: Collection[str]) -> bool:
+        """Return whether a service of the host runs this server, given the words of all its properties."""
+        return self.subject in words
+
+    # ---- programs
+
+    def version_command(self, program: str) -> list[str]:
+        return [program, self.VERSION_OPTION]
+
+    @abstractmethod
+    def parse_version(self, program: str, output: str) -> Optional[Installation]:
+        """Return the installation that printed `output`, or None if the output has no version."""
+
+    def choose_installation(self, installed: Sequence[Installation]) -> Installation:
+        """Choose among the installations, which are sorted with the newest first. Raises ConfigProblem."""
+        return installed[0]
+
+    @abstractmethod
+    def can_replace(self, standby: Installation, owner: Installation) -> bool:
+        """Return whether a standby's version can take over from the owner's."""
+
+    def find_client(self, installation: Installation) -> str:
+        """Return the program that the health check runs, or "" if it needs none. Raises ConfigProblem."""
+        return ""
+
+    def require_program(self, *candidates: str) -> str:
+        found = next((path for path in candidates if self.shell.exists(path)), None)
+        if found is None:
+            raise ConfigProblem(
+                f"there is no {candidates[0]} {self.shell.where}, which the health check needs",
+                f"install the client package of {self.PRODUCT}",
+            )
+        return found
+
+    # ---- processes
+
+    def select_processes(self, everything: Sequence[ServerProcess]) -> list[ServerProcess]:
+        names = {name[: processes.NAME_LENGTH] for name in self.PROGRAMS}
+        candidates = [process for process in everything if process.name in names]
+        return processes.select_in_directory(self.shell, candidates, "cwd", self.working_directory)
+
+    @abstractmethod
+    def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
+        """Return the processes without which the server does not work, or nothing if one of them is missing."""
+
+    def is_orphaned(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> bool:
+        """Return whether only workers are left, which cannot shut the server down cleanly."""
+        return not self.find_main(running, setup)
+
+    def named_in_pid_file(self, running: Sequence[ServerProcess], path: str) -> list[ServerProcess]:
+        first_word = self.shell.read(path).split()[:1]
+        return [process for process in running if [str(process.pid)] == first_word]
+
+    # ---- start, health check and stop
+
+    @abstractmethod
+    def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
+        """Read from the server's configuration what the other methods need, such as its socket."""
+
+    @abstractmethod
+    def launch(self, setup: ServerSetup) -> int:
+        """Remove the files of a crashed server, and return `run_in_background`. No process of the server exists."""
+
+    def run_in_background(self, setup: ServerSetup, argv: Sequence[str]) -> int:
+        """Start a command with its output in the log file, and return its pid."""
+        script = 'cd "$1" || exit; log=$2; shift 2; "$@" >>"$log" 2>&1 </dev/null & echo $! '
+        return int(
+            self.shell.require(script, self.working_directory, self.log_file, *argv, user=setup.user).split()[-1]
+        )
+
+    def finish_start(self, setup: ServerSetup, running: Sequence[ServerProcess]) -> Optional[ServerSetup]:
+        """Return the final setup if the server serves clients, or None if it is still starting."""
+        is_ready = self.find_main(running, setup) and self.ask(setup, START_QUERY_S).kind is ReplyKind.ANSWERS
+        return setup if is_ready else None
+
+    def has_start_ended(self, running: Sequence[ServerProcess], launched: int) -> bool:
+        """Return whether waiting for a server that is not ready has become pointless."""
+        return not running
+
+    def list_logs(self, setup: ServerSetup) -> list[str]:
+        """Return the files besides `log_file` in which the server may report errors."""
+        return [setup.settings["log"]] if setup.settings.get("log") else []
+
+    @abstractmethod
+    def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
+        """Send the server a request that needs no password."""
+
+    def request_stop(
+        self, stage: StopStage, running: Sequence[ServerProcess], setup: Optional[ServerSetup], timeout_s: float
+    ) -> bool:
+        """Ask the server to stop. Return False if this stage cannot work, so that nobody waits for it."""
+        main = self.find_main(running, setup)
+        if not main and stage != self.STOP_STAGES[-1]:
+            return False
+        processes.send_signal(self.shell, stage.request, main or running)
+        return True

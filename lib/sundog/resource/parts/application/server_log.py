@@ -1,0 +1,72 @@
+"""Reads what a server has logged during its start, and turns it into an error with a remedy."""
+
+import re
+from typing import Mapping
+
+from sundog.errors import SundogError
+from sundog.resource.parts.application.server import Application, ServerSetup
+from sundog.text import clean
+
+#: This much of each log is searched. More of a user's command is not kept (ServerShell.attempt).
+READ_BYTES = 4000
+MAX_QUOTE_LENGTH = 200
+#: Remedies for the errors of the operating system, which all servers report in the same words.
+COMMON_REMEDIES = {
+    r"(?i)address already in use": "another server uses its port: stop that server, or give each its own port "
+    "or address",
+    r"(?i)can(not|'t) assign requested address": "add the floating-ip resource of that address to this "
+    "resource's needs",
+    r"(?i)permission denied.*bind|bind.*permission denied": (
+        "allow its user to use ports below 1024: usermod -K defaultpriv=basic,net_privaddr USER"
+    ),
+    r"(?i)shmget|semget|shared memory|cannot allocate memory|not enough space": (
+        "raise the limits of its user's project (projmod), or lower the server's memory settings"
+    ),
+    r"(?i)no space left|quota exceeded": "free some space on its storage",
+    r"(?i)permission denied": "correct the owner and mode of that file, and give the user the same ID on every node",
+}
+#: The time, process ID and similar fields in front of a message.
+_PREFIX = re.compile(
+    r"^(?:\d{4}[-/]\d\d[-/]\d\d[ T]+[\d:.]+\S* (?:[A-Z]{2,5} (?=\[))?(?:\[?\d+\]? )?|\[\w{3} \w{3} [^]]*\] )"
+)
+
+
+class ServerStartFailed(SundogError):
+    """A server has exited or stalled during its start."""
+
+
+def read_sizes(server: Application, setup: ServerSetup) -> dict[str, int]:
+    statuses = {path: server.shell.read_owner_and_size(path) for path in (server.log_file, *server.list_logs(setup))}
+    return {path: status[1] for path, status in statuses.items() if status is not None}
+
+
+def read_since(server: Application, setup: ServerSetup, before: Mapping[str, int]) -> str:
+    """Return the end of what was logged since `read_sizes`. The server's user reads it, because it will be quoted."""
+    texts = []
+    for path, size in read_sizes(server, setup).items():
+        added = size - before.get(path, 0)
+        if added:
+            count = min(added if added > 0 else size, READ_BYTES)
+            texts.append(server.shell.read_end(path, count, setup.user))
+    return "\n".join(texts)
+
+
+def explain_failure(server: Application, problem: str, output: str, log: str = "") -> ServerStartFailed:
+    """Return an error that quotes the most telling line of `output`. `log` is the file that has the rest."""
+    lines = [line for line in output.splitlines() if line.strip()]
+    errors = [index for index, line in enumerate(lines) if re.search(server.ERROR_LINE, line)]
+    fallback = f"see {log} {server.shell.where}" if log else "correct the server's configuration"
+    for pattern, remedy in {**server.REMEDIES, **COMMON_REMEDIES}.items():
+        for index in errors:
+            if re.search(pattern, lines[index]):
+                return ServerStartFailed(f"{server.title} {problem}: {quote_line(lines[index])}", remedy)
+    if not lines:
+        return ServerStartFailed(f"{server.title} {problem}, and has logged nothing", fallback)
+    chosen = errors[0] if errors else len(lines) - 1
+    # A line that ends with a colon is continued, as in Apache's "Syntax error on line 3 of httpd.conf:".
+    count = 2 if lines[chosen].rstrip().endswith(":") else 1
+    return ServerStartFailed(f"{server.title} {problem}: {quote_line(' '.join(lines[chosen:][:count]))}", fallback)
+
+
+def quote_line(line: str) -> str:
+    return f"'{clean(_PREFIX.sub('', line), MAX_QUOTE_LENGTH)}'"

@@ -1,0 +1,132 @@
+"""Runs commands and handles files where an application runs: in the global zone, or in a zone through zlogin(1).
+
+Files are handled by commands too. A zone's symbolic links then never lead into the global zone, and storage that hangs
+causes a timeout instead of a blocked thread. Scripts are one line each, because a user's login shell may be csh.
+"""
+
+import posixpath
+import re
+from typing import NamedTuple, Optional, Sequence
+
+from sundog.errors import ConfigProblem
+from sundog.solaris.host import Host
+from sundog.system.run import CommandFailed, CommandResult
+
+SH = "/bin/sh"
+COMMAND_TIMEOUT_S = 60.0
+#: su(8), which `zlogin -l` uses, runs a command through the user's login shell. These shells run nothing.
+NO_LOGIN_SHELLS = ("false", "true", "nologin")
+#: Takes a user ID, a group ID and a command. A zone has no other standard program that changes the user.
+_SWITCH_USER = (
+    "use POSIX; ($u, $g) = splice @ARGV, 0, 2; POSIX::setgid($g); $) = qq($g $g); POSIX::setuid($u); "
+    "$> == $u and $< == $u or die qq(cannot become user $u); exec @ARGV; die qq(cannot run $ARGV[0])"
+)
+#: Directories below these are gone after a boot.
+_VOLATILE = re.compile(r"(?:/var/run|/run|/system/volatile)/\w[^/]*")
+
+
+class ServerAccount(NamedTuple):
+    """The user that a server runs as."""
+
+    name: str
+    uid: int
+    gid: int
+    shell: str
+
+
+class ServerShell:
+    """The host, or one of its zones. Methods raise SundogError if a command cannot be run or times out."""
+
+    def __init__(self, host: Host, zone: str = "", timeout_s: float = COMMAND_TIMEOUT_S) -> None:
+        self.host = host
+        self.zone = zone
+        self.timeout_s = timeout_s * host.stretch
+
+    @property
+    def where(self) -> str:
+        return f"in zone {self.zone}" if self.zone else "on this host"
+
+    def for_operator(self, command: str) -> str:
+        """Return a command as an operator types it in the global zone."""
+        return f"zlogin {self.zone} {command}" if self.zone else command
+
+    def attempt(self, argv: Sequence[str], user: Optional[ServerAccount], timeout_s: float) -> CommandResult:
+        """Run a command as `user` or root, and return its result even after a timeout.
+
+        Of a user's command, only the first 4 KiB of output are certain to be kept.
+        """
+        account = user if user is not None and user.uid else None
+        if self.zone:
+            return self._run_in_zone(argv, account, timeout_s)
+        if account is None:
+            return self.host.run(argv, timeout_s=timeout_s / self.host.stretch)
+        import pwd
+
+        try:
+            entry = pwd.getpwnam(account.name)
+        except KeyError:
+            raise ConfigProblem(f"there is no user {account.name} on this host", "create the user again") from None
+        return self.host.run_as(entry, argv, timeout_s=timeout_s)
+
+    def _run_in_zone(self, argv: Sequence[str], user: Optional[ServerAccount], timeout_s: float) -> CommandResult:
+        from sundog.monitor.parts import zone_shell
+
+        if user is not None and posixpath.basename(user.shell) in NO_LOGIN_SHELLS:
+            argv = ["perl", "-e", _SWITCH_USER, str(user.uid), str(user.gid), *argv]
+            user = None
+        zlogin, *arguments = zone_shell.build_command(self.zone, user.name if user else "", argv, timeout_s)
+        # The failsafe login does without PAM, and writes nothing to the zone's su log.
+        options = [] if user else ["-S"]
+        result = self.host.run([zlogin, *options, *arguments], timeout_s=timeout_s / self.host.stretch)
+        if result.rc == 1 and result.err.startswith("zlogin:"):
+            raise CommandFailed(result._replace(argv=(zlogin, self.zone, argv[0])), "zoneadm list -cv")
+        return zone_shell.decode_result(result, timeout_s)._replace(argv=tuple(argv))
+
+    def run(self, argv: Sequence[str], user: Optional[ServerAccount] = None) -> CommandResult:
+        result = self.attempt(argv, user, self.timeout_s)
+        if result.timed_out:
+            raise CommandFailed(result, f"check the load and the storage {self.where}")
+        return result
+
+    def script(self, text: str, *arguments: str, user: Optional[ServerAccount] = None) -> CommandResult:
+        return self.run([SH, "-c", text, "sh", *arguments], user)
+
+    def require(self, text: str, *arguments: str, user: Optional[ServerAccount] = None) -> str:
+        """Run a script that must succeed, and return its output."""
+        result = self.script(text, *arguments, user=user)
+        if not result.ok:
+            raise CommandFailed(result, f"check the permissions and the free space {self.where}")
+        return result.out
+
+    def read(self, *paths: str) -> str:
+        """Return the text of the regular files among `paths`. Root reads them, so the text must never be quoted."""
+        return self.script('for f; do [ -f "$f" ] && cat "$f"; done', *paths).out
+
+    def read_end(self, path: str, count: int, user: Optional[ServerAccount] = None) -> str:
+        """Return the last `count` bytes of a file. The default tail(1) of Solaris has only the second syntax."""
+        return self.script('[ -f "$1" ] && { tail -c $2 "$1" || tail -$2c "$1"; }', path, str(count), user=user).out
+
+    def exists(self, path: str) -> bool:
+        return self.script('[ -e "$1" ]', path).ok
+
+    def remove(self, paths: Sequence[str], user: ServerAccount) -> None:
+        self.require('rm -f "$@"', *paths, user=user)
+
+    def read_owner_and_size(self, path: str) -> Optional[tuple[int, int]]:
+        """Return the user ID and the size of a file or directory, or None if it does not exist."""
+        fields = self.run(["/bin/ls", "-ldnL", path]).out.split()
+        return (int(fields[2]), int(fields[4])) if fields[4:] and fields[4].isdigit() else None
+
+    def find_account(self, name_or_uid: str) -> Optional[ServerAccount]:
+        fields = self.run(["/usr/bin/getent", "passwd", name_or_uid]).out.strip().split(":")
+        return ServerAccount(fields[0], int(fields[2]), int(fields[3]), fields[6]) if len(fields) >= 7 else None
+
+    def create_volatile_directory(self, path: str, user: ServerAccount) -> None:
+        """Create a missing directory below /var/run, which a package's own start method would have created.
+
+        Root creates only the top directory, because the user may have replaced anything below it with a link.
+        """
+        top = _VOLATILE.match(posixpath.normpath(path))
+        if top is not None and not self.exists(path):
+            self.require('[ -e "$1" ] || { mkdir -m 755 "$1" && chown "$2" "$1"; }', top[0], f"{user.uid}:{user.gid}")
+            self.script('umask 22; mkdir -p "$1"', path, user=user)

@@ -1,0 +1,90 @@
+"""Records the version and the user of a server on its owner, and compares them on the standbys.
+
+A server in a zone is not compared, because its programs and users move with the zone.
+"""
+
+from typing import Mapping, NamedTuple, Optional
+
+from sundog.errors import ConfigProblem
+from sundog.kinds import Problem
+from sundog.resource.parts import zone_requirements
+from sundog.resource.parts.application import discovery, supervisor
+from sundog.resource.parts.application.server import Application, Installation
+from sundog.resource.parts.exec_program_checks import ON_HOST, ON_SHARED_STORAGE
+
+
+class ServerRequirements(NamedTuple):
+    """What the owner runs. In the ledger, the fields are joined by colons, which no user name contains."""
+
+    product: str
+    version: str
+    user: str
+    uid: str
+    location: str  # of the programs: ON_HOST or ON_SHARED_STORAGE
+
+
+def identity_key(server: Application) -> str:
+    """Return the server's key among the group's resource identities. For a "program", the latest report counts."""
+    return f"program {server.name}"
+
+
+def describe_requirements(server: Application) -> dict[str, str]:
+    setup = None if server.shell.zone else discovery.load_setup(server)
+    if setup is None:
+        return {}
+    installation = setup.installation
+    is_local = server.program_directory is None or zone_requirements.local_paths(
+        server.shell.host, [installation.program]
+    )
+    requirements = ServerRequirements(
+        installation.product,
+        installation.version,
+        setup.user.name,
+        str(setup.user.uid),
+        ON_HOST if is_local else ON_SHARED_STORAGE,
+    )
+    return {identity_key(server): ":".join(requirements)}
+
+
+def check_standby(server: Application, known: Mapping[str, str]) -> list[Problem]:
+    if server.shell.zone:
+        return []
+    fields = known.get(identity_key(server), "").split(":")
+    count = len(ServerRequirements._fields)
+    required = ServerRequirements(*fields[:count]) if len(fields) >= count else None
+    problems = supervisor.check_competing_services(server)
+    try:
+        _check_user_and_programs(server, required)
+    except ConfigProblem as error:
+        problems.append(Problem(error.what, error.remedy))
+    return problems
+
+
+def _check_user_and_programs(server: Application, required: Optional[ServerRequirements]) -> None:
+    name = server.params.user or (required.user if required else "")
+    user = server.shell.find_account(name) if name else None
+    is_owners_user = required is not None and name == required.user
+    if name and user is None:
+        option = f"-u {required.uid} " if required and is_owners_user else ""
+        raise ConfigProblem(f"there is no user {name} on this host", f"useradd {option}{name}")
+    if required is None or user is None:
+        # Before the first start, a configured directory may be on storage that is not here yet.
+        if server.program_directory is None:
+            discovery.find_programs(server)
+        return
+    if is_owners_user and str(user.uid) != required.uid:
+        raise ConfigProblem(
+            f"user {name} has ID {user.uid} on this host, but the files of {server.title} belong to ID {required.uid}",
+            f"usermod -u {required.uid} {name}",
+        )
+    if required.location == ON_SHARED_STORAGE and server.program_directory is not None:
+        return
+    owners = Installation("", required.product, required.version)
+    installed = discovery.list_installations(server, user)
+    fitting = [installation for installation in installed if server.can_replace(installation, owners)]
+    if not fitting:
+        raise ConfigProblem(
+            f"{server.subject} was last run by {owners}, but this host has only {', '.join(map(str, installed))}",
+            f"install {owners} on this host",
+        )
+    server.find_client(fitting[0])

@@ -1,0 +1,95 @@
+"""Stops a server in stages, and confirms that none of its processes is left."""
+
+import time
+from typing import Optional
+
+from sundog.errors import SundogError
+from sundog.resource.parts.application import discovery, supervisor
+from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess, send_signal
+from sundog.resource.parts.application.server import Application, ServerSetup
+from sundog.solaris.process_contracts import ProcessStuck
+from sundog.system.log import log
+
+#: A killed process needs time to release a large address space.
+KILL_TIMEOUT_S = 30.0
+#: Workers without their main process have nothing to save.
+ORPHANS_TIMEOUT_S = 3.0
+FIRST_PAUSE_S = 0.05
+LONGEST_PAUSE_S = 1.0
+
+
+def stop_server(server: Application) -> None:
+    """Stop the server, whoever has started it. Its zone or its storage may be missing. Raises SundogError."""
+    shell = server.shell
+    if shell.zone:
+        from sundog.solaris.zone import zones
+
+        zone = zones.list_zones(shell.host.run).get(shell.zone)
+        if zone is None or zone.state != "running":
+            return
+    if not ProcessTracker(shell, server.select_processes).list_current():
+        return
+    began_at = time.monotonic()
+    try:
+        supervisor.disable_competing_services(server, server.params.stop_timeout.seconds * shell.host.stretch / 2)
+    except SundogError as error:
+        log(f"sundog: {error}")
+    stop_processes(server, discovery.load_setup(server), began_at)
+
+
+def stop_processes(server: Application, setup: Optional[ServerSetup], began_at: Optional[float] = None) -> None:
+    """Try each stop stage of the type, then SIGKILL. Raises ProcessStuck."""
+    shell = server.shell
+    began_at = time.monotonic() if began_at is None else began_at
+    timeout_s = server.params.stop_timeout.seconds * shell.host.stretch
+    tracker = ProcessTracker(shell, server.select_processes)
+    running = tracker.list_current()
+    if running and server.is_orphaned(running, setup):
+        timeout_s = min(timeout_s, ORPHANS_TIMEOUT_S * shell.host.stretch)
+    for stage in server.STOP_STAGES:
+        if not running:
+            return
+        deadline = began_at + stage.until * timeout_s
+        # A stopped process handles no request.
+        send_signal(shell, "CONT", [process for process in running if process.is_stopped])
+        try:
+            is_requested = server.request_stop(stage, running, setup, max(deadline - time.monotonic(), 1.0))
+        except SundogError as error:
+            log(f"sundog: {server.title}: {stage.name} cannot be requested: {error}")
+            is_requested = False
+        if is_requested:
+            log(f"sundog: {server.title}: {stage.name}")
+            running = _wait_for_exit(server, tracker, deadline, stage != server.STOP_STAGES[-1])
+        else:
+            running = tracker.list_current()
+    deadline = time.monotonic() + KILL_TIMEOUT_S * shell.host.stretch
+    if running:
+        log(f"sundog: {server.title}: killing {len(running)} remaining processes")
+    while running:
+        if time.monotonic() >= deadline:
+            pid = running[0].pid
+            raise ProcessStuck(
+                f"process {pid} of {server.title} does not exit after SIGKILL",
+                f"'{shell.for_operator(f'pstack {pid}')}' shows where it is blocked",
+            )
+        send_signal(shell, "KILL", running)
+        time.sleep(FIRST_PAUSE_S)
+        running = tracker.list_current()
+
+
+def _wait_for_exit(
+    server: Application, tracker: ProcessTracker, deadline: float, has_next_stage: bool
+) -> list[ServerProcess]:
+    """Wait until all processes have exited, and return those that remain at the deadline.
+
+    Once only foreign programs are left, such as a CGI script, no request to the server would end them.
+    """
+    pause_s = FIRST_PAUSE_S
+    while True:
+        time.sleep(pause_s)
+        running = tracker.list_current()
+        if not running or time.monotonic() >= deadline:
+            return running
+        if has_next_stage and not server.select_processes(running):
+            return running
+        pause_s = min(pause_s * 1.5, LONGEST_PAUSE_S)

@@ -1,0 +1,124 @@
+"""Everything that the application types need from the service manager, which is SMF.
+
+In the global zone a server stays in the contract of its resource's instance, so SMF notices at once when its last
+process exits. A server in a zone cannot be in that contract (zone_enter), so its instance is transient.
+"""
+
+import os
+import re
+import time
+from typing import Iterator, Mapping, Optional
+
+from sundog import fmris
+from sundog.errors import SundogError
+from sundog.kinds import Problem
+from sundog.resource.parts.application.server import Application
+from sundog.resource.parts.application.shell import ServerShell
+from sundog.solaris import process_contracts, smf
+from sundog.solaris.host import Host
+from sundog.system.log import log
+from sundog.system.run import CommandMissing, CommandResult, Run
+
+MULTI_USER = "svc:/milestone/multi-user:default"
+_OWN_SERVICES = "svc:/system/sundog/"
+_POLL_INTERVAL_S = 0.2
+
+
+def unit_properties(zone: str, start_s: int, stop_s: int) -> Mapping[str, Mapping[str, str]]:
+    """Return the properties of the resource's instance. A server replaces a crashed worker itself."""
+    return {
+        "start method": {"timeout_seconds": f"count: {start_s}"},
+        "stop method": {"timeout_seconds": f"count: {stop_s}"},
+        "startd framework": {
+            "duration": f"astring: {'transient' if zone else 'contract'}",
+            "ignore_error": 'astring: "core,signal"',
+        },
+    }
+
+
+def current_unit() -> str:
+    """Return the resource instance whose method this process runs, or "" if it was started in another way."""
+    fmri = os.environ.get("SMF_FMRI", "")
+    return fmri if fmri.startswith(fmris.RESOURCE_PREFIX) else ""
+
+
+def has_processes(host: Host, unit: str) -> bool:
+    return bool(process_contracts.signal_members(host.run, unit))
+
+
+def kill_remaining(host: Host, unit: str) -> None:
+    """Kill whatever else the unit has started, such as a program that a worker has detached."""
+    if unit:
+        process_contracts.kill_all(host.run, unit)
+
+
+def wait_for_zone_services(shell: ServerShell, timeout_s: float) -> None:
+    """Wait until a booting zone has its file systems and addresses. After the timeout, the start is tried anyway."""
+    deadline = time.monotonic() + timeout_s
+    if not shell.exists(smf.SVCS):
+        return
+    while shell.run([smf.SVCS, "-H", "-o", "state", MULTI_USER]).out.strip() not in (smf.ONLINE, smf.DEGRADED):
+        if time.monotonic() >= deadline:
+            log(f"sundog: {MULTI_USER} is not online {shell.where}; starting the server anyway")
+            return
+        time.sleep(_POLL_INTERVAL_S)
+
+
+def disable_competing_services(server: Application, timeout_s: float) -> None:
+    """Disable the services that run the same server until the next boot, because SMF would restart its processes."""
+    run = _runner(server.shell)
+    deadline = time.monotonic() + timeout_s
+    for fmri in list(_find_competing_services(server)):
+        log(f"sundog: disabling {fmri} {server.shell.where} until the next boot, because it also runs {server.title}")
+        smf.disable(run, [fmri])
+        while _is_active(smf.read_states(run, fmri).get(fmri)):
+            if time.monotonic() >= deadline:
+                raise SundogError(
+                    f"service {fmri} also runs {server.title}, and does not stop",
+                    server.shell.for_operator(f"svcs -xp {fmri}"),
+                )
+            time.sleep(_POLL_INTERVAL_S)
+
+
+def check_competing_services(server: Application) -> list[Problem]:
+    return [
+        Problem(
+            f"service {fmri} is enabled on this host, and runs {server.title} without its group",
+            f"svcadm disable {fmri}",
+        )
+        for fmri in _find_competing_services(server)
+        if smf.is_enabled(server.shell.host.run, fmri)
+    ]
+
+
+def _find_competing_services(server: Application) -> Iterator[str]:
+    """Yield the services that are not disabled, and whose properties name the server's data or configuration."""
+    run = _runner(server.shell)
+    try:
+        states = smf.read_states(run, *server.SERVICES) if server.SERVICES else {}
+    except CommandMissing:
+        return
+    for fmri, state in states.items():
+        if _is_active(state) and not fmri.startswith(_OWN_SERVICES):
+            # svcprop escapes the spaces within a value, and a value may be a path or a whole command line.
+            text = server.shell.run([smf.SVCPROP, fmri]).out.replace("file://localhost", "")
+            values = [re.sub(r"\\(.)", r"\1", value) for value in re.findall(r"(?:\\.|\S)+", text)]
+            words = {word.rstrip("/") for value in values for word in (value, *re.split(r"""[\s="']""", value))}
+            if server.is_run_by_service(fmri, words):
+                yield fmri
+
+
+def _is_active(state: Optional[smf.InstanceState]) -> bool:
+    return state is not None and (state.moving or state.state not in (smf.DISABLED, smf.MAINTENANCE))
+
+
+def _runner(shell: ServerShell) -> Run:
+    """Return a `Run` for the commands of solaris/smf.py, which then apply to the server's zone."""
+
+    def run(argv: list[str], *, timeout_s: float) -> CommandResult:
+        result = shell.attempt(argv, None, timeout_s * shell.host.stretch)
+        if result.rc == 127:
+            raise CommandMissing(f"there is no {argv[0]} {shell.where}")
+        return result
+
+    return run

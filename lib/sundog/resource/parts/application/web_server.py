@@ -1,0 +1,167 @@
+"""What Apache and nginx have in common: a configuration file, a master process with workers, and the health check."""
+
+import posixpath
+import re
+from abc import abstractmethod
+from typing import Annotated, Iterable, NamedTuple, Optional, Sequence
+
+from sundog.config.application_fields import (
+    ApplicationTimeout,
+    ApplicationUser,
+    ProgramDirectory,
+    StartTimeoutKey,
+    StopTimeoutKey,
+    WebServerConfig,
+    ZoneKey,
+)
+from sundog.config.fields import Field
+from sundog.errors import ConfigProblem
+from sundog.resource.parts.application.processes import ServerProcess
+from sundog.resource.parts.application.server import (
+    START_QUERY_S,
+    Application,
+    Installation,
+    ReplyKind,
+    ServerReply,
+    ServerSetup,
+)
+from sundog.resource.parts.application.shell import SH
+
+#: The server answers this itself, also on a TLS port, so a slow or failed application behind it causes no restart.
+REQUEST = b"OPTIONS * HTTP/1.0\r\nUser-Agent: sundog\r\n\r\n"
+MAX_ADDRESSES = 8
+_ADDRESS = re.compile(r"(?:(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9*][A-Za-z0-9._-]*):)?([0-9]{1,5})")
+_LOOPBACK = {"": "127.0.0.1", "*": "127.0.0.1", "0.0.0.0": "127.0.0.1", "::": "::1"}
+_VOLATILE_PATH = re.compile(r"(?m)^[^#\n]*?[\s\"':=]((?:/var/run|/run|/system/volatile)/[\w./-]+)")
+
+
+def parse_address(text: str) -> Optional[tuple[str, int]]:
+    """Return the host and port at which a client reaches a server that listens at `text`, or None if it is invalid."""
+    match = _ADDRESS.fullmatch(text)
+    if match is None or not 0 < int(match[2]) < 65536:
+        return None
+    host = (match[1] or "").strip("[]")
+    return _LOOPBACK.get(host, host), int(match[2])
+
+
+class ListenAddress(Field):
+    kind = "a port, or an address with a port"
+    example = "8080, 10.0.0.100:80 or [fd00::100]:80"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        return "" if parse_address(text) else "it does not end with a port from 1 to 65535"
+
+
+class WebServerParams(NamedTuple):
+    config: Annotated[WebServerConfig, "the server's main configuration file"]
+    zone: ZoneKey = None
+    user: Annotated[Optional[ApplicationUser], "the user of the master process", "the owner of `config`"] = None
+    bin: Annotated[Optional[ProgramDirectory], "the directory of the server program", "the newest installed"] = None
+    listen: Annotated[
+        Optional[ListenAddress], "where the health check connects", "the first address in `config` that answers"
+    ] = None
+    timeout: StartTimeoutKey = ApplicationTimeout("1m")
+    stop_timeout: StopTimeoutKey = ApplicationTimeout("1m")
+
+
+class WebServer(Application):
+    """Its settings are `pid_file`, `log`, `addresses`, and after the start `master`."""
+
+    @property
+    def subject(self) -> str:
+        return str(self.params.config.identity)
+
+    @property
+    def working_directory(self) -> str:
+        """A directory of this server alone. The workers inherit it, and can thus be found without their master."""
+        return self.run_directory
+
+    @property
+    def own_pid_file(self) -> str:
+        """The pid file if the configuration names none. The default one would be shared with other instances."""
+        return f"{self.user_directory}/pid"
+
+    def parse_version(self, program: str, output: str) -> Optional[Installation]:
+        version = re.search(r"version: [\w-]+/(\d+\.\d+\.\d+)", output)
+        return Installation(program, self.PRODUCT, version[1]) if version else None
+
+    def can_replace(self, standby: Installation, owner: Installation) -> bool:
+        """An earlier series may lack directives that the configuration uses."""
+        return standby.numbers[:2] >= owner.numbers[:2]
+
+    def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
+        """Prefer the master that the start has found, because a reload empties the pid file for a moment."""
+        if setup is None:
+            return []
+        master = [process for process in running if process.pid == setup.settings.get("master")]
+        return master or self.named_in_pid_file(running, setup.settings["pid_file"])
+
+    def create_volatile_parents(self, setup: ServerSetup, configuration: str) -> None:
+        """Create the directories of the pid files and sockets that the configuration puts below /var/run."""
+        for directory in dict.fromkeys(map(posixpath.dirname, _VOLATILE_PATH.findall(configuration))):
+            self.shell.create_volatile_directory(directory, setup.user)
+
+    def capture(self, setup: ServerSetup, argv: Sequence[str]) -> tuple[bool, str]:
+        """Run a command as the server's user. Return whether it succeeded, and its output of any length."""
+        script = 'file=$1; shift; "$@" >"$file" 2>&1'
+        result = self.shell.run([SH, "-c", script, "sh", self.scratch_file, *argv], setup.user)
+        return result.ok, self.shell.read(self.scratch_file) + result.err
+
+    def choose_addresses(self, configured: Iterable[Optional[tuple[str, int]]]) -> list[tuple[str, int]]:
+        given = configured if self.params.listen is None else [parse_address(self.params.listen)]
+        # The shell that connects inside a zone cannot open a Unix socket.
+        usable = (address for address in given if address and not (self.shell.zone and address[0].startswith("/")))
+        return list(dict.fromkeys(usable))[:MAX_ADDRESSES]
+
+    def finish_start(self, setup: ServerSetup, running: Sequence[ServerProcess]) -> Optional[ServerSetup]:
+        """The master writes its pid file after it has opened its sockets. Those that are closed now are not in use."""
+        master = self.named_in_pid_file(running, setup.settings["pid_file"])
+        if not master:
+            return None
+        addresses = setup.settings["addresses"]
+        is_open = (
+            address for address in addresses if self._request(*address, START_QUERY_S).kind is not ReplyKind.BROKEN
+        )
+        first = next(is_open, None)
+        if first is None and self.params.listen is not None:
+            raise ConfigProblem(
+                f"{self.title} has started, but does not listen at {self.params.listen}", "correct listen"
+            )
+        return setup._replace(
+            settings={**setup.settings, "master": master[0].pid, "addresses": [first] if first else []}
+        )
+
+    def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
+        if not setup.settings["addresses"]:
+            warning = f"only the processes of {self.title} are checked, because its address is unknown; set listen"
+            return ServerReply(ReplyKind.ANSWERS, "its master process is running", warning)
+        host, port = setup.settings["addresses"][0]
+        reply = self._request(host, port, timeout_s)
+        if reply.kind is ReplyKind.BROKEN:
+            # The operator may have reloaded a configuration with other addresses.
+            others = (self._request(*address, timeout_s) for address in self.read_settings(setup)["addresses"])
+            reply = next((other for other in others if other.kind is not ReplyKind.BROKEN), reply)
+        return self.explain_silence(setup) if reply.kind is ReplyKind.SILENT else reply
+
+    @abstractmethod
+    def explain_silence(self, setup: ServerSetup) -> ServerReply:
+        """Return the reply for a server that has accepted a connection, and has not answered."""
+
+    def _request(self, host: str, port: int, timeout_s: float) -> ServerReply:
+        from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
+        from sundog.monitor.parts.connection import CheckContext
+
+        try:
+            with CheckContext(timeout_s, self.shell.zone).to(host, port) as connection:
+                try:
+                    connection.send(REQUEST)
+                    answer = f"answers {quote_output(connection.line())}"
+                except CheckFailed:
+                    # Only a working server closes a connection: a full nginx, or one that expects another protocol.
+                    answer = "accepts and closes connections"
+                return ServerReply(ReplyKind.ANSWERS, f"{connection.where} {answer}")
+        except CheckFailed as error:
+            return ServerReply(ReplyKind.BROKEN, error.what)
+        except CheckInconclusive as error:
+            return ServerReply(ReplyKind.SILENT if error.silent else ReplyKind.NOT_READY, error.what)

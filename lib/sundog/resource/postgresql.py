@@ -1,0 +1,246 @@
+"""Resource type postgresql: a PostgreSQL server, given by its data directory."""
+
+import posixpath
+import re
+from typing import Annotated, Any, Mapping, NamedTuple, Optional, Sequence
+
+from sundog.config.application_fields import (
+    ApplicationPath,
+    ApplicationTimeout,
+    ApplicationUser,
+    DataDirectory,
+    ProgramDirectory,
+    StartTimeoutKey,
+    StopTimeoutKey,
+    ZoneKey,
+)
+from sundog.config.monitor_fields import Port
+from sundog.errors import ConfigProblem
+from sundog.resource.parts.application.hooks import ApplicationHooks
+from sundog.resource.parts.application.processes import ServerProcess, list_processes
+from sundog.resource.parts.application.server import (
+    Application,
+    Installation,
+    ReplyKind,
+    ServerReply,
+    ServerSetup,
+    StopStage,
+)
+from sundog.resource.parts.application.server_log import explain_failure, quote_line
+
+TITLE = "PostgreSQL server"
+EXAMPLE = "{type: postgresql, data: /shop/pg}"
+IN_CONTRACT = ASKS_ALONE = True
+
+QUERY = "select 1 from pg_class limit 1"
+#: The exit statuses of pg_isready, which do not depend on the server's language.
+ACCEPTING = 0
+REJECTING = 1
+#: Since version 10, this line of postmaster.pid has the server's state.
+STATE_LINE = 7
+_LOST_FILES = re.compile(r"could not (open|read) (file|block|relation)|PANIC")
+
+
+class Params(NamedTuple):
+    data: Annotated[DataDirectory, "the data directory"]
+    zone: ZoneKey = None
+    user: Annotated[Optional[ApplicationUser], "the user who runs the server", "the owner of `data`"] = None
+    bin: Annotated[
+        Optional[ProgramDirectory], "the directory of `postgres`", "the installed version that matches `data`"
+    ] = None
+    config: Annotated[Optional[ApplicationPath], "the configuration file", "postgresql.conf in `data`"] = None
+    port: Annotated[Optional[Port], "the server's port", "the port in `config`"] = None
+    timeout: StartTimeoutKey = ApplicationTimeout("5m")
+    stop_timeout: StopTimeoutKey = ApplicationTimeout("5m")
+
+
+def major_version(installation: Installation) -> str:
+    """Return the version as the file PG_VERSION has it: "15", or "9.6" before version 10."""
+    return ".".join(map(str, installation.numbers[: 1 if installation.numbers[0] >= 10 else 2]))
+
+
+class PostgreSQLServer(Application):
+    """Its settings are `port`, `sockets` (the directories) and `host` (where the health check connects)."""
+
+    TYPE = "postgresql"
+    PRODUCT = "PostgreSQL"
+    PROGRAMS = ("postgres", "postmaster")
+    DIRECTORIES = (
+        "/opt/ooce/pgsql-*/bin",  # OmniOS
+        "/usr/postgres/*/bin",  # OpenIndiana
+        "/opt/local/bin",  # pkgsrc
+        "/usr/pkg/bin",
+        "/usr/lib/postgresql/*/bin",  # Debian
+        "/usr/pgsql-*/bin",
+        "/usr/local/pgsql/bin",
+    )
+    SERVICES = ("*postgres*", "*pgsql*")
+    STOP_STAGES = (StopStage("fast shutdown", "INT", 0.8), StopStage("immediate shutdown", "QUIT", 1.0))
+    # Clients that connect early cause FATAL messages too.
+    ERROR_LINE = (
+        r"(FATAL|PANIC):(?! +the database system is)|LOG: +(could not bind|unrecognized conf|invalid value|syntax)"
+    )
+    REMEDIES = {
+        r"lock file .* already exists": "another server uses its port: stop that server, or set port",
+        r"has (invalid permissions|group or world access)": "run 'chmod 700' on the data directory",
+        r"has wrong ownership": "remove the key user, or make that user the owner of the data directory",
+        r"could not locate (required|a valid) checkpoint record": (
+            "check that pg_wal is mounted; if the server crashed during a backup, and was not restored from one, "
+            "remove backup_label"
+        ),
+        r"pre-existing shared memory block": "end the remaining processes of the old server; 'ipcs -mp' shows them",
+    }
+
+    @property
+    def subject(self) -> str:
+        return str(self.params.data.identity)
+
+    @property
+    def _pid_file(self) -> str:
+        return f"{self.subject}/postmaster.pid"
+
+    def parse_version(self, program: str, output: str) -> Optional[Installation]:
+        version = re.search(r"\(PostgreSQL\) (\d+(?:\.\d+)*)", output)
+        return Installation(program, self.PRODUCT, version[1]) if version else None
+
+    def choose_installation(self, installed: Sequence[Installation]) -> Installation:
+        major = self.shell.read(f"{self.subject}/PG_VERSION").strip()
+        if not re.fullmatch(r"\d+(\.\d+)?", major):
+            raise ConfigProblem(
+                f"{self.subject} is not a PostgreSQL data directory: it has no valid PG_VERSION",
+                "check that its storage is mounted, or create the database with initdb",
+            )
+        for installation in installed:
+            if major_version(installation) == major:
+                return installation
+        raise ConfigProblem(
+            f"{self.subject} needs PostgreSQL {major}, but {self.shell.where} there is only "
+            + ", ".join(map(str, installed)),
+            f"install PostgreSQL {major}, or set bin to its directory",
+        )
+
+    def can_replace(self, standby: Installation, owner: Installation) -> bool:
+        return major_version(standby) == major_version(owner)
+
+    def find_client(self, installation: Installation) -> str:
+        return self.require_program(installation.sibling("psql"))
+
+    def find_main(self, running: Sequence[ServerProcess], setup: Optional[ServerSetup]) -> list[ServerProcess]:
+        # After a crash, a stale file may name a process that is now a child of the new postmaster.
+        pids = {process.pid for process in running}
+        return [process for process in self.named_in_pid_file(running, self._pid_file) if process.parent not in pids]
+
+    def _options(self) -> list[str]:
+        options = ["-D", self.subject]
+        if self.params.config is not None:
+            options += ["-c", f"config_file={self.params.config}", "-c", f"data_directory={self.subject}"]
+        return options if self.params.port is None else [*options, "-p", self.params.port]
+
+    def _read_parameter(self, setup: ServerSetup, name: str) -> list[str]:
+        result = self.shell.run([setup.installation.program, "-C", name, *self._options()], setup.user)
+        if not result.ok:
+            raise explain_failure(self, "cannot read its configuration", result.said)
+        value = "".join(result.out.splitlines()[-1:])
+        return [item.strip().strip('"') for item in value.split(",") if item.strip()]
+
+    def read_settings(self, setup: ServerSetup) -> Mapping[str, Any]:
+        if not setup.user.uid:
+            raise ConfigProblem(
+                f"{self.title} would run as root, which PostgreSQL refuses",
+                f"chown -R postgres {self.subject}, and do not set user to root",
+            )
+        sockets = [
+            posixpath.normpath(posixpath.join(self.subject, directory))
+            for directory in self._read_parameter(setup, "unix_socket_directories")
+            if not directory.startswith("@")
+        ]
+        host = (sockets or self._read_parameter(setup, "listen_addresses") or ["*"])[0]
+        return {
+            "port": self._read_parameter(setup, "port")[0],
+            "sockets": sockets,
+            "host": "localhost" if host in ("*", "0.0.0.0", "::") else host,
+        }
+
+    def launch(self, setup: ServerSetup) -> int:
+        """PostgreSQL respects a lock file whose pid belongs to any process of its user, as is likely after a boot."""
+        stale = [self._pid_file]
+        for directory in setup.settings["sockets"]:
+            self.shell.create_volatile_directory(directory, setup.user)
+            lock = f"{directory}/.s.PGSQL.{setup.settings['port']}.lock"
+            if self._is_stale_lock(lock):
+                stale.append(lock)
+        self.shell.remove(stale, setup.user)
+        return self.run_in_background(setup, [setup.installation.program, *self._options()])
+
+    def _is_stale_lock(self, path: str) -> bool:
+        """Return whether a socket's lock file exists, and does not belong to another server that is running."""
+        lines = self.shell.read(path).splitlines()
+        if not lines[1:] or lines[1] == self.subject:
+            return self.shell.exists(path)
+        return not any(
+            str(process.pid) == lines[0] and process.name.startswith("post") for process in list_processes(self.shell)
+        )
+
+    def _read_state(self) -> str:
+        return "".join(self.shell.read(self._pid_file).splitlines()[STATE_LINE:][:1]).strip()
+
+    def finish_start(self, setup: ServerSetup, running: Sequence[ServerProcess]) -> Optional[ServerSetup]:
+        """Read the state instead of connecting. Each refused connection is logged, and would look like progress."""
+        if setup.installation.numbers[0] < 10:
+            return super().finish_start(setup, running)
+        return setup if self._read_state() in ("ready", "standby") and self.find_main(running, setup) else None
+
+    def list_logs(self, setup: ServerSetup) -> list[str]:
+        current = re.findall(r"(?m)^stderr (.+)$", self.shell.read(f"{self.subject}/current_logfiles"))
+        return [posixpath.join(self.subject, path) for path in current[:1]]
+
+    def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
+        host = setup.settings["host"]
+        target = ["-h", host, "-p", setup.settings["port"], "-d", "postgres"]
+        query = self.shell.attempt([setup.settings["client"], "-XwAtc", QUERY, *target], setup.user, timeout_s)
+        if query.ok:
+            return ServerReply(ReplyKind.ANSWERS, "read succeeded")
+        ping_command = [setup.installation.sibling("pg_isready"), "-t", "0", *target]
+        ping = (
+            query if query.timed_out else self.shell.attempt(ping_command, setup.user, max(timeout_s - query.took_s, 1))
+        )
+        if ping.timed_out:
+            return ServerReply(ReplyKind.SILENT, "no response")
+        first_line = "".join(query.err.strip().splitlines()[:1])
+        message = quote_line(first_line.partition(" failed: ")[2] or first_line)
+        if ping.rc == ACCEPTING and _LOST_FILES.search(query.err):
+            return ServerReply(ReplyKind.BROKEN, f"database failure: {message}")
+        if ping.rc == ACCEPTING:
+            return ServerReply(ReplyKind.ANSWERS, "the server responds", f"the health check cannot log in: {message}")
+        if ping.rc == REJECTING:
+            return self._explain_rejection(message)
+        socket = f"{host}/.s.PGSQL.{setup.settings['port']}"
+        if host.startswith("/") and not self.shell.exists(socket):
+            return ServerReply(ReplyKind.BROKEN, f"its socket {socket} has been removed")
+        return ServerReply(ReplyKind.REFUSED, f"the server accepts no connection: {message}")
+
+    def _explain_rejection(self, message: str) -> ServerReply:
+        state = self._read_state()
+        if state == "standby":
+            return ServerReply(
+                ReplyKind.ANSWERS, "the server replays its log, and serves no clients (hot_standby is off)"
+            )
+        # A shutdown that someone else has requested may wait for ever for its clients, and serves no new one.
+        return ServerReply(
+            ReplyKind.REFUSED if state == "stopping" else ReplyKind.NOT_READY, f"the server reports {message}"
+        )
+
+
+_hooks = ApplicationHooks(PostgreSQLServer)
+start = _hooks.start
+stop = _hooks.stop
+end = _hooks.end
+has_ended = _hooks.has_ended
+probe = _hooks.probe
+second_look = _hooks.second_look
+known = _hooks.known
+preflight = _hooks.preflight
+can_die = _hooks.can_die
+newer_keys = _hooks.newer_keys
+stopped_within_s = _hooks.stopped_within_s
+in_smf = _hooks.in_smf
