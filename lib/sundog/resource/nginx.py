@@ -139,6 +139,7 @@ probe = _hooks.probe
 second_look = _hooks.second_look
 known = _hooks.known
 preflight = _hooks.preflight
+activity = _hooks.activity
 can_die = _hooks.can_die
 newer_keys = _hooks.newer_keys
 stopped_within_s = _hooks.stopped_within_s

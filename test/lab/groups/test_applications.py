@@ -109,7 +109,6 @@ def site(tmp_path) -> Iterator[Site]:
             "zonecfg -z app -f /etc/sundog/app.cfg && zoneadm -z app install",
             f"cp -a /opt/servers/pg /opt/servers/zone/nginx {ZONE_ROOT}/opt",
             "zoneadm -z app detach && zonecfg -z app delete -F && zpool export shop",
-            "sundog quorum init disk",
         )
         for step in steps:
             lab.exec("n1", ["/bin/sh", "-c", step], timeout=WITHIN_S)

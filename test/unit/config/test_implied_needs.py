@@ -16,7 +16,10 @@ groups:
     resources:
 """
 POOLS = ("data: {type: zpool, pool: shop}", "other: {type: zpool, pool: shopping}")
-ZONES = ("one: {type: zone, zone: z1, config: z1.cfg, needs: [data]}", "two: {type: zone, zone: z2, config: z2.cfg, needs: [data]}")
+ZONES = (
+    "one: {type: zone, zone: z1, config: z1.cfg, needs: [data]}",
+    "two: {type: zone, zone: z2, config: z2.cfg, needs: [data]}",
+)
 
 
 def read(*resources, more=""):
@@ -46,6 +49,7 @@ def remarks(result):
             ("db: {type: dataset, dataset: shop/db, mountpoint: /srv/db, needs: [data]}",),
             {"db"},
         ),
+        ("mysql, data: /tank/db/my", ("copy: {type: dataset, dataset: tank/db}",), {"copy"}),
         ("mysql, data: /mounted/elsewhere", (), {"data", "other"}),
         ("nginx, config: /shop/nginx.conf", (), {"data", "other"}),
         ("oracle, home: /u01/home, sid: SHOP", (), {"data", "other"}),
@@ -86,5 +90,5 @@ def test_unknown_zone_and_shared_server_are_errors(resources, expected):
 
 
 def test_two_zones_may_use_the_same_path():
-    result = read(*ZONES, "a: {type: mysql, data: /db, zone: z1}", "b: {type: mysql, data: /db, zone: z2}")
+    result = read(*POOLS, *ZONES, "a: {type: mysql, data: /db, zone: z1}", "b: {type: mysql, data: /db, zone: z2}")
     assert result.cluster is not None

@@ -259,7 +259,9 @@ def test_database_that_was_started_by_hand_is_recognised(create):
     server = create("postgresql")
     run_as("postgres", f"{POSTGRES}/pg_ctl", "-w", "-D", server.data, "-l", server.top / "log", "start")
     assert server.probe().condition is Condition.ONLINE
+    assert str(server.data) in server.type.activity(server.host, server.params, {}).what
     server.stop()
+    assert server.type.activity(server.host, server.params, {}) is None
     assert "database system is shut down" in (server.top / "log").read_text()
 
 

@@ -5,9 +5,9 @@ them.
 """
 
 from math import ceil
-from typing import Any, Mapping
+from typing import Any, Mapping, Optional
 
-from sundog.kinds import Permit, Problem, State
+from sundog.kinds import Activity, Permit, Problem, State
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.shell import COMMAND_TIMEOUT_S, ServerShell
 from sundog.solaris.host import Host
@@ -68,6 +68,11 @@ class ApplicationHooks:
         from sundog.resource.parts.application.standby import check_standby
 
         return check_standby(self._server(host, params), known)
+
+    def activity(self, host: Host, params: Any, known: Mapping[str, str]) -> Optional[Activity]:
+        from sundog.resource.parts.application.standby import find_stray
+
+        return find_stray(self._server(host, params))
 
     def can_die(self, params: Any) -> bool:
         return params.zone is None

@@ -6,9 +6,10 @@ A server in a zone is not compared, because its programs and users move with the
 from typing import Mapping, NamedTuple, Optional
 
 from sundog.errors import ConfigProblem
-from sundog.kinds import Problem
+from sundog.kinds import Activity, Problem
 from sundog.resource.parts import zone_requirements
 from sundog.resource.parts.application import discovery, supervisor
+from sundog.resource.parts.application.processes import list_processes
 from sundog.resource.parts.application.server import Application, Installation
 from sundog.resource.parts.exec_program_checks import ON_HOST, ON_SHARED_STORAGE
 
@@ -44,6 +45,14 @@ def describe_requirements(server: Application) -> dict[str, str]:
         ON_HOST if is_local else ON_SHARED_STORAGE,
     )
     return {identity_key(server): ":".join(requirements)}
+
+
+def find_stray(server: Application) -> Optional[Activity]:
+    """Detect the server on a host where its group does not run. In a zone, the zone itself is the stray."""
+    running = [] if server.shell.zone else server.select_processes(list_processes(server.shell))
+    if not running:
+        return None
+    return Activity(f"{server.title} is running", f"shut it down; 'ptree {running[0].pid}' shows its processes")
 
 
 def check_standby(server: Application, known: Mapping[str, str]) -> list[Problem]:
