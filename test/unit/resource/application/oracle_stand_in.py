@@ -29,7 +29,11 @@ def read(name, default=""):
 
 def append(name, line):
     with open(STATE / name, "a") as file:
-        print(line, file=file)
+        file.write(f"{line}\n")
+
+
+def say(text):
+    os.write(1, f"{text}\n".encode())
 
 
 def refuse(what):
@@ -110,12 +114,12 @@ def execute(statement):
 
 def sqlplus(arguments):
     if arguments == ["-V"]:
-        print("\nSQL*Plus: Release 19.0.0.0.0 - Production\nVersion 19.21.0.0.0\n")
+        say("\nSQL*Plus: Release 19.0.0.0.0 - Production\nVersion 19.21.0.0.0\n")
         return 0
     if arguments != ["-S", "-L", "/ as sysdba"] or not SID:
         refuse(arguments)
     if read("login"):
-        print(f"ERROR:\n{read('login')}\nSP2-0751: Unable to connect to Oracle.  Exiting SQL*Plus")
+        say(f"ERROR:\n{read('login')}\nSP2-0751: Unable to connect to Oracle.  Exiting SQL*Plus")
         return 1
     first, *statements, last = sys.stdin.read().splitlines()
     if (first, last) != ("set heading off feedback off pagesize 0", "exit"):
@@ -123,7 +127,7 @@ def sqlplus(arguments):
     for statement in statements:
         if not statement.startswith("select"):
             append("history", statement)
-        print(execute(statement) or "", flush=True)
+        say(execute(statement) or "")
     return 0
 
 
@@ -134,10 +138,10 @@ def lsnrctl(arguments):
     if command != "status":
         append("history", f"lsnrctl {command}")
     if f"{name} =" not in (HOME / "network/admin/listener.ora").read_text():
-        print(f"TNS-01151: Missing listener name, {name}, in LISTENER.ORA")
+        say(f"TNS-01151: Missing listener name, {name}, in LISTENER.ORA")
         return 1
     if is_running(name) == (command == "start"):
-        print("TNS-01106: Listener has already been started" if command == "start" else "TNS-12541: TNS:no listener")
+        say("TNS-01106: Listener has already been started" if command == "start" else "TNS-12541: TNS:no listener")
         return 1
     if command == "start":
         spawn(name, f"{HOME}/bin/tnslsnr {name} -inherit")
