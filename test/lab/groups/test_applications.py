@@ -48,9 +48,12 @@ MANIFEST = f"""<?xml version="1.0"?>
 <service name='ooce/database/postgresql15' type='service' version='1'>
 <create_default_instance enabled='false'/>
 <method_context><method_credential user='postgres'/></method_context>
-<exec_method type='method' name='start' timeout_seconds='200' exec='{servers.POSTGRES}/pg_ctl -D %{{application/datadir}} -l /tmp/pg.log -w %m'/>
-<exec_method type='method' name='stop' timeout_seconds='200' exec='{servers.POSTGRES}/pg_ctl -D %{{application/datadir}} %m'/>
-<property_group name='application' type='application'><propval name='datadir' type='astring' value='DATA'/></property_group>
+<exec_method type='method' name='start' timeout_seconds='200'
+  exec='{servers.POSTGRES}/pg_ctl -D %{{application/datadir}} -l /tmp/pg.log -w %m'/>
+<exec_method type='method' name='stop' timeout_seconds='200'
+  exec='{servers.POSTGRES}/pg_ctl -D %{{application/datadir}} %m'/>
+<property_group name='application' type='application'>
+  <propval name='datadir' type='astring' value='DATA'/></property_group>
 </service></service_bundle>
 """
 
@@ -144,8 +147,8 @@ def assert_serves_and_write(site, node, rows):
         assert sql(site, node, name, "select count(*) from orders") == str(rows)
         sql(site, node, name, "insert into orders values (1)")
     for name, port in {"apache": 8081, "nginx": 8082, "zonenginx": 8083}.items():
-        fetch = f"echo GET /page | socat -t 60 - TCP:127.0.0.1:{port},shut-none"
-        assert site.sh(node, in_place(name, fetch)) == "shop"
+        fetch = f'printf "GET /page HTTP/1.0\\r\\n\\r\\n" | socat -t 60 - TCP:127.0.0.1:{port},shut-none'
+        assert site.sh(node, in_place(name, fetch)).endswith("\nshop")
 
 
 def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):

@@ -121,7 +121,7 @@ class WebServer(Application):
             return None
         addresses = setup.settings["addresses"]
         is_open = (
-            address for address in addresses if self._request(*address, START_QUERY_S).kind is not ReplyKind.BROKEN
+            address for address in addresses if self._request(address, START_QUERY_S).kind is not ReplyKind.BROKEN
         )
         first = next(is_open, None)
         if first is None and self.params.listen is not None:
@@ -136,11 +136,10 @@ class WebServer(Application):
         if not setup.settings["addresses"]:
             warning = f"only the processes of {self.title} are checked, because its address is unknown; set listen"
             return ServerReply(ReplyKind.ANSWERS, "its master process is running", warning)
-        host, port = setup.settings["addresses"][0]
-        reply = self._request(host, port, timeout_s)
+        reply = self._request(setup.settings["addresses"][0], timeout_s)
         if reply.kind is ReplyKind.BROKEN:
             # The operator may have reloaded a configuration with other addresses.
-            others = (self._request(*address, timeout_s) for address in self.read_settings(setup)["addresses"])
+            others = (self._request(address, timeout_s) for address in self.read_settings(setup)["addresses"])
             reply = next((other for other in others if other.kind is not ReplyKind.BROKEN), reply)
         return self.explain_silence(setup) if reply.kind is ReplyKind.SILENT else reply
 
@@ -148,12 +147,12 @@ class WebServer(Application):
     def explain_silence(self, setup: ServerSetup) -> ServerReply:
         """Return the reply for a server that has accepted a connection, and has not answered."""
 
-    def _request(self, host: str, port: int, timeout_s: float) -> ServerReply:
+    def _request(self, address: tuple[str, int], timeout_s: float) -> ServerReply:
         from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
         from sundog.monitor.parts.connection import CheckContext
 
         try:
-            with CheckContext(timeout_s, self.shell.zone).to(host, port) as connection:
+            with CheckContext(timeout_s, self.shell.zone).to(*address) as connection:
                 try:
                     connection.send(REQUEST)
                     answer = f"answers {quote_output(connection.line())}"
