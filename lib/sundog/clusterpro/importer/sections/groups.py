@@ -9,6 +9,7 @@ from sundog.clusterpro.importer.names import Namespace
 MAX_GROUPS = 256
 MAX_GROUP_RESOURCES = 256
 MAX_RESOURCES = 4096
+MAX_EXCLUSION_RULES = 64
 _NORMAL_EXCLUSION, _ABSOLUTE_EXCLUSION = 1, 2
 _SOFT_RULE = (
     "Sundog has no rule that keeps groups apart only while there are enough nodes",
@@ -184,7 +185,7 @@ def _convert_exclusion_attributes(draft: Draft, groups: dict[str, ImportedGroup]
 
 def _convert_exclusion_rules(draft: Draft, groups: dict[str, ImportedGroup]) -> None:
     """X 4 has named rules. No published source confirms their paths, or that type 1 is the absolute one."""
-    for rule in draft.root.all("exclusion/rule"):
+    for rule in draft.index_by_name(draft.root.all("exclusion/rule"), "exclusion rule", MAX_EXCLUSION_RULES).values():
         kind = rule.child("type")
         if kind.text in ("", "0", "normal"):
             rule.mark_unsupported(*_SOFT_RULE)

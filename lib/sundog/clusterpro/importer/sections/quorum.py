@@ -9,7 +9,7 @@ import shlex
 from sundog.clusterpro.importer.draft import PLACEHOLDER, SAFETY, STEP, TODO, Draft
 from sundog.clusterpro.importer.elements import Element
 from sundog.clusterpro.importer.names import Namespace
-from sundog.clusterpro.importer.sections.heartbeats import find_devices
+from sundog.clusterpro.importer.sections.heartbeats import MAX_HEARTBEATS, find_devices
 from sundog.clusterpro.importer.sections.networks import NetworkPlan
 
 PING_MONITOR = "ping-targets"
@@ -18,7 +18,7 @@ ADD_TIE_BREAKER = "import with '--vote-disk DEVICE', or add a witness: docs/choo
 
 def convert_quorum(draft: Draft, servers: dict[str, Element], plan: NetworkPlan, host_monitors: Namespace) -> None:
     pings = []
-    for resolver in draft.list_typed("networkpartition"):
+    for resolver in draft.index_by_name(draft.list_typed("networkpartition"), "NP resource", MAX_HEARTBEATS).values():
         if resolver.tag == "pingnp":
             pings.append(resolver)
             continue
