@@ -5,6 +5,7 @@ number of nodes needs one more vote. A disk heartbeat's partition is the best so
 """
 
 import shlex
+from typing import Mapping
 
 from sundog.clusterpro.importer.draft import PLACEHOLDER, SAFETY, STEP, TODO, Draft
 from sundog.clusterpro.importer.elements import Element
@@ -53,7 +54,8 @@ def _add_given_disk(draft: Draft, disks: list[str], names: Namespace) -> None:
     disk = {"type": "disk", "device": device}
     draft.set(("quorum", "holders", link or names.allocate("quorum-disk", "")), disk)
     if not link:
-        _add_disk_step(draft, disk, draft.root)
+        text = "After 'sundog apply', label the quorum disk on one node. A partition that is not blank is refused"
+        draft.add_note(STEP, "label-disk", draft.root, (), text, f"sundog quorum init-disk {shlex.quote(device)}")
 
 
 def _add_quorum_disk(draft: Draft, link: str) -> None:
@@ -66,14 +68,17 @@ def _add_quorum_disk(draft: Draft, link: str) -> None:
         draft.add_note(TODO, "foreign-device", heartbeat, path, "the quorum disk has no path", "use that of its link")
 
 
-def _devices_of(disk: dict[str, object]) -> list[str]:
+def _devices_of(disk: Mapping[str, object]) -> list[str]:
     devices = disk.get("devices")
     return list(devices.values()) if isinstance(devices, dict) else [str(disk["device"])]
 
 
-def _add_disk_step(draft: Draft, disk: dict[str, object], element: Element) -> None:
+def _add_disk_step(draft: Draft, disk: Mapping[str, object], element: Element) -> None:
     first_node = next(iter(draft.nodes.values()))
-    text = f"After 'sundog apply', label the partition on {first_node}. This erases it, so CLUSTERPRO must be stopped"
+    text = (
+        f"After 'sundog apply', label the partition on {first_node}. This erases it, so CLUSTERPRO must be stopped. "
+        "If it is blank, omit --force"
+    )
     command = f"sundog quorum init-disk {shlex.quote(_devices_of(disk)[0])} --force unknown"
     draft.add_note(STEP, "label-disk", element, (), text, command)
 
