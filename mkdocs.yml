@@ -66,6 +66,7 @@ nav:
       - reference/secrets.md
   - Operation reference:
       - reference/commands.md
+      - reference/clusterpro-commands.md
       - reference/health.md
       - reference/events.md
       - reference/causes.md

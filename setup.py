@@ -10,6 +10,7 @@ from setuptools.command.build_py import build_py
 
 HERE = Path(__file__).parent
 VERSION = runpy.run_path(str(HERE / "lib/sundog/version.py"))["VERSION"]
+CLUSTERPRO_COMMANDS = sorted(path.stem for path in (HERE / "lib/sundog/clusterpro/commands").glob("clp*.py"))
 
 
 class Build(build_py):
@@ -27,8 +28,8 @@ class Build(build_py):
         )
         lab = Path(self.build_lib, "sunlab")
         shutil.copytree(HERE / "lib/sunlab", lab, ignore=shutil.ignore_patterns("__pycache__"), dirs_exist_ok=True)
-        manifest = "pkg/sundog.p5m"
-        parts = re.findall(r"^file (?!lib/)(\S+)", (HERE / manifest).read_text(encoding="utf-8"), re.MULTILINE)
+        manifests = "".join((HERE / f"pkg/{name}.p5m").read_text(encoding="utf-8") for name in ("sundog", "clusterpro"))
+        parts = re.findall(r"^file (?!lib/)(\S+)", manifests, re.MULTILINE)
         # The lab lays the package out as pkg/build does.
         tools = [
             path.relative_to(HERE)
@@ -98,6 +99,7 @@ setup(
             "sundog-failfast = sundog.failfast.main:main",
             "sundog-console = sundog.console.main:main",
             "sunlab = sunlab.cli:main",
+            *(f"{name} = sundog.clusterpro.commands.{name}:main" for name in CLUSTERPRO_COMMANDS),
         ]
     },
 )

@@ -67,14 +67,19 @@ def lay_out(
     return [*actions, *byte_code(actions, tags, proto), *write([tags_file(tags)], proto)]
 
 
+def lay_out_clusterpro(source: Source, release: Release, proto: Path) -> list[Action]:
+    """Write the package sundog-clusterpro below `proto`, and return its manifest."""
+    return write(list(stamped(from_tree(source, "pkg/clusterpro.p5m"), release.version)), proto)
+
+
 def file_action(path: str) -> Action:
     """Return the action that delivers a read-only file at `path`."""
     return Action("file", path, (("path", path), ("owner", "root"), ("group", "bin"), ("mode", "0444")))
 
 
-def from_tree(source: Source) -> Iterator[Item]:
-    """Yield the actions of pkg/sundog.p5m, each with its payload from the source tree."""
-    for action in parse(source.read("pkg/sundog.p5m").decode()):
+def from_tree(source: Source, manifest: str = "pkg/sundog.p5m") -> Iterator[Item]:
+    """Yield the actions of a manifest, each with its payload from the source tree."""
+    for action in parse(source.read(manifest).decode()):
         if action.payload:
             proto_path = action.values("path")[0] if action.kind == "file" else action.payload
             yield action._replace(payload=proto_path), source.read(action.payload)

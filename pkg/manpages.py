@@ -35,6 +35,7 @@ PAGES = (
             "configuration",
             "placement",
             "resources",
+            "scripts",
             "monitors",
             "service-monitors",
             "host-monitors",

@@ -34,6 +34,8 @@ HEADINGS = {
     "alerts": "Alerts and linked clusters",
     "access": "Rights and secrets",
     "support": "Host check and support bundle",
+    "clusterpro": "CLUSTERPRO's commands",
+    "clusterpro": "CLUSTERPRO's commands",
     "methods": "For SMF methods and monitord",
     "peers": "Between coordinators",
 }

@@ -273,6 +273,9 @@ def install_product(image: Path) -> None:
         except FileNotFoundError as error:
             raise ImageError(f"{PACKAGE}: {error.filename} is not there; run pkg/generate") from error
         manifests = [Manifest([Action(*action) for action in actions])]
+        if (PARTS / "pkg/clusterpro.p5m").exists():
+            commands = layout.lay_out_clusterpro(source, release, PROTO)
+            manifests.append(Manifest([Action(*action) for action in commands]))
         if (PARTS / "pkg/state.p5m").exists():
             manifests.append(Manifest.parse((PARTS / "pkg/state.p5m").read_text(encoding="utf-8")))
         Installation(image).change(manifests, [], lambda payload: (PROTO / payload).read_bytes())

@@ -173,6 +173,13 @@ HOSTS: dict[str, JournalCode] = {
         "carried out",
         "test the script manually; it must finish within a minute",
     ),
+    "SHUTDOWN-FAILED": JournalCode(
+        620,
+        ERROR,
+        "the node",
+        "a host could not be shut down as clpdown or clpstdn had requested",
+        "run `init 5` or `init 6` on that host",
+    ),
     "SVCADM-FAILED": JournalCode(
         93,
         ERROR,

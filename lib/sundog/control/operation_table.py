@@ -220,6 +220,41 @@ OPERATIONS: dict[str, Operation] = {
         "Restarts a resource and its dependents on the owner, and waits up to `wait_s` (a day at most)",
         by_group=True,
     ),
+    "resource-switch": Operation(
+        COMMAND,
+        MANAGE,
+        {
+            "request": RequestField(allowed=("stop", "start")),
+            "group": TEXT,
+            "resource": TEXT,
+            "wait_s": RequestField("number", 0),
+            "here": RequestField("flag", False),
+            "by": OPTIONAL_TEXT,
+        },
+        "Stops a suspended resource with its dependents, or starts it again, while its group stays online",
+        by_group=True,
+    ),
+    "clusterpro-names": Operation(COMMAND, READ, {}, "Lists the cluster's objects under their CLUSTERPRO names"),
+    "node-statuses": Operation(
+        COMMAND, READ, {"nodes": RequestField("list", ())}, "Shows the status as this node and these nodes know it"
+    ),
+    "host-shutdown": Operation(
+        COMMAND,
+        ROOT,
+        {
+            "node": OPTIONAL_TEXT,
+            "reboot": RequestField("flag", False),
+            "step": RequestField(default="now", allowed=("now", "announce", "cancel", "last")),
+            "by": OPTIONAL_TEXT,
+        },
+        "Begins the shutdown of a host. Only coordinators use `step`, for `cluster-shutdown`",
+    ),
+    "cluster-shutdown": Operation(
+        COMMAND,
+        ROOT,
+        {"reboot": RequestField("flag", False), "by": OPTIONAL_TEXT},
+        "Stops all groups, and then shuts all hosts down. The groups start again after the boot",
+    ),
     "quorum": Operation(
         COMMAND,
         READ,

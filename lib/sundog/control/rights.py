@@ -244,6 +244,24 @@ def _filter_standbys(reply: Answer, groups: frozenset[str]) -> Answer:
     return {"ok": True, "alone": {name: reason for name, reason in reply["alone"].items() if name in groups}}
 
 
+def _filter_node_statuses(reply: Answer, groups: frozenset[str]) -> Answer:
+    statuses = reply["statuses"].items()
+    return {
+        **reply,
+        "statuses": {node: _filter_status_reply({"status": one}, groups)["status"] for node, one in statuses},
+    }
+
+
+def _filter_clusterpro_names(reply: Answer, groups: frozenset[str]) -> Answer:
+    return {
+        **reply,
+        **{key: [row for row in reply[key] if row["group"] in groups] for key in ("groups", "resources", "monitors")},
+        "servers": [{**row, "addresses": [], "settings": {}} for row in reply["servers"]],
+        "heartbeats": [],
+        "remote_clusters": {},
+    }
+
+
 def _make_row_filter(key: str, *kept: str) -> Callable[[Answer, frozenset[str]], Answer]:
     return lambda reply, groups: {
         "ok": True,
@@ -257,6 +275,8 @@ _REPLY_FILTERS: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] 
     "status": _filter_status_reply,
     "watch": _filter_status_reply,
     "log": _filter_log_line,
+    "node-statuses": _filter_node_statuses,
+    "clusterpro-names": _filter_clusterpro_names,
     "standbys": _filter_standbys,
     "journal": _make_row_filter("entries", "missing", "hosts", "truncated", "cursors"),
     "monitors": _make_row_filter("monitors", "unreached"),

@@ -38,6 +38,7 @@ from sundog.daemon.groups.pool_device_tracking import PoolDeviceRecorder
 from sundog.daemon.groups.requested_restarts import RequestedRestarts
 from sundog.daemon.handover import keep_quorum_at_shutdown
 from sundog.daemon.handover.detach_leaving_groups_running import Reattacher, can_exit_detached
+from sundog.daemon.handover.host_shutdown import HostShutdown
 from sundog.daemon.handover.move_groups_at_shutdown import hand_over_groups
 from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.health_reports.exception_guard import HEALTH, HISTORY, InternalErrors
@@ -103,6 +104,7 @@ class Daemon:
     pools: PoolDeviceRecorder
     replication: ReplicationComponent
     monitor_queries: MonitorQueries
+    host_shutdown: HostShutdown
     timeout_multipliers: TimeoutMultipliers
     strays: StrayScanner
     survey: StraySurvey

@@ -41,6 +41,7 @@ from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations
 from sundog.daemon.groups.pool_device_tracking import PoolDeviceRecorder
 from sundog.daemon.groups.state_machine_types import DISABLED, OFFLINE
+from sundog.daemon.handover.host_shutdown import HostShutdown
 from sundog.daemon.health_reports.aggregator import HealthAggregator
 from sundog.daemon.health_reports.disk_space import DiskSpaceMonitor
 from sundog.daemon.health_reports.exchange import HealthExchange
@@ -248,6 +249,7 @@ class DaemonRun:
             self.daemon.rollout.catch_up(self._lay_out, set(self.cluster.groups) - set(adopted), refused)
         self.daemon.start(adopted)
         self.daemon.start_task(self.daemon.strays.run())
+        self.daemon.start_task(self.daemon.host_shutdown.start_cluster_after_boot())
         self.daemon.start_task(self.shutdown.follow_host_shutdown())
         self.daemon.start_task(monitord_bridge.enable_monitord(self.loop, self.host.enable_monitor))
         self.daemon.start_task(self.daemon.pools.watch())
@@ -460,6 +462,7 @@ class DaemonRun:
         daemon.child_runner = ChildRunner(loop)
         daemon.peers = PeerClient(lambda: rollout.cluster, self.name, self.key, daemon.members)
         daemon.replication = ReplicationComponent(daemon, daemon.peers, self.host.set_replication_enabled, paths.var)
+        daemon.host_shutdown = HostShutdown(daemon, daemon.peers, self.host.shut_down, paths.run, paths.var)
         daemon.layouts = LayoutReports(rollout, daemon.peers, str(self.boot.incarnation), daemon.start_task)
         rollout.on_groups_changed = self.readiness.recheck_groups
         rollout.on_failures_changed = self._layout_failures_changed

@@ -8,6 +8,7 @@ from typing import Any, Mapping, Sequence
 from sundog.system.run import CommandFailed, CommandResult, Run, run, start_command
 
 HOSTID = "/usr/bin/hostid"
+INIT = "/usr/sbin/init"
 COMMAND_TIMEOUT_S = 20.0
 
 
@@ -49,6 +50,12 @@ class Host:
         from sundog.system.run_as_user import run_as
 
         return run_as(user, argv, timeout_s=timeout_s)
+
+    def shut_down(self, is_reboot: bool) -> None:
+        """Request run level 6 or 5, which stops all services in order. Returns at once. Raises CommandFailed."""
+        result = self.run([INIT, "6" if is_reboot else "5"], timeout_s=COMMAND_TIMEOUT_S)
+        if not result.ok:
+            raise CommandFailed(result)
 
     def hostid(self) -> str:
         """Return the hostid as eight hexadecimal digits, "00000000" if the host has none. Raises CommandFailed."""

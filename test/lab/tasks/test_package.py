@@ -82,9 +82,11 @@ def test_upgrade_compiles_before_the_daemons_restart_and_uninstall_leaves_nothin
     assert site.sh("n1", "find /usr/lib/sundog/lib/rich /var/pkg/lost+found", check=False) == ""
 
     assert pkg(site, "uninstall", "sundog-state").returncode == 1
-    assert pkg(site, "uninstall", "sundog").returncode == 0
+    assert pkg(site, "uninstall", "sundog").returncode == 1
+    assert pkg(site, "uninstall", "sundog-clusterpro", "sundog").returncode == 0
     left = (
-        "find /usr/lib/sundog /usr/sbin/sundog* /var/pkg/lost+found; grep sundogui /etc/passwd; pgrep -f 'launch[.]py'"
+        "find /usr/lib/sundog /usr/sbin/sundog* /usr/sbin/clp* /var/pkg/lost+found; grep sundogui /etc/passwd; "
+        "pgrep -f 'launch[.]py'"
     )
     assert site.sh("n1", left, check=False) == ""
     assert site.sh("n1", "ls /etc/sundog/key /var/sundog/ledger").split() == ["/etc/sundog/key", "/var/sundog/ledger"]

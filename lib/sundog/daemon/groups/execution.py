@@ -20,6 +20,7 @@ from sundog.core.messages.events import Activated, Deactivated, Event, OperatorD
 from sundog.daemon.groups import recovery_script
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.layered_stop import RETRY_PERIOD_S
+from sundog.daemon.groups.smf_restart_tracking import HAS_STOPPED
 from sundog.daemon.groups.state_machine import (
     ACTIVATING,
     ACTIVE,
@@ -225,6 +226,17 @@ class GroupExecutor:
         preparation = self._preparations.get(track.group.name)
         if preparation is None or preparation.done():  # otherwise the pending stop of the group would be lost
             self._begin_stop_checks(track)
+
+    def stop_suspended(self, group: str, epoch: int, resource: str) -> None:
+        """Stop a suspended resource with its suspended dependents. This is a restart that leaves them stopped."""
+        track = self.tracks[group]
+        for name in with_dependents(track.group, resource):
+            track.withhold(name, HAS_STOPPED)
+        self._begin_restart(track, epoch, resource, codes.OFFLINE_REQUESTED)
+
+    def start_suspended(self, group: str, epoch: int, resource: str) -> None:
+        self.variables.record_restart(group, codes.ONLINE_REQUESTED)
+        self._handle_findings(self.tracks[group], self.tracks[group].start_withheld(epoch, resource))
 
     def pause(self, group: str, resources: Sequence[str]) -> None:
         """Stop these resources of a running group. They start again with `resume` or `reconfigure`."""

@@ -111,6 +111,10 @@ class HostOperations(ServiceManager):
         """
         return None
 
+    def shut_down(self, is_reboot: bool) -> None:
+        """Begin the orderly shutdown of this host, and return at once."""
+        raise NotImplementedError
+
     def enable_monitor(self) -> None:
         """Enable the monitor service, unless that was done before: an operator may have disabled it since."""
 
@@ -321,6 +325,9 @@ class LocalHostOperations(HostOperations):
 
     def run_probe(self, one: Resource) -> Optional[bool]:
         return activity_checks.run_probe(self._check_host.run, one, self._probe_variables(one))
+
+    def shut_down(self, is_reboot: bool) -> None:
+        self.host.shut_down(is_reboot)
 
     def enable_monitor(self) -> None:
         smf.enable_once(self.host.run, MONITOR)

@@ -22,9 +22,19 @@ class RequestedRestarts:
 
     def begin(self, group: str, epoch: int, resource: str, reason: str) -> "asyncio.Future[str]":
         """Begin a restart. Return a future whose result is the error text, or "" on success."""
+        ended = self._expect(group, resource)
+        self._execution.restart(effects.Restart(group, epoch, resource, reason), codes.RESTART_REQUESTED)
+        return ended
+
+    def begin_switch(self, group: str, epoch: int, resource: str, is_stop: bool) -> "asyncio.Future[str]":
+        """Begin the stop or the start of a suspended resource. Return a future as `begin` does."""
+        ended = self._expect(group, resource)
+        (self._execution.stop_suspended if is_stop else self._execution.start_suspended)(group, epoch, resource)
+        return ended
+
+    def _expect(self, group: str, resource: str) -> "asyncio.Future[str]":
         ended: "asyncio.Future[str]" = self._execution.loop.create_future()
         self._running[group] = resource, ended
-        self._execution.restart(effects.Restart(group, epoch, resource, reason), codes.RESTART_REQUESTED)
         return ended
 
     def is_restarting(self, group: str) -> bool:

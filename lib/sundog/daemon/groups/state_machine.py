@@ -278,6 +278,14 @@ class GroupStateMachine(GroupInstances):
             RESTARTING, tuple(fmri for fmri in self._fmris if self.names.get(fmri) in names or fmri in broken)
         )
 
+    def start_withheld(self, epoch: int, resource: str) -> list[GroupAction]:
+        """Start a resource that was kept stopped. The start ends like a restart."""
+        self.epoch = epoch
+        self._restarted_resource = resource
+        self._scope = tuple(fmri for fmri, name in self.names.items() if name == resource)
+        self.starts.withheld.pop(resource, None)
+        return self._start_whole_group("")
+
     def pause(self, resources: Collection[str]) -> tuple[str, ...]:
         """Stop `resources` until `resume`, and return the instances to disable first.
 

@@ -218,6 +218,12 @@ class HealthTracker:
         if group in self._online:
             self._evaluate(self._online[group], resource, "")
 
+    def record_started_again(self, group: str, resource: str) -> None:
+        """End the failure of a resource that was kept stopped, and has started. Its health checks begin afresh."""
+        reported = self._failures.pop((group, resource), None)
+        if reported is not None and reported.epoch == self._epoch(group):
+            self._submit(ResourceHealthy(group, resource))
+
     def _update_online_groups(self) -> None:
         active = [track.checked_group for track in self._execution.tracks.values() if track.phase == ACTIVE]
         if len(active) == len(self._online) and all(map(self._is_known, active)):

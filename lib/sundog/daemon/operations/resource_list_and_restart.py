@@ -1,4 +1,6 @@
-"""Operations on single resources: list their states as their owners see them, and restart one for an operator."""
+"""Operations on single resources: list their states as their owners see them, and restart, stop or start one for an
+operator.
+"""
 
 import asyncio
 from dataclasses import replace
@@ -101,6 +103,48 @@ async def restart_resource(call: ClientCall, group: str, resource: str, wait_s: 
     call.log_request(by, f"restart resource {group}.{resource}", group)
     epoch = daemon.node.ledger.groups[group].epoch
     ended = daemon.requested_restarts.begin(group, epoch, resource, "requested by an operator")
+    return await _await_result(daemon, ended, affected, wait_s)
+
+
+async def switch_resource(
+    call: ClientCall, request: str, group: str, resource: str, wait_s: int, here: bool, by: str
+) -> Answer:
+    """Stop or start a suspended resource. The suspension keeps the cluster from recovering it while it is stopped."""
+    daemon = call.daemon
+    if not 0 <= wait_s <= MAX_RESTART_WAIT_S:
+        raise BadRequest(f"wait_s must be from 0 to {MAX_RESTART_WAIT_S}")
+    owner = _owner_of_online_group(daemon, group, resource)
+    if owner != daemon.name and not here:
+        return await daemon.peers.ask(
+            owner, {**call.params, "op": call.name, "here": True}, wait_s + _FORWARDING_MARGIN_S
+        )
+    _require_settled_here(daemon, group, owner)
+    track = daemon.execution.tracks[group]
+    is_stop = request == "stop"
+    affected = _affected_part(track.group, resource)
+    members = [one for one in affected.resources if is_stop or one.name == resource]
+    states = track.resource_states()
+    for member in members:
+        if member.name not in track.starts.suspended and states.get(member.name) != "disabled":
+            raise NotPermitted(
+                f"{group}.{member.name} is not suspended", f"first run 'sundog resource suspend {group}.{member.name}'"
+            )
+    stopped = [] if is_stop else [name for name in members[0].needs if states.get(name) != "online"]
+    if stopped:
+        raise NotPermitted(f"{group}.{resource} needs {stopped[0]}, which is not online", f"start {stopped[0]} first")
+    call.log_request(by, f"{request} resource {group}.{resource}", group)
+    ended = daemon.requested_restarts.begin_switch(group, daemon.node.ledger.groups[group].epoch, resource, is_stop)
+
+    def end_failure(done: "asyncio.Future[str]") -> None:
+        # Otherwise the end of the suspension would start a recovery before the first health check.
+        if not is_stop and not done.result():
+            daemon.health_tracker.record_started_again(group, resource)
+
+    ended.add_done_callback(end_failure)
+    return await _await_result(daemon, ended, replace(affected, resources=tuple(members)), wait_s)
+
+
+async def _await_result(daemon: Daemon, ended: "asyncio.Future[str]", affected: Group, wait_s: int) -> Answer:
     if wait_s:
         await asyncio.wait([ended], timeout=wait_s)
     failure = ended.result() if ended.done() else ""
@@ -132,8 +176,8 @@ def _affected_part(group: Group, resource: str) -> Group:
     return replace(group, resources=tuple(member for member in group.resources if member.name in names))
 
 
-def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
-    """Return the node that runs the resource. Raises SundogError if the ledger forbids a restart."""
+def _owner_of_online_group(daemon: Daemon, group: str, resource: str) -> str:
+    """Return the node that runs the resource. Raises SundogError unless its group is online."""
     configured = _require_group(daemon, group)
     ledger = daemon.node.ledger
     if all(member.name != resource for member in configured.resources):
@@ -145,6 +189,14 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
     entry = ledger.groups.get(group, GroupEntry())
     if entry.state != ONLINE or not entry.owner:
         raise NotPermitted(f"group {group} is {entry.state}, not online", f"see 'sundog explain {group}'")
+    return entry.owner
+
+
+def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
+    """Return the node that runs the resource. Raises SundogError if the ledger forbids a restart."""
+    owner = _owner_of_online_group(daemon, group, resource)
+    configured = _require_group(daemon, group)
+    ledger = daemon.node.ledger
     if maintenance.find_suspension(ledger.maintenance, group) is not None:
         raise NotPermitted(f"group {group} is suspended", f"see 'sundog status {group}', and resume it first")
     suspended = sorted(
@@ -155,13 +207,17 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
             f"the restart would stop {group}.{suspended[0]}, which is suspended",
             f"first run 'sundog resource resume {group}.{suspended[0]}'",
         )
-    return entry.owner
+    return owner
 
 
 def _require_idle_here(daemon: Daemon, group: str, resource: str) -> None:
     """Raise SundogError unless the group is online on this node, with no start or stop in progress."""
+    _require_settled_here(daemon, group, _owner_for_restart(daemon, group, resource))
+
+
+def _require_settled_here(daemon: Daemon, group: str, owner: str) -> None:
     remedy = f"see 'sundog status {group}', then repeat the command"
-    if _owner_for_restart(daemon, group, resource) != daemon.name or daemon.is_shutting_down:
+    if owner != daemon.name or daemon.is_shutting_down:
         raise NotPermitted(f"group {group} is leaving {daemon.name}", remedy)
     track = daemon.execution.tracks.get(group)
     if track is None or track.phase != ACTIVE or daemon.requested_restarts.is_restarting(group):
@@ -180,4 +236,4 @@ async def _forward(daemon: Daemon, owner: str, request: Answer) -> Answer:
         ) from refused
 
 
-HANDLERS = {"resources": list_resources, "resource-restart": restart_resource}
+HANDLERS = {"resources": list_resources, "resource-restart": restart_resource, "resource-switch": switch_resource}

@@ -1,0 +1,127 @@
+"""clpcl: starts, stops, suspends and resumes the cluster, or its service on one server.
+
+The coordinators keep running, so that any node can undo a stop. A stopped server is a drained node.
+"""
+
+import os
+import sys
+import time
+
+from sundog.clusterpro.commands.command_line import (
+    FLAG,
+    SUCCEEDED,
+    VALUE,
+    Arguments,
+    BadOption,
+    ClpCommand,
+    write_lines,
+)
+from sundog.clusterpro.commands.names import NameTable
+from sundog.clusterpro.commands.states import ClusterStates, is_active
+from sundog.clusterpro.commands.waiting import DEFAULT_TIMEOUT_S, GroupOutcomes, calling_group, wait_until
+from sundog.control.client import CLUSTER_FILE, CONTROL, START_COMMAND, Control
+from sundog.errors import SundogError
+
+USAGE = """\
+usage: clpcl -s [-a | -h SERVER]                start the cluster, that server, or this one
+       clpcl -t [-a | -h SERVER] [-w SECONDS]   stop it
+       clpcl -r [-a | -h SERVER] [-w SECONDS]   stop and start it
+       clpcl --suspend [--force] | --resume     leave the groups running without recovery, and end that
+example: clpcl -t -a"""
+_JOIN_TIMEOUT_S = 300.0
+_POLL_S = 0.5
+
+
+def operate(arguments: Arguments, control: Control) -> None:
+    action = arguments.choose("-s", "-t", "-r", "--suspend", "--resume")
+    is_all = arguments.choose("-a", "-h", default="-h") == "-a"
+    timeout_s = arguments.seconds("-w", 0) or arguments.seconds("--apito", DEFAULT_TIMEOUT_S)
+    if action in ("--suspend", "--resume"):
+        if arguments.has("-h"):
+            raise BadOption(f"{action} applies to the whole cluster, and takes no -h")
+        control.maintain(action[2:], **({"reason": "clpcl --suspend"} if action == "--suspend" else {}))
+        write_lines([SUCCEEDED])
+        return
+    if action == "-r" and calling_group():
+        raise SundogError("a script of a group cannot wait for its own stop", "use 'sundog group restart --no-wait'")
+    if action == "-s" and control.path == CONTROL and control.running() is None:
+        _start_coordinator(control)
+    node = "" if is_all else NameTable(control).find_node(arguments.value("-h"))
+    if action != "-s":
+        _stop(control, node, timeout_s)
+    if action != "-t":
+        _start(control, node, timeout_s)
+
+
+def _stop(control: Control, node: str, timeout_s: float) -> None:
+    before = ClusterStates(control.status())
+    serving = [
+        name for name, entry in before.status["nodes"].items() if entry["state"] == "up" and not before.is_drained(name)
+    ]
+    groups = [
+        name for name, group in before.status["groups"].items() if is_active(group) and node in ("", group["owner"])
+    ]
+    if node in ("", *serving) and (not node or len(serving) == 1):
+        control.request("stop-cluster", "", "")
+    else:
+        control.maintain("suspend", node=node, reason="clpcl -t")
+    outcomes = GroupOutcomes(before.status)
+    wait_until(control, groups, timeout_s, lambda states: all(outcomes.has_stopped(states, name) for name in groups))
+
+
+def _start(control: Control, node: str, timeout_s: float) -> None:
+    before = ClusterStates(control.status())
+    nodes = [node] if node else list(before.status["nodes"])
+    absent = [name for name in nodes if before.status["nodes"][name]["state"] != "up"]
+    for name in filter(before.is_drained, nodes):
+        control.maintain("resume", node=name)
+    groups = [name for name, group in before.status["groups"].items() if group["wanted"] == "stopped"]
+    if groups:
+        control.request("start-cluster", "", "")
+    if absent:
+        raise SundogError(f"no coordinator runs on {', '.join(absent)}", f"run '{START_COMMAND}' there")
+    outcomes = GroupOutcomes(before.status)
+
+    def is_done(states: ClusterStates) -> bool:
+        return not any(map(states.is_drained, nodes)) and all(outcomes.has_started(states, name) for name in groups)
+
+    wait_until(control, groups, timeout_s, is_done)
+
+
+def _start_coordinator(control: Control) -> None:
+    """Enable Sundog's services, and wait until this node has quorum. Raises SundogError."""
+    import subprocess
+
+    if not os.path.exists(CLUSTER_FILE):
+        raise SundogError("this host is not in a cluster", "run 'sundog init' or 'sundog join'")
+    program, *words = START_COMMAND.split()
+    try:
+        subprocess.run([f"/usr/sbin/{program}", *words], check=True)
+    except (OSError, subprocess.CalledProcessError) as error:
+        raise SundogError(f"'{START_COMMAND}' failed: {error}", "see 'svcs -x'") from None
+    deadline = time.monotonic() + _JOIN_TIMEOUT_S
+    while not (control.running() or {}).get("leader"):
+        if time.monotonic() >= deadline:
+            raise SundogError("the coordinator has no quorum yet", f"run '{START_COMMAND}' on the other servers")
+        time.sleep(_POLL_S)
+
+
+COMMAND = ClpCommand(
+    "clpcl",
+    USAGE,
+    {
+        **dict.fromkeys(("-s", "-t", "-r", "--suspend", "--resume", "-a", "--force"), FLAG),
+        **dict.fromkeys(("-h", "-w", "--apito"), VALUE),
+    },
+    "sundog cluster",
+    operate,
+    unsupported={
+        **dict.fromkeys(("--web", "--api", "--ib"), "svcadm restart sundog/console"),
+        "--alert": "sundog alert",
+        "--return": "sundog node resume",
+    },
+)
+main = COMMAND.main
+
+if __name__ == "__main__":
+    sys.exit(main())

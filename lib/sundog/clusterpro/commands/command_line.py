@@ -1,0 +1,120 @@
+"""Parses the options of a clp command, runs it, and turns its errors into a message and an exit status."""
+
+import os
+import sys
+from typing import Callable, Mapping, NamedTuple, Optional, Sequence
+
+from sundog.control.client import CONTROL, Control
+from sundog.errors import SundogError
+from sundog.text import printable
+
+#: How an option takes its value.
+FLAG = "flag"
+VALUE = "value"
+OPTIONAL_VALUE = "optional"
+SUCCEEDED = "Command succeeded."
+
+
+class BadOption(SundogError):
+    """The command line is invalid."""
+
+    code = "bad-option"
+
+
+class UnsupportedOption(SundogError):
+    """CLUSTERPRO has the option, but Sundog cannot provide it."""
+
+    code = "unsupported-option"
+
+
+class Arguments(NamedTuple):
+    """A parsed command line. An option may be repeated; a flag has the value ""."""
+
+    options: Mapping[str, list[str]]
+    operands: list[str]
+
+    def has(self, *names: str) -> bool:
+        return any(name in self.options for name in names)
+
+    def value(self, name: str, default: str = "") -> str:
+        return self.options.get(name, [default])[-1]
+
+    def choose(self, *names: str, default: str = "") -> str:
+        """Return the one of these options that is given. Raises BadOption."""
+        given = [name for name in names if name in self.options]
+        if len(given) > 1:
+            raise BadOption(f"{' and '.join(given)} exclude each other")
+        if not given and not default:
+            raise BadOption(f"one of {', '.join(names)} is required")
+        return given[0] if given else default
+
+    def seconds(self, name: str, default_s: float) -> float:
+        """Return the value of an option that is a whole number of seconds. Raises BadOption."""
+        if name not in self.options:
+            return default_s
+        if not is_number(self.value(name)):
+            raise BadOption(f"{name} {self.value(name)} is not a number of seconds")
+        return int(self.value(name))
+
+
+class ClpCommand(NamedTuple):
+    """One command. `unsupported` maps an option to the command to use, and `statuses` an error code to its status."""
+
+    name: str
+    usage: str
+    options: Mapping[str, str]
+    instead: str  # the nearest `sundog` command
+    handler: Callable[[Arguments, Control], None]
+    max_operands: int = 0
+    unsupported: Mapping[str, str] = {}
+    statuses: Mapping[str, int] = {}
+    other_status: int = 1
+
+    def main(self, argv: Optional[Sequence[str]] = None) -> int:
+        words = list(sys.argv[1:] if argv is None else argv)
+        try:
+            if words == ["--help"]:
+                write_lines([self.usage])
+            else:
+                self.handler(self._parse(words), Control(os.environ.get("SUNDOG_CONTROL") or CONTROL))
+        except BrokenPipeError:  # a reader such as `grep -q` has what it needs
+            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        except KeyboardInterrupt:
+            return 130
+        except SundogError as error:
+            usage = f"{self.usage}\n" if isinstance(error, BadOption) else ""
+            sys.stderr.write(f"{self.name}: {printable(str(error))}\n{usage}")
+            return self.statuses.get(error.code, self.other_status)
+        return 0
+
+    def _parse(self, words: list[str]) -> Arguments:
+        options: dict[str, list[str]] = {}
+        operands = []
+        while words:
+            word = words.pop(0)
+            if not word.startswith("-"):
+                operands.append(word)
+                continue
+            if word not in self.options:
+                instead = self.unsupported.get(word, self.instead)
+                raise UnsupportedOption(f"option {word} is not supported by Sundog", f"use '{instead}'")
+            kind = self.options[word]
+            if kind == VALUE and not words:
+                raise BadOption(f"option {word} needs a value")
+            has_value = kind == VALUE or kind == OPTIONAL_VALUE and words and not words[0].startswith("-")
+            options.setdefault(word, []).append(words.pop(0) if has_value else "")
+        if len(operands) > self.max_operands:
+            raise BadOption(f"unexpected argument {operands[self.max_operands]}")
+        return Arguments(options, operands)
+
+
+def is_number(text: str) -> bool:
+    return text.isascii() and text.isdigit() and len(text) < 10
+
+
+def write_lines(lines: Sequence[str]) -> None:
+    """Print lines. A character that the caller's locale lacks must not end the command."""
+    text = "".join(f"{line}\n" for line in lines)
+    encoding = sys.stdout.encoding or "utf-8"
+    sys.stdout.write(text.encode(encoding, "replace").decode(encoding))
+    sys.stdout.flush()

@@ -1,0 +1,88 @@
+"""Waits for the result of a request, unless the caller is a script that the request itself has to wait for."""
+
+import os
+import time
+from typing import Callable, Iterable
+
+from sundog.clusterpro.commands.command_line import SUCCEEDED, write_lines
+from sundog.clusterpro.commands.states import ClusterStates, Status, is_active
+from sundog.control.client import Control
+from sundog.errors import SundogError
+
+DEFAULT_TIMEOUT_S = 1800.0
+_QUIET_S = 1.0
+#: The time within which this node learns of a request that the leader has accepted.
+_PROPAGATION_S = 5.0
+
+
+def calling_group() -> str:
+    """Return the group whose script runs this command, or ""."""
+    return os.environ.get("SUNDOG_GROUP", "")
+
+
+def wait_until(
+    control: Control, groups: Iterable[str], timeout_s: float, is_done: Callable[[ClusterStates], bool]
+) -> None:
+    """Wait for a change of these groups, and report it. Raises SundogError; `is_done` may raise it too."""
+    names = list(groups)
+    deadline = time.monotonic() + timeout_s
+    with control.open(op="watch") as changes:
+        status = control.status()
+        while not is_done(ClusterStates(status)):
+            if _waits_for_caller(status, names):
+                write_lines(
+                    [f"The request is accepted, and continues when this script of {calling_group()} has ended."]
+                )
+                return
+            if time.monotonic() >= deadline:
+                raise SundogError(f"no result within {timeout_s:g} s; the operation continues", "see 'sundog status'")
+            change = changes.next(_QUIET_S)
+            status = change["status"] if change and "status" in change else control.status()
+    write_lines([SUCCEEDED])
+
+
+def _waits_for_caller(status: Status, groups: list[str]) -> bool:
+    chain = list(groups)
+    for name in chain:
+        chain += [other for other in status["groups"].get(name, {}).get("waits_for_groups", ()) if other not in chain]
+    return calling_group() in chain
+
+
+class GroupOutcomes:
+    """Recognises the failures of a request. Create it from the status before the request."""
+
+    def __init__(self, before: Status) -> None:
+        self._before = before["groups"]
+        self._settled_at = time.monotonic() + _PROPAGATION_S
+
+    def has_stopped(self, states: ClusterStates, name: str) -> bool:
+        """Return whether the group has left the node on which it was. Raises SundogError if it cannot."""
+        group = states.status["groups"].get(name)
+        if group is None or not is_active(group) or group["epoch"] != self._before[name]["epoch"]:
+            return True
+        if group["state"] == "stop-failed" or group["cause"]["code"] == "stop-aborted" and self._is_new(name, group):
+            raise _failure(name, "did not stop", group)
+        return False
+
+    def has_started(self, states: ClusterStates, name: str, node: str = "") -> bool:
+        """Return whether the group has started, on `node` if that is given. Raises SundogError if it has failed."""
+        group = states.status["groups"].get(name)
+        if group is None:
+            raise SundogError(f"group {name} has been removed")
+        if not self.has_stopped(states, name):
+            return False
+        if group["state"] == "online" and node not in ("", group["owner"]):
+            raise _failure(name, f"has started on {group['owner']} instead", group)
+        is_stuck = group["wanted"] != "online" or group["cause"]["code"] in ("no-node", "suspended")
+        if group["state"] == "stop-failed" or not is_active(group) and is_stuck and self._is_new(name, group):
+            raise _failure(name, "did not start", group)
+        return bool(group["state"] == "online")
+
+    def _is_new(self, name: str, group: Status) -> bool:
+        """Return whether the group's cause follows from this request, and not from an earlier one."""
+        has_changed = any(group[key] != self._before[name][key] for key in ("cause", "epoch"))
+        return has_changed or time.monotonic() >= self._settled_at
+
+
+def _failure(name: str, problem: str, group: Status) -> SundogError:
+    return SundogError(f"group {name} {problem}: {group['why']}", f"see 'sundog explain {name}'")
