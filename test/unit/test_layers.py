@@ -55,6 +55,7 @@ support:       alert config control core fence incident joining monitor net peer
 daemon:        alert alertd config control core failfast fence health incident journal monitor monitord net
                peer_requests quorum replication resource scripts secret solaris system witness
 backup:        config control core daemon journal net peer_requests quorum resource secret solaris system
+clusterpro:    control
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
                clusterpro rehearsal resource scripts secret solaris support system terminal trial
 """

@@ -29,6 +29,8 @@ usage: clpcl -s [-a | -h SERVER]                start the cluster, that server, 
        clpcl --suspend [--force] | --resume     leave the groups running without recovery, and end that
 example: clpcl -t -a"""
 _JOIN_TIMEOUT_S = 300.0
+#: A drain that has not moved a group within this time may have no node to move it to.
+_DRAIN_CHECK_S = 15.0
 _POLL_S = 0.5
 
 
@@ -66,7 +68,17 @@ def _stop(control: Control, node: str, timeout_s: float) -> None:
     else:
         control.maintain("suspend", node=node, reason="clpcl -t")
     outcomes = GroupOutcomes(before.status)
-    wait_until(control, groups, timeout_s, lambda states: all(outcomes.has_stopped(states, name) for name in groups))
+    check_at = time.monotonic() + _DRAIN_CHECK_S
+
+    def is_done(states: ClusterStates) -> bool:
+        remaining = [name for name in groups if not outcomes.has_stopped(states, name)]
+        if remaining and node and states.is_drained(node) and time.monotonic() >= check_at:
+            for name, reason in control.standbys().items():
+                if name in remaining and states.status["groups"][name]["state"] == "online":
+                    raise SundogError(f"group {name} stays on {node}: {reason}", f"stop it with 'clpgrp -t {name} -f'")
+        return not remaining
+
+    wait_until(control, groups, timeout_s, is_done)
 
 
 def _start(control: Control, node: str, timeout_s: float) -> None:
@@ -83,7 +95,8 @@ def _start(control: Control, node: str, timeout_s: float) -> None:
     outcomes = GroupOutcomes(before.status)
 
     def is_done(states: ClusterStates) -> bool:
-        return not any(map(states.is_drained, nodes)) and all(outcomes.has_started(states, name) for name in groups)
+        automatic = [name for name in groups if states.status["groups"][name]["cause"]["code"] != "manual-start"]
+        return not any(map(states.is_drained, nodes)) and all(outcomes.has_started(states, name) for name in automatic)
 
     wait_until(control, groups, timeout_s, is_done)
 

@@ -24,6 +24,7 @@ from sundog.errors import NotPermitted
 
 #: The time that the owner's reply may take in addition to the requested wait.
 _FORWARDING_MARGIN_S = 25.0
+_POLL_S = 0.05
 _STOPPED_STATES = ("disabled", "offline", "maintenance")
 
 
@@ -118,9 +119,11 @@ async def switch_resource(
         return await daemon.peers.ask(
             owner, {**call.params, "op": call.name, "here": True}, wait_s + _FORWARDING_MARGIN_S
         )
-    _require_settled_here(daemon, group, owner)
-    track = daemon.execution.tracks[group]
     is_stop = request == "stop"
+    if is_stop:
+        await _await_suspension(daemon, _affected_part(_require_group(daemon, group), resource))
+    _require_settled_here(daemon, group, _owner_of_online_group(daemon, group, resource))
+    track = daemon.execution.tracks[group]
     affected = _affected_part(track.group, resource)
     members = [one for one in affected.resources if is_stop or one.name == resource]
     states = track.resource_states()
@@ -142,6 +145,16 @@ async def switch_resource(
 
     ended.add_done_callback(end_failure)
     return await _await_result(daemon, ended, replace(affected, resources=tuple(members)), wait_s)
+
+
+async def _await_suspension(daemon: Daemon, part: Group) -> None:
+    """Give this node's ledger the time to learn of suspensions that were just requested on another node."""
+    names = {member.name for member in part.resources}
+    deadline = daemon.loop.time() + daemon.cluster.timing.timeout_s
+    while daemon.loop.time() < deadline and not names.issubset(
+        maintenance.suspended_parts(daemon.node.ledger.maintenance, part.name)
+    ):
+        await asyncio.sleep(_POLL_S)
 
 
 async def _await_result(daemon: Daemon, ended: "asyncio.Future[str]", affected: Group, wait_s: int) -> Answer:

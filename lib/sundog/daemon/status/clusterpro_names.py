@@ -117,7 +117,8 @@ def _describe_group(entry: FormerName, cluster: Cluster, server_names: Mapping[s
 
 
 def _describe_resource(entry: FormerName, resource: Resource) -> Plain:
-    settings = {"IP Address": value.address for value in resource.param_values if isinstance(value, Cidr)}
+    addresses = [value.address for value in resource.param_values if isinstance(value, Cidr)]
+    settings = {"IP Address": ", ".join(addresses)} if addresses else {}
     for key, label in _PARAMETER_LABELS.items():
         if isinstance(getattr(resource.params, key, None), str):
             settings[label] = str(getattr(resource.params, key))
