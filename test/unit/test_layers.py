@@ -41,7 +41,7 @@ quorum:        config core net
 monitor:       config dns_messages net scripts system
 method:        control resource solaris system
 peer_requests: config control net resource
-clusterpro:    config control resource secret
+clusterpro:    config control resource secret system
 rehearsal:     config core incident resource
 trial:         config resource solaris system
 console:       config control core journal language net resource solaris system
@@ -55,7 +55,6 @@ support:       alert config control core fence incident joining monitor net peer
 daemon:        alert alertd config control core failfast fence health incident journal monitor monitord net
                peer_requests quorum replication resource scripts secret solaris system witness
 backup:        config control core daemon journal net peer_requests quorum resource secret solaris system
-clusterpro:    control
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
                clusterpro rehearsal resource scripts secret solaris support system terminal trial
 """

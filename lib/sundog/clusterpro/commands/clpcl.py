@@ -28,6 +28,7 @@ usage: clpcl -s [-a | -h SERVER]                start the cluster, that server, 
        clpcl -r [-a | -h SERVER] [-w SECONDS]   stop and start it
        clpcl --suspend [--force] | --resume     leave the groups running without recovery, and end that
 example: clpcl -t -a"""
+_SVCADM_TIMEOUT_S = 60.0
 _JOIN_TIMEOUT_S = 300.0
 #: A drain that has not moved a group within this time may have no node to move it to.
 _DRAIN_CHECK_S = 15.0
@@ -103,15 +104,14 @@ def _start(control: Control, node: str, timeout_s: float) -> None:
 
 def _start_coordinator(control: Control) -> None:
     """Enable Sundog's services, and wait until this node has quorum. Raises SundogError."""
-    import subprocess
+    from sundog.system.run import CommandFailed, run
 
     if not os.path.exists(CLUSTER_FILE):
         raise SundogError("this host is not in a cluster", "run 'sundog init' or 'sundog join'")
     program, *words = START_COMMAND.split()
-    try:
-        subprocess.run([f"/usr/sbin/{program}", *words], check=True)
-    except (OSError, subprocess.CalledProcessError) as error:
-        raise SundogError(f"'{START_COMMAND}' failed: {error}", "see 'svcs -x'") from None
+    result = run([f"/usr/sbin/{program}", *words], timeout_s=_SVCADM_TIMEOUT_S)
+    if not result.ok:
+        raise CommandFailed(result)
     deadline = time.monotonic() + _JOIN_TIMEOUT_S
     while not (control.running() or {}).get("leader"):
         if time.monotonic() >= deadline:
