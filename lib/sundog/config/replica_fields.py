@@ -22,6 +22,8 @@ class ReplicatedDataset(Field):
             return "it is not POOL/NAME"
         if parts[0] == "rpool":
             return "the host mounts its root pool at boot, so the dataset must be on another pool"
+        if any(part.endswith(".sundog") for part in parts):
+            return "names that end with '.sundog' are those of Sundog's own datasets"
         if len(text) > MAX_DATASET_LENGTH:
             return f"it is longer than {MAX_DATASET_LENGTH} characters"
         return strangers(text, "/_-.:") or (

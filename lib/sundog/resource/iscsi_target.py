@@ -82,7 +82,8 @@ class VolumeName(Field):
 
     @property
     def beneath(self) -> tuple[tuple[str, str], ...]:
-        return (("pool", self.partition("/")[0]),)
+        above = (self.rsplit("/", levels)[0] for levels in range(self.count("/")))
+        return (*(("dataset", name) for name in above), ("pool", self.partition("/")[0]))
 
 
 class SyncMode(Word):

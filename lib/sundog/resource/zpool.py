@@ -15,7 +15,6 @@ from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, acc
 from sundog.resource.parts import first_import_after_restore, pool_mount_check, pool_mounting
 from sundog.solaris.host import Host
 from sundog.solaris.storage import pool_disk_cache, zfs, zpool
-from sundog.system.log import log
 from sundog.system.run import CommandFailed
 
 if TYPE_CHECKING:
@@ -98,17 +97,7 @@ def load_encryption_keys(host: Host, params: Params) -> bool:
 
 
 def mount_all(host: Host, params: Params) -> None:
-    """Mount and share the pool's file systems. A failed share is only logged, because the data is still available."""
-    pool_mount_check.delete_expected(params.pool)
-    mounted = pool_mounting.mount_missing(host.run, params.pool)
-    try:
-        wanted = zfs.list_configured_shares(host.run, params.pool)
-        pool_mount_check.save_expected(params.pool, pool_mount_check.ExpectedMounts(mounted, wanted))
-        errors = zfs.share_missing(host.run, wanted)
-    except SundogError as error:
-        errors = [str(error)]
-    for text in errors:
-        log(f"sundog: pool {params.pool} is mounted, but not all of its file systems are shared: {text}")
+    pool_mounting.mount_and_share(host.run, params.pool)
 
 
 def import_from_known_disks(host: Host, params: Params, permit: Permit, guid: str) -> None:

@@ -207,9 +207,9 @@ def test_an_import_mounts_nothing_and_keeps_the_pool_out_of_the_cache(pools):
     host.run("zpool", "export", "extra")
     if os.path.exists(f"{place}-data"):
         os.rmdir(f"{place}-data")
-    for _ in range(2):
+    for cachefile in ("none\n", "-\n"):
         zfs.import_pool("extra")
-        assert host.run("zpool", "list", "-H", "-o", "cachefile", "extra") == "none\n"
+        assert host.run("zpool", "list", "-H", "-o", "cachefile", "extra") == cachefile
         host.run("zpool", "set", "cachefile=", "extra")
     assert not os.path.exists(f"{place}-data")
     with pytest.raises(PoolNotFound):

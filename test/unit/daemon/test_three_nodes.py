@@ -62,6 +62,10 @@ class InMemoryHost(HostOperations):
         self.disabled: "list[Union[bool, SundogError]]" = [False]  # SMF's successive replies; the last one repeats
         self.pools_answer = threading.Event()
         self.pools_answer.set()
+        self.replication_enabled: list[bool] = []
+
+    def set_replication_enabled(self, is_enabled: bool) -> None:
+        self.replication_enabled.append(is_enabled)
 
     def hostid(self) -> str:
         return self._hostid
@@ -122,6 +126,8 @@ class InMemoryHost(HostOperations):
 class Machine:
     """One node. Its directory persists while its daemon is started and stopped."""
 
+    types: dict[str, type] = {"task": Task}
+
     def __init__(self, top: str, name: str, text: str, hostid: Optional[str] = None) -> None:
         self.name = name
         self.paths = DaemonPaths(*(os.path.join(top, part) for part in ("etc", "var", "run")))
@@ -147,7 +153,7 @@ class Machine:
             self.failfast.sendto(self.deadline.handle_request(datagram), sender)
 
     def start(self) -> None:
-        run = DaemonRun(self.paths, self.smf, {"task": Task}, self.name)
+        run = DaemonRun(self.paths, self.smf, self.types, self.name)
         run.signals = ()
         self.run = run
         self.task = asyncio.get_running_loop().create_task(run.serve())

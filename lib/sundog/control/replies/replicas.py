@@ -82,6 +82,7 @@ class ReplicaOutcome(TypedDict):
     node: Annotated[str, "The node."]
     cause: Annotated[Optional[ReplicaFaultInfo], "The reason for a failure; null after success."]
     differences: Annotated[list[str], "For `replica-verify`: the differences from the source, for people."]
+    compared: Annotated[str, "For `replica-verify`: what was compared, for people."]
 
 
 class ReplicaTaskReply(Reply):

@@ -132,7 +132,12 @@ async def _run_task(call: ClientCall, task: ReplicaTask, action: str) -> Answer:
         "node": daemon.name,
         "result": "failed" if any(outcome.fault for outcome in outcomes) else "done",
         "outcomes": [
-            {"node": outcome.node, "cause": describe_fault(outcome.fault), "differences": list(outcome.differences)}
+            {
+                "node": outcome.node,
+                "cause": describe_fault(outcome.fault),
+                "differences": list(outcome.differences),
+                "compared": outcome.compared,
+            }
             for outcome in outcomes
         ],
     }

@@ -44,7 +44,7 @@ def choose_copy(group: str, record: ReplicaRecord, copies: Mapping[str, CopyRepo
     """
     complete = {node: copy for node, copy in copies.items() if copy.state is CopyState.COMPLETE}
     originals = [node for node, copy in copies.items() if copy.state is CopyState.FOREIGN]
-    if any(record.has_every_write(node) or node in record.in_step for node in complete):
+    if any(record.has_every_write(node) or (node in record.in_step and not is_named) for node in complete):
         return None
     if record.is_original and record.source in originals:
         return None

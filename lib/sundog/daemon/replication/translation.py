@@ -15,8 +15,8 @@ from sundog.replication.duties import (
     ReplicationFault,
 )
 
-#: The service listens on the port of the heartbeat link plus this offset, so 3123 by default.
-PORT_OFFSET = 2
+#: The service listens on the port of the heartbeat link plus this offset, so 3126 by default.
+PORT_OFFSET = 5
 _MAX_PORT = 65535
 #: The interval between rounds while a switchover waits for a standby.
 _CATCH_UP_EVERY_S = 0.05

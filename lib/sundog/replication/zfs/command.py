@@ -44,13 +44,10 @@ class CommandZfs:
         return self._dialect.capabilities
 
     def import_pool(self, pool: str) -> None:
-        listed = run([zpool.ZPOOL, "list", "-H", "-o", "cachefile,bootfs", check_name(pool)], timeout_s=TIMEOUT_S)
+        listed = run([zpool.ZPOOL, "list", "-H", "-o", "bootfs", check_name(pool)], timeout_s=TIMEOUT_S)
         if listed.ok:
-            cachefile, bootfs = listed.out.rstrip("\n").split("\t")
-            if bootfs != "-":
+            if listed.out.strip() != "-":
                 raise ZfsError(ZfsFailure.UNSUPPORTED, "replicate in the boot pool", pool)
-            if cachefile != "none":
-                zpool.uncache_pool(run, pool)
             return
         if "no such pool" not in listed.said:
             raise CommandFailed(listed)

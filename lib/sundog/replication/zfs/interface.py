@@ -94,7 +94,9 @@ class Zfs(Protocol):
     def capabilities(self) -> ZfsCapabilities: ...
 
     def import_pool(self, pool: str) -> None:
-        """Import a local pool unless it is imported, without mounting, and keep it out of the host's cache file.
+        """Import a local pool without mounting, and without an entry in the host's cache file.
+
+        A pool that is imported already stays as it is; resource/parts/replica_pool.py decides on its entry.
 
         The import is never forced. Raises the errors of solaris/storage/zpool.py, such as PoolNotFound and PoolInUse.
         """

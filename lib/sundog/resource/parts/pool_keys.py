@@ -1,6 +1,7 @@
 """Loads the keys of a pool's encrypted datasets (zfs load-key, illumos). An import silently leaves them locked.
 
-A key file must exist on every host. A key that is entered at a prompt is not loaded at a start.
+A key file must exist on every host. A key that is entered at a prompt is not loaded at a start. The parameter `pool`
+may also be the top of a replicated dataset tree.
 """
 
 import os
@@ -17,7 +18,7 @@ FILE_SCHEME = "file://"
 
 def identity_key(pool: str) -> str:
     """Return the key under which the ledger records the key files. Like programs, they must exist on every host."""
-    return exec_program_checks.identity_key(f"keys of pool {pool}")
+    return exec_program_checks.identity_key(f"keys of {zfs.describe_tree(pool)}")
 
 
 def load_keys(host: Host, pool: str) -> bool:
@@ -38,7 +39,7 @@ def key_file_identities(host: Host, pool: str) -> dict[str, str]:
 
     Raises CommandFailed.
     """
-    if not zpool.has_encryption(host.run, pool):
+    if not zpool.has_encryption(host.run, pool.partition("/")[0]):
         return {}
     paths = [
         key.place[len(FILE_SCHEME) :] for key in zfs.list_keys(host.run, pool) if key.place.startswith(FILE_SCHEME)
@@ -52,6 +53,6 @@ def key_file_problems(pool: str, known: Mapping[str, str]) -> Iterator[Problem]:
     for path in known.get(identity_key(pool), "").split():
         if not os.path.exists(path):
             yield Problem(
-                f"this host has no {path}, an encryption key of pool {pool}",
+                f"this host has no {path}, an encryption key of {zfs.describe_tree(pool)}",
                 "copy it from the host that has the pool, and make it readable only by root",
             )

@@ -1,4 +1,4 @@
-"""The health check of a pool's mounts and shares.
+"""The health check of the mounts and shares of a pool, or of a replicated dataset tree.
 
 A start records which file systems it has left mounted and shared. A health check compares that record with the mount
 table and sharetab(5), which touches no disk. Only if they differ does it query ZFS, because an operator may have
@@ -64,7 +64,8 @@ def check_mounts(run: Run, pool: str) -> MountHealth:
         save_expected(pool, current)
     # Without a record (an earlier version started the pool), it is unknown whether they were ever mounted.
     if pool in unmounted or unmounted and not mounted and recorded is not None:
-        return MountHealth(failure=f"pool {pool} is imported, but its data is not mounted: {_format_names(unmounted)}")
+        active = f"dataset {pool} is taken over" if "/" in pool else f"pool {pool} is imported"
+        return MountHealth(failure=f"{active}, but its data is not mounted: {_format_names(unmounted)}")
     if unmounted:
         return MountHealth(
             warning=f"{_names_with_verb(unmounted)} not mounted: run 'zfs mount {unmounted[0]}', or set "
@@ -94,7 +95,7 @@ def _load_expected(pool: str) -> Optional[ExpectedMounts]:
 
 
 def _record_path(pool: str) -> str:
-    return f"{pool_disk_cache.CACHE_DIRECTORY}/{pool}.expected"
+    return f"{pool_disk_cache.CACHE_DIRECTORY}/{pool.replace('/', '+')}.expected"
 
 
 def _format_names(names: Sequence[str]) -> str:

@@ -1,10 +1,14 @@
-"""Mounts the file systems that a pool's import has missed, and checks and clears their mount points."""
+"""Mounts the file systems that a pool's import has missed, and checks and clears their mount points.
+
+The parameter `pool` may also be the top of a replicated dataset tree.
+"""
 
 import contextlib
 import os
 from typing import AbstractSet, Sequence
 
-from sundog.errors import ConfigProblem
+from sundog.errors import ConfigProblem, SundogError
+from sundog.resource.parts import pool_mount_check
 from sundog.resource.parts.stop_blockers import POOL_INSTANCES
 from sundog.solaris import smf
 from sundog.solaris.storage import mnttab, zfs
@@ -20,6 +24,20 @@ ZONE_BOOT_LOG = "/log/zone.log"
 
 class MountpointNotEmpty(ConfigProblem):
     """The mount point is not empty. ZFS refuses a mount that would hide its contents."""
+
+
+def mount_and_share(run: Run, pool: str) -> None:
+    """Mount and share the pool's file systems. A failed share is only logged, because the data is still available."""
+    pool_mount_check.delete_expected(pool)
+    mounted = mount_missing(run, pool)
+    try:
+        wanted = zfs.list_configured_shares(run, pool)
+        pool_mount_check.save_expected(pool, pool_mount_check.ExpectedMounts(mounted, wanted))
+        errors = zfs.share_missing(run, wanted)
+    except SundogError as error:
+        errors = [str(error)]
+    for text in errors:
+        log(f"sundog: {zfs.describe_tree(pool)} is mounted, but not all of its file systems are shared: {text}")
 
 
 def mount_missing(run: Run, pool: str) -> list[str]:
@@ -95,7 +113,7 @@ def refuse_occupied(run: Run, pool: str, mountpoint: str, own: Sequence[str] = (
         is_zfs = mount.kind == "zfs"
         other = mount.source.partition("/")[0] if is_zfs else mount.source
         raise MountpointNotEmpty(
-            f"{mountpoint}, a mount point of pool {pool}, contains the mount {mount.place} of "
+            f"{mountpoint}, a mount point of {zfs.describe_tree(pool)}, contains the mount {mount.place} of "
             f"{'pool ' if is_zfs else ''}{other}",
             f"change one of the mount points: zfs set mountpoint=PLACE {mount.source}"
             if is_zfs
@@ -105,7 +123,7 @@ def refuse_occupied(run: Run, pool: str, mountpoint: str, own: Sequence[str] = (
     if entries:
         more = f" and {len(entries) - MAX_LISTED} more" if len(entries) > MAX_LISTED else ""
         raise MountpointNotEmpty(
-            f"{mountpoint}, a mount point of pool {pool}, is not empty on this host: it contains "
+            f"{mountpoint}, a mount point of {zfs.describe_tree(pool)}, is not empty on this host: it contains "
             f"{', '.join(entries[:MAX_LISTED])}{more}",
             f"inspect it and move it away: ls -la {mountpoint}",
         )

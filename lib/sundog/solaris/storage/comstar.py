@@ -19,11 +19,15 @@ TRANSIENT_ERRORS = (BUSY, "Configuration changed during processing", "Waiting fo
 
 
 def logical_units_of_pool(run: Run, pool: str) -> dict[str, str]:
-    """Like `list_logical_units`, for the volumes of one pool. The result is empty if the host has no COMSTAR."""
+    """Like `list_logical_units`, for the volumes of one pool or dataset tree. The result is empty if the host has no
+    COMSTAR.
+    """
     if not os.path.exists(STMFADM):
         return {}
     result = run([STMFADM, "list-lu", "-v"], timeout_s=QUERY_TIMEOUT_S)
-    return {volume: unit for volume, unit in _parse_logical_units(result).items() if volume.partition("/")[0] == pool}
+    return {
+        volume: unit for volume, unit in _parse_logical_units(result).items() if f"{volume}/".startswith(f"{pool}/")
+    }
 
 
 def list_logical_units(run: Run, online: bool = False) -> dict[str, str]:

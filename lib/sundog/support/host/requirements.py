@@ -63,7 +63,8 @@ class RequirementResult(NamedTuple):
         }
 
 
-IP, POOL, ZONE = (RESOURCES.having(kind) for kind in ("address", "pool", "zone"))
+IP, ZONE = (RESOURCES.having(kind) for kind in ("address", "zone"))
+POOL = (*RESOURCES.having("pool"), *RESOURCES.having("dataset"))
 
 SYSTEM = HostRequirement(
     "system",

@@ -1,0 +1,117 @@
+"""Checks and prepares the local pool of a replicated dataset.
+
+A host mounts the pools in its cache file at boot, before the cluster has decided whose copy is current. A pool with a
+replica is therefore kept out of that file, and the replication service imports it. Other data on the pool is then
+mounted later than before, so Sundog makes that change by itself only if there is none.
+"""
+
+from typing import Iterator
+
+from sundog.config.replica_fields import ReplicatedDataset
+from sundog.errors import SundogError
+from sundog.kinds import Problem
+from sundog.replication.model import store_name
+from sundog.resource.parts import pool_mounting, stop_blockers
+from sundog.solaris.host import Host
+from sundog.solaris.storage import zfs, zpool
+from sundog.solaris.storage.pool_disk_cache import is_below
+from sundog.system.log import log
+from sundog.system.run import CommandFailed
+
+_MAX_LISTED = 3
+
+
+def is_replicated(host: Host, dataset: str) -> bool:
+    """Return whether Sundog has ever sent or received this host's dataset. Raises CommandFailed."""
+    return zfs.has_dataset(host.run, store_name(dataset))
+
+
+def is_read_only(host: Host, dataset: str) -> bool:
+    return _run_query(host, zfs.ZFS, "get", "-H", "-o", "value", "readonly", dataset).strip() == "on"
+
+
+def keep_from_boot(host: Host, dataset: ReplicatedDataset) -> None:
+    """Remove the pool from the cache file, unless it has other data. A failure is left for the preflight to report."""
+    try:
+        if _is_imported_at_boot(host, dataset.pool) and not _list_other_datasets(host, dataset):
+            zpool.uncache_pool(host.run, dataset.pool)
+            log(f"sundog: pool {dataset.pool} is no longer imported at boot; the replication service imports it")
+    except SundogError as error:
+        log(f"sundog: cannot keep pool {dataset.pool} from being imported at boot: {error}")
+
+
+def _is_imported_at_boot(host: Host, pool: str) -> bool:
+    rows = (line.split() for line in _run_query(host, zpool.ZPOOL, "get", "cachefile", pool).splitlines())
+    return any(row[1:3] in (["cachefile", "-"], ["cachefile", "/etc/zfs/zpool.cache"]) for row in rows)
+
+
+def _list_other_datasets(host: Host, dataset: ReplicatedDataset) -> list[str]:
+    """Return the pool's datasets that belong to no resource, and are not above one that does."""
+    tops = {dataset, *filter(None, stop_blockers.configured_values(host, "dataset"))}
+    tops.update([store_name(top) for top in tops])
+    names = _run_query(host, zfs.ZFS, "list", "-H", "-r", "-t", "filesystem,volume", "-o", "name", dataset.pool)
+    return [
+        name
+        for name in names.splitlines()
+        if not any(zfs.is_in_tree(name, top) or zfs.is_in_tree(top, name) for top in tops)
+    ]
+
+
+def _run_query(host: Host, *argv: str) -> str:
+    result = host.run(argv, timeout_s=zfs.QUERY_TIMEOUT_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    return result.out
+
+
+def pool_problems(host: Host, dataset: ReplicatedDataset) -> Iterator[Problem]:
+    """Yield the reasons why this host's pool cannot hold the replica. Raises CommandFailed."""
+    pool = dataset.pool
+    health = zpool.read_effective_health(host.run, pool)
+    if health is None:
+        # The replication service may have imported the pool between the two listings.
+        if pool not in zpool.importable_by_name(host.run) and not zfs.has_dataset(host.run, pool):
+            yield Problem(
+                f"this host has no pool {pool} for its copy of {dataset}",
+                f"create one on its local disks: zpool create {pool} DISK",
+            )
+        return
+    if health not in zpool.WORKING_STATES:
+        yield Problem(f"pool {pool} is {health} on this host", f"zpool status {pool}")
+        return
+    parent = dataset.rpartition("/")[0]
+    if parent != pool and not zfs.has_dataset(host.run, parent):
+        yield Problem(f"this host has no {parent}, the parent of {dataset}", f"zfs create -p {parent}")
+    others = _list_other_datasets(host, dataset) if _is_imported_at_boot(host, pool) else []
+    if others:
+        more = f" and {len(others) - _MAX_LISTED} more" if len(others) > _MAX_LISTED else ""
+        yield Problem(
+            f"this host imports pool {pool} at boot, and would mount {dataset} outside the cluster",
+            f"run 'zpool set cachefile=none {pool}' if nothing needs {', '.join(others[:_MAX_LISTED])}{more} before "
+            "Sundog has started; otherwise use another pool",
+        )
+
+
+def mountpoint_problems(host: Host, dataset: str) -> list[Problem]:
+    """Check that the mount points of this host's copy are free. Raises CommandFailed."""
+    systems = [system for system in zfs.list_file_systems(host.run, dataset) if system.wanted]
+    places = [system.mountpoint for system in systems]
+    problems = []
+    for system in systems:
+        is_nested = any(place != system.mountpoint and is_below(system.mountpoint, place) for place in places)
+        if not system.mounted and not is_nested:
+            try:
+                pool_mounting.refuse_occupied(host.run, dataset, system.mountpoint, places)
+            except pool_mounting.MountpointNotEmpty as error:
+                problems.append(Problem(error.what, error.remedy))
+    return problems
+
+
+def mount_top(host: Host, dataset: str) -> None:
+    """Mount the dataset even if it has canmount=noauto. Raises MountpointNotEmpty, CommandFailed."""
+    top = zfs.list_file_systems(host.run, dataset)[:1]
+    for system in top:
+        if system.noauto and not system.mounted and system.mountpoint.startswith("/"):
+            pool_mounting.refuse_occupied(host.run, dataset, system.mountpoint)
+            pool_mounting.clear_mountpoint(system.mountpoint)
+            zfs.mount(host.run, dataset)

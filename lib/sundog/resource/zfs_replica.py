@@ -1,0 +1,213 @@
+"""Resource type zfs-replica: a dataset tree on local disks, which the replication service copies to the standbys.
+
+The start makes this host's copy the source (replication/takeover.py), and mounts it. The stop only unmounts it; the
+final round follows the stop and cannot fail it. A dataset of the same name that Sundog has never replicated is left
+alone, unless the permit names it as the original.
+"""
+
+import contextlib
+import time
+from typing import Annotated, Mapping, NamedTuple, Optional
+
+from sundog.config.fields import PoolName
+from sundog.config.replica_fields import MaxLoss, ReplicatedDataset, ReplicationLink, RoundInterval, TransferLimit
+from sundog.errors import NotPermitted
+from sundog.kinds import RESET, Activity, Condition, Permit, Problem, State, own_group
+from sundog.replication.receive_guard import ReceiveGuard
+from sundog.resource import zpool as zpool_type
+from sundog.resource.parts import mount_operations, pool_mount_check, pool_mounting, replica_pool, stop_blockers
+from sundog.solaris.host import Host
+from sundog.solaris.storage import mnttab, zfs, zpool
+from sundog.system.run import CommandFailed
+
+TITLE = "replicated ZFS dataset"
+EXAMPLE = "{type: zfs-replica, dataset: tank/shop}"
+METHODS_S = (1800, 1800)
+STARTING = "is being taken over"
+STOPPING = "is being unmounted"
+CARRIES = True
+
+
+class Params(NamedTuple):
+    """Only `dataset` reaches these functions. The other keys are in `Group.replica` (config/replicas.py)."""
+
+    dataset: Annotated[ReplicatedDataset, "the dataset, with all below it; each node has a local pool of that name"]
+    every: Annotated[Optional[RoundInterval], "the interval between rounds", "`1s`"] = None
+    max_loss: Annotated[
+        Optional[MaxLoss],
+        "the most that an automatic failover may lose; `0s`: only an operator may accept a loss",
+        "`5s` at default timing; see below",
+    ] = None
+    link: Annotated[
+        Optional[ReplicationLink], "the LAN link or network that carries the data", "the first LAN link that works"
+    ] = None
+    limit: Annotated[Optional[TransferLimit], "the most bytes sent in a second", "no limit"] = None
+
+
+def start(host: Host, params: Params, permit: Permit) -> None:
+    """Take the copy over, then mount and share it. Raises NotPermitted, and the errors of a takeover and of a mount."""
+    from sundog.replication import takeover  # imported late, because health checks and stops do not need the planner
+
+    dataset = params.dataset
+    terms = permit.replica
+    if terms.get("dataset") != dataset:
+        raise NotPermitted(
+            f"the cluster has not chosen this host's copy of {dataset}", f"see 'sundog explain {own_group()}'"
+        )
+    takeover.take_over(
+        dataset,
+        permit.epoch,
+        may_adopt=terms["is_original"],
+        required_round=terms["base"] if terms["basis"] == "final" else 0,
+    )
+    replica_pool.keep_from_boot(host, dataset)
+    if zpool.has_encryption(host.run, dataset.pool):
+        from sundog.replication.zfs.selection import open_zfs
+
+        open_zfs().load_keys(dataset)
+    replica_pool.mount_top(host, dataset)
+    pool_mounting.mount_and_share(host.run, dataset)
+
+
+def stop(host: Host, params: Params) -> None:
+    """Unshare and unmount the tree. Raises FileSystemBusy, which names what blocks it, PoolSuspended, CommandFailed."""
+    dataset = params.dataset
+    guard = ReceiveGuard(dataset)
+    if zpool.read_health(host.run, dataset.pool) is not None:
+        if zpool_type.is_suspended(host, _pool_params(params), zpool.find_unhealthy(host.run)):
+            zpool_type.refuse_broken(dataset.pool, "SUSPENDED")
+        if guard.is_claimed(0) or replica_pool.is_replicated(host, dataset):
+            _refuse_served_volumes(host, dataset)
+            for mount in reversed(list_mounts(host, dataset)):
+                _unmount(host, dataset, mount)
+    guard.drop_claim()
+
+
+def _refuse_served_volumes(host: Host, dataset: str) -> None:
+    """Raise FileSystemBusy if initiators could still write to a volume after the final round."""
+    served = stop_blockers.blocking_volumes(host, dataset, everybody=True)
+    if served:
+        raise mount_operations.FileSystemBusy(f"{dataset} is in use: {', '.join(served)}")
+
+
+def _unmount(host: Host, dataset: str, mount: mnttab.Mount) -> None:
+    for pause_s in (*mount_operations.BUSY_RETRY_DELAYS_S, None):
+        try:
+            zfs.unmount(host.run, mount.source)
+            return
+        except CommandFailed as failed:
+            if failed.done.timed_out:
+                raise
+            if "busy" not in failed.done.said.lower():
+                # zfs(8) refuses a legacy mount, such as the root of a zone that could not be detached.
+                mount_operations.unmount(host, mount.source, mount.place)
+                return
+            if pause_s is None:
+                raise mount_operations.busy_error(host, mount.source, mount.place, dataset) from None
+        time.sleep(pause_s)
+
+
+def list_mounts(host: Host, dataset: ReplicatedDataset) -> list[mnttab.Mount]:
+    """Return the mounts of the tree in the global zone, from the mount table alone. Raises CommandFailed."""
+    return [
+        mount
+        for mount in mnttab.list_mounts(host.run)
+        if mount.kind == "zfs" and not mount.in_zone and dataset.contains(mount.source)
+    ]
+
+
+def _pool_params(params: Params) -> zpool_type.Params:
+    return zpool_type.Params(PoolName(params.dataset.pool))
+
+
+def probe(host: Host, params: Params) -> State:
+    """Check the pool and the mounts. Replication has its own problems in the cluster's health, and restarts nothing."""
+    dataset = params.dataset
+    imported = zpool.list_imported(host.run).get(dataset.pool)
+    if imported is None:
+        return State(Condition.OFFLINE, f"pool {dataset.pool} is not imported")
+    trouble = zpool.find_unhealthy(host.run)
+    health = "SUSPENDED" if zpool_type.is_suspended(host, _pool_params(params), trouble) else imported.health
+    if health not in zpool.WORKING_STATES:
+        return State(Condition.FAILED, f"pool {dataset.pool} is {health} on this host", RESET)
+    if not ReceiveGuard(dataset).is_claimed(0):
+        return State(Condition.OFFLINE, f"{dataset} is not taken over on this host")
+    mount_health = pool_mount_check.check_mounts(host.run, dataset)
+    if mount_health.failure:
+        return State(Condition.FAILED, mount_health.failure)
+    pool_warning = zpool_type.health_warning(host, _pool_params(params), health, bool(trouble.suspended))
+    return State(Condition.ONLINE, health, warning="; ".join(filter(None, (mount_health.warning, pool_warning))))
+
+
+def lost(host: Host, params: Params) -> str:
+    """Return why only a host reset can stop the dataset, or "" if it can be stopped. Raises SundogError."""
+    state = probe(host, params)
+    return state.detail if state.condition is Condition.FAILED and state.cure == RESET else ""
+
+
+def holders(host: Host, params: Params) -> list[str]:
+    """Describe the processes, mounts and logical units that would block the stop."""
+    mountpoints = [mount.place for mount in list_mounts(host, params.dataset)]
+    return [
+        *stop_blockers.blocking_processes(host, mountpoints),
+        *stop_blockers.blocking_mounts(host, mountpoints, params.dataset),
+        *stop_blockers.blocking_volumes(host, params.dataset),
+    ]
+
+
+def known(host: Host, params: Params) -> dict[str, str]:
+    """Return the key files that every node needs. The copies have no common GUID; their rounds identify them."""
+    from sundog.resource.parts import pool_keys
+
+    return pool_keys.key_file_identities(host, params.dataset)
+
+
+def came_up(host: Host, params: Params) -> bool:
+    """Return whether the host has mounted its copy at boot, and keep it from doing so at the next boot."""
+    if not list_mounts(host, params.dataset) or not replica_pool.is_replicated(host, params.dataset):
+        return False
+    replica_pool.keep_from_boot(host, params.dataset)
+    return True
+
+
+def tidy(host: Host, params: Params) -> None:
+    """Keep the host from mounting a standby's copy at its next boot."""
+    dataset = params.dataset
+    if zpool.read_health(host.run, dataset.pool) in zpool.WORKING_STATES:
+        replica_pool.keep_from_boot(host, dataset)
+
+
+def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+    """Detect a copy that is mounted for writing. An operator may mount and read a standby's read-only copy."""
+    dataset = params.dataset
+    mounts = list_mounts(host, dataset)
+    if not mounts or not replica_pool.is_replicated(host, dataset) or replica_pool.is_read_only(host, dataset):
+        return None
+    return Activity(
+        f"{mounts[0].source} is mounted on {mounts[0].place}", f"zfs unmount {mounts[0].source}", adoptable=True
+    )
+
+
+def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
+    """Check the pool, the key files and the mount points. Whether the copy is new enough is the leader's decision."""
+    from sundog.resource.parts import pool_keys
+
+    problems = [*pool_keys.key_file_problems(params.dataset, known), *replica_pool.pool_problems(host, params.dataset)]
+    # The listing fails if the copy does not exist yet, and may fail while a round renames datasets.
+    with contextlib.suppress(CommandFailed):
+        problems += replica_pool.mountpoint_problems(host, params.dataset)
+    return problems
+
+
+def newer_keys(params: Params) -> list[str]:
+    return ["type: zfs-replica"]
+
+
+def leaves(params: Params) -> Problem:
+    dataset = params.dataset
+    return Problem(
+        f"{dataset} is no longer replicated: each node keeps its copy, unmounted, and does not import pool "
+        f"{dataset.pool} at boot",
+        f"to use the data, run this on the last owner: zfs mount {dataset}; if the pool has no other replica, also: "
+        f'zpool set cachefile="" {dataset.pool}',
+    )

@@ -1,0 +1,150 @@
+"""The zfs-replica resource on a scripted host: what it leaves alone, and what it reports. Lab tests cover the
+takeover.
+"""
+
+import pytest
+
+from sundog.config.replica_fields import ReplicatedDataset
+from sundog.errors import NotPermitted
+from sundog.kinds import RESET, Condition, Permit
+from sundog.replication.receive_guard import ReceiveGuard
+from sundog.resource import zfs_replica
+from sundog.resource.parts import mount_operations
+from sundog.solaris.storage.zpool import PoolSuspended
+from unit.scripted import Script, host
+
+SHOP = zfs_replica.Params(ReplicatedDataset("tank/shop"))
+NOTHING = (0, "", "")
+ABSENT = (1, "", "cannot open 'x': dataset does not exist\n")
+MOUNTED = ("tank", "tank/shop", "tank/shop2", "tank/shop/db")
+SUSPENDED = (0, "  pool: tank\n state: ONLINE\n   see: http://illumos.org/msg/ZFS-8000-HC\n", "")
+STORE = "zfs list -H -o name tank/shop.sundog"
+DATASETS = "zfs list -H -r -t filesystem,volume -o name"
+
+
+@pytest.fixture(autouse=True)
+def guard(tmp_path, monkeypatch):
+    guard = ReceiveGuard("tank/shop", str(tmp_path / "guard"))
+    monkeypatch.setattr(zfs_replica, "ReceiveGuard", lambda dataset: guard)
+    monkeypatch.setattr(mount_operations, "BUSY_RETRY_DELAYS_S", ())
+    return guard
+
+
+def cachefile(value):
+    return (0, f"NAME  PROPERTY   VALUE      SOURCE\ntank  cachefile  {value}  default\n", "")
+
+
+def scripted(answers={}) -> tuple[object, Script]:
+    return host(
+        **{
+            "zpool list": (0, "tank\tONLINE\t7\n", ""),
+            "zpool status": (0, "all pools are healthy\n", ""),
+            "zpool get cachefile": cachefile("none"),
+            "zpool set": NOTHING,
+            "mount -p": (0, "".join(f"{name} - /{name} zfs - no rw\n" for name in MOUNTED), ""),
+            STORE: (0, "tank/shop.sundog\n", ""),
+            "zfs list -H -r -t filesystem": ABSENT,
+            "zfs unmount": NOTHING,
+            "svcprop": (
+                0,
+                "svc:/system/sundog/resource/zfs-replica:db,data/:properties/sundog/dataset astring tank/a/db\n",
+                "",
+            ),
+            **answers,
+        }
+    )
+
+
+def changes(script):
+    return [line for line in script.asked if line.startswith(("zfs unmount", "zpool set", "umount"))]
+
+
+@pytest.mark.parametrize("terms", [{}, {"dataset": "tank/other"}])
+def test_start_needs_a_permit_for_this_dataset(terms):
+    here, script = scripted()
+    with pytest.raises(NotPermitted):
+        zfs_replica.start(here, SHOP, Permit(1, True, "", {}, terms))
+    assert script.asked == []
+
+
+def test_stop_unmounts_only_its_tree_and_allows_receives_again(guard):
+    with guard.claiming(3):
+        pass
+    here, script = scripted()
+    zfs_replica.stop(here, SHOP)
+    assert changes(script) == ["zfs unmount tank/shop/db", "zfs unmount tank/shop"]
+    assert not guard.is_claimed(0)
+
+
+def test_a_busy_stop_keeps_receives_out(guard):
+    with guard.claiming(3):
+        pass
+    here, _ = scripted({"zfs unmount": (1, "", "cannot unmount '/tank/shop/db': Device busy\n"), "fuser": NOTHING})
+    with pytest.raises(mount_operations.FileSystemBusy, match="/tank/shop/db"):
+        zfs_replica.stop(here, SHOP)
+    assert guard.is_claimed(3)
+
+
+def test_data_that_was_never_replicated_is_neither_stopped_nor_a_stray():
+    here, script = scripted({STORE: ABSENT})
+    assert not zfs_replica.came_up(here, SHOP)
+    assert zfs_replica.activity(here, SHOP, {}) is None
+    zfs_replica.stop(here, SHOP)
+    assert changes(script) == []
+
+
+@pytest.mark.parametrize(("readonly", "is_stray"), [("on", False), ("off", True)])
+def test_a_mounted_copy_is_a_stray_only_if_it_can_be_written(readonly, is_stray):
+    here, _ = scripted({"zfs get -H -o value readonly": (0, f"{readonly}\n", "")})
+    assert (zfs_replica.activity(here, SHOP, {}) is not None) == is_stray
+    assert zfs_replica.came_up(here, SHOP)
+
+
+def test_a_suspended_pool_needs_a_host_reset():
+    here, script = scripted({"zpool status": SUSPENDED})
+    state = zfs_replica.probe(here, SHOP)
+    assert (state.condition, state.cure) == (Condition.FAILED, RESET) and zfs_replica.lost(here, SHOP)
+    assert "SUSPENDED" in zfs_replica.preflight(here, SHOP)[0].what
+    with pytest.raises(PoolSuspended):
+        zfs_replica.stop(here, SHOP)
+    assert changes(script) == []
+
+
+def test_a_mounted_copy_that_was_not_taken_over_is_offline():
+    assert zfs_replica.probe(scripted()[0], SHOP).condition is Condition.OFFLINE
+
+
+@pytest.mark.parametrize(("listing", "count"), [("", 1), ("  pool: tank\n    id: 7\n state: ONLINE\n", 0)])
+def test_preflight_wants_a_pool_that_is_imported_or_can_be(listing, count):
+    here, _ = scripted({"zpool list": NOTHING, "zpool import": (0, listing, ""), "zfs list -H -o name": ABSENT})
+    assert ["zpool create tank" in problem.remedy for problem in zfs_replica.preflight(here, SHOP)] == [True] * count
+
+
+def test_preflight_wants_the_parent_dataset():
+    here, _ = scripted({"zfs list -H -o name": ABSENT})
+    (problem,) = zfs_replica.preflight(here, zfs_replica.Params(ReplicatedDataset("tank/a/db")))
+    assert problem.remedy == "zfs create -p tank/a"
+
+
+def test_a_pool_of_replicas_alone_leaves_the_cache_file():
+    names = "tank\ntank/a\ntank/a/db\ntank/shop\ntank/shop/db\ntank/shop.sundog\n"
+    here, script = scripted({"zpool get cachefile": cachefile("-"), DATASETS: (0, names, "")})
+    zfs_replica.tidy(here, SHOP)
+    assert changes(script) == ["zpool set cachefile=none tank"]
+
+
+def test_a_pool_with_other_data_stays_in_the_cache_file_and_is_reported():
+    here, script = scripted({"zpool get cachefile": cachefile("-"), DATASETS: (0, "tank\ntank/home\ntank/shop\n", "")})
+    zfs_replica.tidy(here, SHOP)
+    (problem,) = zfs_replica.preflight(here, SHOP)
+    assert changes(script) == []
+    assert "zpool set cachefile=none tank" in problem.remedy and "tank/home" in problem.remedy
+
+
+def test_preflight_reports_files_in_the_mount_point(tmp_path):
+    (tmp_path / "shop").mkdir()
+    (tmp_path / "shop/old").write_text("")
+    systems = f"tank/shop\tno\ton\toff\t{tmp_path}/shop\ntank/shop/db\tno\ton\toff\t{tmp_path}/shop/db\n"
+    here, _ = scripted({"zfs list -H -r -t filesystem": (0, systems, "")})
+    (problem,) = zfs_replica.preflight(here, SHOP)
+    assert "a mount point of dataset tank/shop, is not empty" in problem.what
