@@ -112,7 +112,7 @@ def create_database(site: ReplicaSite, directory: str) -> None:
     script = f"""install -d -o postgres {directory}; cd /
 {as_postgres}/initdb -D {directory} --no-sync --auth=trust --wal-segsize=1
 echo "host all all 0.0.0.0/0 trust" >> {directory}/pg_hba.conf
-printf '%s\\n' "listen_addresses = '*'" "unix_socket_directories = '/tmp'" "max_wal_size = 16MB" >> {directory}/postgresql.conf
+printf '%s\\n' "listen_addresses='*'" "unix_socket_directories='/tmp'" max_wal_size=16MB >> {directory}/postgresql.conf
 echo 'create table orders (number int primary key)' | {as_postgres}/postgres --single -D {directory} postgres"""
     site.lab.exec("n1", ["/bin/sh", "-ec", script], timeout=600)
 

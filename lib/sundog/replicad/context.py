@@ -9,6 +9,7 @@ from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, classify_error, 
 from sundog.replication import receive_guard
 from sundog.replication.duties import CopyReport, CopyState, Duty, DutyList, FaultCode, KeptDataset
 from sundog.replication.execution import read_view
+from sundog.replication.intent_log import IntentLogs
 from sundog.replication.local_pool import pool_of
 from sundog.replication.model import PoolView, Round
 from sundog.replication.planning.copies import describe_copy
@@ -59,12 +60,17 @@ class DatasetCopy:
         self.guard = ReceiveGuard(dataset, context.settings.directory)
         self.report = CopyReport()
         self._context = context
+        self._intent_logs = IntentLogs(dataset, context.settings.directory)
         self._logged_error = ""
 
     def read(self) -> PoolView:
         """Read the copy, and update `report`. The pool is imported if necessary. Raises FaultError."""
         try:
             view = self._read_importing()
+            if not self._intent_logs.are_replayed:
+                with self.guard.receiving(0):
+                    self._intent_logs.replay(self._context.zfs, read_view(self._context.zfs, self.dataset))
+                view = read_view(self._context.zfs, self.dataset)
             self.note_view(view)
         except EXPECTED_ERRORS as error:
             fault = classify_error(error, self._context.duties.node)

@@ -8,6 +8,7 @@ from typing import Optional
 from sundog.errors import SundogError
 from sundog.replication import receive_guard
 from sundog.replication.execution import new_token, read_view, run_job
+from sundog.replication.intent_log import IntentLogs
 from sundog.replication.local_pool import mount_ancestors, pool_of
 from sundog.replication.model import CopySummary, PoolView, Round
 from sundog.replication.planning.copies import describe_copy
@@ -46,6 +47,9 @@ def take_over(
     guard = ReceiveGuard(dataset, directory)
     try:
         with guard.claiming(epoch):
+            intent_logs = IntentLogs(dataset, directory)
+            if not intent_logs.are_replayed:
+                intent_logs.replay(zfs, read_view(zfs, dataset))
             if required_round:
                 _require_round(read_view(zfs, dataset), required_round)
             run_job(zfs, dataset, lambda view: plan_takeover(view, token, may_adopt=may_adopt))

@@ -91,7 +91,7 @@ def test_the_settings_change_without_a_restart_and_the_dataset_does_not():
 def test_bad_input_is_refused_with_a_remedy(text, said):
     cluster, problems = read(text)
     assert cluster is None
-    assert [problem for problem in problems if said in problem.text and problem.remedy], list(map(str, problems))
+    assert [problem for problem in problems if said in str(problem) and problem.remedy], list(map(str, problems))
 
 
 def test_datasets_that_only_begin_alike_are_not_nested():

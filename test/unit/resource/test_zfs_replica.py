@@ -11,7 +11,7 @@ from sundog.replication.receive_guard import ReceiveGuard
 from sundog.resource import zfs_replica
 from sundog.resource.parts import mount_operations
 from sundog.solaris.storage.zpool import PoolSuspended
-from unit.scripted import Script, host
+from unit.scripted import host
 
 SHOP = zfs_replica.Params(ReplicatedDataset("tank/shop"))
 NOTHING = (0, "", "")
@@ -34,7 +34,7 @@ def cachefile(value):
     return (0, f"NAME  PROPERTY   VALUE      SOURCE\ntank  cachefile  {value}  default\n", "")
 
 
-def scripted(answers={}) -> tuple[object, Script]:
+def scripted(answers=None):
     return host(
         **{
             "zpool list": (0, "tank\tONLINE\t7\n", ""),
@@ -50,7 +50,7 @@ def scripted(answers={}) -> tuple[object, Script]:
                 "svc:/system/sundog/resource/zfs-replica:db,data/:properties/sundog/dataset astring tank/a/db\n",
                 "",
             ),
-            **answers,
+            **(answers or {}),
         }
     )
 

@@ -1,0 +1,117 @@
+"""Replays the intent logs of a source's copy after a boot.
+
+After a crash, the last acknowledged writes are only in a dataset's intent log, which ZFS replays when the file system
+is mounted or the volume is opened. A snapshot that is taken earlier lacks them, and a rollback or a receive discards
+them. So each file system is mounted for a moment before the first snapshot of a boot.
+"""
+
+import contextlib
+import os
+
+from sundog import directories
+from sundog.errors import SundogError
+from sundog.replication.model import Dataset, PoolView
+from sundog.replication.planning.copies import describe_copy
+from sundog.replication.zfs.interface import Zfs
+from sundog.replication.zfs.mount_guard import MountState, read_mount_states
+from sundog.solaris.storage import comstar, mnttab
+from sundog.solaris.storage import zfs as zfs_command
+from sundog.system.run import CommandFailed, run
+
+UMOUNT = "/usr/sbin/umount"
+#: Holds a dataset's own mount point while that is set to `legacy`, so that the next replay restores it after a crash.
+SAVED_MOUNTPOINT = "sundog:mountpoint"
+_INHERITED = "inherited"
+
+
+class IntentLogs:
+    """The intent logs of one copy. `directory` is empty after a boot."""
+
+    def __init__(self, dataset: str, directory: str) -> None:
+        stem = dataset.replace("/", "+")
+        self._done_path = os.path.join(directory, "replayed", stem)
+        self._place = os.path.join(directory, "replay", stem)
+
+    @property
+    def are_replayed(self) -> bool:
+        return os.path.exists(self._done_path)
+
+    def replay(self, zfs: Zfs, view: PoolView) -> None:
+        """Replay the logs if the copy is a source. The caller holds the copy's `ReceiveGuard`.
+
+        Raises SundogError, OSError.
+        """
+        if describe_copy(view).is_source:
+            if any(dataset.encryption_root for dataset in view.live.datasets):
+                zfs.load_keys(view.live.root)
+            self._replay_tree(zfs, view)
+        directories.make_directory(os.path.dirname(self._done_path), 0o700)
+        os.close(os.open(self._done_path, os.O_CREAT | os.O_WRONLY, 0o600))
+
+    def _replay_tree(self, zfs: Zfs, view: PoolView) -> None:
+        datasets = {dataset.name: dataset for dataset in view.live.datasets}
+        for dataset in datasets.values():
+            if SAVED_MOUNTPOINT in dataset.properties:
+                _restore_mountpoint(zfs, dataset.name, dataset.properties[SAVED_MOUNTPOINT])
+            if dataset.is_volume:
+                _open_volume(dataset.name)
+        waiting = [
+            state
+            for state in read_mount_states(view.live.root)
+            if state.mounted == "no" and state.canmount != "off" and state.mountpoint != "none"
+        ]
+        for state in _mount_in_place(waiting):
+            self._mount_elsewhere(zfs, state, datasets[state.name])
+
+    def _mount_elsewhere(self, zfs: Zfs, state: MountState, dataset: Dataset) -> None:
+        """Mount a file system in a private directory, which mount(8) allows only with mountpoint=legacy."""
+        if state.mountpoint == "legacy":
+            self._mount_legacy(state.name)
+            return
+        saved = dataset.properties.get(SAVED_MOUNTPOINT) or dataset.properties.get("mountpoint", _INHERITED)
+        zfs.set_properties(state.name, {SAVED_MOUNTPOINT: saved})
+        try:
+            zfs.set_properties(state.name, {"mountpoint": "legacy"})
+            self._mount_legacy(state.name)
+        finally:
+            _restore_mountpoint(zfs, state.name, saved)
+
+    def _mount_legacy(self, name: str) -> None:
+        directories.make_directory(self._place, 0o700)
+        for argv in ([mnttab.MOUNT, "-F", "zfs", name, self._place], [UMOUNT, self._place]):
+            result = run(argv, timeout_s=zfs_command.MOUNT_TIMEOUT_S)
+            if not result.ok:
+                raise CommandFailed(result, f"mount {name} once, so that ZFS replays its last writes")
+
+
+def _mount_in_place(states: list[MountState]) -> list[MountState]:
+    """Mount the file systems on their own mount points, and unmount them again. Return those that this does not
+    suit.
+    """
+    others = []
+    with contextlib.ExitStack() as mounts:
+        for state in sorted(states, key=lambda each: each.mountpoint):
+            # Solaris shares a file system when it mounts it.
+            if state.zoned == "on" or state.is_shared or not state.mountpoint.startswith("/"):
+                others.append(state)
+                continue
+            try:
+                zfs_command.mount(run, state.name)
+                mounts.callback(zfs_command.unmount, run, state.name)
+            except SundogError:
+                others.append(state)
+    return others
+
+
+def _restore_mountpoint(zfs: Zfs, name: str, saved: str) -> None:
+    if saved == _INHERITED:
+        zfs.clear_property(name, "mountpoint")
+    else:
+        zfs.set_properties(name, {"mountpoint": saved})
+    zfs.clear_property(name, SAVED_MOUNTPOINT)
+
+
+def _open_volume(name: str) -> None:
+    # Where volumes have no such device, as on Linux, the import has replayed their logs.
+    with contextlib.suppress(FileNotFoundError):
+        os.close(os.open(comstar.VOLUME_DIRECTORIES[0] + name, os.O_RDONLY))
