@@ -61,6 +61,7 @@ _TESTS = (
     "repaired_hosts",
     "members",
     "host_monitors",
+    "replicas",
 )
 _EXCLUDED = ("storms", "thirty_two")
 

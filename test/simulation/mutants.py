@@ -20,7 +20,7 @@ from pathlib import Path
 
 from simulation import mutation_report
 from simulation.mutation_report import MutantResult
-from simulation.mutations import MUTATIONS
+from simulation.mutations import MUTATIONS, replicas
 from simulation.mutations.mutation import Mutation
 
 TOP = Path(__file__).resolve().parents[2]
@@ -133,7 +133,7 @@ def main() -> int:
 
 def _first_attempt(known: dict[str, MutantResult], mutation: Mutation) -> str:
     killed_by = known[mutation.name].where if mutation.name in known else ""
-    return killed_by or _LIKELY.get(mutation.module, "")
+    return killed_by or ("replicas" if mutation in replicas.MUTATIONS else _LIKELY.get(mutation.module, ""))
 
 
 def print_line(text: str) -> None:

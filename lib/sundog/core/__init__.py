@@ -88,6 +88,7 @@ Rule 16, forced quorum:
 
 Rule 17, bounded loss:
 
+* `lag_bound.worst_loss_s`: a standby lacks its lag, and whatever the owner writes until its lease ends.
 * `lag_bound.allows_lease`: no lease lets an owner write until a standby in step lacks more than `max_loss`.
 
 Rule 18, replicated data:

@@ -20,11 +20,15 @@ class ReplicaHandlers:
         self._replicas: dict[str, LocalReplica] = {}
         self._selected_by: tuple[Optional[Ledger], Optional[Cluster]] = (None, None)
         self._statuses: dict[str, ReplicaStatus] = {}
+        self._followed: tuple[object, ...] = ()  # the inputs of the last `_follow`
+        self._follow_again_at = float("-inf")
+        self._are_orders_due = False
         self._is_ledger_confirmed = False
         self._orders: Optional[tuple[ReplicaOrder, ...]] = None
 
     def on_replicas_reported(self, now: float, event: events.ReplicasReported) -> None:
         self._statuses = {status.group: status for status in event.statuses}
+        self._follow_again_at = now
         for name, replica in self._replicas.items():
             replica.record_status(now, self._statuses.get(name))
 
@@ -53,8 +57,11 @@ class ReplicaHandlers:
         if state.following.may_start_until(state.ledger.version) is not None:
             self._is_ledger_confirmed = True
         self._follow(now)
+        if not (self._is_ledger_confirmed and self._are_orders_due):
+            return
+        self._are_orders_due = False
         orders = tuple(replica.build_order() for replica in self._replicas.values())
-        if self._is_ledger_confirmed and orders != self._orders:
+        if orders != self._orders:
             self._orders = orders
             state.out.append(SetReplicaOrders(orders))
 
@@ -67,10 +74,18 @@ class ReplicaHandlers:
         return [replica.final_progress for replica in self._replicas.values()]
 
     def _follow(self, now: float) -> None:
+        """Bring the replicas up to date if an input has changed, and otherwise once in each heartbeat interval."""
         state = self._state
+        agent = state.agent
         if self._selected_by[0] is not state.ledger or self._selected_by[1] is not state.cluster:
             self._select_replicas(now)
-        agent = state.agent
+            self._follow_again_at = now
+        inputs = (agent.reports, agent.has_adopted, agent.unsure)
+        if now < self._follow_again_at and inputs == self._followed:
+            return
+        self._followed = inputs
+        self._follow_again_at = now + state.timing.beat_s
+        self._are_orders_due = True
         for name, replica in self._replicas.items():
             local = agent.local.get(name)
             if local is not None:

@@ -44,7 +44,7 @@ class WriteHistory:
         self.tenures = [Tenure("the original", 0.0, 86400.0, 0.0)]
         self.consents: set[str] = set()  # the nodes on which an operator has accepted a loss for the next start
         self.losses_s: list[float] = []  # for each start that lacks writes of the last owner: how many seconds
-        self._planned: Optional[tuple[str, GroupEntry]] = None  # a planned stop that no failure has followed yet
+        self._planned: Optional[GroupEntry] = None  # a planned stop that no failure has followed yet
 
     def begin_tenure(self, machine: "Machine", name: str, content: Content, max_loss_s: float) -> Tenure:
         """Check D2 and D3 for a copy that is about to be mounted, and return the tenure of its writes."""
@@ -75,10 +75,10 @@ class WriteHistory:
         old = before.groups.get(group, GroupEntry())
         new = after.groups.get(group, GroupEntry())
         if (old.state, new.state) == (ONLINE, STOPPING) and new.cause.code in _PLANNED:
-            self._planned = group, new
-        if self._planned is None or self._planned[0] != group:
+            self._planned = new
+        if self._planned is None:
             return
-        stopped = self._planned[1]
+        stopped = self._planned
         owner = after.members.get(stopped.owner or "")
         is_owner_lost = owner is None or not owner.joined or owner.boot_id != stopped.boot_id
         has_failed = any(failure.epoch >= stopped.epoch for failure in new.failures)

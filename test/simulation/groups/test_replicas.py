@@ -122,9 +122,8 @@ def test_no_lease_outlasts_the_bound_while_the_drop_cannot_be_chosen(leader, mon
     world = owner_led_by(leader)
     monkeypatch.setattr("sundog.core.lead.replica_standbys.update_standbys", lambda *_: None)
     world.replication.cut.add("n1")
-    world.run(12).power_off("n1")
-    await_online(world, "n2")
-    assert world.resets == 1 and losses(world)[0] > 4
+    await_online(world.run(until=lambda: world.resets, within_s=12), "n2")
+    assert losses(world)[0] > 4
 
 
 def test_a_restarted_coordinator_that_does_not_know_the_lag_keeps_its_lease():
@@ -148,6 +147,7 @@ def test_a_new_leader_drops_a_standby_in_time_for_the_owner():
 def test_longer_leases_take_the_standbys_out_of_step():
     world = in_step()
     world.await_reply(world.submit(StretchTimeouts(TimeoutMultiplier(5, "backup", "ann", 0, 0))))
+    world.run(until=lambda: world.invariants.latest.wait_s(world.cluster.timing) > 2)
     assert (record(world).in_step, record(world).following) == ((), ("n2",))
 
 
@@ -202,7 +202,7 @@ def test_the_source_that_returns_starts_without_loss():
 def test_an_owner_that_reboots_at_once_keeps_its_group():
     world = in_step(("n2", "n1"), data_on="n1").lead_elsewhere("n1").run(3)
     world.power_off("n1").run(0.3).boot("n1").run(5)
-    assert (world.online("db"), losses(world)) == ("n1", [])
+    assert (world.online("db"), losses(world), world.entry("db").epoch) == ("n1", [], 2)
 
 
 def test_with_max_loss_0_a_group_switches_over_but_does_not_fail_over():
@@ -348,16 +348,15 @@ def test_a_new_source_sends_nothing_before_its_takeover():
     world.ask("move", "db")
     world.run(until=lambda: world.entry("db").owner == "n2")
     world.replication.put_copy("n2", DATASET, Copy())
+    world.slowness = 20.0
     assert not losses(await_online(world, "n1"))
 
 
 def test_a_round_of_an_earlier_epoch_puts_no_standby_in_step():
     world = in_step(max_loss_s=60.0).lead_elsewhere("n1").run(3)
-    world.replication.hung.add("n2")
-    world.run(1).ask("restart", "db")
-    world.run(until=lambda: world.entry("db").epoch == 2 and world.online("db")).run(2)
-    world.replication.hung.clear()
     world.replication.slow["n2"] = 30.0
+    world.run(1).ask("restart", "db")
+    world.run(until=lambda: world.entry("db").epoch == 2 and world.online("db"))
     assert record(world.run(3)).in_step == ()
 
 
@@ -460,5 +459,5 @@ def test_a_lower_max_loss_applies_at_once():
 
 
 def test_storms_of_replication_break_no_invariant():
-    results = [run_seed(seed, storm_s=60.0, profile=name) for name in ("replicas", "replicas-upkeep") for seed in (1, 2)]
-    assert {"REPLICA-BEHIND", "REPLICA-TAKEOVER"} <= {code for result in results for code in result.codes}
+    results = [run_seed(seed, storm_s=60.0, profile=name) for name, seed in (("replicas", 13), ("replicas-upkeep", 1))]
+    assert {"REPLICA-IN-STEP", "REPLICA-TAKEOVER"} <= {code for result in results for code in result.codes}

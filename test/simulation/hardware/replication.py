@@ -295,7 +295,7 @@ class Replication:
         if allowed.basis == ON_FINAL and (copy.round is None or allowed.base not in copy.round.history):
             return "the copy lacks the final round"
         if machine.can_write:
-            name = f"{machine.boot_id} in epoch {permit.epoch}"
+            name = f"{permit.group}.{permit.epoch} on {machine.boot_id}"
             specs = (
                 group.replica
                 for cluster in (self.world.known_cluster(machine), self.world.cluster)

@@ -20,6 +20,7 @@ from simulation.groups import test_mirrors as mirrors
 from simulation.groups import test_partial_restart as partial_restart
 from simulation.groups import test_pauses as pauses
 from simulation.groups import test_repaired_hosts
+from simulation.groups import test_replicas as replicas
 from simulation.groups import test_strays as strays
 from simulation.scenarios import (
     Scenario,
@@ -212,6 +213,42 @@ MUTANTS = [
         "forced_quorum.listens_until",
         lambda started_at, _: started_at,
         (test_forced_quorum.test_a_returning_majority_listens_for_the_survivor_before_it_starts_a_group,),
+    ),
+    Mutant(
+        17,
+        "lag_bound.worst_loss_s",
+        lambda lag_s, _: lag_s,
+        (replicas.test_an_owner_that_is_cut_off_near_the_bound_loses_no_more,),
+    ),
+    Mutant(
+        18,
+        "data_placement.data_objection",
+        lambda *_: None,
+        (replicas.test_a_standby_that_is_behind_takes_an_operators_consent,),
+    ),
+    Mutant(
+        19,
+        "data_placement.awaits_final",
+        lambda *_: False,
+        (replicas.test_switchovers_lose_nothing_and_take_little_longer,),
+    ),
+    Mutant(
+        20,
+        "local_replica.role_of",
+        lambda node, source, _: "source" if node == source else "standby",
+        (replicas.test_a_new_source_sends_nothing_before_its_takeover,),
+    ),
+    Mutant(
+        21,
+        "forgotten_copies.after_forced_quorum",
+        lambda entry, _: entry,
+        (replicas.test_after_a_forced_quorum_a_standby_waits_for_an_operator,),
+    ),
+    Mutant(
+        21,
+        "copy_comparison.newest_copy",
+        lambda _, copies: min(copies, default=None),
+        (replicas.test_a_source_that_is_older_than_a_standby_is_not_chosen,),
     ),
 ]
 

@@ -2,7 +2,7 @@
 why not.
 """
 
-from simulation.mutations import groups, leases, node, ping_arbiter, recovery, voting
+from simulation.mutations import groups, leases, node, ping_arbiter, recovery, replicas, voting
 from simulation.mutations.mutation import Mutation
 
 MUTATIONS: tuple[Mutation, ...] = (
@@ -12,4 +12,5 @@ MUTATIONS: tuple[Mutation, ...] = (
     *recovery.MUTATIONS,
     *ping_arbiter.MUTATIONS,
     *node.MUTATIONS,
+    *replicas.MUTATIONS,
 )
