@@ -13,6 +13,9 @@ from sundog import fmris
 #: The limits that keep the ledger within the slot of a quorum disk, and the reports on replicas within a few datagrams.
 MAX_REPLICATED_GROUPS = 64
 MAX_REPLICA_NODES = 8
+#: The slot holds this many groups. One with a replica takes the room of REPLICATED_GROUP_WEIGHT others.
+LEDGER_ROOM_GROUPS = 500
+REPLICATED_GROUP_WEIGHT = 3
 
 
 @dataclass(frozen=True)

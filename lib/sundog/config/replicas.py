@@ -7,7 +7,14 @@ resource's parameters, so that they can change while the group is online.
 from typing import Iterator, NamedTuple, Optional
 
 from sundog.config.fields import quoted
-from sundog.config.model import MAX_REPLICA_NODES, MAX_REPLICATED_GROUPS, ReplicaSpec, Timing
+from sundog.config.model import (
+    LEDGER_ROOM_GROUPS,
+    MAX_REPLICA_NODES,
+    MAX_REPLICATED_GROUPS,
+    REPLICATED_GROUP_WEIGHT,
+    ReplicaSpec,
+    Timing,
+)
 from sundog.config.replica_fields import ReplicatedDataset
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector, closest_match
 from sundog.config.sections import ping_tie_breaker, single_mode
@@ -85,6 +92,14 @@ def check(top: ParsedSection, topology: Topology, timing: Timing, report: Proble
             replicas[MAX_REPLICATED_GROUPS].mark,
             f"the cluster has {len(replicas)} replicated datasets; the limit is {MAX_REPLICATED_GROUPS}",
             "put several services on one dataset",
+        )
+        return
+    most_groups = LEDGER_ROOM_GROUPS - (REPLICATED_GROUP_WEIGHT - 1) * len(replicas)
+    if replicas and len(list(top.record("groups").records())) > most_groups:
+        report.say(
+            replicas[-1].mark,
+            f"a cluster with {len(replicas)} replicated datasets has room for at most {most_groups} groups",
+            "put several services into one group",
         )
         return
     for position, replica in enumerate(replicas):

@@ -101,3 +101,13 @@ def test_both_models_give_the_same_owner_and_about_the_same_downtime(cluster, fa
     simulated_owners, simulated_s = simulate(world, faults)
     assert rehearsed_owners == simulated_owners == owners
     assert rehearsed_s == pytest.approx(simulated_s, abs=TOLERANCE_S)
+
+
+@pytest.mark.parametrize(
+    "max_loss_s, faults, owners",
+    [(6.0, [OWNER_CRASHES], {"n2"}), (0.0, [OWNER_CRASHES], set()), (6.0, [COORDINATOR_RESTARTS], {"n1"})],
+)
+def test_both_models_start_a_replicated_group_only_where_its_data_is(max_loss_s, faults, owners):
+    world = World(1, TIMEOUT_S, drift=0.0).nodes("n1", "n2").witness().group("web").replicate("web", max_loss_s)
+    world.settle().run(5)
+    assert rehearse(world.first, faults)[0] == simulate(world, faults)[0] == owners

@@ -1,13 +1,16 @@
 """The ledger of 500 groups on 32 nodes fits into frames, and into the slot of a quorum disk."""
 
 from dataclasses import replace
+from random import Random
 
 import pytest
 
+from sundog.config.model import LEDGER_ROOM_GROUPS, MAX_REPLICA_NODES, MAX_REPLICATED_GROUPS, REPLICATED_GROUP_WEIGHT
 from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.lead import failure_clearing
 from sundog.core.ledger import failure_causes
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.messages.frames import Block, LedgerIs, Write
 from sundog.core.placement import forecast
 from sundog.core.recovery import failure_records
@@ -26,6 +29,26 @@ def after_loss():
     return cluster, forecast.stable_ledger(cluster, large_cluster.without(ledger, lost), lost)
 
 
+def with_replicas(ledger):
+    """Give as many groups as the limits allow a replica on as many nodes, each with a final round.
+
+    Remove the groups whose room they take.
+    """
+    random = Random(1)
+    entries = {}
+    for name, entry in list(ledger.groups.items())[:MAX_REPLICATED_GROUPS]:
+        source, *standbys = random.sample(large_cluster.HOSTS, MAX_REPLICA_NODES)
+        listed = tuple(sorted(standbys))
+        final = dict.fromkeys(listed, random.getrandbits(64))
+        record = ReplicaRecord(
+            f"tank/{name}", 5.0, source, random.getrandbits(64), "final", False, listed, listed, listed, final
+        )
+        entries[name] = replace(entry, replica=record)
+    room = LEDGER_ROOM_GROUPS - (REPLICATED_GROUP_WEIGHT - 1) * len(entries)
+    return replace(ledger, groups={**dict(list(ledger.groups.items())[:room]), **entries})
+
+
+@pytest.mark.parametrize("is_replicated", [False, True])
 @pytest.mark.parametrize(
     "detail",
     [
@@ -34,7 +57,9 @@ def after_loss():
         "look at it and move it away: ls -la /{0}",
     ],
 )
-def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(after_loss, detail, tmp_path):
+def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(
+    after_loss, detail, is_replicated, tmp_path
+):
     cluster, ledger = after_loss
     ledger = replace(
         ledger,
@@ -63,7 +88,7 @@ def test_ledger_fits_after_every_group_has_failed_once_and_15_nodes_are_lost(aft
             for name, entry in ledger.groups.items()
         },
     )
-    ledger = failure_records.trim_details(ledger)
+    ledger = failure_records.trim_details(with_replicas(ledger) if is_replicated else ledger)
     failures = [entry.failures[0] for entry in ledger.groups.values()]
     assert {one.resource for one in failures} == {"data"}
     assert sum(one.finding.detail != "…" for one in failures) > 100
