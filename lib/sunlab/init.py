@@ -20,6 +20,7 @@ from sunlab.linux import MS_BIND, MS_PRIVATE, MS_REC
 DEVICES = ("null", "zero", "full", "random", "urandom", "tty", "fuse")
 ZFS_SOCKET = "/run/zfs/zfs_socket"
 CACHE = "/var/lib/zfs/zpool.cache"
+SHARETAB = "/etc/dfs/sharetab"
 BOOT = "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.init import main; main()"
 
 
@@ -112,6 +113,9 @@ def main() -> None:
         os.makedirs(directory, exist_ok=True)
     if not os.path.lexists("/etc/svc/volatile"):
         os.symlink("/run/svc/volatile", "/etc/svc/volatile")  # This is a tmpfs on Solaris too.
+    # On Solaris this file shows the kernel's table of shares (sharefs), which a boot empties.
+    if os.path.exists(SHARETAB):
+        os.unlink(SHARETAB)
     start_zfs()
     # The cached pools are imported by now. On Solaris, svc:/system/filesystem/local mounts them.
     if os.path.exists(CACHE):
