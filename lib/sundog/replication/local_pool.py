@@ -8,7 +8,7 @@ from typing import Callable, Collection
 from sundog.errors import SundogError
 from sundog.replication.model import store_name
 from sundog.replication.planning.names import is_within
-from sundog.solaris.storage import zfs
+from sundog.solaris.storage import mnttab, mountpoints, zfs
 from sundog.system.log import log
 from sundog.system.run import Run, run
 
@@ -38,11 +38,19 @@ def _mount_where(run: Run, file_systems: list[zfs.ZfsFileSystem], is_wanted: Cal
     mounted = set()
     for file_system in sorted(missing, key=lambda each: each.mountpoint):
         try:
+            _clear_if_unused(run, file_system.mountpoint)
             zfs.mount(run, file_system.name)
             mounted.add(file_system.name)
-        except SundogError as error:
+        except (SundogError, OSError) as error:
             log(f"sundog: {file_system.name} is not mounted: {error}")
     if mounted:
         shares = zfs.list_configured_shares(run, file_systems[0].name)
         for message in zfs.share_missing(run, [share for share in shares if share.name in mounted]):
             log(f"sundog: {message}")
+
+
+def _clear_if_unused(run: Run, mountpoint: str) -> None:
+    """Remove what a boot without the pool has left in a mount point, such as the log of a zone."""
+    has_mounts = any(is_within(mount.place, mountpoint) for mount in mnttab.list_mounts(run))
+    if not has_mounts and not mountpoints.list_contents(mountpoint, frozenset()):
+        mountpoints.clear_mountpoint(mountpoint)

@@ -3,23 +3,21 @@
 The parameter `pool` may also be the top of a replicated dataset tree.
 """
 
-import contextlib
-import os
-from typing import AbstractSet, Sequence
+from typing import Sequence
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.resource.parts import pool_mount_check
 from sundog.resource.parts.stop_blockers import POOL_INSTANCES
 from sundog.solaris import smf
 from sundog.solaris.storage import mnttab, zfs
+from sundog.solaris.storage.mountpoints import clear_mountpoint as clear_mountpoint
+from sundog.solaris.storage.mountpoints import ZONE_BOOT_LOG as ZONE_BOOT_LOG
+from sundog.solaris.storage.mountpoints import list_contents
 from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.system.log import log
 from sundog.system.run import Run
 
 MAX_LISTED = 3
-#: OmniOS writes this log below the zonepath when it boots without the zone's pool, as every host does that crashed
-#: while it ran the zone (svc-zones, sysboot; omniosorg/pkg5, shared/log.ksh).
-ZONE_BOOT_LOG = "/log/zone.log"
 
 
 class MountpointNotEmpty(ConfigProblem):
@@ -127,29 +125,3 @@ def refuse_occupied(run: Run, pool: str, mountpoint: str, own: Sequence[str] = (
             f"{', '.join(entries[:MAX_LISTED])}{more}",
             f"inspect it and move it away: ls -la {mountpoint}",
         )
-
-
-def list_contents(mountpoint: str, mounted: AbstractSet[str]) -> list[str]:
-    """Return the relative paths in a directory, except empty directories, zone boot logs and other mounts."""
-    entries: list[str] = []
-    for path, directories, files in os.walk(mountpoint):
-        directories[:] = sorted(name for name in directories if os.path.join(path, name) not in mounted)
-        links = [name for name in directories if os.path.islink(os.path.join(path, name))]
-        entries += [
-            os.path.relpath(os.path.join(path, name), mountpoint)
-            for name in sorted([*files, *links])
-            if not os.path.join(path, name).endswith(ZONE_BOOT_LOG)
-        ]
-        if len(entries) > 100:
-            break
-    return entries
-
-
-def clear_mountpoint(mountpoint: str) -> None:
-    """Remove zone boot logs and empty directories from a mount point that contains nothing else."""
-    for path, _, files in os.walk(mountpoint, topdown=False):
-        for boot_log in [name for name in files if os.path.join(path, name).endswith(ZONE_BOOT_LOG)]:
-            os.unlink(os.path.join(path, boot_log))
-        if path != mountpoint:
-            with contextlib.suppress(OSError):
-                os.rmdir(path)

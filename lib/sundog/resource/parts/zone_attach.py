@@ -95,7 +95,7 @@ def remove_in_zone_root(zonepath: str, relative_path: str) -> None:
 
 def has_files(path: str) -> bool:
     """Return whether the zonepath contains more than the log that a boot without the pool writes
-    (`pool_mounting.ZONE_BOOT_LOG`).
+    (`mountpoints.ZONE_BOOT_LOG`).
     """
     return os.path.isdir(path) and bool(set(os.listdir(path)) - {"log"})
 
