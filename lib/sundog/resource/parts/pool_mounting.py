@@ -10,8 +10,8 @@ from sundog.resource.parts import pool_mount_check
 from sundog.resource.parts.stop_blockers import POOL_INSTANCES
 from sundog.solaris import smf
 from sundog.solaris.storage import mnttab, zfs
-from sundog.solaris.storage.mountpoints import clear_mountpoint as clear_mountpoint
 from sundog.solaris.storage.mountpoints import ZONE_BOOT_LOG as ZONE_BOOT_LOG
+from sundog.solaris.storage.mountpoints import clear_mountpoint as clear_mountpoint
 from sundog.solaris.storage.mountpoints import list_contents
 from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.system.log import log
