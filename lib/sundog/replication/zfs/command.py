@@ -60,7 +60,7 @@ class CommandZfs:
         tree = self._reader.read(check_name(dataset))
         if not _find_guard_notes(tree):
             return tree
-        with mount_guard.LOCK:
+        with mount_guard.lock_notes():
             mount_guard.restore(_find_guard_notes(self._reader.read(dataset)))
             return self._reader.read(dataset)
 
@@ -112,7 +112,7 @@ class CommandZfs:
         if call_zfs("read", origin, "get", "-H", "-o", "value", "type", origin).strip() == "volume":
             call_zfs("create the clone", dataset, "clone", snapshot, check_name(dataset))
             return
-        with mount_guard.LOCK:
+        with mount_guard.lock_notes():
             options = _property_options({"canmount": "off", mount_guard.NOTE: "canmount=on"})
             call_zfs("create the clone", dataset, "clone", *options, snapshot, check_name(dataset))
             mount_guard.restore({dataset: "canmount=on"})

@@ -9,15 +9,16 @@ that note and restores them.
 """
 
 import contextlib
-import threading
-from typing import Iterable, Iterator, NamedTuple
+import os
+from typing import ContextManager, Iterable, Iterator, NamedTuple
 
+from sundog import directories
 from sundog.replication.zfs.invocation import call_zfs
+from sundog.system.lock import exclusive_lock
 
 #: Holds words such as "canmount=on zoned=on". An empty value stands for an inherited one.
 NOTE = "sundog:restore"
-#: Held while any note of this process is in use, so that no other thread takes it for the remains of a crash.
-LOCK = threading.RLock()
+LOCK_FILE = os.path.join(directories.RUN, directories.PRIVATE, "zfs-notes.lock")
 _RESTORABLE = ("zoned=on", "zoned=", "canmount=on")
 
 
@@ -36,6 +37,11 @@ class MountState(NamedTuple):
     @property
     def is_shared(self) -> bool:
         return (self.sharenfs, self.sharesmb) != ("off", "off")
+
+
+def lock_notes() -> ContextManager[bool]:
+    """Hold this lock while a note is in use, so that no reader takes the note for the remains of a crash."""
+    return exclusive_lock(LOCK_FILE, wait=True)
 
 
 def affects_mounts(prop: str) -> bool:
@@ -85,7 +91,7 @@ def guard_mounts(
     if not notes:
         yield
         return
-    with LOCK:
+    with lock_notes():
         noted = {}
         try:
             for name, note in notes.items():
