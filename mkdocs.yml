@@ -39,6 +39,8 @@ nav:
       - from-clusterpro.ja.md
       - trial.md
       - glossary.md
+  - Examples:
+      - examples/index.md
   - Operation:
       - tasks.md
       - looking.md

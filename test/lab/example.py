@@ -1,0 +1,47 @@
+"""Gives lab tests the files of an example in examples/, and the commands of its page in docs/examples/."""
+
+import re
+import shutil
+from pathlib import Path
+from typing import Iterator
+
+from lab.site import Site
+
+TOP = Path(__file__).parents[2]
+WITHIN_S = 240.0
+#: A command after the prompt of one or more hosts, as in `n1# ` or `n1,n2# `. Other lines of a code block are output.
+PROMPTED_COMMAND = re.compile(r"^([a-z][\w,]*)# (.*)$", re.MULTILINE)
+
+
+class Example:
+    """An example. Labs are isolated from each other, so a test gives its hosts the example's own addresses."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.folder = TOP / "examples" / name
+        self.page = TOP / "docs/examples" / f"{name}.md"
+
+    def copy_to(self, site: Site, node: str) -> None:
+        """Copy the example's folder to /root on a node, where its page expects it."""
+        shutil.copytree(self.folder, f"/proc/{site.lab.pid(node)}/root/root/{self.name}")
+
+    def steps(self, heading: str) -> Iterator[tuple[str, str]]:
+        """Yield the host and the text of each command with a prompt, from the heading to the next heading."""
+        text = self.page.read_text(encoding="utf-8")
+        section = re.search(rf"(?ms)^##+ {re.escape(heading)}\n(.*?)(?=^##|\Z)", text)
+        assert section, f"{self.page} has no heading {heading!r}"
+        found = PROMPTED_COMMAND.findall(section[1])
+        assert found, f"{self.page} has no command under {heading!r}"
+        for hosts, command in found:
+            for host in hosts.split(","):
+                yield host, command
+
+    def follow(self, site: Site, heading: str) -> str:
+        """Run the commands under a heading of the page, each of which must succeed. Return their output."""
+        output = ""
+        for host, command in self.steps(heading):
+            done = site.lab.exec(host, ["/bin/sh", "-ec", command], check=False, timeout=WITHIN_S)
+            failure = f"{host}# {command}\n{done.stdout}{done.stderr}\n"
+            assert done.returncode == 0, failure + "\n".join(map(site.told, site.nodes))
+            output += done.stdout
+        return output

@@ -1,0 +1,44 @@
+"""Checks examples/: each example is valid, is explained on a page, and is started by a lab test."""
+
+import json
+import re
+import shlex
+from pathlib import Path
+
+from click.testing import CliRunner
+
+from lab.example import PROMPTED_COMMAND
+from sundog.cli.main import sundog
+from unit.test_manual import parse
+
+TOP = Path(__file__).parents[2]
+FOLDERS = sorted(path for path in TOP.glob("examples/*") if path.is_dir())
+PAGES = sorted(set(TOP.glob("docs/examples/*.md")) - {TOP / "docs/examples/index.md"})
+
+
+def test_every_example_passes_the_check_without_a_warning():
+    for folder in FOLDERS:
+        files = sorted(folder.rglob("cluster.yaml"))
+        assert files, f"{folder} has no cluster.yaml"
+        for file in files:
+            result = CliRunner().invoke(sundog, ["check", "--offline", "--json", str(file)])
+            report = json.loads(result.stdout)
+            assert (report["ok"], report["problems"]) == (True, []), file
+
+
+def test_every_example_has_a_page_that_the_index_lists():
+    names = [folder.name for folder in FOLDERS]
+    listed = re.findall(r"(?m)^\| \[.*?\]\(([\w-]+)\.md\)", (TOP / "docs/examples/index.md").read_text("utf-8"))
+    assert sorted(page.stem for page in PAGES) == sorted(listed) == names
+
+
+def test_every_example_is_used_by_a_lab_test():
+    tests = "".join(path.read_text("utf-8") for path in TOP.glob("test/lab/**/test_*.py"))
+    assert [folder.name for folder in FOLDERS if f'Example("{folder.name}")' not in tests] == []
+
+
+def test_the_commands_of_the_pages_exist_with_their_options():
+    for page in PAGES:
+        for _, command in PROMPTED_COMMAND.findall(page.read_text("utf-8")):
+            if command.startswith("sundog "):
+                parse(sundog, shlex.split(re.split(r" [|<>&]", command)[0], comments=True)[1:])
