@@ -118,3 +118,12 @@ def _first_words(text: str, room: int) -> str:
     space = text.rfind(" ", 0, room + 1)
     is_long_word = room - space > max(room // 2, 30)
     return text[:room] if space <= 0 or is_long_word else text[:space].rstrip()
+
+
+def format_bytes(count: float) -> str:
+    """Format a size in a single unit: 512 B, 1.5 KiB, 240 MiB."""
+    for unit in ("B", "KiB", "MiB", "GiB", "TiB"):
+        if count < 1023.5 or unit == "TiB":
+            break
+        count /= 1024
+    return f"{count:.1f} {unit}" if unit != "B" and count < 9.95 else f"{count:.0f} {unit}"

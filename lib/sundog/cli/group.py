@@ -129,7 +129,7 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
 @click.option(
     "--accept-loss",
     is_flag=True,
-    help="Start one group on the stale half of a mirror. All newer data is lost.",
+    help="Start one group on the stale half of a mirror, or on an outdated replica. All newer data is lost.",
 )
 @wait_options
 def online(
@@ -141,6 +141,9 @@ def online(
 
     If only an outdated (stale) half of a mirrored pool is available, the group does not start. --accept-loss starts it
     once on that half, and detaches the missing half. Add --dry-run to see the stale devices and their age first.
+
+    Likewise, a replicated group does not start on a standby that is further behind than its max_loss. --accept-loss
+    starts it on the newest copy, or on that of --node. With --dry-run, it only states how much would be lost at most.
 
     \b
     Examples:
@@ -157,16 +160,18 @@ def online(
 
 
 def start_with_loss(session: Session, group: str, node: str, dry_run: bool, timeout: Optional[float]) -> bool:
-    """Start a group on stale devices. Return False if there are none, so that a normal start is needed.
+    """Start a group on stale devices or an outdated replica. Return False if a normal start loses nothing.
 
     Raises Failed, TimedOut.
     """
     before = session.control.status()["groups"].get(group)
     loss = accept_loss_option.accept(session, group, node, dry_run)
-    if not loss.stale or before is None:
+    if not (loss.stale or loss.replica) or before is None:
         return False
     session.record_change(not dry_run)
     session.facts.update(group=group, node=loss.node, stale=loss.stale)
+    if loss.replica:
+        session.facts["replica"] = loss.replica
     lines = accept_loss_option.describe(group, loss, dry_run)
     if timeout is not None and not dry_run:
         goal = GroupGoal("online", group, loss.node, before)

@@ -1,7 +1,7 @@
 """The request and the messages of `sundog group online --accept-loss`."""
 
 from datetime import datetime, timezone
-from typing import Any, Mapping, NamedTuple
+from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.cli.parts.command_context import Session
 from sundog.control.audit_user_name import current_user_label
@@ -13,10 +13,11 @@ REPLY_TIMEOUT_S = 180.0
 
 
 class DataLoss(NamedTuple):
-    """The pools of which `node` sees only stale devices. `stale` is empty if there is no loss to accept."""
+    """The pools of which `node` sees only stale devices, and its outdated replica. Both are empty without a loss."""
 
     node: str
     stale: list[Mapping[str, Any]]
+    replica: Optional[Mapping[str, Any]] = None
 
 
 def accept(session: Session, group: str, node: str, dry_run: bool) -> DataLoss:
@@ -24,16 +25,34 @@ def accept(session: Session, group: str, node: str, dry_run: bool) -> DataLoss:
     answer = Control(session.path, REPLY_TIMEOUT_S).ask(
         op="accept-loss", group=group, node=node, dry_run=dry_run, by=current_user_label()
     )
-    return DataLoss(answer["node"] or "", answer["stale"])
+    return DataLoss(answer["node"] or "", answer["stale"], answer.get("replica"))
 
 
 def describe(group: str, loss: DataLoss, dry_run: bool) -> list[str]:
     starts, is_lost = ("would start", "would be given up") if dry_run else ("starts", "is given up")
-    return [
+    lines = [
         f"{group} {starts} on {loss.node} with pool {pool['pool']} on stale {', '.join(pool['devices'])}, "
         f"last written {pool['last_written']} ({_age(pool['last_written'])} ago); newer data {is_lost}"
         for pool in loss.stale
     ]
+    if loss.replica is not None:
+        lines.append(f"{group} {starts} on {loss.node} with its copy of {_describe_replica(loss.replica)}")
+        if loss.replica["source"]:
+            lines.append(
+                f"if {loss.replica['source']} returns, it keeps those writes in a dataset that 'sundog replica "
+                "list' names"
+            )
+    return lines
+
+
+def _describe_replica(replica: Mapping[str, Any]) -> str:
+    at_most_s = replica["at_most_s"]
+    if at_most_s is None:
+        return f"{replica['dataset']}, whose age is unknown, so any amount of writes may be missing"
+    period = f"{at_most_s:.0f} s"
+    if at_most_s >= 120:
+        period += f" (about {formatting.format_age(at_most_s)})"
+    return f"{replica['dataset']}, which lacks at most the writes of the last {period}"
 
 
 def _age(instant: str) -> str:

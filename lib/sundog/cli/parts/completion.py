@@ -16,6 +16,17 @@ def complete_groups(context: click.Context, parameter: click.Parameter, prefix: 
     return _with_prefix(_fetch_status(context).get("groups", ()), prefix)
 
 
+def complete_replicated_groups(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
+    groups = _fetch_status(context).get("groups", {})
+    return _with_prefix([name for name, group in groups.items() if "replica" in group], prefix)
+
+
+def complete_kept_datasets(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
+    group = _fetch_status(context).get("groups", {}).get(context.params.get("group"), {})
+    copies = group.get("replica", {}).get("copies", {}).values()
+    return _with_prefix(sorted({kept["name"] for copy in copies for kept in copy["kept"]}), prefix)
+
+
 def complete_nodes(context: click.Context, parameter: click.Parameter, prefix: str) -> list[str]:
     return _with_prefix(_fetch_status(context).get("nodes", ()), prefix)
 

@@ -38,6 +38,12 @@ class ReplicaCopyStatus(TypedDict):
 
     role: Annotated[str, "`source`, `standby`, or `none` while no source is known."]
     state: Annotated[str, "`complete`, `partial`, `none`, `foreign` (data that was never replicated) or `unknown`."]
+    condition: Annotated[
+        str,
+        "A summary: `source`, `in-step`, `following` (up to date, but `max_loss` is 0), `behind`, `copying`, "
+        "`no-copy`, "
+        "`failing` or `unknown`.",
+    ]
     in_step: Annotated[bool, "True if the group may start on this standby without an operator's consent."]
     lag_s: Annotated[
         Optional[float], "For a standby: the age of its newest data in seconds, 0 if it has all data; null if unknown."

@@ -3,7 +3,7 @@
 import time
 from typing import Callable, NamedTuple, Optional
 
-from sundog.config.model import Group
+from sundog.config.model import Group, ReplicaSpec
 from sundog.control.replies.replicas import KeptDatasetInfo, ReplicaCopyStatus, ReplicaFaultInfo, ReplicaInfo
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry
 from sundog.core.ledger.replicas import ReplicaRecord
@@ -20,6 +20,10 @@ from sundog.replication.duties import (
 
 #: Returns a node's last message and its age, like `ReplicaReportExchange.report_of`.
 ReportLookup = Callable[[str], Optional[tuple[NodeReplicas, float]]]
+#: Nodes repeat their reports every 10 s. The lags in a source's report of this age say nothing about the present.
+OUTDATED_AFTER_S = 30.0
+#: With a `max_loss` of 0, a standby counts as up to date while its lag exceeds `every` by no more than this.
+FOLLOWING_MARGIN_S = 30.0
 
 
 class ReplicaKnowledge(NamedTuple):
@@ -56,7 +60,7 @@ def build_replica_status(group: Group, entry: GroupEntry, report_of: ReportLooku
     record = entry.replica or ReplicaRecord(spec.dataset, spec.max_loss_s)
     source = knowledge_of(group, record.source, report_of) if record.source else ReplicaKnowledge()
     copies = {
-        node: _copy_status(node, record, knowledge_of(group, node, report_of), source)
+        node: _copy_status(node, spec, record, knowledge_of(group, node, report_of), source)
         for node in dict.fromkeys(filter(None, (*group.nodes, record.source)))
     }
     return {
@@ -75,13 +79,15 @@ def build_replica_status(group: Group, entry: GroupEntry, report_of: ReportLooku
 
 
 def _copy_status(
-    node: str, record: ReplicaRecord, own: ReplicaKnowledge, source: ReplicaKnowledge
+    node: str, spec: ReplicaSpec, record: ReplicaRecord, own: ReplicaKnowledge, source: ReplicaKnowledge
 ) -> ReplicaCopyStatus:
-    standby = source.standby(node)
+    is_outdated = source.age_s is None or source.age_s > OUTDATED_AFTER_S
+    standby = StandbyReport(node) if is_outdated else source.standby(node)
     progress = standby.full_copy
     status: ReplicaCopyStatus = {
         "role": _role(node, record),
         "state": own.copy.state.value,
+        "condition": "unknown",
         "in_step": node in record.in_step or node in record.final,
         "lag_s": None if standby.taken_at is None else round(max(-standby.taken_at, 0.0), 1),
         "lag_bytes": standby.bytes_behind,
@@ -93,7 +99,24 @@ def _copy_status(
     if node in record.final:
         status["lag_s"] = 0.0
         status["lag_bytes"] = 0
+    status["condition"] = _condition(status, spec)
     return status
+
+
+def _condition(copy: ReplicaCopyStatus, spec: ReplicaSpec) -> str:
+    if copy["cause"] is not None:
+        return "failing"
+    if copy["role"] == "source":
+        return "unknown" if copy["age_s"] is None or copy["age_s"] > OUTDATED_AFTER_S else "source"
+    if copy["full_copy"] is not None:
+        return "copying"
+    if copy["in_step"]:
+        return "in-step"
+    if copy["state"] in ("none", "partial", "foreign"):
+        return "no-copy"
+    if copy["lag_s"] is None:
+        return "unknown"
+    return "following" if not spec.max_loss_s and copy["lag_s"] <= spec.every_s + FOLLOWING_MARGIN_S else "behind"
 
 
 def _role(node: str, record: ReplicaRecord) -> str:

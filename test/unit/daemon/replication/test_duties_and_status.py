@@ -62,6 +62,7 @@ def test_status_joins_the_reports_of_source_and_standby_and_states_their_age():
     assert status["copies"]["n2"] == {
         "role": "standby",
         "state": "partial",
+        "condition": "failing",
         "in_step": False,
         "lag_s": 12.0,
         "lag_bytes": 4096,

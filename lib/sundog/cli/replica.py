@@ -1,0 +1,319 @@
+"""`sundog replica`: shows, synchronises, verifies and pauses replicated datasets, and discards kept data."""
+
+import math
+import time
+from typing import Any, Callable, Mapping, Sequence
+
+import click
+
+from sundog.cli.fence import require_confirmation
+from sundog.cli.parts import completion, resource_table
+from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts.durations import parse_seconds
+from sundog.cli.parts.full_copy_progress import FullCopyDisplay
+from sundog.cli.parts.group_patterns import match_groups
+from sundog.control.audit_user_name import current_user_label
+from sundog.control.client import REPLY_TIMEOUT_S, Control
+from sundog.control.operation_table import MAX_RESTART_WAIT_S
+from sundog.terminal import formatting, replicas
+
+Reply = Mapping[str, Any]
+
+group_argument = click.argument("group", shell_complete=completion.complete_replicated_groups)
+
+
+@click.group(epilog=EXITS)
+def command() -> None:
+    """Show and control the replication of datasets.
+
+    A group with a resource of type zfs-replica fails over without shared storage. The node with the newest data, the
+    source, sends it to the standbys in rounds of incremental snapshots.
+
+    \b
+    Examples:
+      sundog replica list
+      sundog replica sync shop
+      sundog replica verify shop --node n2
+    """
+
+
+def parse_timeout(context: click.Context, option: click.Parameter, value: str) -> float:
+    seconds = parse_seconds(context, option, value)
+    if seconds > MAX_RESTART_WAIT_S:
+        raise click.BadParameter(
+            f"at most {MAX_RESTART_WAIT_S // 3600}h; for more, use --no-wait and 'sundog replica list'", context, option
+        )
+    return seconds
+
+
+def node_option(text: str) -> Callable[..., Any]:
+    return click.option("--node", default="", metavar="NODE", shell_complete=completion.complete_nodes, help=text)
+
+
+timeout_option = click.option(
+    "--timeout",
+    default="24h",
+    metavar="DURATION",
+    callback=parse_timeout,
+    show_default=True,
+    help="How long to wait. The operation continues after that time.",
+)
+
+
+@command.command("list", epilog=EXITS)
+@click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=completion.complete_replicated_groups)
+@json_option
+@pass_session
+def list_replicas(session: Session, groups: Sequence[str]) -> None:
+    """List every copy with its lag, and the data that is kept.
+
+    GROUP is a name or a shell pattern. The default is all replicated groups.
+
+    LAG is the age of a standby's newest data, and UNSENT the amount that it lacks. Both are '-' if they are unknown.
+
+    \b
+    States of a standby:
+      in step           the group can fail over to it automatically
+      following         it is up to date, but max_loss is 0s
+      behind            a failover to it needs --accept-loss
+      full copy         it is receiving all data
+      no complete copy  the group cannot start there
+      failing           replication fails, for the stated reason
+      unknown           there is no recent report
+
+    \b
+    Examples:
+      sundog replica list
+      sundog replica list shop --json | jq '.replicas[0].copies.n2.lag_s'
+    """
+    names = match_groups(groups, session.control.status()["groups"]) if groups else []
+    answer = fetch_replicas(session, names[0] if len(names) == 1 else "")
+    shown = [replica for replica in answer["replicas"] if not names or replica["group"] in names]
+    if names and not shown:
+        raise Failed(
+            f"no group that matches {' '.join(groups)} has a resource of type zfs-replica",
+            "see 'sundog replica list'",
+            code="not-replicated",
+        )
+    session.print_result(format_list(shown, answer["unreached"]), {**answer, "replicas": shown})
+
+
+def fetch_replicas(session: Session, group: str) -> Reply:
+    return resource_table.send_request(session, "sundog status", op="replicas", group=group)
+
+
+def format_list(shown: Sequence[replicas.Replica], unreached: Mapping[str, str]) -> str:
+    if not shown:
+        return "no group has a resource of type zfs-replica"
+    notes = [
+        *replicas.remedy_lines(shown),
+        *(formatting.printable(f"no answer from {node}: {reason}") for node, reason in unreached.items()),
+    ]
+    sections = ([replicas.format_table(shown)], notes, replicas.kept_lines(shown))
+    return "\n\n".join("\n".join(lines) for lines in sections if lines)
+
+
+@command.command(epilog=EXITS)
+@group_argument
+@node_option("Send to this standby only. Default: all standbys.")
+@timeout_option
+@click.option("--wait/--no-wait", default=True, show_default=True, help="Wait until the standbys have the data.")
+@json_option
+@pass_session
+def sync(session: Session, group: str, node: str, timeout: float, wait: bool) -> None:
+    """Send a round now, and wait until the standbys have it.
+
+    After exit status 0, the standbys have every write that was made before the command. That also holds while
+    replication is paused.
+
+    If a standby needs a full copy, its progress is shown on standard error: as a bar at a terminal, and otherwise as a
+    line every 10 seconds.
+
+    \b
+    Examples:
+      sundog replica sync shop
+      sundog replica sync shop --node n2 --timeout 10m
+    """
+    reply = run_task(session, "sync", group, node, timeout if wait else 0)
+    session.record_change()
+    if reply["result"] == "running" and not wait:
+        session.print_result(f"{group}: {reply['node']} is sending a round", {"ok": True, **session.facts})
+        return
+    lines = [f"{group}: {outcome['node']} is up to date" for outcome in reply["outcomes"] if not outcome["cause"]]
+    report_task(session, f"the synchronisation of {group}", reply, lines)
+
+
+@command.command(epilog=EXITS)
+@group_argument
+@node_option("Verify this standby only. Default: all standbys.")
+@timeout_option
+@json_option
+@pass_session
+def verify(session: Session, group: str, node: str, timeout: float) -> None:
+    """Compare the standbys' copies with the source.
+
+    The command compares datasets, snapshots and properties with the last round that each standby has received. The exit
+    status is 1 if a copy differs. File contents are not read: ZFS verifies them on receipt, and 'zpool scrub' on disk.
+
+    \b
+    Examples:
+      sundog replica verify shop
+      sundog replica verify shop --node n2 --json
+    """
+    reply = run_task(session, "verify", group, node, timeout)
+    lines = []
+    for outcome in reply["outcomes"]:
+        if not outcome["cause"]:
+            lines.append(f"{group}: the copy on {outcome['node']} matches the source")
+        lines += [f"{group} on {outcome['node']}: {difference}" for difference in outcome["differences"]]
+    lines += dict.fromkeys(f"compared: {outcome['compared']}" for outcome in reply["outcomes"] if outcome["compared"])
+    report_task(session, f"the verification of {group}", reply, lines)
+
+
+@command.command(epilog=EXITS)
+@group_argument
+@json_option
+@pass_session
+def pause(session: Session, group: str) -> None:
+    """Stop the scheduled rounds of GROUP.
+
+    The group keeps running. Its standbys fall behind, so it soon cannot fail over automatically. The pause lasts until
+    'sundog replica resume', also across reboots.
+
+    While replication is paused, Sundog holds no snapshots, so that you can roll back or destroy a dataset.
+
+    \b
+    Example:
+      sundog replica pause shop
+    """
+    changed = set_paused(session, "pause", group)
+    text = (
+        f"replication of {group} is {'' if changed else 'already '}paused; the group cannot fail over automatically "
+        f"until 'sundog replica resume {group}'"
+    )
+    session.print_result(text, {"ok": True, "group": group, "paused": True})
+
+
+@command.command(epilog=EXITS)
+@group_argument
+@json_option
+@pass_session
+def resume(session: Session, group: str) -> None:
+    """Resume the scheduled rounds of GROUP.
+
+    \b
+    Example:
+      sundog replica resume shop && sundog replica sync shop
+    """
+    changed = set_paused(session, "resume", group)
+    text = f"replication of {group} is resumed" if changed else f"replication of {group} was not paused"
+    session.print_result(text, {"ok": True, "group": group, "paused": False})
+
+
+def set_paused(session: Session, request: str, group: str) -> bool:
+    """Send `pause` or `resume`, and return whether it changed anything."""
+    reply = resource_table.send_request(
+        session, "sundog status", op=f"replica-{request}", group=group, by=current_user_label()
+    )
+    session.record_change(reply["changed"])
+    return bool(reply["changed"])
+
+
+@command.command(epilog=EXITS)
+@group_argument
+@click.argument("dataset", shell_complete=completion.complete_kept_datasets)
+@node_option("The node that keeps the dataset. Needed only if several keep one of that name.")
+@click.option("--yes", "-y", is_flag=True, help="Do not ask for confirmation.")
+@click.option("--dry-run", "-n", is_flag=True, help="Only show what would be destroyed.")
+@timeout_option
+@json_option
+@pass_session
+def discard(session: Session, group: str, dataset: str, node: str, yes: bool, dry_run: bool, timeout: float) -> None:
+    """Destroy a dataset that was kept after a failover.
+
+    When an old owner returns, it keeps the writes that it had not sent in a dataset of its own, which 'sundog replica
+    list' names. Copy what you need from it first: this command cannot be undone. It destroys only kept datasets.
+
+    \b
+    Examples:
+      sundog replica discard shop tank/shop.sundog/kept-1
+      sundog replica discard shop tank/shop.sundog/kept-1 --node n1 --yes
+    """
+    keeper, kept = find_kept(fetch_replicas(session, group), dataset, node)
+    size = "" if kept["used_bytes"] is None else f" ({replicas.format_size(kept['used_bytes'])})"
+    subject = formatting.printable(f"{dataset} on {keeper}{size}")
+    session.record_change(False)
+    session.facts.update(group=group, node=keeper, dataset=dataset, used_bytes=kept["used_bytes"])
+    if dry_run:
+        session.print_result(f"{subject} would be destroyed", {"ok": True, **session.facts})
+        return
+    require_confirmation(session, f"{subject} may hold the only copy of some writes. Destroy it?", yes)
+    reply = run_task(session, "discard", group, keeper, timeout, name=dataset)
+    session.record_change(reply["result"] != "failed")
+    lines = [f"{subject} was destroyed"] if reply["result"] == "done" else []
+    report_task(session, f"the removal of {dataset}", reply, lines)
+
+
+def find_kept(answer: Reply, dataset: str, node: str) -> tuple[str, Mapping[str, Any]]:
+    """Return the one node that keeps the dataset, and its entry. Raises Failed."""
+    (replica,) = answer["replicas"]
+    group = replica["group"]
+    if node and node not in replica["copies"]:
+        raise Failed(f"{node} is not among the nodes of group {group}", f"choose one of {', '.join(replica['copies'])}")
+    found = {
+        keeper: kept
+        for keeper, copy in replica["copies"].items()
+        for kept in copy["kept"]
+        if kept["name"] == dataset and node in ("", keeper)
+    }
+    if len(found) > 1:
+        raise Failed(f"{' and '.join(found)} each keep a dataset {dataset}", "name one of them with --node")
+    if not found:
+        silent = "".join(f"; {other} did not reply" for other in answer["unreached"])
+        raise Failed(
+            f"{dataset} is not a kept dataset of group {group}{f' on {node}' if node else ''}{silent}",
+            f"'sundog replica list {group}' shows them",
+        )
+    return found.popitem()
+
+
+def run_task(session: Session, task: str, group: str, node: str, wait_s: float, **fields: str) -> Reply:
+    """Request a task, and show the progress of full copies while it runs."""
+    display = FullCopyDisplay(session, group, node, f"{group}: waiting for the replication service")
+    control = Control(session.path, wait_s + REPLY_TIMEOUT_S, display.refresh)
+    request = {"op": f"replica-{task}", "group": group, "node": node, "wait_s": math.ceil(wait_s), **fields}
+    begin = time.monotonic()
+    try:
+        reply = control.ask(**request, by=current_user_label())
+    except KeyboardInterrupt:
+        raise Failed(
+            f"replica {task} continues in the background", f"follow it with 'sundog replica list {group}'"
+        ) from None
+    session.facts.update(
+        group=group,
+        node=reply["node"],
+        result=reply["result"],
+        outcomes=reply["outcomes"],
+        elapsed_s=round(time.monotonic() - begin, 3),
+    )
+    return reply
+
+
+def report_task(session: Session, task: str, reply: Reply, lines: Sequence[str]) -> None:
+    """Print the lines for a finished task. Raises TimedOut if it still runs, and Failed if it failed on any node."""
+    if reply["result"] == "running":
+        raise TimedOut(
+            f"{task} continues on {reply['node']} after the timeout",
+            f"follow it with 'sundog replica list {session.facts['group']}'",
+        )
+    causes = {outcome["node"]: outcome["cause"] for outcome in reply["outcomes"] if outcome["cause"]}
+    if not causes or (lines and not session.json):
+        session.print_result("\n".join(map(formatting.printable, lines)), {"ok": True, **session.facts})
+    if causes:
+        reasons = "; ".join(f"on {node}: {cause['detail'] or cause['code']}" for node, cause in causes.items())
+        remedies = "; ".join(dict.fromkeys(cause["remedy"] for cause in causes.values() if cause["remedy"]))
+        raise Failed(
+            f"{task} failed {reasons}",
+            remedies or f"see 'sundog replica list {session.facts['group']}'",
+            code=next(iter(causes.values()))["code"],
+        )

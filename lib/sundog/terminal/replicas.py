@@ -1,0 +1,98 @@
+"""Formats the state of replicated datasets, for `sundog replica`, `sundog status` and `sundog explain`."""
+
+from typing import Any, Iterable, Mapping, Optional
+
+from sundog.language import localise
+from sundog.terminal import formatting
+from sundog.terminal.formatting import Row, TerminalSize
+from sundog.text import format_bytes
+
+Replica = Mapping[str, Any]
+
+COLUMNS = ("GROUP", "DATASET", "NODE", "ROLE", "LAG", "UNSENT", "STATE")
+KEPT_COLUMNS = ("GROUP", "NODE", "KEPT DATASET", "SIZE", "SINCE")
+BAR_WIDTH = 20
+_CONDITIONS = {
+    "in-step": "in step",
+    "following": "following; a failover needs --accept-loss",
+    "behind": "behind",
+    "no-copy": "no complete copy",
+}
+
+
+def format_table(replicas: Iterable[Replica], page: Optional[TerminalSize] = None) -> str:
+    """Return a table with a row for each copy."""
+    rows = [_copy_row(replica, node) for replica in replicas for node in replica["copies"]]
+    return formatting.table(COLUMNS, rows, page)
+
+
+def format_standby_table(replicas: Iterable[Replica], page: TerminalSize) -> str:
+    """Return a table with a row for each copy other than the source, or "" if there is none."""
+    rows = [_copy_row(replica, node) for replica in replicas for node in replica["copies"] if node != replica["source"]]
+    return formatting.table(COLUMNS, rows, page, cut=True) if rows else ""
+
+
+def _copy_row(replica: Replica, node: str) -> Row:
+    copy = replica["copies"][node]
+    state = describe_copy(replica, copy)
+    lag = format_lag(copy["lag_s"])
+    return (replica["group"], replica["dataset"], node, copy["role"], lag, format_size(copy["lag_bytes"]), state)
+
+
+def describe_copy(replica: Replica, copy: Mapping[str, Any]) -> str:
+    condition = copy["condition"]
+    if condition == "failing":
+        return f"failing: {copy['cause']['detail'] or copy['cause']['code']}"
+    if condition == "copying":
+        return f"full copy {describe_full_copy(copy['full_copy'])}"
+    if condition == "source":
+        state = "in use" if replica["active"] else "not in use"
+        return f"{state}; paused" if replica["paused"] else state
+    return _CONDITIONS.get(condition, str(condition))
+
+
+def describe_full_copy(progress: Mapping[str, Any], has_bar: bool = True) -> str:
+    """Return the progress of a full copy. The total is an estimate, so 100 % is never shown."""
+    sent = progress["sent_bytes"]
+    total = progress["total_bytes"]
+    if not total:
+        return format_bytes(sent)
+    percent = min(100 * sent // total, 99)
+    amount = f"{percent} %, {format_bytes(sent)} / {format_bytes(max(total, sent))}"
+    return f"[{'#' * (percent * BAR_WIDTH // 100):.<{BAR_WIDTH}}] {amount}" if has_bar else amount
+
+
+def format_lag(lag_s: Optional[float]) -> str:
+    return f"{lag_s:.1f} s" if lag_s is not None and lag_s < 60 else formatting.format_age(lag_s)
+
+
+def format_size(count: Optional[int]) -> str:
+    return "-" if count is None else format_bytes(count)
+
+
+def remedy_lines(replicas: Iterable[Replica]) -> list[str]:
+    """Return the next step for each copy that is failing."""
+    return [
+        formatting.printable(f"{replica['group']} on {node}: {copy['cause']['remedy']}")
+        for replica in replicas
+        for node, copy in replica["copies"].items()
+        if copy["cause"] and copy["cause"]["remedy"]
+    ]
+
+
+def kept_lines(replicas: Iterable[Replica]) -> list[str]:
+    """Return a table of the data that was set aside, and what to do with it. Return no lines if there is none."""
+    rows = [
+        (
+            replica["group"],
+            node,
+            kept["name"],
+            format_size(kept["used_bytes"]),
+            formatting.format_clock_time(kept["created"]) or "-",
+        )
+        for replica in replicas
+        for node, copy in replica["copies"].items()
+        for kept in copy["kept"]
+    ]
+    advice = "kept data stays until you run 'sundog replica discard GROUP DATASET'"
+    return [formatting.table(KEPT_COLUMNS, rows), localise(advice)] if rows else []
