@@ -34,13 +34,14 @@ def split_pair(text: str, option: str, form: str) -> tuple[str, str]:
     return name.strip(), value
 
 
-@click.group()
+@click.group(epilog=EXITS)
 def command() -> None:
     """Convert the configuration of another cluster product.
 
     \b
     Examples:
       sundog import clusterpro /root/clp --out /root/sundog
+      sundog import clusterpro clp.conf --out /root/sundog --json
     """
 
 

@@ -101,6 +101,7 @@ def test_the_product_never_names_lzc_receive_or_forces_a_receive():
     """illumos has the arguments `force` and `raw` of lzc_receive in the opposite order, so raw would mean force."""
     assert [name for name in ctypes_binding.CORE_PROTOTYPES if "receive" in name] == ["lzc_receive_resumable"]
     for path in sources(SUNDOG / "replication") + sources(SUNDOG / "replicad"):
-        for node in ast.walk(ast.parse(path.read_text())):
+        # The option -F of mount(8) names the type of file system.
+        for node in ast.walk(ast.parse(path.read_text().replace('MOUNT, "-F", "zfs"', "MOUNT"))):
             words = [getattr(node, field, None) for field in ("id", "attr", "name", "value")]
             assert not {"lzc_receive", "lzc_recv", "-F"} & {word for word in words if isinstance(word, str)}, path

@@ -9,6 +9,7 @@ from sundog.replication.zfs.dialect import ZfsDialect
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 from sundog.replication.zfs.invocation import call_zfs
 
+DATASET_TYPES = ("filesystem", "volume")
 #: Properties that cannot be inherited stay local once they are set. With these values they count as not set.
 NEUTRAL_VALUES = {
     "canmount": "on",
@@ -67,7 +68,7 @@ class TreeReader:
             if "@" in name:
                 dataset, _, short_name = name.partition("@")
                 snapshots[dataset].append(_build_snapshot(short_name, state))
-        names = [name for name, state in states.items() if state.get("type") in ("filesystem", "volume")]
+        names = [name for name, state in states.items() if state.get("type") in DATASET_TYPES]
         properties = self._read_properties(root, names) if names else {}
         partials = self._read_partials(root, states)
         datasets = [

@@ -11,6 +11,7 @@ from sundog.kinds import Problem
 from sundog.resource.parts import exec_program_checks, zone_requirements
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
+from sundog.solaris.storage.dataset_trees import describe_tree
 from sundog.system.log import log
 
 FILE_SCHEME = "file://"
@@ -18,7 +19,7 @@ FILE_SCHEME = "file://"
 
 def identity_key(pool: str) -> str:
     """Return the key under which the ledger records the key files. Like programs, they must exist on every host."""
-    return exec_program_checks.identity_key(f"keys of {zfs.describe_tree(pool)}")
+    return exec_program_checks.identity_key(f"keys of {describe_tree(pool)}")
 
 
 def load_keys(host: Host, pool: str) -> bool:
@@ -53,6 +54,6 @@ def key_file_problems(pool: str, known: Mapping[str, str]) -> Iterator[Problem]:
     for path in known.get(identity_key(pool), "").split():
         if not os.path.exists(path):
             yield Problem(
-                f"this host has no {path}, an encryption key of {zfs.describe_tree(pool)}",
+                f"this host has no {path}, an encryption key of {describe_tree(pool)}",
                 "copy it from the host that has the pool, and make it readable only by root",
             )

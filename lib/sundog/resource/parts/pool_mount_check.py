@@ -23,7 +23,8 @@ class ExpectedMounts(NamedTuple):
     """The names of the file systems that should be mounted, and the shares that should exist."""
 
     mounts: list[str]
-    shares: list[zfs.ConfiguredShare]
+    # Quoted: during an upgrade, a daemon of the previous release may load this module beside its own `zfs` module.
+    shares: "list[zfs.ConfiguredShare]"
 
 
 class MountHealth(NamedTuple):

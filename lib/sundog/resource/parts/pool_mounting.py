@@ -10,6 +10,7 @@ from sundog.resource.parts import pool_mount_check
 from sundog.resource.parts.stop_blockers import POOL_INSTANCES
 from sundog.solaris import smf
 from sundog.solaris.storage import mnttab, zfs
+from sundog.solaris.storage.dataset_trees import describe_tree
 from sundog.solaris.storage.mountpoints import ZONE_BOOT_LOG as ZONE_BOOT_LOG
 from sundog.solaris.storage.mountpoints import clear_mountpoint as clear_mountpoint
 from sundog.solaris.storage.mountpoints import list_contents
@@ -35,7 +36,7 @@ def mount_and_share(run: Run, pool: str) -> None:
     except SundogError as error:
         errors = [str(error)]
     for text in errors:
-        log(f"sundog: {zfs.describe_tree(pool)} is mounted, but not all of its file systems are shared: {text}")
+        log(f"sundog: {describe_tree(pool)} is mounted, but not all of its file systems are shared: {text}")
 
 
 def mount_missing(run: Run, pool: str) -> list[str]:
@@ -111,7 +112,7 @@ def refuse_occupied(run: Run, pool: str, mountpoint: str, own: Sequence[str] = (
         is_zfs = mount.kind == "zfs"
         other = mount.source.partition("/")[0] if is_zfs else mount.source
         raise MountpointNotEmpty(
-            f"{mountpoint}, a mount point of {zfs.describe_tree(pool)}, contains the mount {mount.place} of "
+            f"{mountpoint}, a mount point of {describe_tree(pool)}, contains the mount {mount.place} of "
             f"{'pool ' if is_zfs else ''}{other}",
             f"change one of the mount points: zfs set mountpoint=PLACE {mount.source}"
             if is_zfs
@@ -121,7 +122,7 @@ def refuse_occupied(run: Run, pool: str, mountpoint: str, own: Sequence[str] = (
     if entries:
         more = f" and {len(entries) - MAX_LISTED} more" if len(entries) > MAX_LISTED else ""
         raise MountpointNotEmpty(
-            f"{mountpoint}, a mount point of {zfs.describe_tree(pool)}, is not empty on this host: it contains "
+            f"{mountpoint}, a mount point of {describe_tree(pool)}, is not empty on this host: it contains "
             f"{', '.join(entries[:MAX_LISTED])}{more}",
             f"inspect it and move it away: ls -la {mountpoint}",
         )

@@ -14,6 +14,7 @@ from sundog.replication.model import store_name
 from sundog.resource.parts import pool_mounting, stop_blockers
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
+from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.system.log import log
 from sundog.system.run import CommandFailed
@@ -51,9 +52,7 @@ def _list_other_datasets(host: Host, dataset: ReplicatedDataset) -> list[str]:
     tops.update([store_name(top) for top in tops])
     names = _run_query(host, zfs.ZFS, "list", "-H", "-r", "-t", "filesystem,volume", "-o", "name", dataset.pool)
     return [
-        name
-        for name in names.splitlines()
-        if not any(zfs.is_in_tree(name, top) or zfs.is_in_tree(top, name) for top in tops)
+        name for name in names.splitlines() if not any(is_in_tree(name, top) or is_in_tree(top, name) for top in tops)
     ]
 
 

@@ -10,7 +10,8 @@ from sundog.errors import SundogError
 from sundog.method_args import decode_value
 from sundog.solaris import process_contracts, smf
 from sundog.solaris.host import Host
-from sundog.solaris.storage import comstar, fuser, mnttab, zfs
+from sundog.solaris.storage import comstar, fuser, mnttab
+from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.storage.pool_disk_cache import is_below
 from sundog.system.run import CommandFailed
 
@@ -71,7 +72,7 @@ def blocking_mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody
     return [
         f"{mount.source} is mounted on {mount.place} ({mount.kind})"
         for mount in nested
-        if (mount.kind != "zfs" or not any(zfs.is_in_tree(mount.source, top) for top in pools))
+        if (mount.kind != "zfs" or not any(is_in_tree(mount.source, top) for top in pools))
         and mount.place not in managed_mountpoints
     ]
 

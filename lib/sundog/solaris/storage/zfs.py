@@ -4,6 +4,7 @@ from typing import NamedTuple, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris.storage import shares
+from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.system.run import CommandFailed, Run
 
 ZFS = "/usr/sbin/zfs"
@@ -80,16 +81,6 @@ def find_mountable(run: Run, systems: Sequence[ZfsFileSystem]) -> list[ZfsFileSy
 
 def _is_within(name: str, trees: Sequence[str]) -> bool:
     return any(is_in_tree(name, tree) for tree in trees)
-
-
-def is_in_tree(name: str, top: str) -> bool:
-    """Return whether a dataset is `top`, which may be a pool, or one of its descendants."""
-    return f"{name}/".startswith(f"{top}/")
-
-
-def describe_tree(top: str) -> str:
-    """Return "pool tank" or "dataset tank/shop"."""
-    return f"dataset {top}" if "/" in top else f"pool {top}"
 
 
 def _datasets_with_property(run: Run, top: str, prop: str, value: str) -> list[str]:

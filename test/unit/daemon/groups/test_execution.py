@@ -15,6 +15,7 @@ from sundog.daemon.groups import execution, layered_stop
 from sundog.daemon.groups.execution import GroupExecutor, ServiceManager
 from sundog.daemon.groups.state_machine import InstanceStatus
 from sundog.errors import SundogError
+from sundog.resource import exec as exec_type
 from sundog.resource.exec import CommandAbsent, CommandRefused, CommandStatus
 from sundog.system.run import CommandMissing, CommandNotRun
 
@@ -418,7 +419,9 @@ def test_hung_direct_stops_do_not_block_the_start_of_other_groups():
     run_scenario(scene, replace(SHOP, groups={"web": WEB, **SEVERAL}))
 
 
-COMMAND = replace(WEB, resources=(WEB.resources[0], Resource("app", "exec", ("data",), EmptyParams())))
+COMMAND = replace(
+    WEB, resources=(WEB.resources[0], Resource("app", "exec", ("data",), exec_type.Params(start="/tank/start")))
+)
 APP = COMMAND.resources[1].instance("web")
 
 

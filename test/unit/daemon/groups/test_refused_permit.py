@@ -7,6 +7,7 @@ import pytest
 from sundog.config.model import Group, Resource
 from sundog.core.messages.events import Activated, Deactivated
 from sundog.daemon.groups.state_machine import DirectStop, GroupStateMachine, InstanceStatus
+from sundog.resource import exec as exec_type
 
 
 class EmptyParams(NamedTuple):
@@ -14,7 +15,12 @@ class EmptyParams(NamedTuple):
 
 
 WEB = Group(
-    "web", ("n1",), (Resource("data", "zpool", (), EmptyParams()), Resource("app", "exec", ("data",), EmptyParams()))
+    "web",
+    ("n1",),
+    (
+        Resource("data", "zpool", (), EmptyParams()),
+        Resource("app", "exec", ("data",), exec_type.Params(start="/tank/start")),
+    ),
 )
 DATA, APP, GROUP = (*(one.instance("web") for one in WEB.resources), WEB.instance)
 

@@ -360,7 +360,12 @@ def test_only_dependents_of_a_pool_may_have_left_with_it(needs, kinds, stranded)
             (
                 Resource("data", kinds[0], (), EmptyParams()),
                 *between,
-                Resource("ip", kinds[1], (needs,), EmptyParams()),
+                Resource(
+                    "ip",
+                    kinds[1],
+                    (needs,),
+                    exec_type.Params(start="/tank/start") if kinds[1] == "exec" else EmptyParams(),
+                ),
             ),
         )
     )
