@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import threading
 from collections import deque
+from dataclasses import replace
 from typing import Callable, Iterator, Optional, Sequence
 
 from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
@@ -11,7 +12,8 @@ from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, log_line
 from sundog.replicad.peer_protocol import PeerOperation, ReplicaAddressing, ServiceRequest, WantedStream, check_reply
 from sundog.replication.duties import ReplicaPeer, encode_message
 from sundog.replication.execution import JobProgress, run_step
-from sundog.replication.model import Manifest, PlanStep, ReceiveSnapshot
+from sundog.replication.model import Manifest, PlanStep, PoolView, ReceiveSnapshot
+from sundog.replication.planning.names import is_within
 from sundog.replication.planning.standby import plan_round
 from sundog.replication.transport.channel import PeerChannel
 from sundog.replication.transport.streams import POLL_INTERVAL_S, TransferCancelled, receive_stream
@@ -49,8 +51,8 @@ class IncomingRound:
         """Return when the round is durable, with the steps that clean up after it. Raises one of EXPECTED_ERRORS."""
         progress = JobProgress(self._copy.dataset)
         kept_before = {each.name for each in self._copy.report.kept}
+        view = self._copy.read()
         while True:
-            view = self._copy.read()
             plan = plan_round(view, self._manifest, self._modified)
             progress.begin_stage(plan)
             self._modified = set()
@@ -58,10 +60,18 @@ class IncomingRound:
             self._run_steps(plan.steps)
             if plan.is_last and not self._must_replan:
                 break
+            view = self._read_after(view, plan.steps)
         self._copy.note_view(view, self._manifest.round)
         for name in {each.name for each in self._copy.report.kept} - kept_before:
             log_line(f"{self._copy.dataset} had data that {self._source.node} lacks; it is kept as {name}")
         return plan.cleanup
+
+    def _read_after(self, view: PoolView, steps: Sequence[PlanStep]) -> PoolView:
+        """A usual stage only receives into the live tree, so the store need not be read again."""
+        root = self._copy.dataset
+        if all(isinstance(step, ReceiveSnapshot) and is_within(step.dataset, root) for step in steps):
+            return replace(view, live=self._context.zfs.read_tree(root))
+        return self._copy.read()
 
     def _run_steps(self, steps: Sequence[PlanStep]) -> None:
         for is_receive, run in itertools.groupby(steps, key=lambda step: isinstance(step, ReceiveSnapshot)):

@@ -20,20 +20,19 @@ ActiveRole = Union[SourceRole, StandbyRole]
 
 
 class ReplicaWorker:
-    """`on_pool` is called whenever the pool is there. `known` are the standbys' reports of an earlier worker."""
+    """`on_pool` is called whenever the pool is there."""
 
     def __init__(
         self,
         context: ServiceContext,
         copy: DatasetCopy,
         duty: Duty,
-        known: Sequence[StandbyReport],
         on_pool: Callable[[str], None],
     ) -> None:
         self.copy = copy
         self._context = context
         self._on_pool = on_pool
-        self._known = known
+        self._known: Sequence[StandbyReport] = ()  # from the last time as the source
         self._log = FaultLog(f"reading {copy.dataset}")
         self._read_failures = 0
         self._read_at = float("-inf")
@@ -55,7 +54,7 @@ class ReplicaWorker:
         self._wakeup.set()
 
     @property
-    def known_standbys(self) -> Sequence[StandbyReport]:
+    def _standbys(self) -> Sequence[StandbyReport]:
         with self._changed:
             return self._role.standbys if isinstance(self._role, SourceRole) else self._known
 
@@ -66,7 +65,7 @@ class ReplicaWorker:
             duty = self._in_effect
             if duty is None:
                 return None
-            standbys = tuple(self.known_standbys) if duty.role is ReplicaRole.SOURCE else ()
+            standbys = tuple(self._standbys) if duty.role is ReplicaRole.SOURCE else ()
             final = self._role.final if isinstance(self._role, SourceRole) else None
         return ReplicaReport(
             duty.group, duty.dataset, duty.role, duty.source, duty.epoch, self.copy.report, standbys, final
@@ -84,7 +83,7 @@ class ReplicaWorker:
             return self._role if is_there else None
 
     def _end_role(self) -> None:
-        self._known = self.known_standbys
+        self._known = self._standbys
         if self._role is not None:
             self._role.stop()
         self._role = None

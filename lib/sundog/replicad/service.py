@@ -4,7 +4,7 @@ import contextlib
 import os
 import threading
 from dataclasses import replace
-from typing import Optional, Sequence
+from typing import Optional
 
 from sundog import directories
 from sundog.net.key_files import load_key
@@ -24,7 +24,6 @@ from sundog.replication.duties import (
     ReplicaTask,
     ReplicationFault,
     ServiceReport,
-    StandbyReport,
     TaskKind,
     TaskOutcome,
     TaskResult,
@@ -61,27 +60,25 @@ class ReplicationService:
         self._unbound: dict[Endpoint, str] = {}
         self._copies: dict[str, DatasetCopy] = {}  # by dataset
         self._workers: dict[str, ReplicaWorker] = {}  # by group
-        # A coordinator that has restarted has no duties until its first lease, and then needs these again.
-        self._last_standbys: dict[str, Sequence[StandbyReport]] = {}  # by dataset
         self._results: dict[str, Optional[TaskResult]] = {}  # by task; None while it runs
 
     def assign(self, duties: DutyList) -> None:
         with self._lock:
+            if duties.is_waiting:
+                duties = replace(duties, duties=self._context.duties.duties)  # a full copy goes on meanwhile
             self._context.duties = duties
-            self._context.has_coordinator = True
+            self._context.has_coordinator = not duties.is_waiting
             self._listen()
             wanted = {duty.group: duty for duty in duties.duties}
             for group, worker in list(self._workers.items()):
                 if group not in wanted or wanted[group].dataset != worker.copy.dataset:
                     self._workers.pop(group).assign(None)
-                    self._last_standbys[worker.copy.dataset] = worker.known_standbys
             for group, duty in wanted.items():
                 if group in self._workers:
                     self._workers[group].assign(duty)
                 else:
-                    known = self._last_standbys.pop(duty.dataset, ())
                     copy = self._copy_of(duty.dataset)
-                    self._workers[group] = ReplicaWorker(self._context, copy, duty, known, self._mount_rest_of_pool)
+                    self._workers[group] = ReplicaWorker(self._context, copy, duty, self._mount_rest_of_pool)
             new_tasks = [task for task in duties.tasks if task.id not in self._results]
             self._results = {task.id: self._results.get(task.id) for task in duties.tasks}
             for task in new_tasks:

@@ -63,7 +63,5 @@ def _compare_dataset(dataset: Dataset, wanted: ManifestDataset, guids: Mapping[s
         expected.pop("keylocation", None)
     for prop in sorted(actual.keys() | expected.keys()):
         if actual.get(prop) != expected.get(prop):
-            yield (
-                f"{dataset.name}: {prop} is {actual.get(prop, 'not set')}, and should be "
-                f"{expected.get(prop, 'not set')}"
-            )
+            place = "every standby" if prop == "readonly" else "the source"
+            yield f"{dataset.name}: {prop} is {actual.get(prop, 'not set')}, and {expected.get(prop, 'not set')} on {place}"

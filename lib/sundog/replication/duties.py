@@ -95,6 +95,7 @@ class DutyList:
     node: str = ""
     duties: tuple[Duty, ...] = ()
     tasks: tuple[ReplicaTask, ...] = ()
+    is_waiting: bool = False  # the coordinator has just started and knows no duties yet, so the earlier ones remain
 
 
 class FaultCode(str, Enum):

@@ -1,6 +1,7 @@
 """Real replication services on one ZFS, each with its own pool, and a stand-in for each one's coordinator."""
 
 import contextlib
+import functools
 import hashlib
 import itertools
 import json
@@ -39,6 +40,7 @@ TIMEOUT_S = float(os.environ.get("SUNDOG_TEST_WAIT_S", 240))
 KIB = 1 << 10
 MIB = 1 << 20
 numbers = itertools.count(1)
+open_command_zfs = functools.lru_cache(lambda: open_zfs("command"))
 
 
 class ServiceNode:
@@ -68,6 +70,10 @@ class ServiceNode:
     @property
     def log(self):
         return (self.folder / "log").read_text()
+
+    @property
+    def is_subscribed(self):
+        return bool(self._subscribers)
 
     def write_key(self, key):
         (self.folder / "key.new").write_bytes(format_key_file(key))
@@ -157,7 +163,7 @@ class Replica:
         self.source = self.nodes[0]
         self.epoch = 0
         self.settings = {}
-        self.zfs = open_zfs("command")
+        self.zfs = open_command_zfs()
         self._uses_relays = uses_relays
         self._random = random.Random(self.group)
 
@@ -227,14 +233,14 @@ class Replica:
 
     def send_final_round(self, *nodes):
         token = f"stop-{next(numbers)}"
-        self.assign(active=False, final=FinalRequest(token, tuple(node.name for node in nodes)))
+        self.assign(active=False, final=FinalRequest(token, nodes))
         self.until(lambda: self.report().final and self.report().final.token == token)
         return self.report().final
 
     def switch_over(self):
         target = self.standby
         self.stop()
-        final = self.send_final_round(target)
+        final = self.send_final_round(target.name)
         assert (final.nodes, final.fault) == ((target.name,), None)
         self.start(target)
 
@@ -264,7 +270,22 @@ class Replica:
         before = self.source.relay.replied
         outcome = self.try_sync()
         assert outcome.fault is None, self.describe()
+        self.until(lambda: (report := self.report(self.standby)) and report.copy.round == outcome.round)
         return self.source.relay.replied - before
+
+    def sync_eventually(self):
+        """Run a round after a failure, which may have left a dead connection for the first attempt to find."""
+        self.until(lambda: self.try_sync().fault is None)
+
+    def stall_stream(self, after=256 * KIB):
+        """Begin a round, and drop all packets of its streams after some bytes. Return the function that awaits it."""
+        self.source.relay.silence_after(after)
+        finish = self.begin_task(TaskKind.SYNC, nodes=(self.standby.name,))
+        self.until(lambda: self.source.relay.is_silent)
+        return finish
+
+    def is_receiving(self):
+        return any(Path(self.standby.directory, "receiver").glob(f"*+{self.group}"))
 
     def verify(self):
         (outcome,) = self.begin_task(TaskKind.VERIFY, nodes=(self.standby.name,))()
@@ -343,9 +364,23 @@ class Replica:
         self.fail_over()
         assert self.checksums() == expected
 
+    def assert_clock_change_has_no_effect(self, set_clock_back):
+        self.create()
+        self.write("", "first", MIB)
+        self.start()
+        self.sync()
+        before = self.report()
+        set_clock_back()
+        self.write("", "second")
+        assert self.sync() < MIB / 4
+        assert self.report().copy.created < before.copy.created - 1800
+        assert self.progress().taken_at > before.standbys[0].taken_at
+        assert self.kept() == []
+        self.assert_standby_takes_over_all_data()
+
     def close(self):
         for node in self.nodes:
-            node.assign(duties=(), tasks=())
+            node.assign(duties=(), tasks=(), is_waiting=False)
             node.relay.heal()
             if node.options or node.process.poll() is not None:
                 node.restart()

@@ -1,10 +1,12 @@
 """Runs sundog-replicad with the settings in its argument, a JSON object.
 
 `stream_format` makes the service believe that it runs on another platform. `implementation` names a ZFS adapter.
+`clock_offset_s` shifts its wall clock.
 """
 
 import json
 import sys
+import time
 from dataclasses import replace
 
 from sundog.replicad import main
@@ -14,6 +16,9 @@ from sundog.replication.zfs import selection
 settings = json.loads(sys.argv[1])
 stream_format = settings.pop("stream_format", None)
 implementation = settings.pop("implementation", None)
+clock_offset_s = settings.pop("clock_offset_s", 0)
+real_time = time.time
+time.time = lambda: real_time() + clock_offset_s
 
 
 def open_zfs():

@@ -61,7 +61,8 @@ class ReplicationBridge:
     def duty_list(self) -> DutyList:
         daemon = self._daemon
         duties = (translation.build_duty(daemon.cluster, daemon.name, order) for order in self._orders or ())
-        return DutyList(daemon.cluster.name, daemon.name, tuple(filter(None, duties)), tuple(self._tasks))
+        is_waiting = self._orders is None and bool(self.configured_datasets())
+        return DutyList(daemon.cluster.name, daemon.name, tuple(filter(None, duties)), tuple(self._tasks), is_waiting)
 
     @contextlib.contextmanager
     def subscribe(self, changed: asyncio.Event) -> Iterator[None]:

@@ -17,7 +17,6 @@ from sundog.replication.transport.channel import ChannelBroken, PeerChannel, des
 MAX_UNAUTHENTICATED = 32
 #: One address must not be able to lock out all others.
 MAX_UNAUTHENTICATED_PER_ADDRESS = 16
-_POLL_INTERVAL_S = 1.0
 _PAUSE_WITHOUT_DESCRIPTORS_S = 0.5
 
 Endpoint = tuple[str, int]
@@ -40,14 +39,16 @@ class PeerListener:
         self._load_key = load_key
         self._serve = serve
         self._idle_timeout_s = idle_timeout_s
-        self._stops: dict[Endpoint, threading.Event] = {}
+        self._stops: dict[Endpoint, socket.socket] = {}  # each is connected to the thread of its endpoint
         self._lock = threading.Lock()
         self._unauthenticated: Counter[str] = Counter()
 
     def listen_on(self, endpoints: AbstractSet[Endpoint]) -> dict[Endpoint, str]:
         """Listen on exactly these endpoints. Return those that cannot be bound now, each with the reason."""
         for endpoint in self._stops.keys() - endpoints:
-            self._stops.pop(endpoint).set()
+            with self._stops.pop(endpoint) as stop:
+                stop.shutdown(socket.SHUT_WR)
+                stop.recv(1)  # the port is free when this returns
         errors = {}
         for endpoint in endpoints - self._stops.keys():
             try:
@@ -55,21 +56,18 @@ class PeerListener:
             except OSError as error:
                 errors[endpoint] = describe_socket_error(error).partition(" (")[0]
                 continue
-            stop = self._stops[endpoint] = threading.Event()
+            self._stops[endpoint], stop = socket.socketpair()
             threading.Thread(target=self._accept_until, args=(server, stop), daemon=True).start()
         return errors
 
-    def _accept_until(self, server: socket.socket, stop: threading.Event) -> None:
-        with server:
+    def _accept_until(self, server: socket.socket, stop: socket.socket) -> None:
+        with stop, server:
             server.setblocking(False)
             poll = select.poll()
-            poll.register(server, select.POLLIN)
-            while True:
-                is_ready = poll.poll(_POLL_INTERVAL_S * 1000)
-                if stop.is_set():
-                    return
-                if is_ready:
-                    self._accept(server)
+            for each in (server, stop):
+                poll.register(each, select.POLLIN)
+            while all(fd != stop.fileno() for fd, _ in poll.poll()):
+                self._accept(server)
 
     def _accept(self, server: socket.socket) -> None:
         try:
