@@ -124,7 +124,10 @@ def measure_rounds(replica: Replica, seconds: float) -> None:
     replica.create(*children)
     if shutil.which("syncoid", path="/usr/sbin:/usr/bin"):
         copy_by_syncoid(replica)
-        print(f"ten datasets, syncoid: {1 / statistics.median(copy_by_syncoid(replica) for _ in range(3)):.2f} rounds a second")
+        print(
+            f"ten datasets, syncoid: {1 / statistics.median(copy_by_syncoid(replica) for _ in range(3)):.2f} rounds "
+            "a second"
+        )
         remove_copy(replica)
     replica.start(every_s=0.0)
     replica.until(lambda: replica.progress().round)

@@ -64,4 +64,7 @@ def _compare_dataset(dataset: Dataset, wanted: ManifestDataset, guids: Mapping[s
     for prop in sorted(actual.keys() | expected.keys()):
         if actual.get(prop) != expected.get(prop):
             place = "every standby" if prop == "readonly" else "the source"
-            yield f"{dataset.name}: {prop} is {actual.get(prop, 'not set')}, and {expected.get(prop, 'not set')} on {place}"
+            yield (
+                f"{dataset.name}: {prop} is {actual.get(prop, 'not set')}, and {expected.get(prop, 'not set')} "
+                f"on {place}"
+            )

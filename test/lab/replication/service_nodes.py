@@ -323,8 +323,11 @@ class Replica:
         return Path(self.host.get(self.name(relative, node), "mountpoint"))
 
     def write(self, relative, file, size=KIB):
+        return self.write_file(self.path(relative) / file, size)
+
+    def write_file(self, path, size=KIB):
         data = self._random.randbytes(size)
-        with open(self.path(relative) / file, "wb") as output:
+        with open(path, "wb") as output:
             output.write(data)
             output.flush()
             os.fsync(output.fileno())

@@ -68,7 +68,7 @@ def test_without_any_base_a_full_copy_is_announced_and_the_old_copy_stays_meanwh
     replica.write("/db", "second")
     replica.stall_stream()
     progress = replica.until(lambda: (each := replica.progress().full_copy) and each.sent and each)
-    assert MIB <= progress.total and progress.sent <= progress.total
+    assert progress.total >= max(MIB, progress.sent)
     assert replica.report(replica.standby).copy.round == complete
     replica.fail_over()
     assert replica.checksums() == old
@@ -110,7 +110,9 @@ def test_a_cut_stream_whose_snapshot_is_destroyed_leaves_no_partial_state(replic
     finish = replica.stall_stream(MIB)
     replica.source.relay.heal()
     assert finish()[0].fault.code is FaultCode.UNREACHABLE
-    replica.until(lambda: replica.run("destroy", replica.name("@doomed"), check=False) or "doomed" not in replica.snapshots())
+    replica.until(
+        lambda: replica.run("destroy", replica.name("@doomed"), check=False) or "doomed" not in replica.snapshots()
+    )
     replica.sync_eventually()
     assert [each.partial for each in replica.zfs.read_tree(replica.name(node=replica.standby)).datasets] == [None]
     assert "doomed" not in replica.snapshots(node=replica.standby)
@@ -127,7 +129,9 @@ def test_dropped_packets_leave_no_hung_receive(replica):
     replica.assign(active=True, every_s=3600.0)
     replica.until(lambda: replica.source.relay.is_silent)
     replica.standby.relay.silence_after(0)
-    replica.until(lambda: replica.report() and (fault := replica.progress().fault) and fault.code is FaultCode.UNREACHABLE)
+    replica.until(
+        lambda: replica.report() and (fault := replica.progress().fault) and fault.code is FaultCode.UNREACHABLE
+    )
     replica.until(lambda: not replica.is_receiving())
     replica.stop()
     replica.take_over(replica.standby)

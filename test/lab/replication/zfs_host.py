@@ -21,7 +21,10 @@ from sunlab import image, linux
 from sunlab.init import make_devices
 
 IS_OPENZFS = os.environ.get("SUNDOG_TEST_ZFS") == "openzfs"
+HERE = Path(__file__).parent
 CLONE_FS = 0x200
+#: zfs-fuse calls sync(2) at each mount and unmount, which waits for everything that other tests have written.
+SHIM = "/usr/lib/sunlab/zfs-fuse/shim.so"
 
 
 class ZfsHost:
@@ -100,10 +103,13 @@ def private_mounts() -> Iterator[None]:
 
 
 def install_lab_commands(layer: Path) -> None:
-    """Cover the machine's zfs and zpool with the lab's, and hide the machine's own ZFS state and disks."""
+    """Cover the machine's zfs, zpool, mount and umount, and hide the machine's own ZFS state and disks."""
     image.add_zfs_commands(layer)
     image.write_script(layer / "usr/sbin/zpool", image.LAUNCHER.format(python=image.SYSTEM_PYTHON, name="zpool"))
-    shutil.copy2(image.HERE / "image/usr/sbin/zfs", layer / "usr/sbin/zfs")
+    first_line, _, script = (image.HERE / "image/usr/sbin/zfs").read_text().partition("\n")
+    image.write_script(layer / "usr/sbin/zfs", f"{first_line}\nexport LD_PRELOAD={SHIM} SUNLAB_ZFS_SKIP=sync\n{script}")
+    shutil.copy2(HERE / "mount", layer / "usr/sbin/mount")
+    subprocess.run(["gcc", "-Wall", "-o", layer / "usr/sbin/umount", HERE / "umount.c"], check=True)
     (layer / "usr/lib/sunlab/lib").symlink_to(image.HERE.parent)
     linux.mount("overlay", "/usr", "overlay", options=f"lowerdir={layer}/usr:/usr")
     for directory in ("/run", "/var/lib/zfs"):
@@ -120,6 +126,7 @@ def running_zfs_fuse(log: Path) -> Iterator[None]:
     with open(log, "wb") as output:
         daemon = subprocess.Popen(
             ["setpriv", "--pdeathsig", "KILL", "/usr/sbin/zfs-fuse", "--no-daemon", "--no-kstat-mount"],
+            env={**os.environ, "LD_PRELOAD": f"{SHIM} {os.environ.get('LD_PRELOAD', '')}", "SUNLAB_ZFS_SKIP": "sync"},
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=output,
