@@ -90,6 +90,8 @@ class ReplicaHosts:
         self.ancestors = frozenset()
         #: The families of datasets whose bases somebody has destroyed, so that a full copy may be needed.
         self.excused = set()
+        #: The families in which a full copy has cut the tie between a clone and its origin.
+        self.unrelated = set()
         self.steps = []
         self.hosts[0].pool.create(ROOT, has_key=is_encrypted)
         finish(self.take_over(self.hosts[0], may_adopt=True))
@@ -139,6 +141,8 @@ class ReplicaHosts:
             shared = (self.rounds[guid].state.values() for guid in host.completed & self.ancestors)
             families = {content.family for state in shared for content, _ in state}
             check(stream.content.family not in families, "no needless full copy", step)
+        if step.base_guid is None and (origin is not None or stream.content.family in self.excused):
+            self.unrelated.add(stream.content.family)
         is_cut, host.cuts_stream = host.cuts_stream, False
         host.pool.receive(step, stream, is_cut)
 
@@ -258,7 +262,7 @@ class ReplicaHosts:
             staged = [each.name for each in host.pool.subtree(STORE) if each.name.startswith(f"{STORE}/sundog-")]
             check(not staged, "converges", staged)
             for dataset in host.pool.subtree(ROOT):
-                if dataset.origin and dataset.content.family not in self.excused:
+                if dataset.origin and dataset.content.family not in self.unrelated:
                     origin = self.source.pool.dataset(dataset.name).origin
                     check(origin and origin.guid == dataset.origin.guid, "converges", f"the origin of {dataset.name}")
 

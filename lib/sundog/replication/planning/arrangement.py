@@ -160,19 +160,22 @@ def _find_misplaced_origins(
     claims: dict[str, str] = {}
     for recorded in record.datasets:
         claims.update((each.name, recorded.name) for each in inventory.find(recorded.tip))
-    clones = [each for each in record.datasets if each.origin is not None]
-    turns = [(each.name, each.origin) for each in clones]
-    turns += [(each.name, None) for each in record.datasets if each.origin is None]
-    turns += [(each.name, None) for each in clones]
-    for name, stop in turns:
+
+    def claim(name: str, stop: Optional[int]) -> bool:
+        """Claim the snapshots back to `stop`, if that can be reached. Without one, claim all that are free."""
         chain: list[str] = []
-        holder = holders[name]
-        place = _previous(inventory, SnapshotPlace(holder, len(holder.snapshots)))
+        place = _previous(inventory, SnapshotPlace(holders[name], len(holders[name].snapshots)))
         while place is not None and place.snapshot.guid != stop and claims.get(place.name, name) == name:
             chain.append(place.name)
             place = _previous(inventory, place)
-        if stop is None or (place is not None and place.snapshot.guid == stop):
-            claims.update(dict.fromkeys(chain, name))
+        if stop is not None and (place is None or place.snapshot.guid != stop):
+            return False
+        claims.update(dict.fromkeys(chain, name))
+        return True
+
+    anchored = {each.name for each in record.datasets if each.origin is not None and claim(each.name, each.origin)}
+    for name in sorted(holders, key=lambda name: name in anchored):
+        claim(name, None)
     return [each for name, each in holders.items() if each.origin is not None and claims.get(each.origin) == name]
 
 

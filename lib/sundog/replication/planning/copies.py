@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Optional
 
-from sundog.replication.model import CopySummary, PoolView, Round, RoundOrder, Snapshot
+from sundog.replication.model import BranchPoint, CopySummary, PoolView, Round, RoundOrder, Snapshot
 from sundog.replication.planning.arrangement import has_complete_round
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.names import is_round_snapshot
@@ -21,7 +21,8 @@ def compare_rounds(first: Round, second: Round) -> RoundOrder:
 
 
 def _descends_from(later: Round, earlier: Round) -> bool:
-    return any(each.timeline == earlier.timeline and each.txg >= earlier.txg for each in (later, *later.history))
+    ends = [BranchPoint(later.guid, later.timeline, later.txg), *later.history]
+    return any(each.timeline == earlier.timeline and each.txg >= earlier.txg for each in ends)
 
 
 def latest_round_snapshot(view: PoolView) -> Optional[Snapshot]:
