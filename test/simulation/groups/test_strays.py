@@ -21,7 +21,7 @@ def blocked(adoptable: bool = False) -> World:
 def test_stray_blocks_the_failover_until_it_is_stopped() -> None:
     world = blocked()
     assert world.entry("web").state == "offline" and [stray.node for stray in world.entry("web").strays] == ["n3"]
-    assert "n3: it runs; stop it" in world.entry("web").reason
+    assert "(active outside the cluster on n3: it runs); stop it" in world.entry("web").reason
     world.strays.stop("n3", "web")
     world.run(until=lambda: world.online("web") == "n2", within_s=2)
     assert world.entry("web").strays == ()
