@@ -4,7 +4,7 @@ import click
 
 from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
-from sundog.terminal import formatting
+from sundog.terminal import formatting, replicas
 
 
 @click.command(epilog=EXITS)
@@ -39,4 +39,7 @@ def command(session: Session, group: str) -> None:
     rows = [(candidate["node"], candidate["verdict"]) for candidate in explanation["candidates"]]
     if explanation["seen_by"] is None:
         text += "\nNo leader is known; this node's copy of the ledger may be out of date:"
-    session.print_result(f"{text}\n\n{formatting.table(('NODE', 'VERDICT'), rows)}", explanation)
+    sections = [text, formatting.table(("NODE", "VERDICT"), rows)]
+    if "replica" in explanation:
+        sections += [replicas.format_table([explanation["replica"]]), *replicas.remedy_lines([explanation["replica"]])]
+    session.print_result("\n\n".join(sections), explanation)

@@ -49,7 +49,8 @@ def command(session: Session, groups: Sequence[str], watch: bool, every: bool, n
     With GROUP, a name or a shell pattern, only the matching groups are shown. Their resources are listed too, except
     with --watch, --from, --local or --json.
 
-    The leader is marked with '*'. The group state 'off' means that an operator took the group offline.
+    A table lists the lag of each replicated group's standbys. The leader is marked with '*'. The group state 'off'
+    means that an operator took the group offline.
 
     If this node's coordinator is down or outside the cluster, root sees the status from another node. The exit status
     is still 3 if the coordinator is down. --json and --watch use only this node.

@@ -77,6 +77,15 @@ groups:
           summary: "Cluster {{ $labels.cluster }}: {{ $labels.code }} ({{ $labels.subject }})"
           description: Run 'sundog health' on a node for the details and the remedy.
 
+      # Also during planned work: a failure of the source would lose this much.
+      - alert: SundogReplicaFarBehind
+        expr: min by (cluster, group, node) (sundog_replica_lag_seconds) > 3600 < +Inf
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }}: the replica of {{ $labels.group }} on {{ $labels.node }} is {{ $value | humanizeDuration }} behind"
+          description: Run 'sundog replica list' on a node for the cause.
+
       - alert: SundogClusterStopped
         expr: max by (cluster) (sundog_cluster_health{state="stopped"}) == 1
         for: 1h

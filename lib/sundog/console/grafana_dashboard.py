@@ -59,6 +59,8 @@ _PLOTS = {
         _MONITOR_LABELS,
         "percentunit",
     ),
+    "Replication lag": (_query("replica_lag_seconds", "group node"), "group node", "s"),
+    "Data not yet replicated": (_query("replica_lag_bytes", "group node"), "group node", "bytes"),
 }
 
 

@@ -47,6 +47,20 @@ METRICS = {
     "group_failures": ("group", "Number of recorded failures that have not been cleared"),
     "group_failovers": ("group window", "Number of failovers within the window"),
     "group_away_seconds": ("group window cause", "Downtime within the window, planned or unplanned"),
+    "replica_state": (
+        "group node state",
+        "1 for the copy's current state, else 0: source, in-step, following, behind, copying, no-copy, failing "
+        "or unknown",
+    ),
+    "replica_in_step": ("group node", "1 if the group can fail over to this standby without an operator's consent"),
+    "replica_lag_seconds": ("group node", "Age of the standby's newest data; +Inf if unknown"),
+    "replica_lag_bytes": ("group node", "Amount of data that the standby lacks, if known"),
+    "replica_max_loss_seconds": ("group", "The most that an automatic failover may lose"),
+    "replica_paused": ("group", "1 if an operator has paused replication"),
+    "replica_full_copy_sent_bytes": ("group node", "Amount sent so far, during a full copy"),
+    "replica_full_copy_size_bytes": ("group node", "Estimated size of the full copy in progress"),
+    "replica_kept_datasets": ("group node", "Number of datasets that are kept until an operator discards them"),
+    "replica_kept_bytes": ("group node", "Size of the kept datasets"),
     "link_up": ("link from to", "1 if the heartbeat link works between the two nodes"),
     "votes": ("", "Total number of votes"),
     "votes_needed": ("", "Number of votes needed for quorum"),
@@ -67,6 +81,7 @@ METRICS = {
 HEALTH_STATES = ("ok", "degraded", "critical", "stopped", UNKNOWN)
 SEVERITIES = ("critical", "warning", UNKNOWN)
 MONITOR_STATES = ("good", "bad", UNKNOWN, "waiting", "off")
+REPLICA_STATES = ("source", "in-step", "following", "behind", "copying", "no-copy", "failing", UNKNOWN)
 
 Samples = Iterator[tuple[Any, ...]]  # name, value, labels
 
@@ -136,6 +151,9 @@ def _cluster_samples(parts: Optional[Answer]) -> Samples:
     yield from _health_samples(status)
     yield from _status_samples(status)
     yield from _age_samples(status)
+    for group in status["groups"].values():
+        if "replica" in group:
+            yield from _replica_samples(group["replica"])
     yield from _monitor_state_samples(status, parts.get("monitors") or [])
     for name, samples in _PARTS.items():
         if name in parts:
@@ -214,6 +232,27 @@ def _age_samples(status: Answer) -> Samples:
         yield "report_age_seconds", age_s(report), node
         for daemon, keepalive in report["daemons"].items():
             yield "daemon_age_seconds", age_s(keepalive), node, daemon
+
+
+def _replica_samples(replica: Answer) -> Samples:
+    group = replica["group"]
+    yield "replica_max_loss_seconds", replica["max_loss_s"], group
+    yield "replica_paused", replica["paused"], group
+    for node, copy in replica["copies"].items():
+        current = copy["condition"] if copy["condition"] in REPLICA_STATES else UNKNOWN
+        for state in REPLICA_STATES:
+            yield "replica_state", state == current, group, node, state
+        if copy["age_s"] is not None:
+            yield "replica_kept_datasets", len(copy["kept"]), group, node
+            yield "replica_kept_bytes", sum(kept["used_bytes"] or 0 for kept in copy["kept"]), group, node
+        if copy["role"] == "source":
+            continue
+        yield "replica_in_step", copy["in_step"], group, node
+        yield "replica_lag_seconds", math.inf if copy["lag_s"] is None else copy["lag_s"], group, node
+        yield "replica_lag_bytes", copy["lag_bytes"], group, node
+        if copy["full_copy"]:
+            yield "replica_full_copy_sent_bytes", copy["full_copy"]["sent_bytes"], group, node
+            yield "replica_full_copy_size_bytes", copy["full_copy"]["total_bytes"], group, node
 
 
 def _monitor_state_samples(status: Answer, rows: list[Answer]) -> Samples:

@@ -7,6 +7,7 @@ from typing import Any, Callable, Coroutine, Mapping, Optional, Protocol
 
 from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
+from sundog.control.replies.replicas import ReplicaInfo
 from sundog.core.messages import events
 from sundog.core.messages.effects import SetReplicaOrders
 from sundog.core.messages.requests import LeaderRequest
@@ -91,6 +92,9 @@ class Coordinator(Protocol):
 
     def members(self) -> list[str]:
         """Return the nodes that have joined the cluster."""
+
+    def replica_statuses(self) -> Mapping[str, ReplicaInfo]:
+        """Return the status of every replica, by group."""
 
     def set_replica_orders(self, orders: SetReplicaOrders) -> None:
         """Pass the core's orders on to the replication service."""

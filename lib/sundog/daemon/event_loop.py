@@ -17,6 +17,7 @@ from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
 from sundog.control.replies.groups import GroupExplanation
 from sundog.control.replies.quorum import LinkMatrix, QuorumStatus
+from sundog.control.replies.replicas import ReplicaInfo
 from sundog.control.replies.status import ClusterStatus
 from sundog.core.member import join
 from sundog.core.member.clock_jumps import ClockJumpDetector
@@ -363,6 +364,9 @@ class Daemon:
         self._attaching.attach_if_needed()
         self._failback_windows.check_windows(now)
 
+    def replica_statuses(self) -> Mapping[str, ReplicaInfo]:
+        return self.replication.statuses()
+
     def set_replica_orders(self, orders: SetReplicaOrders) -> None:
         self.replication.bridge.set_orders(orders)
 
@@ -429,7 +433,7 @@ class Daemon:
         with self.defects.convert(HEALTH):
             assessment = self.board.assess()
             return {
-                **build_status(self, assessment, self.strays.probes.untrusted_resources, self.replication.statuses()),
+                **build_status(self, assessment, self.strays.probes.untrusted_resources, self.replica_statuses()),
                 **self.board.as_status(assessment),
             }
 

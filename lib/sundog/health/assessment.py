@@ -4,7 +4,7 @@ from typing import Iterator, NamedTuple
 
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger import maintenance, timeouts
-from sundog.health import group_problems, redundancy
+from sundog.health import group_problems, redundancy, replica_problems
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, join_names, sort_worst_first
 
@@ -35,6 +35,7 @@ def assess_health(evidence: Evidence) -> list[Problem]:
     ]
     if evidence.has_quorum:
         problems += group_problems.find_group_problems(evidence)
+        problems += replica_problems.find_pauses(evidence)
     return sort_worst_first([*problems, *redundancy.find_redundancy_problems(evidence)])
 
 

@@ -59,6 +59,21 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "link-lost": ProblemType(WARNING, "link", 15, "a heartbeat link does not work between nodes that are up"),
     "fence-device-failed": ProblemType(WARNING, "fence-device", 15, "a fence device failed its last test"),
     "no-standby": ProblemType(WARNING, "group", 60, "none of the group's other nodes could take it over"),
+    "replicad-down": ProblemType(
+        WARNING, "daemon", 30, "the replication service does not report, so nothing is copied to or from the node"
+    ),
+    "replica-foreign-data": ProblemType(
+        WARNING, "group", 15, "a standby has other data under the name of the replicated dataset"
+    ),
+    "replica-failing": ProblemType(
+        WARNING, "group", 30, "replication fails, for example because a standby's pool is full"
+    ),
+    "replica-behind": ProblemType(
+        WARNING, "group", 60, "a standby is not known to be within `max_loss`, or has no complete copy"
+    ),
+    "replica-kept-data": ProblemType(
+        WARNING, "group", 60, "a node keeps writes that were never sent, until an operator discards them"
+    ),
     "stale-mirror": ProblemType(WARNING, "pool", 15, "a device of a redundant pool has missed recent writes"),
     "stray-resource": ProblemType(WARNING, "group", 15, "a resource is active on a node without a permit"),
     "group-needs-start": ProblemType(WARNING, "group", 60, "a group with `start: manual` waits for an operator"),
@@ -87,6 +102,7 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "group-in-transition": ProblemType(
         WARNING, "group", 120, "a planned start, restart or switchover is in progress, or a restart by SMF"
     ),
+    "replica-paused": ProblemType(WARNING, "group", 0, "an operator has paused replication"),
     "maintenance": ProblemType(
         WARNING, "maintenance", 0, "a drain, suspension, frozen monitor or timeout multiplier is active"
     ),
@@ -97,5 +113,6 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "report-missing": ProblemType(UNKNOWN, "node", 60, "a node is up, but its health report is missing or old"),
     "monitord-hung": ProblemType(UNKNOWN, "daemon", 20, "monitord is silent, so its last results count as unknown"),
     "check-unknown": ProblemType(UNKNOWN, "check", 60, "a health check has an unknown or overdue result"),
+    "replica-unknown": ProblemType(UNKNOWN, "group", 60, "a node's replication service has not read its copy"),
     "fence-device-untested": ProblemType(UNKNOWN, "fence-device", 300, "no node has tested a fence device yet"),
 }

@@ -5,7 +5,7 @@ from typing import Iterator, Mapping
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.vote import voters
-from sundog.health import group_problems
+from sundog.health import group_problems, replica_problems
 from sundog.health.evidence import (
     DISTRUSTED,
     NOT_ADMITTED,
@@ -171,7 +171,7 @@ def _standby_problems(evidence: Evidence, view: ClusterView) -> Iterator[Problem
             f"group {name} has no ready standby: {reasons}",
             f"see 'sundog explain {name}'",
             name,
-            planned=_are_in_maintenance(evidence, standbys),
+            planned=_are_in_maintenance(evidence, standbys) or replica_problems.is_paused(evidence.ledger, name),
         )
 
 

@@ -25,6 +25,8 @@ COLOURS: Mapping[str, str] = {
     "stopping": "yellow",
     "unknown": "yellow",
     "chosen": "green",
+    "in step": "green",
+    "behind": "yellow",
 }
 
 #: Columns that contain Sundog's own text. The others contain names, which are never translated.

@@ -32,6 +32,10 @@ def format_standby_table(replicas: Iterable[Replica], page: TerminalSize) -> str
     return formatting.table(COLUMNS, rows, page, cut=True) if rows else ""
 
 
+def is_healthy(replica: Replica) -> bool:
+    return all(copy["condition"] in ("source", "in-step", "following") for copy in replica["copies"].values())
+
+
 def _copy_row(replica: Replica, node: str) -> Row:
     copy = replica["copies"][node]
     state = describe_copy(replica, copy)

@@ -8,7 +8,7 @@ from datetime import datetime, timezone
 from typing import Any, Collection, Iterable, Mapping, Sequence
 
 from sundog.language import localise
-from sundog.terminal import formatting, problems
+from sundog.terminal import formatting, problems, replicas
 from sundog.terminal.colour import coloured
 from sundog.terminal.formatting import TerminalSize, printable
 
@@ -70,10 +70,23 @@ def render_overview(
         for line in formatting.wrap_text(localise(text), page.width, "  ")
     ]
     end = ["", *end] if end else []
+    end = [*replica_lines(status, page, every), *end]
     room = page.height - RESERVED_LINES - len(lines) - len(end) - 2
     max_lines = max(room, 1) if page.height and not every else 0
     table = group_table(status, troubled, page, max_lines)
     return "\n".join([*lines, "", *table, *end])
+
+
+def replica_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:
+    """Return the table of standbys. If it would fill a terminal, the healthy replicas are only counted."""
+    shown = [group["replica"] for group in status["groups"].values() if "replica" in group]
+    count = len(shown)
+    if page.height and not every and count > page.height // 4:
+        shown = [replica for replica in shown if not replicas.is_healthy(replica)][: page.height // 4]
+    lines = replicas.format_standby_table(shown, page).splitlines()
+    if count > len(shown):
+        lines.append(localise(f"'sundog replica list' shows all {count} replicas"))
+    return ["", *lines] if lines else []
 
 
 def health_lines(status: Status, page: TerminalSize, every: bool) -> list[str]:

@@ -56,6 +56,7 @@ class FakeCoordinator(socketserver.ThreadingUnixStreamServer):
         self.entries = []
         self.asked = []
         self.rights = {}
+        self.answers = {}  # further replies, by operation
         self.news = threading.Condition()
 
     def show(self, status):
@@ -64,6 +65,8 @@ class FakeCoordinator(socketserver.ThreadingUnixStreamServer):
             self.news.notify_all()
 
     def answer(self, request, status):
+        if request["op"] in self.answers:
+            return {"ok": True, **self.answers[request["op"]]}
         hosts = status["nodes"]
         make = {
             "rights": lambda: {

@@ -8,8 +8,10 @@ from playwright.sync_api import expect
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import open_window
 from sundog.health.problem import Problem, overall_health
+from sundog.replication.duties import FullCopyProgress
 from sunlab.demo.shop import PARTS
 from unit.console.console_server import serve, until
+from unit.replica_statuses import KEPT, WITH_KEPT_DATA, replica
 
 MARKUP = "<img src=x>"
 STATUS = healthy_status("annex", ["n1", "n2"], [MARKUP, "constructor"])
@@ -246,3 +248,48 @@ def test_health_is_unknown_when_the_page_wakes_without_its_console(window):
     window.page.unroute("**/session")
     window.page.reload()
     expect(window.page).to_have_title(re.compile("annex: healthy"))
+
+
+def test_a_replica_shows_its_lag_and_loses_data_only_with_consent(window, annex, tmp_path):
+    def show(state, **changes):
+        shown = replica(in_step=False, copy=WITH_KEPT_DATA, state=state, **changes)
+        status = healthy_status("annex", ["n1", "n2"], ["web", "mail"])
+        status["groups"]["web"].update(replica=shown, state=state)
+        annex.answers["replicas"] = {"replicas": [shown], "unreached": {}}
+        annex.show(status)
+
+    cause = {"code": "no-space", "detail": MARKUP, "remedy": "free some space"}
+    annex.answers = {
+        "replica-sync": {"result": "failed", "outcomes": [{"node": "n2", "cause": cause, "differences": []}]},
+        "replica-discard": {"result": "done", "outcomes": []},
+        "accept-loss": {"node": "n2", "stale": [], "replica": {"at_most_s": 42}},
+    }
+    try:
+        show("online", lag_s=12, full_copy=FullCopyProgress(256 << 20, 1 << 30))
+        window.go("cluster/annex/groups")
+        expect(window.row("web")).to_contain_text("n2 full copy 12 s")
+        window.page.screenshot(path=tmp_path / "list.png")
+        window.go("cluster/annex/groups/web")
+        expect(window.main.get_by_role("progressbar")).to_have_attribute("value", "25")
+        expect(window.row("n2")).to_contain_text("4.0 KiB")
+        expect(window.button("Start with data loss")).to_have_count(0)
+        assert window.findings() == []
+        window.page.screenshot(path=tmp_path / "group.png")
+
+        window.button("Synchronise").click()
+        window.button("Synchronise", window.dialog).click()
+        expect(window.dialog.get_by_role("alert")).to_contain_text(f"n2: {MARKUP}")
+        window.button("Cancel", window.dialog).click()
+
+        show("offline", lag_s=None)
+        for action, warning in (("Discard", "3.0 MiB"), ("Start with data loss", "the last 42 s")):
+            window.button(action).click()
+            expect(window.dialog).to_contain_text(warning)
+            expect(window.button(action, window.dialog)).to_have_attribute("aria-disabled", "true")
+            window.dialog.get_by_role("checkbox").check()
+            window.confirm(action)
+        assert [(one["node"], one["name"]) for one in asked(annex, "replica-discard")] == [("n2", KEPT)]
+        assert [one["node"] for one in asked(annex, "accept-loss") if not one.get("dry_run")] == ["n2"]
+    finally:
+        annex.answers = {}
+        annex.show(STATUS)

@@ -13,6 +13,8 @@ from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.progress import Progress
 from sundog.control import client
 from sundog.replication.duties import CopyReport, CopyState, FullCopyProgress
+from sundog.terminal.formatting import TerminalSize
+from sundog.terminal.status_overview import render_overview
 from sundog.text import format_bytes
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.coordinator import RequestHandler, group, status
@@ -194,3 +196,17 @@ def test_accept_loss_states_the_bound(coordinator, sundog, at_most_s, text):  # 
 )
 def test_a_size_has_one_unit(count, text):
     assert format_bytes(count) == text
+
+
+def test_status_and_explain_show_the_lag(coordinator, sundog):  # noqa: F811
+    serve(coordinator, replica(in_step=False, lag_s=12.3))
+    coordinator.explained["replica"] = coordinator.status["groups"]["web"]["replica"]
+    for words in (["status"], ["explain", "web"]):
+        assert "web tank/web n2 standby 12.3 s 4.0 KiB behind" in words_of(sundog(*words)[1])
+
+
+def test_status_on_a_small_terminal_lists_only_standbys_that_are_not_in_step():
+    shown = status(**{f"web{n}": group(replica={**replica(in_step=n != 7), "group": f"web{n}"}) for n in range(40)})
+    rows = [line for line in render_overview(shown, {}, TerminalSize(100, 24)).splitlines() if "tank/web" in line]
+    assert [row.split()[0] for row in rows] == ["web7"]
+    assert render_overview(shown, {}, TerminalSize(100, 24), every=True).count("tank/web") == 40

@@ -3,14 +3,15 @@
 from sundog.console.metrics import ScrapeCollector
 from sundog.health.problem import Problem, overall_health
 from unit.coordinator import group, status
+from unit.replica_statuses import replica
 
 
 def problem(code, name, node=None, planned=False):
     return Problem(code, name, node, "message", "remedy", name if code.startswith("group") else None, planned)
 
 
-def make_replies(*problems, age_s=0.0, page="good", waiting=0, held=0, **changes):
-    web = group(serving=not problems, monitors={"page": {"state": "off"}})
+def make_replies(*problems, age_s=0.0, page="good", waiting=0, held=0, copies=None, **changes):
+    web = group(serving=not problems, monitors={"page": {"state": "off"}}, replica=replica(**(copies or {})))
     row = {"node": "n1", "took_s": 0.1, "within_s": 5.0, "age_s": 0.4}
     return {
         "status": {

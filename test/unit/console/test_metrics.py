@@ -19,6 +19,7 @@ from unit.console.console_server import serve
 from unit.console.scrapes import make_replies, problem, values
 from unit.control.fake_daemon import coordinator
 from unit.coordinator import group, status
+from unit.replica_statuses import WITH_KEPT_DATA
 
 
 def test_unreachable_cluster_and_missing_part_are_reported_and_names_are_escaped(tmp_path):
@@ -184,3 +185,15 @@ def test_dashboard_and_manual_name_the_existing_metrics():
         METRICS
     )
     assert set(re.findall(r"sundog_(\w+)", manual)) == set(METRICS)
+
+
+def test_a_replica_exports_its_lag_and_an_unknown_lag_is_not_zero():
+    behind = make_replies(copies={"in_step": False, "lag_s": 12.5, "copy": WITH_KEPT_DATA})
+    assert values(behind, "replica_lag_seconds") == {("web", "n2"): 12.5}
+    assert values(behind, "replica_lag_bytes") == {("web", "n2"): 4096}
+    assert values(behind, "replica_in_step") == {("web", "n2"): 0}
+    assert values(behind, "replica_kept_bytes") == {("web", "n1"): 0, ("web", "n2"): 3 << 20}
+    outdated = make_replies(copies={"in_step": False, "report_age_s": 100})
+    assert values(outdated, "replica_lag_seconds") == {("web", "n2"): math.inf}
+    assert values(outdated, "replica_lag_bytes") == {}
+    assert {labels[2] for labels, value in values(outdated, "replica_state").items() if value} == {"unknown"}

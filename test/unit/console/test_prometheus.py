@@ -68,6 +68,11 @@ SCENARIOS = {
         (1,),
         ["SundogLongMaintenance"],
     ),
+    "replica far behind": (
+        lambda minute: {"shop": make_replies(copies={"in_step": False, "lag_s": 4000})},
+        (6,),
+        ["SundogReplicaFarBehind"],
+    ),
     "undelivered": (lambda minute: {"shop": make_replies(waiting=2, held=1)}, (11,), ["SundogAlertsWaiting"]),
     "rate limited": (lambda minute: {"shop": make_replies(waiting=2, held=2)}, (11,), []),
 }

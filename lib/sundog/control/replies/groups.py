@@ -108,6 +108,7 @@ class GroupExplanation(GroupPlacement):
     seen_by: Annotated[Optional[str], "The leader; null if none replied, so that this is the node's own view."]
     waits: Annotated[str, "The votes that a cluster without a leader waits for; empty otherwise."]
     candidates: Annotated[list[CandidateNode], "The group's nodes."]
+    replica: NotRequired[Annotated[ReplicaInfo, "Only for a group with a `zfs-replica`: the state of its copies."]]
 
 
 class ExplainReply(Reply):

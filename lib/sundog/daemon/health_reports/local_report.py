@@ -8,7 +8,7 @@ from sundog.core.vote import voters
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups.state_machine import ACTIVE, RESTARTING
 from sundog.daemon.health_reports import disk_space
-from sundog.health import core_evidence, health_check_problems
+from sundog.health import core_evidence, health_check_problems, replica_problems
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem, sort_worst_first
 from sundog.text import clean
@@ -37,6 +37,7 @@ class LocalReportBuilder:
             *self._host_problems(),
             *self._daemon_problems(),
             *self._alert_problems(),
+            *replica_problems.find_node_problems(self._name, daemon.replica_statuses().values(), daemon.node.ledger),
         ]
         report = report._replace(
             problems=self._limit_problems(problems), resources=resources, fence_tests=self._fence_tests()

@@ -252,7 +252,7 @@ async def explain_group(daemon: Coordinator, group: str) -> GroupExplanation:
             seen_by = None
     entry = daemon.node.ledger.groups.get(group, GroupEntry())
     candidates = with_current_owner((Candidate(*pair) for pair in verdicts.items()), entry)
-    return {
+    explanation: GroupExplanation = {
         "group": group,
         "owner": entry.owner,
         "state": entry.state,
@@ -267,3 +267,7 @@ async def explain_group(daemon: Coordinator, group: str) -> GroupExplanation:
         **_stale_pools(entry),
         "candidates": [{"node": candidate.node, "verdict": candidate.verdict} for candidate in candidates],
     }
+    replica = daemon.replica_statuses().get(group)
+    if replica is not None:
+        explanation["replica"] = replica
+    return explanation

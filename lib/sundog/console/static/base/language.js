@@ -62,6 +62,14 @@ export function formatDuration(seconds) {
   return t("{n} ms", { n: Number((seconds * 1000).toFixed(seconds < 0.01 ? 1 : 0)) });
 }
 
+export function formatBytes(count) {
+  if (count == null) return "–";
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  let [value, power] = [count, 0];
+  while (value >= 1023.5 && power < units.length - 1) [value, power] = [value / 1024, power + 1];
+  return `${value.toFixed(power && value < 9.95 ? 1 : 0)} ${units[power]}`;
+}
+
 export const BROWSER_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 export const timeZone = () => localStorage.zone === "UTC" ? "UTC" : BROWSER_ZONE;
 

@@ -12,6 +12,7 @@ import { groupState, ownerOf } from "../base/health.js";
 import { monitorTable } from "./monitors.js";
 import { maintenanceBanners } from "./overview.js";
 import { problemCard } from "./problems.js";
+import { replicaCard, replicaSummary } from "./replicas.js";
 import { timeline } from "./timeline.js";
 
 const PAGE = 50;
@@ -31,12 +32,16 @@ function list(cluster) {
     .filter(({ group }) => !filter("host") || ownerOf(group) === filter("host"))
     .sort((a, b) => (toneOf(b.stateLabel) === "bad") - (toneOf(a.stateLabel) === "bad"));
   const narrowed = found.length > 1 && (filter("q") || filter("host"));
+  const hasReplicas = all.some(({ group }) => group.replica);
+  const ifReplicated = (cell) => hasReplicas ? [cell] : [];
   return card(t("Groups"),
     [search(t("Find a group")), filterBy("host", t("Node"), [["", t("All nodes")], ...Object.keys(status.nodes)]),
       narrowed && manyGroupButtons(cluster, found.map(({ name }) => name))],
-    paged(found, PAGE, (page) => table(t("Groups"), [t("Group"), t("State"), t("Node"), t("Resources"), t("Reason"), t("Actions")],
+    paged(found, PAGE, (page) => table(t("Groups"),
+      [t("Group"), t("State"), t("Node"), t("Resources"), ...ifReplicated(t("Replication")), t("Reason"), t("Actions")],
       page.map(({ name, group, stateLabel }) => row(name, h("a", { href: link(cluster, "groups", name) }, name), state(stateLabel),
-        ownerOf(group) ?? "–", resources(group), translate(group.why), h("div.tools", groupButtons(cluster, name).slice(0, 2)))))));
+        ownerOf(group) ?? "–", resources(group), ...ifReplicated(replicaSummary(group)), translate(group.why),
+        h("div.tools", groupButtons(cluster, name).slice(0, 2)))))));
 }
 
 function resourcesByNode(cluster, name, { instances }) {
@@ -77,6 +82,7 @@ function detail(cluster, name) {
       group.failures.map(({ node, reason }) => banner("warn", t("failed on {node}: {why}", { node, why: translate(reason) })))),
     problemCard(cluster, name),
     h("div.stack", maintenanceBanners(cluster, ({ scope }) => scope.group === name || !(scope.group || scope.node || scope.name))),
+    replicaCard(cluster, name),
     h("div.pair",
       card(t("Resources by node"), null, show("instances", (answer) => resourcesByNode(cluster, name, answer))),
       card(t("Placement"), commandLine("explain", name), show("explain", (answer) => placement(cluster, name, answer)))),

@@ -1,0 +1,86 @@
+// Actions on replicated datasets.
+import { callOperation, hasRight } from "../base/api.js";
+import { h } from "../base/dom.js";
+import { formatBytes, translate, t } from "../base/language.js";
+import { query } from "../base/query.js";
+import { banner, button, renderReply, state } from "../base/widgets.js";
+import { flagField, openDialog } from "./dialog.js";
+import { progress } from "./groups.js";
+
+/** Less than the time for which the console waits for an action. */
+const WAIT_S = 600;
+
+/** Runs a task, and turns a failure on any node into an error. */
+async function runTask(cluster, op, args) {
+  const answer = await callOperation(cluster.name, op, { ...args, wait_s: WAIT_S });
+  if (!answer.ok || answer.result !== "failed") return answer;
+  const failed = answer.outcomes.filter(({ cause }) => cause);
+  return {
+    ok: false,
+    error: failed.map(({ node, cause, differences }) => [`${node}: ${cause.detail || cause.code}`, ...differences].join("; ")).join("; "),
+    remedy: [...new Set(failed.map(({ cause }) => cause.remedy))].filter(Boolean).join("; "),
+  };
+}
+
+function taskResult({ result, outcomes }) {
+  if (result === "running") return h("p", t("The operation continues in the cluster."));
+  return outcomes.map(({ node, compared }) => h("p", h("strong", node), " ", state("done"), " ", h("span.muted", translate(compared))));
+}
+
+function taskButton(cluster, group, verb, label, text) {
+  return button(label, () => openDialog(cluster, { title: `${label}: ${group}`, text, confirm: label,
+    command: () => ["replica", verb, group], run: () => runTask(cluster, `replica-${verb}`, { group }), result: taskResult }));
+}
+
+function pauseButton(cluster, group, verb, label, text) {
+  return button(label, () => openDialog(cluster, { title: `${label}: ${group}`, text, confirm: label, danger: verb === "pause",
+    command: () => ["replica", verb, group], run: () => callOperation(cluster.name, `replica-${verb}`, { group }),
+    follow: () => state("done") }));
+}
+
+function describeLoss({ node, replica }) {
+  if (!replica) return h("p", t("The group can start without a loss beyond max_loss. Use Bring online."));
+  return banner("warn", replica.at_most_s == null
+    ? t("The group starts on {node}. Any amount of writes may be missing.", { node })
+    : t("The group starts on {node}. At most the writes of the last {n} s are missing.", { node, n: replica.at_most_s }));
+}
+
+function acceptLoss(cluster, group) {
+  const preview = (now) => query(now, "accept-loss", { group, dry_run: true }, { once: true });
+  openDialog(cluster, {
+    title: `${t("Start with data loss")}: ${group}`, confirm: t("Start with data loss"), danger: true,
+    text: t("If the last owner returns, the group starts there without any loss."),
+    fields: [flagField("accepted", t("I accept this loss."))],
+    preview: (_, now) => renderReply(preview(now), describeLoss),
+    ready: ({ accepted }, now) => Boolean(accepted && preview(now)?.replica),
+    command: () => ["group", "online", group, "--accept-loss"],
+    run: () => callOperation(cluster.name, "accept-loss", { group, node: preview(cluster).node }),
+    follow: (now) => progress(now, [group]),
+  });
+}
+
+export function replicaButtons(cluster, name) {
+  const { replica, state: groupState, wanted } = cluster.status.groups[name];
+  const isWaiting = groupState === "offline" && wanted === "online" && !replica.in_step.length;
+  return [
+    isWaiting && hasRight(cluster, "configure") && button(t("Start with data loss"), () => acceptLoss(cluster, name)),
+    hasRight(cluster, "manage", name) && [
+      taskButton(cluster, name, "sync", t("Synchronise"), t("Sends the latest writes now, and waits until the standbys have them.")),
+      taskButton(cluster, name, "verify", t("Verify"), t("Compares the datasets, snapshots and properties of the standbys with the source.")),
+      replica.paused ? pauseButton(cluster, name, "resume", t("Resume replication"), t("The standbys catch up with the source."))
+        : pauseButton(cluster, name, "pause", t("Pause replication"), t("The standbys fall behind, and the group cannot fail over automatically.")),
+    ],
+  ];
+}
+
+export function discardButton(cluster, group, { node, name, used_bytes: size }) {
+  return hasRight(cluster, "configure") && button(t("Discard"), () => openDialog(cluster, {
+    title: `${t("Discard")}: ${name}`, confirm: t("Discard"), danger: true,
+    text: t("This dataset on {node} ({size}) may hold the only copy of some writes.", { node, size: formatBytes(size) }),
+    fields: [flagField("accepted", t("Destroy it. This cannot be undone."))],
+    ready: ({ accepted }) => Boolean(accepted),
+    command: () => ["replica", "discard", group, name, "--node", node],
+    run: () => runTask(cluster, "replica-discard", { group, name, node }),
+    follow: (_, answer) => taskResult(answer),
+  }));
+}

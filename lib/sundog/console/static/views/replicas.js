@@ -1,0 +1,67 @@
+// The replicated dataset of a group: the copy on each node, and the data that is kept after a failover.
+import { discardButton, replicaButtons } from "../actions/replicas.js";
+import { h } from "../base/dom.js";
+import { formatBytes, formatDuration, formatTime, translate, t } from "../base/language.js";
+import { query } from "../base/query.js";
+import { card, commandLine, renderReply, row, state, table } from "../base/widgets.js";
+
+/** The label and tone of each condition that a coordinator reports. */
+const CONDITIONS = {
+  source: ["source", "good"],
+  "in-step": ["in step", "good"],
+  following: ["following", "good"],
+  copying: ["full copy", "busy"],
+  behind: ["behind", "warn"],
+  "no-copy": ["no complete copy", "warn"],
+  failing: ["failing", "bad"],
+};
+const condition = (copy) => state(...CONDITIONS[copy.condition] ?? ["unknown", "idle"]);
+
+/** Returns the state of each standby, for the table of groups. */
+export function replicaSummary({ replica }) {
+  if (!replica) return "–";
+  return [replica.paused && h("p", state("paused", "held")),
+    Object.entries(replica.copies).filter(([node]) => node !== replica.source).map(([node, copy]) =>
+      h("p", { key: node }, node, " ", condition(copy), copy.lag_s != null && h("span.muted", " ", formatLag(copy.lag_s))))];
+}
+
+const formatLag = (seconds) => seconds != null && seconds < 1 ? t("{n} s", { n: seconds }) : formatDuration(seconds);
+
+function fullCopy(node, { sent_bytes: sent, total_bytes: total }) {
+  if (!total) return h("p.muted", formatBytes(sent));
+  // The total is an estimate, so the bar is never full.
+  return [h("progress", { max: 100, value: Math.min(Math.floor(100 * sent / total), 99), "aria-label": t("Full copy to {node}", { node }) }),
+    h("p.muted", `${formatBytes(sent)} / ${formatBytes(Math.max(total, sent))}`)];
+}
+
+function copyTable(replica) {
+  return table(t("Copies"), [t("Node"), t("State"), t("Lag"), t("Unsent")], Object.entries(replica.copies).map(([node, copy]) =>
+    row(node, node,
+      [condition(copy), copy.full_copy && fullCopy(node, copy.full_copy),
+        copy.cause && [h("p", translate(copy.cause.detail || copy.cause.code)), h("p.muted", translate(copy.cause.remedy))]],
+      formatLag(copy.lag_s), formatBytes(copy.lag_bytes))));
+}
+
+function keptTable(cluster, replica) {
+  const kept = Object.entries(replica.copies).flatMap(([node, copy]) => copy.kept.map((item) => ({ ...item, node })));
+  return kept.length > 0 && table(t("Kept data"), [t("Kept data"), t("Node"), t("Size"), t("Since"), t("Actions")], kept.map((item) =>
+    row(`${item.node} ${item.name}`, item.name, item.node, formatBytes(item.used_bytes), formatTime(item.created),
+      discardButton(cluster, replica.group, item))));
+}
+
+function details(cluster, replica) {
+  const fact = (label, value) => h("div", h("dt", label), h("dd", value));
+  return [
+    h("dl.facts", fact(t("Dataset"), replica.dataset),
+      fact(t("Interval"), replica.paused ? state("paused", "held") : formatDuration(replica.every_s)),
+      fact(t("Largest loss at a failover"), replica.max_loss_s ? formatDuration(replica.max_loss_s) : t("Only with an operator's consent"))),
+    copyTable(replica), keptTable(cluster, replica),
+  ];
+}
+
+/** Returns nothing for a group without a replica. The status changes only with events, so the lags are queried. */
+export function replicaCard(cluster, name) {
+  return cluster.status.groups[name].replica && card(t("Replication"), replicaButtons(cluster, name),
+    renderReply(query(cluster, "replicas", { group: name }), ({ replicas }) => replicas.map((replica) => details(cluster, replica))),
+    commandLine("replica", "list", name));
+}

@@ -1,0 +1,156 @@
+"""Finds the problems of replicated datasets.
+
+Each node reports on its own copies, and a source also on the lag of its standbys. A report travels whenever it changes,
+so lags are rounded down to one significant digit.
+"""
+
+from typing import Any, Iterable, Iterator, Mapping, Optional
+
+from sundog.core.ledger import maintenance
+from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
+from sundog.health.evidence import Evidence
+from sundog.health.problem import Problem, join_names
+from sundog.text import clean, format_bytes
+
+Replica = Mapping[str, Any]  # as in the status
+
+#: A pause excuses this much lag. Beyond it, the pause may have been forgotten, so alerts are sent.
+PLANNED_LAG_S = 3600.0
+_MAX_REMEDY_CHARS = 300
+
+
+def find_node_problems(node: str, replicas: Iterable[Replica], ledger: Ledger) -> Iterator[Problem]:
+    """Yield the problems that `node` has to report."""
+    for replica in replicas:
+        if node in replica["copies"]:
+            yield from _own_problems(replica, node)
+        if node == replica["source"]:
+            for standby in replica["copies"].keys() - {node}:
+                yield from _standby_problems(replica, standby, ledger)
+
+
+def find_pauses(evidence: Evidence) -> Iterator[Problem]:
+    for name, group in evidence.cluster.groups.items():
+        if group.replica is not None and is_paused(evidence.ledger, name):
+            yield Problem(
+                "replica-paused",
+                name,
+                None,
+                f"replication of group {name} is paused",
+                f"to end it, run 'sundog replica resume {name}'",
+                name,
+                planned=True,
+            )
+
+
+def is_paused(ledger: Ledger, group: str) -> bool:
+    record = ledger.groups.get(group, NEW_ENTRY).replica
+    return record is not None and record.paused
+
+
+def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
+    group = replica["group"]
+    copy = replica["copies"][node]
+    cause = copy["cause"]
+    if cause is not None and cause["code"] == "no-service":
+        yield Problem("replicad-down", "replicad", node, cause["detail"], cause["remedy"])
+    elif cause is not None:
+        yield _failure_problem(replica, node)
+    elif copy["state"] == "foreign" and copy["role"] == "standby":
+        yield _foreign_data_problem(replica, node)
+    elif copy["state"] == "unknown":
+        yield Problem(
+            "replica-unknown",
+            group,
+            node,
+            f"the state of {replica['dataset']} on {node} is unknown",
+            f"if this lasts, see 'sundog replica list {group}'",
+            group,
+        )
+    if copy["kept"]:
+        names = [kept["name"] for kept in copy["kept"]]
+        yield Problem(
+            "replica-kept-data",
+            group,
+            node,
+            f"{node} keeps data of group {group} that the source does not have: {join_names(names)}",
+            f"copy what you need, then run 'sundog replica discard {group} {names[0]} --node {node}'",
+            group,
+        )
+
+
+def _standby_problems(replica: Replica, node: str, ledger: Ledger) -> Iterator[Problem]:
+    group = replica["group"]
+    copy = replica["copies"][node]
+    member = ledger.members.get(node)
+    # A node that is down and a silent service have their own problems.
+    if member is not None and member.joined and copy["cause"] and copy["cause"]["code"] != "no-service":
+        yield _failure_problem(replica, node)
+    if copy["in_step"] or copy["condition"] == "following":
+        return
+    is_excused = replica["paused"] and (copy["lag_s"] or 0.0) < PLANNED_LAG_S
+    yield Problem(
+        "replica-behind",
+        group,
+        node,
+        f"the replica of group {group} on {node} is behind: {_describe_lag(copy)}",
+        f"run 'sundog replica resume {group}'" if replica["paused"] else f"see 'sundog replica list {group}'",
+        group,
+        planned=is_excused or maintenance.find_drain(ledger.maintenance, node) is not None,
+    )
+
+
+def _failure_problem(replica: Replica, node: str) -> Problem:
+    group = replica["group"]
+    cause = replica["copies"][node]["cause"]
+    if cause["code"] == "foreign-data":
+        return _foreign_data_problem(replica, node)
+    return Problem(
+        "replica-failing",
+        group,
+        node,
+        f"replication of group {group} fails on {node}: {cause['detail'] or cause['code']}",
+        clean(cause["remedy"], _MAX_REMEDY_CHARS) or f"see 'sundog replica list {group}'",
+        group,
+    )
+
+
+def _foreign_data_problem(replica: Replica, node: str) -> Problem:
+    return Problem(
+        "replica-foreign-data",
+        replica["group"],
+        node,
+        f"{node} has other data under the name {replica['dataset']}, so it cannot receive the replica",
+        f"rename that dataset on {node} with 'zfs rename'",
+        replica["group"],
+    )
+
+
+def _describe_lag(copy: Mapping[str, Any]) -> str:
+    if copy["full_copy"] is not None:
+        return "it is receiving a full copy"
+    if copy["state"] in ("none", "partial", "foreign"):
+        return "it has no complete copy"
+    if copy["lag_s"] is None:
+        return "its lag is unknown"
+    unsent: Optional[int] = copy["lag_bytes"]
+    text = f"it lacks at least {_round_duration(copy['lag_s'])} of writes"
+    return f"{text} ({_round_size(unsent)})" if unsent else text
+
+
+def _round_duration(seconds: float) -> str:
+    for unit, length in (("d", 86400), ("h", 3600), ("min", 60)):
+        if seconds >= length:
+            return f"{_first_digit(seconds / length)} {unit}"
+    return f"{_first_digit(seconds)} s"
+
+
+def _round_size(count: int) -> str:
+    unit = 1 << (count.bit_length() - 1) // 10 * 10
+    return format_bytes(_first_digit(count / unit) * unit)
+
+
+def _first_digit(value: float) -> int:
+    """Round down to one significant digit."""
+    digits = str(int(value))
+    return int(digits[0].ljust(len(digits), "0"))
