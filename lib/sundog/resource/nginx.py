@@ -110,6 +110,8 @@ class NginxServer(WebServer):
             "log": "" if log == "stderr" or ":" in log else self._resolve(setup, log),
             "sockets": [argument.removeprefix("unix:") for _, argument in listens if argument.startswith("unix:")],
             "addresses": self.choose_addresses(map(parse_listen, http_listens)),
+            # nginx refuses "OPTIONS *". It is asked for a page instead, unless that might reach an application.
+            "may_request_page": not any(words[0].endswith("_pass") for _, words in directives),
         }
 
     def _resolve(self, setup: ServerSetup, path: str) -> str:

@@ -72,7 +72,7 @@ def write_server_files(top):
     for name, text in configurations.items():
         (top / name).parent.mkdir(parents=True)
         (top / name).write_text(text)
-        (top / name).with_name("page").write_text("shop")
+        (top / name).with_name("index.html").write_text("shop")
     shutil.chown(top / "zone/nginx", "www-data")
 
 
@@ -147,7 +147,7 @@ def assert_serves_and_write(site, node, rows):
         assert sql(site, node, name, "select count(*) from orders") == str(rows)
         sql(site, node, name, "insert into orders values (1)")
     for name, port in {"apache": 8081, "nginx": 8082, "zonenginx": 8083}.items():
-        fetch = f'printf "GET /page HTTP/1.0\\r\\n\\r\\n" | socat -t 60 - TCP:127.0.0.1:{port},shut-none'
+        fetch = f'printf "GET /index.html HTTP/1.0\\r\\n\\r\\n" | socat -t 60 - TCP:127.0.0.1:{port},shut-none'
         assert site.sh(node, in_place(name, fetch)).endswith("\nshop")
 
 
@@ -159,19 +159,22 @@ def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):
     for name in SQL:
         sql(site, first, name, "create table orders (n int)")
     assert_serves_and_write(site, first, 0)
+    checks = site.status(first)["groups"][site.group]["watch"]
+    assert all("200 OK" in str(checks[name]) for name in ("apache", "nginx", "zonenginx"))
     assert site.sh(first, f"ps -o user= -p {main_pid(site, first, 'maria')}").strip() == servers.MARIADB_USER
     assert site.sh(first, f"zlogin app ps -o user= -p {main_pid(site, first, 'zonenginx')}").strip() == "www-data"
 
     # The standby compares the user's ID with the one that the owner has recorded.
     def standby_problems():
-        return site.lab.exec(second, ["sundog", "check", "--here"], check=False, timeout=WITHIN_S).stdout
+        return str(site.control(first).explain(site.group)["candidates"])
 
     site.sh(second, "cp /etc/passwd /etc/passwd.good && sed -i 's/^postgres:x:[0-9]*/postgres:x:54321/' /etc/passwd")
     site.until("the standby reports the user ID", lambda: "has ID 54321" in standby_problems(), WITHIN_S)
     site.sh(second, "cp /etc/passwd.good /etc/passwd")
     site.sh(second, "sed s,DATA,/shop/pg, /opt/postgresql.xml >/tmp/pg.xml && svccfg import /tmp/pg.xml")
     site.sh(second, f"svcadm enable {HOST_SERVICE}")
-    assert f"svcadm disable {HOST_SERVICE}" in standby_problems()
+    check = site.lab.exec(second, ["sundog", "check", "--here"], check=False, timeout=WITHIN_S)
+    assert f"svcadm disable {HOST_SERVICE}" in check.stdout + check.stderr
     site.sh(second, f"svcadm disable {HOST_SERVICE}")
 
     # The zone's own service will start the same database when the zone boots on the other node.

@@ -49,7 +49,7 @@ def remarks(result):
             ("db: {type: dataset, dataset: shop/db, mountpoint: /srv/db, needs: [data]}",),
             {"db"},
         ),
-        ("mysql, data: /tank/db/my", ("copy: {type: dataset, dataset: tank/db}",), {"copy"}),
+        ("mysql, data: /tank/db/my", ("copy: {type: zfs-replica, dataset: tank/db}",), {"copy"}),
         ("mysql, data: /mounted/elsewhere", (), {"data", "other"}),
         ("nginx, config: /shop/nginx.conf", (), {"data", "other"}),
         ("oracle, home: /u01/home, sid: SHOP", (), {"data", "other"}),

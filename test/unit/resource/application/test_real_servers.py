@@ -2,6 +2,7 @@
 
 import os
 import re
+import select
 import shutil
 import signal
 import socket
@@ -415,6 +416,32 @@ def test_web_servers_without_a_pid_file_and_with_included_addresses_run_side_by_
         server.start()
     for server in servers:
         assert f":{server.port} answers" in server.probe().detail
+
+
+@pytest.mark.parametrize(
+    ("type_name", "site", "answer"),
+    [
+        ("apache", "no page", "200 OK"),
+        ("nginx", "page", "200 OK"),
+        ("nginx", "no page", "answers requests"),
+        ("nginx", "proxy", "answers requests"),
+    ],
+)
+def test_web_check_reaches_no_application_and_logs_no_error(create, type_name, site, answer):
+    server = create(type_name)
+    with socket.create_server(("127.0.0.1", 0)) as application:
+        if site == "page":
+            (server.top / "index.html").write_text("shop")
+        if site == "proxy":
+            server.replace(
+                "root ", f"location / {{ proxy_pass http://127.0.0.1:{application.getsockname()[1]}; }} root "
+            )
+        server.start()
+        log = server.top / "error.log"
+        size = log.stat().st_size
+        assert [answer in server.probe().detail for _ in range(3)] == [True] * 3
+        assert log.read_text()[size:] == ""
+        assert not select.select([application], [], [], 0)[0]
 
 
 def test_nginx_starts_over_the_unix_socket_that_a_crash_has_left(create):

@@ -99,7 +99,7 @@ def _find_competing_services(server: Application) -> Iterator[str]:
     except CommandMissing:
         return
     for fmri, state in states.items():
-        if _is_active(state) and not fmri.startswith(_OWN_SERVICES):
+        if (state.moving or state.state != smf.DISABLED) and not fmri.startswith(_OWN_SERVICES):
             # svcprop escapes the spaces within a value, and a value may be a path or a whole command line.
             text = server.shell.run([smf.SVCPROP, fmri]).out.replace("file://localhost", "")
             values = [re.sub(r"\\(.)", r"\1", value) for value in re.findall(r"(?:\\.|\S)+", text)]

@@ -28,7 +28,9 @@ from sundog.resource.parts.application.server import (
 from sundog.resource.parts.application.shell import SH
 
 #: The server answers this itself, also on a TLS port, so a slow or failed application behind it causes no restart.
-REQUEST = b"OPTIONS * HTTP/1.0\r\nUser-Agent: sundog\r\n\r\n"
+SERVER_REQUEST = "OPTIONS *"
+PAGE_REQUEST = "HEAD /"
+_GOOD_STATUS = re.compile(rb"HTTP/\S+ [23]\d\d")
 MAX_ADDRESSES = 8
 _ADDRESS = re.compile(r"(?:(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9*][A-Za-z0-9._-]*):)?([0-9]{1,5})")
 _LOOPBACK = {"": "127.0.0.1", "*": "127.0.0.1", "0.0.0.0": "127.0.0.1", "::": "::1"}
@@ -66,7 +68,9 @@ class WebServerParams(NamedTuple):
 
 
 class WebServer(Application):
-    """Its settings are `pid_file`, `log`, `addresses`, and after the start `master`."""
+    """Its settings are `pid_file`, `log`, `addresses`, `may_request_page`, and after the start `master` and
+    `request`.
+    """
 
     @property
     def subject(self) -> str:
@@ -128,15 +132,31 @@ class WebServer(Application):
             raise ConfigProblem(
                 f"{self.title} has started, but does not listen at {self.params.listen}", "correct listen"
             )
-        return setup._replace(
-            settings={**setup.settings, "master": master[0].pid, "addresses": [first] if first else []}
-        )
+        has_page = first and setup.settings.get("may_request_page") and self._has_start_page(first)
+        found = {
+            "master": master[0].pid,
+            "addresses": [first] if first else [],
+            "request": PAGE_REQUEST if has_page else SERVER_REQUEST,
+        }
+        return setup._replace(settings={**setup.settings, **found})
+
+    def _has_start_page(self, address: tuple[str, int]) -> bool:
+        """Without a start page, each request for it would add a line to the error log."""
+        from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive
+
+        try:
+            return bool(_GOOD_STATUS.match(self._exchange(address, START_QUERY_S, PAGE_REQUEST)[1]))
+        except (CheckFailed, CheckInconclusive):
+            return False
 
     def ask(self, setup: ServerSetup, timeout_s: float) -> ServerReply:
         if not setup.settings["addresses"]:
             warning = f"only the processes of {self.title} are checked, because its address is unknown; set listen"
             return ServerReply(ReplyKind.ANSWERS, "its master process is running", warning)
-        reply = self._request(setup.settings["addresses"][0], timeout_s)
+        reply = self._request(setup.settings["addresses"][0], timeout_s, setup.settings.get("request", SERVER_REQUEST))
+        if reply.kind is ReplyKind.SILENT and setup.settings.get("request") == PAGE_REQUEST:
+            # A reload may have put a slow application behind the page.
+            reply = self._request(setup.settings["addresses"][0], min(timeout_s, START_QUERY_S))
         if reply.kind is ReplyKind.BROKEN:
             # The operator may have reloaded a configuration with other addresses.
             others = (self._request(address, timeout_s) for address in self.read_settings(setup)["addresses"])
@@ -147,20 +167,31 @@ class WebServer(Application):
     def explain_silence(self, setup: ServerSetup) -> ServerReply:
         """Return the reply for a server that has accepted a connection, and has not answered."""
 
-    def _request(self, address: tuple[str, int], timeout_s: float) -> ServerReply:
+    def _request(self, address: tuple[str, int], timeout_s: float, request: str = SERVER_REQUEST) -> ServerReply:
         from sundog.monitor.parts.check_errors import CheckFailed, CheckInconclusive, quote_output
-        from sundog.monitor.parts.connection import CheckContext
 
         try:
-            with CheckContext(timeout_s, self.shell.zone).to(*address) as connection:
-                try:
-                    connection.send(REQUEST)
-                    answer = f"answers {quote_output(connection.line())}"
-                except CheckFailed:
-                    # Only a working server closes a connection: a full nginx, or one that expects another protocol.
-                    answer = "accepts and closes connections"
-                return ServerReply(ReplyKind.ANSWERS, f"{connection.where} {answer}")
+            where, status = self._exchange(address, timeout_s, request)
         except CheckFailed as error:
             return ServerReply(ReplyKind.BROKEN, error.what)
         except CheckInconclusive as error:
             return ServerReply(ReplyKind.SILENT if error.silent else ReplyKind.NOT_READY, error.what)
+        if not status:
+            # Only a working server closes a connection: a full nginx, or one that expects another protocol.
+            return ServerReply(ReplyKind.ANSWERS, f"{where} accepts and closes connections")
+        if request == SERVER_REQUEST and not _GOOD_STATUS.match(status):
+            # nginx and every TLS port refuse this request by design, and log that only at the level info.
+            return ServerReply(ReplyKind.ANSWERS, f"{where} answers requests")
+        return ServerReply(ReplyKind.ANSWERS, f"{where} answers {quote_output(status)}")
+
+    def _exchange(self, address: tuple[str, int], timeout_s: float, request: str) -> tuple[str, bytes]:
+        """Return the address as text, and the status line, which is empty if the server closes the connection."""
+        from sundog.monitor.parts.check_errors import CheckFailed
+        from sundog.monitor.parts.connection import CheckContext
+
+        with CheckContext(timeout_s, self.shell.zone).to(*address) as connection:
+            try:
+                connection.send(f"{request} HTTP/1.0\r\nUser-Agent: sundog\r\n\r\n".encode())
+                return connection.where, connection.line()
+            except CheckFailed:
+                return connection.where, b""
