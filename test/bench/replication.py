@@ -1,7 +1,7 @@
 """Measures the replication service beside other ways to copy a dataset. usage: test/bench/replication.py
 
 Run it as root. Two services and two pools in memory share one zfs-fuse, and talk over loopback. Debian's syncoid is
-included if it is installed (lib/sunlab/packages run sanoid). It copies between local pools, without ssh or TLS.
+included if it is installed (lib/sunlab/packages test sanoid). It copies between local pools, without ssh or TLS.
 """
 
 import argparse
@@ -23,7 +23,7 @@ from lab.replication.zfs_host import open_zfs_host  # noqa: E402
 from sundog.failfast.server import now  # noqa: E402
 from sundog.net.tcp.certificate import write_certificate  # noqa: E402
 from sundog.replication.duties import FinalRequest, TaskKind  # noqa: E402
-from sunlab.measure.process_usage import memory_mb  # noqa: E402
+from sunlab.measure.process_usage import children_cpu_s, cpu_s, memory_mb  # noqa: E402
 from unit.ports import free_port  # noqa: E402
 
 PIPE_BLOCK = 256 << 10
@@ -35,9 +35,24 @@ def shell(command: str) -> "subprocess.Popen[bytes]":
 
 def await_change(condition) -> float:
     """Return the time at which a condition on the reports has become true."""
+    deadline = now() + service_nodes.TIMEOUT_S
     while not condition():
+        assert now() < deadline
         time.sleep(0.005)
     return now()
+
+
+def list_children(pid: int) -> list[int]:
+    return [int(word) for path in Path(f"/proc/{pid}/task").glob("*/children") for word in path.read_text().split()]
+
+
+def descendants_cpu_s(pid: int = os.getpid()) -> float:
+    """Return the CPU time of ZFS, both services and all commands so far. Other work on the machine changes it
+    little.
+    """
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return children_cpu_s(pid) + sum(cpu_s(child) + descendants_cpu_s(child) for child in list_children(pid))
+    return descendants_cpu_s(pid) if os.path.exists(f"/proc/{pid}") else 0.0
 
 
 def copy_by_tls_pipe(replica: Replica) -> float:
@@ -57,7 +72,10 @@ def copy_by_tls_pipe(replica: Replica) -> float:
 def copy_by_syncoid(replica: Replica) -> float:
     began = now()
     target = replica.name(node=replica.standby)
-    assert shell(f"syncoid --quiet --recursive --no-resume --recvoptions=u {replica.name()} {target}").wait() == 0
+    assert (
+        shell(f"syncoid --quiet --recursive --no-resume --recvoptions=u {replica.name()} {target} 2>/dev/null").wait()
+        == 0
+    )
     return now() - began
 
 
@@ -93,15 +111,19 @@ def measure_full_copy(replica: Replica, size_mib: int, repeats: int) -> None:
     if shutil.which("syncoid", path="/usr/sbin:/usr/bin"):
         ways["syncoid"] = copy_by_syncoid
     rates: dict[str, list[float]] = {name: [] for name in ways}
+    costs: dict[str, list[float]] = {name: [] for name in ways}
     for _ in range(repeats):
         for name, copy in ways.items():
+            before = descendants_cpu_s()
             rates[name].append(size_mib / copy(replica))
+            costs[name].append(descendants_cpu_s() - before)
             remove_copy(replica)
     for name, values in rates.items():
         share = statistics.median(values) / statistics.median(rates["TLS pipe"])
         print(
             f"full copy of {size_mib} MiB, {name}: median {statistics.median(values):.0f} MiB/s "
-            f"({min(values):.0f} to {max(values):.0f}), {share:.0%} of the pipe"
+            f"({min(values):.0f} to {max(values):.0f}), {share:.0%} of the pipe, "
+            f"{statistics.median(costs[name]):.2f} CPU s"
         )
     replica.unmount(replica.name())
     replica.run("destroy", "-r", replica.name())
@@ -111,12 +133,16 @@ def watch_rounds(replica: Replica, label: str, seconds: float, written: list[str
     """Write 64 KiB to each of the `written` datasets for each round, and print the rate of rounds and the lag."""
     paths = [replica.path(each) / "data" for each in written]
     began, lags, last = now(), [], replica.progress().taken_at
+    cpu_before = descendants_cpu_s()
     while now() < began + seconds or len(lags) < 2:
         for path in paths:
             path.write_bytes(os.urandom(64 << 10))
         lags.append(await_change(lambda last=last: replica.progress().taken_at != last) - last)
         last = replica.progress().taken_at
-    print(f"{label}: {len(lags) / (now() - began):.2f} rounds a second, peak lag {max(lags[1:]):.2f} s")
+    print(
+        f"{label}: {len(lags) / (now() - began):.2f} rounds a second, peak lag {max(lags[1:]):.2f} s, "
+        f"{(descendants_cpu_s() - cpu_before) / len(lags):.2f} CPU s a round"
+    )
 
 
 def measure_rounds(replica: Replica, seconds: float) -> None:
@@ -124,10 +150,10 @@ def measure_rounds(replica: Replica, seconds: float) -> None:
     replica.create(*children)
     if shutil.which("syncoid", path="/usr/sbin:/usr/bin"):
         copy_by_syncoid(replica)
-        print(
-            f"ten datasets, syncoid: {1 / statistics.median(copy_by_syncoid(replica) for _ in range(3)):.2f} rounds "
-            "a second"
-        )
+        before = descendants_cpu_s()
+        took_s = statistics.median(copy_by_syncoid(replica) for _ in range(3))
+        cost_s = (descendants_cpu_s() - before) / 3
+        print(f"ten idle datasets, syncoid: {1 / took_s:.2f} rounds a second, {cost_s:.2f} CPU s a round")
         remove_copy(replica)
     replica.start(every_s=0.0)
     replica.until(lambda: replica.progress().round)
@@ -158,7 +184,7 @@ def print_memory(node: ServiceNode) -> None:
     pid = node.process.pid
     status = Path(f"/proc/{pid}/status").read_text()
     peak = int(status.partition("VmHWM:")[2].split()[0]) / 1024
-    spawner = int(Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[0])
+    spawner = list_children(pid)[0]
     print(
         f"{node.name}: peak resident memory {peak:.1f} MB; its spawner {memory_mb(spawner, 'Rss:'):.1f} MB, "
         f"of which {memory_mb(spawner, 'Private_'):.1f} MB are not shared"

@@ -117,6 +117,20 @@ def test_holds_protect_snapshots_and_repeating_a_step_is_harmless(bench: Bench):
     assert [(one.name, one.holds) for one in bench.read(bench.source)[bench.source].snapshots] == [("kept", 1)]
 
 
+def test_of_a_recursive_snapshot_only_the_named_parts_are_destroyed(bench: Bench):
+    zfs, root = bench.zfs, bench.source
+    datasets = [root, *(f"{root}/{name}" for name in "abcd")]
+    for dataset in datasets[1:]:
+        zfs.create(dataset)
+    for name in ("whole", "part"):
+        zfs.snapshot(f"{root}@{name}", recursive=True)
+    zfs.destroy_snapshots([f"{each}@whole" for each in datasets] + [f"{each}@part" for each in datasets[:-1]])
+    assert [[each.name for each in one.snapshots] for one in bench.read(root).values()] == [[], [], [], [], ["part"]]
+    zfs.snapshot(f"{root}@held", recursive=True)
+    zfs.hold("tag", [f"{root}/b@held"])
+    assert failure_of(zfs.destroy_snapshots, [f"{each}@held" for each in datasets]) is ZfsFailure.BUSY
+
+
 def test_a_name_that_zfs_would_read_as_more_is_refused(bench: Bench):
     bench.zfs.snapshot(f"{bench.source}@1")
     for name in (f"{bench.source}@%", f"{bench.source}@1,2", bench.source, f"{bench.source}@", "-r"):

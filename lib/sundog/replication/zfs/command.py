@@ -78,8 +78,8 @@ class CommandZfs:
 
     def destroy_snapshots(self, snapshots: Sequence[str]) -> None:
         by_dataset = defaultdict(list)
-        for snapshot in snapshots:
-            dataset, _, name = check_name(snapshot, "@").partition("@")
+        for snapshot in _destroy_recursive_snapshots([check_name(each, "@") for each in snapshots]):
+            dataset, _, name = snapshot.partition("@")
             by_dataset[dataset].append(name)
         count = SNAPSHOTS_PER_COMMAND if self._dialect.takes_lists else 1
         operands = [
@@ -277,6 +277,39 @@ class CommandZfs:
         query = ("get", "-H", "-o", "value", "receive_resume_token", dataset)
         if call_zfs(action, dataset, *query, harmless=_MISSING).strip() not in ("", "-"):
             call_zfs(action, dataset, "receive", "-A", dataset)
+
+
+def _destroy_recursive_snapshots(snapshots: Sequence[str]) -> Sequence[str]:
+    """Destroy each recursive snapshot that is listed in full with one command, and return the remaining snapshots.
+
+    A command for each dataset would wait for a transaction group each time, and take much of a round.
+    """
+    datasets = {snapshot.partition("@")[0] for snapshot in snapshots}
+    top = min(datasets, default="")
+    by_name = _group_by_name(snapshots)
+    candidates = {name: group for name, group in by_name.items() if f"{top}@{name}" in group and len(group) > 2}
+    if not candidates or len(candidates) >= len(datasets):
+        return snapshots
+    listing = call_zfs("list", top, "list", "-H", "-r", "-t", "snapshot", "-o", "name", top, harmless=_MISSING)
+    existing = _group_by_name(listing.splitlines())
+    destroyed: set[str] = set()
+    for name, group in candidates.items():
+        if existing.get(name) == group:
+            try:
+                call_zfs("destroy", f"{top}@{name}", "destroy", "-r", f"{top}@{name}")
+                destroyed |= group
+            except ZfsError as error:
+                # One held or cloned snapshot must not keep the others, which are then destroyed one by one.
+                if error.failure in (ZfsFailure.SUSPENDED, ZfsFailure.TIMED_OUT):
+                    raise
+    return [snapshot for snapshot in snapshots if snapshot not in destroyed]
+
+
+def _group_by_name(snapshots: Sequence[str]) -> dict[str, set[str]]:
+    groups = defaultdict(set)
+    for snapshot in snapshots:
+        groups[snapshot.partition("@")[2]].add(snapshot)
+    return groups
 
 
 def _find_guard_notes(tree: Tree) -> dict[str, str]:
