@@ -3,6 +3,8 @@
 After a crash, the last acknowledged writes are only in a dataset's intent log, which ZFS replays when the file system
 is mounted or the volume is opened. A snapshot that is taken earlier lacks them, and a rollback or a receive discards
 them. So each file system is mounted for a moment before the first snapshot of a boot.
+
+That is left out after an orderly stop. A mount updates access times, which would then be kept aside as unsent writes.
 """
 
 import contextlib
@@ -11,7 +13,7 @@ import os
 from sundog import directories
 from sundog.errors import SundogError
 from sundog.replication.model import Dataset, PoolView
-from sundog.replication.planning.copies import describe_copy
+from sundog.replication.planning.copies import may_have_unreplayed_writes
 from sundog.replication.zfs.interface import Zfs
 from sundog.replication.zfs.mount_guard import MountState, read_mount_states
 from sundog.solaris.storage import comstar, mnttab
@@ -37,11 +39,11 @@ class IntentLogs:
         return os.path.exists(self._done_path)
 
     def replay(self, zfs: Zfs, view: PoolView) -> None:
-        """Replay the logs if the copy is a source. The caller holds the copy's `ReceiveGuard`.
+        """Replay the logs if they can hold writes. The caller holds the copy's `ReceiveGuard`.
 
         Raises SundogError, OSError.
         """
-        if describe_copy(view).is_source:
+        if may_have_unreplayed_writes(view):
             if any(dataset.encryption_root for dataset in view.live.datasets):
                 zfs.load_keys(view.live.root)
             self._replay_tree(zfs, view)

@@ -591,6 +591,19 @@ def test_a_host_without_a_complete_round_cannot_take_over(shop):
     assert refusal_of(takeover.plan_takeover, shop.second.view, 1) is RefusalCode.NO_COMPLETE_ROUND
 
 
+def test_intent_logs_are_replayed_unless_the_source_has_stopped_in_order(shop):
+    def are_replayed():
+        return [copies.may_have_unreplayed_writes(host.view) for host in shop.hosts]
+
+    assert are_replayed() == [True, False]
+    for successor in (shop.first, shop.second):
+        shop.sync(is_final=True)
+        shop.stop_source()
+        assert are_replayed() == [False, False]
+        finish(shop.take_over(successor))
+        assert are_replayed() == [host is successor for host in shop.hosts]
+
+
 def test_a_standby_takes_no_round(shop):
     assert refusal_of(source.plan_snapshot, shop.second.view, 1) is RefusalCode.NOT_SOURCE
 

@@ -7,7 +7,7 @@ from typing import Optional
 from sundog.replication.model import BranchPoint, CopySummary, PoolView, Round, RoundOrder, Snapshot
 from sundog.replication.planning.arrangement import has_complete_round
 from sundog.replication.planning.inventory import PoolInventory
-from sundog.replication.planning.names import is_round_snapshot
+from sundog.replication.planning.names import is_final_snapshot, is_round_snapshot
 from sundog.replication.planning.record import read_record
 
 
@@ -28,6 +28,20 @@ def _descends_from(later: Round, earlier: Round) -> bool:
 def latest_round_snapshot(view: PoolView) -> Optional[Snapshot]:
     snapshots = next((each.snapshots for each in view.live.datasets if each.name == view.live.root), ())
     return next(filter(is_round_snapshot, reversed(snapshots)), None)
+
+
+def may_have_unreplayed_writes(view: PoolView) -> bool:
+    """Return whether the copy is a source that may have been mounted when its host went down.
+
+    A final snapshot is taken after the unmount, and a takeover takes another snapshot before it mounts.
+    """
+    record = read_record(view)
+    if record is None or record.round is None or not record.is_source:
+        return False
+    latest = latest_round_snapshot(view)
+    if latest is None or not is_final_snapshot(latest) or latest.guid == record.round.guid:
+        return True
+    return any(each.written for each in view.live.datasets)
 
 
 def identify_round(start: Round, snapshot: Snapshot) -> Round:

@@ -48,7 +48,7 @@ def plan_takeover(view: PoolView, token: int, may_adopt: bool = False) -> Plan:
             "start the group on the node that has its data",
         )
     latest = latest_round_snapshot(view)
-    if latest is not None and is_final_snapshot(latest) and any(each.written is None for each in view.live.datasets):
+    if latest is not None and is_final_snapshot(latest):
         # Writes are about to follow, so the latest snapshot must no longer be a final one.
         return Plan((TakeSnapshot(f"{root}@{round_snapshot_name(token)}"),), is_last=True)
     return Plan(is_last=True)
