@@ -373,6 +373,7 @@ def test_with_data_on_both_nodes_an_operator_chooses_and_nothing_is_overwritten(
     world.replication.create(DATASET, "n2")
     world.boot("n1").boot("n2").boot("n3").run(10)
     assert world.online("db") is None and "--accept-loss" in world.entry("db").reason
+    assert "zfs rename" in world.entry("db").reason
     world.replication.accept_loss("db", "n2")
     await_online(world, "n2").run(5)
     assert (record(world).following, world.replication.copy("n1", DATASET).round) == ((), None)

@@ -117,6 +117,11 @@ def _describe_unknown_source(group: Group, record: ReplicaRecord, node: str, cop
         return f"its replication service has not reported on {record.dataset}"
     if node not in holders:
         return f"it has no complete replica of {record.dataset}"
+    if not silent and all(copies[holder].state == FOREIGN for holder in holders) and len(holders) > 1:
+        return (
+            f"{' and '.join(sorted(holders))} each have their own {record.dataset}; run 'zfs rename' on all but one "
+            f"of them; or {_consent_remedy(group.name, node)}"
+        )
     problem = f"{', '.join(silent)} may have newer data" if silent else "no copy is known to have every write"
     return f"{problem}; {_consent_remedy(group.name, node)}"
 
