@@ -49,7 +49,7 @@ class ReplicaSite(Site):
         assert done.returncode == 0, done.stdout + done.stderr + "\n".join(map(self.told, self.nodes))
         return str(done.stdout)
 
-    def ask(self, node: str, **request: Any) -> dict[str, Any]:
+    def ask(self, node: str, /, **request: Any) -> dict[str, Any]:
         control = self.control(node)
         control.answer_s = 2 * PATIENCE_S
         return control.ask(**request)
@@ -94,12 +94,12 @@ class ReplicaSite(Site):
         """Return the mounted datasets whose names begin with `dataset`."""
         return [line.split()[0] for line in self.sh(node, "mount -p").splitlines() if line.startswith(dataset)]
 
-    def apply(self, node: str, old: str, new: str, options: str = "") -> str:
+    def apply(self, node: str, old: str, new: str) -> str:
         """Apply the active configuration with one text replaced, and return the command's output."""
         text = self.sh(node, "cat /etc/sundog/cluster.yaml")
         assert old in text, text
         self.lab.exec(node, ["/bin/sh", "-c", "cat > /etc/sundog/next.yaml"], input=text.replace(old, new))
-        done = self.sundog(node, f"apply /etc/sundog/next.yaml --yes {options}")
+        done = self.sundog(node, "apply /etc/sundog/next.yaml --yes")
         assert done.returncode == 0, done.stdout + done.stderr
         return str(done.stdout + done.stderr)
 
