@@ -1,11 +1,16 @@
-"""The demo: a three-node cluster runs a web shop and fails over when a node loses power."""
+"""The demo: a cluster runs a web shop and fails over when a node loses power."""
 
 import argparse
 
-SUMMARY = "run a three-node cluster on this machine and measure a failover"
+SUMMARY = "run a cluster on this machine and measure a failover"
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--replicated",
+        action="store_true",
+        help="use two nodes with local disks and a witness, and count the writes that the failover loses",
+    )
     parser.add_argument("--json", metavar="FILE", help="write the measurements as JSON")
     parser.add_argument(
         "--console",

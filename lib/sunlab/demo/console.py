@@ -108,11 +108,11 @@ def forward_port(lab: Lab, address: str, port: int = 0) -> int:
         return int(listener.getsockname()[1])
 
 
-def open_console(lab: Lab, address: str) -> str:
+def open_console(lab: Lab, address: str, nodes: Sequence[str] = NODES) -> str:
     """Start the consoles and create a user. Return the instructions for logging in."""
     password = secrets.token_hex(8)
-    start_consoles(lab, "shop", NODES)
-    for node in (*NODES, OFFICE):
+    start_consoles(lab, "shop", nodes)
+    for node in (*nodes, OFFICE):
         lab.exec(node, ["useradd", "-P", "Sundog Configuration", USER])
     set_password(lab, OFFICE, USER, password)
     return INSTRUCTIONS.format(

@@ -12,30 +12,26 @@ import tempfile
 import time
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any, Optional, Union
 
 from sunlab.demo import SUMMARY, add_options, console, shop
+from sunlab.demo.polling import SETTLE_S, PolledDemo, log_step
+from sunlab.demo.replicated import ReplicatedDemo
 from sunlab.demo.report import Report
-from sunlab.demo.shop import ADDRESSES, MOUNTS, NODES, PORTS, DemoFailed
+from sunlab.demo.shop import ADDRESSES, MOUNTS, NODES, DemoFailed
 from sunlab.image import INSTALLED
 from sunlab.lab import Lab, LabError
 from sunlab.measure import poll_results
-from sunlab.measure.observer import Observer
-
-SETTLE_S = 2.0  # Steady polling before and after each event, so that an outage has a start and an end.
 
 
-def log_step(text: str) -> None:
-    print(f"{time.strftime('%H:%M:%S')} {text}", flush=True)
+class Demo(PolledDemo):
+    nodes = NODES
+    hosts = "three nodes"
+    copy_files = staticmethod(shop.copy_files)
 
-
-class Demo:
     def __init__(self, lab: Lab, directory: Path) -> None:
-        self.lab = lab
-        self.polls = directory / "polls"
+        super().__init__(lab, directory, list(ADDRESSES), MOUNTS.values())
         self.report = Report()
-        self.observer = Observer(lab.init_pids, set(ADDRESSES.values()) | set(MOUNTS.values()))
-        self.client: Optional["subprocess.Popen[bytes]"] = None
 
     def run(self) -> None:
         self.bring_up()
@@ -46,6 +42,8 @@ class Demo:
             self.boot(dead)
         finally:
             self.stop_polling()
+            self.report.double_active = len(self.observer.doubles)
+            self.report.samples = self.observer.samples
         self.count_writes()
 
     def bring_up(self) -> None:
@@ -56,21 +54,6 @@ class Demo:
         shop.wait_for("both groups online", lambda: set(shop.groups_online(self.lab, "n3")) == {"web", "db"}, 60)
         for group, owner in sorted(shop.groups_online(self.lab, "n3").items()):
             log_step(f"  {group} is online on {owner}, {ADDRESSES[group]}")
-
-    def start_polling(self) -> None:
-        log_step("a client polls both addresses every 10 ms; every fifth poll is a write")
-        services = [f"{group}={ADDRESSES[group]}:{PORTS[group]}" for group in ADDRESSES]
-        self.client = self.lab.popen(
-            "client", [sys.executable, "-m", "sunlab.measure.poller", "--out", str(self.polls), *services], cwd="/"
-        )
-        shop.wait_for("first responses", lambda: all(self.first_response_after(group, 0.0) for group in ADDRESSES), 30)
-        self.observer.start()
-        time.sleep(SETTLE_S)
-
-    def first_response_after(self, group: str, moment: float) -> Optional[float]:
-        if not self.polls.exists():
-            return None
-        return poll_results.first_response_time(poll_results.read(self.polls), group, moment)
 
     def cut_power(self) -> str:
         """Cut the power of web's owner, and measure the time until web responds again. Return the name of that node."""
@@ -88,19 +71,6 @@ class Demo:
         log_step(f"web failed over to {owner}; first response {self.report.first_answer_s:.3f} s after the power cut")
         time.sleep(SETTLE_S)
         return dead
-
-    def measure_outage(self, owner: str) -> tuple[float, float]:
-        """Cut the power of web's owner.
-
-        Return the times of the cut and of web's next response, in seconds since the epoch.
-        """
-        cut = time.time()
-        self.lab.kill(owner)
-        powered_off = time.time()  # The owner may still have answered a poll that was sent during the kill.
-        shop.wait_for("web responds again", lambda: self.first_response_after("web", powered_off) is not None, 30)
-        answered = self.first_response_after("web", powered_off)
-        assert answered is not None
-        return cut, answered
 
     def timeline(self, owner: str, dead: str, cut: float) -> list[Any]:
         """Return the steps of the failover, in seconds after `cut`.
@@ -140,14 +110,7 @@ class Demo:
     def move_db(self, dead: str) -> None:
         source = shop.groups_online(self.lab, "n3" if dead != "n3" else "n2")["db"]
         target = next(node for node in NODES if node not in (dead, source))
-        log_step(f"switching db over from {source} to {target}: sundog group move db --node {target}")
-        begin = time.time()
-        self.lab.exec(source, ["sundog", "group", "move", "db", "--node", target])
-        shop.wait_for(f"db online on {target}", lambda: shop.groups_online(self.lab, source).get("db") == target, 30)
-        shop.wait_for("db responds", lambda: self.first_response_after("db", time.time() - 0.05) is not None, 30)
-        time.sleep(SETTLE_S)
-        self.report.downtime_s = poll_results.downtime(poll_results.read(self.polls), "db", begin, time.time())
-        log_step(f"db switched over; downtime {self.report.downtime_s:.3f} s")
+        self.report.downtime_s = self.measure_switchover("db", source, target)
 
     def boot(self, dead: str) -> None:
         log_step(f"powering {dead} on again")
@@ -168,14 +131,6 @@ class Demo:
             f"{dead} is up and has the pools of {', '.join(carried) or 'no group'}; web and db did not move: "
             f"{'yes' if before == after else 'NO'}"
         )
-
-    def stop_polling(self) -> None:
-        if self.client:
-            self.client.terminate()
-            self.client.wait(10)
-        self.observer.stop()
-        self.report.double_active = len(self.observer.doubles)
-        self.report.samples = self.observer.samples
 
     def count_writes(self) -> None:
         polls = poll_results.read(self.polls)
@@ -199,23 +154,24 @@ def main(argv: Optional[list[str]] = None) -> int:
 
 def run_demo(options: argparse.Namespace) -> int:
     directory = Path(tempfile.mkdtemp(prefix="sundog-demo-"))
-    log_step("building a lab with three nodes")
+    kind: Union[type[Demo], type[ReplicatedDemo]] = ReplicatedDemo if getattr(options, "replicated", False) else Demo
+    log_step(f"building a lab with {kind.hosts}")
     try:
-        file = shop.copy_files(directory)
+        file = kind.copy_files(directory)
         lab = Lab.up(console.add_office_host(file, "10.77.0.9/24") if options.console else file)
     except (LabError, OSError) as error:
         shutil.rmtree(directory)
         print(f"demo: {error}", file=sys.stderr)
         return 3
-    demo = Demo(lab, directory)
+    demo = kind(lab, directory)
     instructions = ""
     try:
-        for node in NODES:
+        for node in demo.nodes:
             lab.wait_booted(node, 60)
         demo.run()
         if options.console:
             log_step("starting the console on a fourth host, outside the cluster")
-            instructions = console.open_console(lab, "10.77.0.9")
+            instructions = console.open_console(lab, "10.77.0.9", demo.nodes)
     except (DemoFailed, LabError, subprocess.TimeoutExpired) as error:
         demo.report.problems.append(str(error))
     finally:

@@ -9,7 +9,7 @@ import secrets
 import shutil
 import time
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any, Callable, Sequence
 
 from sunlab.lab import Lab
 
@@ -58,8 +58,8 @@ def make_pools(lab: Lab) -> None:
         lab.exec("n1", ["zpool", "export", pool])
 
 
-def start_cluster(lab: Lab) -> None:
-    for node in NODES:
+def start_cluster(lab: Lab, nodes: Sequence[str] = NODES) -> None:
+    for node in nodes:
         lab.exec(
             node, ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"]
         )
@@ -71,13 +71,13 @@ def status(lab: Lab, node: str) -> dict[str, Any]:
     return dict(json.loads(result.stdout)) if result.returncode == 0 else {}
 
 
-def wait_for(what: str, test: Callable[[], bool], within_s: float) -> None:
+def wait_for(what: str, test: Callable[[], bool], within_s: float, pause_s: float = 0.1) -> None:
     """Poll until `test` returns true. Raises DemoFailed, which names `what`, after `within_s` seconds."""
     deadline = time.monotonic() + within_s
     while not test():
         if time.monotonic() > deadline:
             raise DemoFailed(f"timed out after {within_s:g} s waiting for: {what}")
-        time.sleep(0.1)
+        time.sleep(pause_s)
 
 
 def groups_online(lab: Lab, node: str) -> dict[str, str]:
