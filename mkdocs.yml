@@ -41,6 +41,12 @@ nav:
       - glossary.md
   - Examples:
       - examples/index.md
+      - examples/five-zones.md
+      - examples/postgresql.md
+      - examples/iscsi-target.md
+      - examples/linked-web-tier.md
+      - examples/replicated-zone.md
+      - examples/replicated-database.md
   - Operation:
       - tasks.md
       - looking.md

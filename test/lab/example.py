@@ -11,6 +11,9 @@ TOP = Path(__file__).parents[2]
 WITHIN_S = 240.0
 #: A command after the prompt of one or more hosts, as in `n1# ` or `n1,n2# `. Other lines of a code block are output.
 PROMPTED_COMMAND = re.compile(r"^([a-z][\w,]*)# (.*)$", re.MULTILINE)
+#: Lab hosts run no sshd, so the test copies the file itself.
+SECURE_COPY = re.compile(r"scp -p (?P<source>\S+) (?P<host>\w+):(?P<target>\S+)")
+PASSWORD = "it's $ecret"
 
 
 class Example:
@@ -23,7 +26,7 @@ class Example:
 
     def copy_to(self, site: Site, node: str) -> None:
         """Copy the example's folder to /root on a node, where its page expects it."""
-        shutil.copytree(self.folder, f"/proc/{site.lab.pid(node)}/root/root/{self.name}")
+        shutil.copytree(self.folder, path_in_host(site, node, f"/root/{self.name}"))
 
     def steps(self, heading: str) -> Iterator[tuple[str, str]]:
         """Yield the host and the text of each command with a prompt, from the heading to the next heading."""
@@ -37,11 +40,21 @@ class Example:
                 yield host, command
 
     def follow(self, site: Site, heading: str) -> str:
-        """Run the commands under a heading of the page, each of which must succeed. Return their output."""
+        """Run the commands under a heading of the page, each of which must succeed. Return their output.
+
+        A command that asks for a password gets `PASSWORD`.
+        """
         output = ""
         for host, command in self.steps(heading):
-            done = site.lab.exec(host, ["/bin/sh", "-ec", command], check=False, timeout=WITHIN_S)
+            if copy := SECURE_COPY.fullmatch(command):
+                shutil.copy2(path_in_host(site, host, copy["source"]), path_in_host(site, copy["host"], copy["target"]))
+                continue
+            done = site.lab.exec(host, ["/bin/sh", "-ec", command], input=f"{PASSWORD}\n", check=False, timeout=WITHIN_S)
             failure = f"{host}# {command}\n{done.stdout}{done.stderr}\n"
             assert done.returncode == 0, failure + "\n".join(map(site.told, site.nodes))
             output += done.stdout
         return output
+
+
+def path_in_host(site: Site, host: str, path: str) -> Path:
+    return Path(f"/proc/{site.lab.pid(host)}/root{path}")

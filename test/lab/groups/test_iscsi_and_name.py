@@ -1,6 +1,7 @@
-"""A group serves a volume by iSCSI under a name in a real BIND. Initiators see the same disk wherever it runs."""
+"""The example iscsi-target, with a name in a real BIND added. Initiators see the same disks wherever it runs."""
 
 import json
+import re
 import subprocess
 import time
 from pathlib import Path
@@ -9,31 +10,23 @@ from typing import Any, Callable, Iterator
 import pytest
 import yaml
 
-from lab.site import Site, layout
+from lab.example import PASSWORD, Example
+from lab.example_hosts import describe_host, describe_lab, install_cluster
+from lab.site import Site
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
-NET = 131
+EXAMPLE = Example("iscsi-target")
 NODES = ("n1", "n2")
 WITHIN_S = 120
-SERVER = f"10.{NET}.0.53"
+SERVER = "10.0.0.53"
 NAME = "shop.example.test"
 TARGET = "iqn.2026-01.com.example:shop"
-ANN = "iqn.2026-01.com.example:ann"
-DEVICE = "/dev/zvol/rdsk/tank/disk1"
+INITIATOR = "iqn.2026-01.com.example:client1"
 KEY = "/etc/sundog/dns.key"
-RESOURCES = {
-    "data": {"type": "zpool", "pool": "tank"},
-    "disks": {
-        "type": "iscsi-target",
-        "target": TARGET,
-        "volumes": ["tank/disk1"],
-        "initiators": [ANN],
-        "needs": ["data"],
-    },
-    "name": {"type": "hostname", "name": NAME, "server": SERVER, "key_file": KEY, "needs": ["disks"]},
-}
+NAME_RESOURCE = {"type": "hostname", "name": NAME, "server": SERVER, "key_file": KEY, "needs": ["target"]}
+DISKS = {"c0t1d0s0": "128M", "c0t2d0s0": "128M", "c0t5d0s6": "8M"}
 # The name server contacts no other server, and keeps all its files in the test's directory.
 NAMED = """include "{folder}/dns.key";
 options {{ directory "{folder}"; listen-on {{ {server}; }}; listen-on-v6 {{ none; }}; pid-file none;
@@ -56,26 +49,14 @@ class SlowPollingSite(Site):
 
 
 def lay_out(folder: Path) -> Path:
-    place = layout(
-        folder,
-        "lun",
-        NET,
-        NODES,
-        "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t0d0s0}}}",
-        disks={"c0t0d0s0": {"size": "8M"}, "c0t1d0s0": {"size": "96M"}},
-        timeout_s=10,
-    )
-    config = yaml.safe_load((folder / "cluster.yaml").read_text())
-    config["groups"] = {"shop": {"nodes": list(NODES), "resources": RESOURCES}}
-    (folder / "cluster.yaml").write_text(json.dumps(config, indent=1))
     (folder / "dns.key").write_bytes(subprocess.check_output(["/usr/sbin/tsig-keygen", "shop"]))
     (folder / "named.conf").write_text(NAMED.format(folder=folder, server=SERVER, name=NAME))
     (folder / "zone").write_text(ZONE)
-    plan = json.loads(place.read_text())
-    plan["clients"] = {"dns": {"addresses": {"public": f"{SERVER}/24"}}}
-    plan["files"][KEY] = {"from": "dns.key", "mode": "0600"}
-    place.write_text(json.dumps(plan))
-    return place
+    plan = describe_lab("lun", {f"n{number}": describe_host(number, DISKS, has_bmc=True) for number in (1, 2)}, DISKS)
+    plan["clients"]["dns"] = {"addresses": {"public": f"{SERVER}/24"}}
+    plan["files"] = {KEY: {"from": "dns.key", "mode": "0600"}}
+    (folder / "lab.yaml").write_text(json.dumps(plan))
+    return folder / "lab.yaml"
 
 
 @pytest.fixture
@@ -85,9 +66,12 @@ def site(tmp_path: Path) -> Iterator[Site]:
         lab.popen("dns", ["/usr/sbin/named", "-g", "-4", "-n", "1", "-c", f"{tmp_path}/named.conf"]) as named,
     ):
         try:
+            made = SlowPollingSite(lab, NODES, "disks")
+            config = yaml.safe_load((EXAMPLE.folder / "cluster.yaml").read_text(encoding="utf-8"))
+            config["groups"]["disks"]["resources"]["name"] = NAME_RESOURCE
+            install_cluster(made, config)
             for node in NODES:
-                lab.wait_booted(node, WITHIN_S)
-            made = SlowPollingSite(lab, NODES, "shop")
+                lab.exec(node, ["/bin/sh", "-c", "umask 077; cat > /etc/sundog/bmc"], input=PASSWORD)
             made.until("the name server answers", lambda: resolve(made, "ns.example.test") == SERVER, WITHIN_S)
             yield made
         finally:
@@ -103,47 +87,43 @@ def sh(site: Site, node: str, line: str) -> str:
     return site.lab.exec(node, ["/bin/sh", "-c", line], timeout=WITHIN_S).stdout
 
 
-def assert_served(site: Site, node: str, guid: str) -> None:
-    """Wait until the group is online on `node`, and check the LU's GUID, its single initiator and the DNS name."""
+def assert_served(site: Site, node: str, guids: list[str]) -> None:
+    """Wait until the group is online on `node`, and check the LUs' GUIDs, their initiator, the address and the name."""
     site.until(f"the group is online on {node}", lambda: site.owner(node) == node, WITHIN_S)
-    assert sh(site, node, "stmfadm list-lu -v").split()[:6] == ["LU", "Name:", guid, "Operational", "Status:", "Online"]
-    assert [line.split()[-1] for line in sh(site, node, f"stmfadm list-view -l {guid}").splitlines()] == [
-        "0",
-        ANN,
-        TARGET,
-        "0",
-    ]
+    units = re.findall(r"LU Name: (\w+)\s+Operational Status: (\w+)", sh(site, node, "stmfadm list-lu -v"))
+    assert sorted(units) == sorted((guid, "Online") for guid in guids)
+    for lun, guid in enumerate(guids):
+        view = [line.split()[-1] for line in sh(site, node, f"stmfadm list-view -l {guid}").splitlines()]
+        assert view == ["0", INITIATOR, TARGET, str(lun)]
     assert sh(site, node, "itadm list-target").split()[-3:-1] == [TARGET, "online"]
     assert sh(site, node, "zfs get -H -o value sync tank/disk1") == "always\n"
-    assert resolve(site, NAME) == f"10.{NET}.0.{node[1]}"
+    assert resolve(site, NAME) == f"10.0.0.{node[1]}"
+    site.lab.exec("client", ["ping", "-c", "1", "-w", "60", "10.0.0.100"], timeout=WITHIN_S)
 
 
-def move(site: Site, away: str, to: str, guid: str) -> None:
+def move(site: Site, away: str, to: str, guids: list[str]) -> None:
     site.until_fit(to, away, WITHIN_S)
-    sh(site, away, f"sundog group move shop --node {to} --no-wait")
-    assert_served(site, to, guid)
+    sh(site, away, f"sundog group move disks --node {to} --no-wait")
+    assert_served(site, to, guids)
     assert sh(site, away, "stmfadm list-lu; stmfadm list-target; zpool list") == "no pools available\n"
 
 
 def test_initiators_find_the_same_disk_and_name_after_a_switchover_and_a_failover(site: Site) -> None:
-    # As in the manual, the pool stays imported, and COMSTAR's services have never run.
-    guid = sh(
-        site,
-        "n1",
-        f"zpool create -o cachefile=none tank c0t1d0s0 && zfs create -V 8m tank/disk1 && stmfadm create-lu {DEVICE}",
-    ).split()[-1]
+    # The pool stays imported until the coordinators first start, and COMSTAR's services have never run.
+    guids = re.findall(r"Logical unit created: (\w+)", EXAMPLE.follow(site, "Create the volumes"))
+    assert len(guids) == 2
     boots = site.lab.init_pids()
     site.start()
     first = site.until("the group is online", lambda: site.owner("n1"), WITHIN_S)
     second = next(node for node in NODES if node != first)
-    assert_served(site, first, guid)
-    move(site, first, second, guid)
+    assert_served(site, first, guids)
+    move(site, first, second, guids)
     assert site.lab.init_pids() == boots, "a host had to be reset to release the pool"
 
     # The host keeps its views across the power cut, and this view is not in the configuration.
-    sh(site, second, f"stmfadm create-hg former && stmfadm add-view -t {TARGET} -h former {guid}")
+    sh(site, second, f"stmfadm create-hg former && stmfadm add-view -t {TARGET} -h former {guids[0]}")
     site.lab.kill(second)
-    assert_served(site, first, guid)
+    assert_served(site, first, guids)
     site.lab.boot(second)
     site.lab.wait_booted(second, WITHIN_S)
-    move(site, first, second, guid)
+    move(site, first, second, guids)

@@ -1,0 +1,44 @@
+# A zone on two nodes that share no disk. ZFS replication copies it to the standby.
+# docs/examples/replicated-zone.md explains how to set it up.
+cluster: shop
+
+# The groups of a node that is silent for this long fail over. The default is 2s; 10s outlasts a short network outage.
+timing: {timeout: 10s}
+
+nodes:
+  n1: {addresses: [10.0.0.1, 192.168.7.1]}
+  n2: {addresses: [10.0.0.2, 192.168.7.2]}
+
+# Two independent heartbeat links, so that one failed switch causes no failover.
+links:
+  lan1: {type: lan, network: 10.0.0.0/24}        # the clients' network
+  lan2: {type: lan, network: 192.168.7.0/24}     # a private network, which also carries the replicated data
+
+# The witness is the third vote, so either node survives the loss of the other.
+# No fence device is needed: the nodes share no disk, and a node that loses its lease resets itself.
+quorum:
+  holders:
+    w1: {type: witness, address: 10.0.0.9}
+
+# Every node checks its own hardware, also while it is a standby.
+monitors:
+  hardware: {type: faults}
+
+alerts:
+  ops: {type: mail, to: [ops@example.com], server: 10.0.0.25}
+
+groups:
+  web:
+    nodes: [n1, n2]
+    resources:
+      data:
+        type: zfs-replica
+        dataset: tank/web           # the zonepath, with the zone's boot environments below it
+        link: lan2
+        every: 30s                  # the interval between two rounds of replication
+        max_loss: 5m                # a standby that is further behind takes over only with an operator's consent
+      zone: {type: zone, zone: web, config: zones/web.cfg, needs: [data]}
+      ip: {type: floating-ip, address: 10.0.0.100/24, zone: web, needs: [zone]}
+    monitors:
+      # Warns when the pool is 80 % full, or will be full within a week.
+      space: {type: pool, pool: tank}
