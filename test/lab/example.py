@@ -13,7 +13,7 @@ WITHIN_S = 240.0
 PROMPTED_COMMAND = re.compile(r"^([a-z][\w,]*)# (.*)$", re.MULTILINE)
 #: Lab hosts run no sshd, so the test copies the file itself.
 SECURE_COPY = re.compile(r"scp -p (?P<source>\S+) (?P<host>\w+):(?P<target>\S+)")
-PASSWORD = "it's $ecret"
+PASSWORD = "open-sesame"
 
 
 class Example:
@@ -49,7 +49,9 @@ class Example:
             if copy := SECURE_COPY.fullmatch(command):
                 shutil.copy2(path_in_host(site, host, copy["source"]), path_in_host(site, copy["host"], copy["target"]))
                 continue
-            done = site.lab.exec(host, ["/bin/sh", "-ec", command], input=f"{PASSWORD}\n", check=False, timeout=WITHIN_S)
+            done = site.lab.exec(
+                host, ["/bin/sh", "-ec", command], input=f"{PASSWORD}\n", check=False, timeout=WITHIN_S
+            )
             failure = f"{host}# {command}\n{done.stdout}{done.stderr}\n"
             assert done.returncode == 0, failure + "\n".join(map(site.told, site.nodes))
             output += done.stdout

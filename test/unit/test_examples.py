@@ -5,6 +5,7 @@ import re
 import shlex
 from pathlib import Path
 
+import yaml
 from click.testing import CliRunner
 
 from lab.example import PROMPTED_COMMAND
@@ -42,3 +43,12 @@ def test_the_commands_of_the_pages_exist_with_their_options():
         for _, command in PROMPTED_COMMAND.findall(page.read_text("utf-8")):
             if command.startswith("sundog "):
                 parse(sundog, shlex.split(re.split(r" [|<>&]", command)[0], comments=True)[1:])
+
+
+def test_the_linked_database_is_the_postgresql_example_with_a_link():
+    plain, linked = (
+        yaml.safe_load((TOP / "examples" / folder / "cluster.yaml").read_text("utf-8"))
+        for folder in ("postgresql", "linked-web-tier/database")
+    )
+    assert linked.pop("cluster_links")
+    assert linked == plain

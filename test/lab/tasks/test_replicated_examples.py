@@ -67,9 +67,7 @@ def test_updated_zone_boots_after_a_takeover_and_moves_back(lab):
     site.sh("n1", UPDATE)
     site.sh("n1", "zoneadm -z web reboot")
     site.until("the zone has rebooted", lambda: root_of_zone(site, "n1") == f"{ROOTS}/zbe-1")
-    site.until(
-        "the update is written", lambda: site.sh("n1", "zlogin web 'echo new | tee /etc/release-note'", False)
-    )
+    site.until("the update is written", lambda: site.sh("n1", "zlogin web 'echo new | tee /etc/release-note'", False))
     site.sync("n1")
     site.until_in_step("n1")
 
