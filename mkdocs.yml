@@ -60,6 +60,7 @@ nav:
       - reference/configuration.md
       - reference/resources.md
       - reference/applications.md
+      - reference/ocf.md
       - reference/scripts.md
       - reference/placement.md
       - reference/monitors.md

@@ -59,8 +59,8 @@ def sample(hint: Any) -> Any:
     within = typing.get_args(hint)
     if typing.get_origin(hint) is tuple:
         return (sample(within[0]),) * 2
-    if within or hint is int:
-        return sample(within[0]) if within else 7
+    if within or issubclass(hint, int):
+        return sample(within[0]) if within else hint(7)
     texts = [*getattr(hint, "allowed", ()), *(hint.example.split(mark)[0] for mark in (" or ", ", ", ": ", "; ", " "))]
     return next(hint(text.strip("'")) for text in texts if not hint.objection(text.strip("'")))
 

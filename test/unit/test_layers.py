@@ -32,7 +32,7 @@ health:        config core
 replication:   config net solaris system
 incident:      codes config core
 net:           config core secret system
-resource:      config control core dns_messages monitor replication scripts solaris system
+resource:      config control core dns_messages monitor net replication scripts solaris system
 terminal:      core health language system
 journal:       incident
 alert:         config net system

@@ -50,7 +50,7 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
     if here and file is None and not os.path.exists(ACTIVE_CONFIG):
         return report_host_check(session, check_host(None))
     file = file or ACTIVE_CONFIG
-    reading = read_configuration(file)
+    reading = read_configuration(file, asks_host=True)
     host = check_host(reading.cluster) if here else HostCheckResult()
     refusals, unchecked = (
         check_on_nodes(session, reading.cluster)

@@ -5,7 +5,7 @@ distributed.
 import re
 from typing import Any, Iterator
 
-from sundog.config.fields import AbsPath, Command, FileName, quoted
+from sundog.config.fields import AbsPath, Assignment, Command, FileName, quoted
 from sundog.config.group_checks import ResourceValue, resource_values, values_of_resource
 from sundog.config.install import DIRECTORY
 from sundog.config.schema_shapes import LocatedValue, ParsedSection, ProblemCollector
@@ -35,6 +35,14 @@ def check(top: ParsedSection, report: ProblemCollector) -> None:
                 f"{owner}: a command seems to contain a password, which every user of the host can read with ps "
                 "and svcprop",
                 "have the command read it from a file of mode 0600",
+                WARNING,
+            )
+        if isinstance(place.word, Assignment) and seems_to_contain_password(place.word):
+            report.say(
+                place.mark,
+                f"{owner}: {place.word.name} seems to be a password, which every user of the host can read "
+                "with svcprop",
+                f"put it into a file of mode 0600, and write 'secrets: {{{place.word.name}: {DIRECTORY}/FILE}}'",
                 WARNING,
             )
         path = f"{DIRECTORY}/{place.word}"

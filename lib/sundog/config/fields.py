@@ -111,6 +111,22 @@ def strangers(text: str, also: str) -> str:
     return f"it contains {quoted(invalid)}" if invalid else ""
 
 
+class Assignment(Field):
+    """One entry of a mapping, as NAME=VALUE. A key whose type is a tuple of these is written as a mapping."""
+
+    kind = "a name with a value"
+    name_type: ClassVar[type[Field]] = Name
+    value_type: ClassVar[type[Field]] = Field
+
+    @property
+    def name(self) -> str:
+        return self.partition("=")[0]
+
+    @property
+    def value(self) -> str:
+        return self.partition("=")[2]
+
+
 class Address(Field):
     """An IPv4 or IPv6 address without prefix."""
 

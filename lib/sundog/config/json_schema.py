@@ -83,7 +83,8 @@ def scalar_schema(kind: type[Field]) -> Plain:
         ]
         return {"enum": [*kind.allowed, *numbers, *switches]}
     numeric = any(_accepts(kind, text) for text in (*_NUMBERS, *re.findall(r"[0-9]+", kind.example)))
-    return {"type": ["string", "number"] if numeric else "string", "description": f"{kind.kind}: {kind.example}"}
+    types = ["string", *(["number"] if numeric else []), *(["boolean"] if kind.is_boolean else [])]
+    return {"type": types if types[1:] else "string", "description": f"{kind.kind}: {kind.example}"}
 
 
 def _accepts(kind: type[Field], value: object) -> bool:

@@ -11,7 +11,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
 
-from sundog.config import exposed_secrets, group_checks, implied_needs, replicas, schema, size_limits
+from sundog.config import exposed_secrets, group_checks, host_review, implied_needs, replicas, schema, size_limits
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE, resolve_file, shadowed_files
 from sundog.config.model import Cluster, Group, Recovery, Resource, Steps, Timing
@@ -66,7 +66,9 @@ def parse(text: str, *, name: str, types: Mapping[str, type], files: Mapping[str
     return require_valid(validate(text, name=name, types=types, fetch=fetch, in_force=True))
 
 
-def validate_file(path: str, types: Mapping[str, type], in_force: bool = False) -> ValidationResult:
+def validate_file(
+    path: str, types: Mapping[str, type], in_force: bool = False, asks_host: bool = False
+) -> ValidationResult:
     """Validate the file at `path`. A missing or invalid file is reported in the result, and never raises."""
     try:
         text = read_text_file(Path(path))
@@ -76,7 +78,7 @@ def validate_file(path: str, types: Mapping[str, type], in_force: bool = False) 
     def fetch(file: str) -> str:
         return read_referenced_file(str(Path(path).parent), file)
 
-    result = validate(text, name=path, types=types, fetch=fetch, in_force=in_force)
+    result = validate(text, name=path, types=types, fetch=fetch, in_force=in_force, asks_host=asks_host)
     directory = str(Path(path).parent)
     shadowed = shadowed_files(directory, result.cluster.files) if result.cluster else ()
     return result._replace(
@@ -95,12 +97,19 @@ def validate_file(path: str, types: Mapping[str, type], in_force: bool = False) 
 
 
 def validate(
-    text: str, *, name: str, types: Mapping[str, type], fetch: group_checks.Fetch, in_force: bool = False
+    text: str,
+    *,
+    name: str,
+    types: Mapping[str, type],
+    fetch: group_checks.Fetch,
+    in_force: bool = False,
+    asks_host: bool = False,
 ) -> ValidationResult:
     """Validate `text`, and build the model if there is no error.
 
     `fetch` returns the contents of a referenced file, or raises BadValue. Set `in_force` for the active configuration:
-    settings that only earlier versions accepted are then warnings instead of errors.
+    settings that only earlier versions accepted are then warnings instead of errors. `asks_host` adds the
+    checks of config/host_review.py.
     """
     shape = schema.cluster_shape(types)
     report = ProblemCollector(name, lru_cache(None)(lambda: schema.key_locations(shape)), in_force)
@@ -138,7 +147,11 @@ def validate(
     problems = tuple(sorted(dict.fromkeys(report.problems), key=lambda problem: problem.mark))
     if top is None or report.failed:
         return ValidationResult(None, problems)
-    return ValidationResult(build_cluster(top, types, text, files), problems)
+    cluster = build_cluster(top, types, text, files)
+    if asks_host:
+        report.problems += host_review.review_resources(top, cluster, name)
+        problems = tuple(sorted(dict.fromkeys(report.problems), key=lambda problem: problem.mark))
+    return ValidationResult(None if report.failed else cluster, problems)
 
 
 def with_size_limits(fetch: group_checks.Fetch, source: str, in_force: bool) -> group_checks.Fetch:
@@ -245,7 +258,7 @@ def build_cluster(top: ParsedSection, types: Mapping[str, type], text: str, file
 def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inherited: Steps, timing: Timing) -> Group:
     steps = recovery.build_recovery_policy(spec.record("recovery"), inherited)
     resources = tuple(
-        build_resource(resource, params, types, steps) for resource, params in spec.record("resources").records()
+        build_resource(name, resource, params, types, steps) for resource, params in spec.record("resources").records()
     )
     return Group(
         name,
@@ -258,15 +271,18 @@ def build_group(name: str, spec: ParsedSection, types: Mapping[str, type], inher
     )
 
 
-def build_resource(name: str, params: ParsedSection, types: Mapping[str, type], inherited: Steps) -> Resource:
+def build_resource(
+    group: str, name: str, params: ParsedSection, types: Mapping[str, type], inherited: Steps
+) -> Resource:
     kind = model_value(params.value("type"))
     kept_apart = (*schema.COMMON_RESOURCE_KEYS, *(replicas.SETTINGS if replicas.is_replica(params) else ()))
     type_params = {key: param_value(found.value) for key, found in params.items() if key not in kept_apart}
+    built = types[kind](**type_params)
     return Resource(
         name,
         kind,
         model_value(params.value("needs", ())),
-        types[kind](**type_params),
+        built.complete(group, name) if hasattr(built, "complete") else built,
         recovery.build_check_settings(params),
         recovery.build_recovery_policy(params.record("recovery"), inherited),
     )

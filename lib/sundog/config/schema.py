@@ -9,8 +9,8 @@ the console.
 import typing
 from typing import Annotated, Any, Callable, ClassVar, Mapping, Union
 
-from sundog.config.fields import AbsPath, Address, Duration, Field, Name, Network, Word
-from sundog.config.schema_shapes import Integer, Key, ListOf, Named, Scalar, Section, Shape, Switch, Typed
+from sundog.config.fields import AbsPath, Address, Assignment, Duration, Field, Name, Network, Word
+from sundog.config.schema_shapes import Assignments, Integer, Key, ListOf, Named, Scalar, Section, Shape, Switch, Typed
 from sundog.config.sections import (
     alerts,
     cluster_links,
@@ -167,6 +167,8 @@ def shape_for_annotation(hint: Any, where: str) -> Shape:
     if origin is Union and len(args) == 2 and args[1] is type(None):
         return shape_for_annotation(args[0], where)
     if origin is tuple and len(args) == 2 and args[1] is Ellipsis:
+        if isinstance(args[0], type) and issubclass(args[0], Assignment):
+            return Assignments(Scalar(args[0].value_type), names=args[0].name_type, kind=args[0])
         return ListOf(shape_for_annotation(args[0], where))
     if isinstance(hint, type) and hint is not bool and issubclass(hint, int):
         return Integer(*getattr(hint, "bounds", ()))

@@ -9,7 +9,7 @@ from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Seque
 
 from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
-from sundog.config.fields import BadValue, Field, Name, quoted
+from sundog.config.fields import Assignment, BadValue, Field, Name, quoted
 from sundog.config.validation_errors import ERROR, WARNING, Problem, SourcePosition
 from sundog.errors import SundogError
 
@@ -283,6 +283,20 @@ class Named:
             if value is not None:
                 record[key] = LocatedValue(value, mark_of(child), key_mark)
         return record
+
+
+@dataclass(frozen=True)
+class Assignments(Named):
+    """A mapping that is read like a list of `Assignment`. It is sorted, because its order has no meaning."""
+
+    kind: type[Assignment] = Assignment
+
+    def read(self, node: Node, report: ProblemCollector, path: str) -> Any:
+        record = super().read(node, report, path)
+        if record is None:
+            return None
+        entries = sorted(record.items(), key=lambda entry: entry[0])
+        return tuple(LocatedValue(self.kind(f"{name}={found.value}"), found.key, found.key) for name, found in entries)
 
 
 @dataclass(frozen=True)

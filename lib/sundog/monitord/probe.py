@@ -69,6 +69,7 @@ class CheckHost(Host):
         self._cache = cache
         self._after = order.after
         self.check_timeout_s = order.spec.within_s
+        self.check_interval_s = order.spec.every_s
         self.newest = order.after
         self.timed_out = False
 

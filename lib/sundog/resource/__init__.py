@@ -49,6 +49,9 @@ The other optional hooks take part in starting, stopping and cleaning up:
 * `stopped_within_s(params)`: the longest time that a successful stop takes.
 * `in_smf(params)`: extra properties of the SMF instance, as {"GROUP TYPE": {"PROPERTY": "TYPE: VALUE"}}.
 
+`Params` may have two methods. `complete(group, resource)` returns the parameters with the defaults that depend on these
+names. `review()` returns what `sundog check` finds by asking this host (config/host_review.py).
+
 Every function may raise SundogError. The traits that a type may set are listed below, with their defaults.
 """
 

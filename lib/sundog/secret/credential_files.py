@@ -3,6 +3,7 @@
 from dataclasses import fields, is_dataclass
 from typing import Any, Iterator, Mapping, Optional
 
+from sundog.config.fields import Assignment
 from sundog.config.install import DIRECTORY
 from sundog.config.model import Cluster, Monitor
 from sundog.errors import ConfigProblem
@@ -15,7 +16,7 @@ def walk_settings(value: Any, key: str = "", zone: str = "") -> Iterator[tuple[s
     The zone is the one in which a monitor runs, or "".
     """
     if isinstance(value, str):
-        yield key, value, zone
+        yield key, value.value if isinstance(value, Assignment) else value, zone
     elif is_dataclass(value) or hasattr(value, "_fields"):
         zone = value.zone if isinstance(value, Monitor) else zone
         for name in [item.name for item in fields(value)] if is_dataclass(value) else value._fields:

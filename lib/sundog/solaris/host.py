@@ -17,13 +17,15 @@ class Host:
 
     `fmri` is the SMF instance of the resource in question, if the caller has set it. `stretch` is the timeout
     multiplier, which `run` applies by itself. `variables` are those that the coordinator gives to an operator's
-    commands. `check_timeout_s` is the timeout of one health check.
+    commands. `check_timeout_s` is the timeout of one health check, and `check_interval_s` the interval of a
+    recurring one.
     """
 
     fmri = ""
     stretch = 1.0
     variables: Mapping[str, str] = {}
     check_timeout_s = 30.0
+    check_interval_s = 0.0
 
     def __init__(self, run: Run = run) -> None:
         self.run = run

@@ -70,7 +70,7 @@ def of_this_host() -> dict[str, Any]:
     return {"lacks": host.lacks, "warnings": [*map(str, reading.problems), *host.warnings], "text": host.summary}
 
 
-def read_configuration(file: str) -> ValidationResult:
+def read_configuration(file: str, asks_host: bool = False) -> ValidationResult:
     from sundog.resource import parameters
 
-    return validate_file(file, parameters())
+    return validate_file(file, parameters(), asks_host=asks_host)

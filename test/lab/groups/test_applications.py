@@ -1,6 +1,7 @@
 """PostgreSQL, MariaDB, Apache and nginx from Debian in one group, through a switchover, a hang and a power cut.
 
-All four run in the global zone. A second PostgreSQL and a second nginx run in a zone of the group.
+All four run in the global zone. A second PostgreSQL and a second nginx run in a zone of the group. Some OCF resource
+agents run beside them.
 """
 
 import shutil
@@ -27,6 +28,24 @@ APPLICATIONS = {
     "zonepg": "type: postgresql, data: /opt/pg, zone: app",
     "zonenginx": "type: nginx, config: /opt/nginx/nginx.conf, zone: app, user: www-data",
 }
+AGENTS = {
+    "rsyncd": "agent: 'heartbeat:rsyncd', params: {binpath: /usr/bin/rsync, conffile: /shop/ocf/rsyncd.conf}",
+    "dummy": "agent: 'heartbeat:Dummy'",
+    "careless": "agent: /shop/ocf/careless",
+    "stubborn": "agent: /shop/ocf/careless, stop_timeout: 8s, params: {waits: true}",
+    "zonedummy": "agent: 'heartbeat:Dummy', zone: app, secrets: {state: /etc/sundog/state}",
+}
+DUMMY_STATE = "/var/run/resource-agents/Dummy-{}.dummy.state"
+#: An agent whose server ignores SIGTERM. Its stop action either leaves the server behind, or waits for it forever.
+CARELESS_AGENT = """#!/bin/sh
+file=$HA_RSCTMP/$OCF_RESOURCE_INSTANCE
+case $1 in
+meta-data) echo '<resource-agent><parameters><parameter name="waits"/></parameters></resource-agent>' ;;
+start) trap '' TERM; setsid sleep 77777 & echo $! >$file ;;
+monitor) [ -f $file ] || exit 7 ;;
+stop) while [ "$OCF_RESKEY_waits" ] && [ -f $file ] && kill -0 `cat $file`; do sleep 1; done; rm -f $file ;;
+esac
+"""
 #: The pid files on the pool, which survive a power cut.
 PID_FILES = {
     "pg": "/shop/pg/postmaster.pid",
@@ -74,6 +93,10 @@ def write_server_files(top):
         (top / name).write_text(text)
         (top / name).with_name("index.html").write_text("shop")
     shutil.chown(top / "zone/nginx", "www-data")
+    (top / "ocf").mkdir()
+    (top / "ocf/rsyncd.conf").write_text("pid file = /var/run/rsyncd.pid\nlog file = /dev/null\nport = 8873\n")
+    (top / "ocf/careless").write_text(CARELESS_AGENT)
+    (top / "ocf/careless").chmod(0o755)
 
 
 @pytest.fixture
@@ -82,6 +105,7 @@ def site(tmp_path) -> Iterator[Site]:
         "data": "type: zpool, pool: shop",
         "zone": "type: zone, zone: app, config: app.cfg, needs: [data]",
         **{name: f"{keys}, {WATCH}" for name, keys in APPLICATIONS.items()},
+        **{name: f"type: ocf, {keys}" for name, keys in AGENTS.items()},
     }
     file = layout(
         tmp_path,
@@ -97,6 +121,7 @@ def site(tmp_path) -> Iterator[Site]:
     with Lab.up(file) as lab:
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
+            lab.exec(node, ["/bin/sh", "-c", 'umask 77; echo "/var/run/it\'s-secret" >/etc/sundog/state'])
         site = Site(lab, ("n1", "n2"))
         site.asks_each_s = 0.3
         source = lab.path("n1", "/opt/servers")
@@ -108,7 +133,7 @@ def site(tmp_path) -> Iterator[Site]:
             shutil.rmtree(files)
         steps = (
             "zpool create -f -o cachefile=none shop c0t2d0s0",
-            "cd /opt/servers && cp -a pg maria apache nginx /shop",
+            "cd /opt/servers && cp -a pg maria apache nginx ocf /shop",
             "zonecfg -z app -f /etc/sundog/app.cfg && zoneadm -z app install",
             f"cp -a /opt/servers/pg /opt/servers/zone/nginx {ZONE_ROOT}/opt",
             "zoneadm -z app detach && zonecfg -z app delete -F && zpool export shop",
@@ -136,7 +161,8 @@ def sql(site, node, name, statement):
 def until_healthy(site, node):
     def is_healthy():
         checks = site.status(node).get("groups", {}).get(site.group, {}).get("watch", {})
-        return site.owner(node) == node and all(checks.get(name, {}).get("state") == "good" for name in APPLICATIONS)
+        states = {checks.get(name, {}).get("state") for name in (*APPLICATIONS, *AGENTS)}
+        return site.owner(node) == node and states == {"good"}
 
     site.until(f"all servers are healthy on {node}", is_healthy, WITHIN_S)
 
@@ -149,6 +175,8 @@ def assert_serves_and_write(site, node, rows):
     for name, port in {"apache": 8081, "nginx": 8082, "zonenginx": 8083}.items():
         fetch = f'printf "GET /index.html HTTP/1.0\\r\\n\\r\\n" | socat -t 60 - TCP:127.0.0.1:{port},shut-none'
         assert site.sh(node, in_place(name, fetch)).endswith("\nshop")
+    assert site.sh(node, "echo | socat -t 60 - TCP:127.0.0.1:8873").startswith("@RSYNCD")
+    assert "it's-secret" in site.sh(node, "zlogin app ls /var/run/")
 
 
 def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):
@@ -166,7 +194,7 @@ def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):
 
     # The standby compares the user's ID with the one that the owner has recorded.
     def standby_problems():
-        return str(site.control(first).explain(site.group)["candidates"])
+        return site.lab.exec(first, ["sundog", "preflight", "--json"], check=False, timeout=WITHIN_S).stdout
 
     site.sh(second, "cp /etc/passwd /etc/passwd.good && sed -i 's/^postgres:x:[0-9]*/postgres:x:54321/' /etc/passwd")
     site.until("the standby reports the user ID", lambda: "has ID 54321" in standby_problems(), WITHIN_S)
@@ -177,6 +205,15 @@ def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):
     assert f"svcadm disable {HOST_SERVICE}" in check.stdout + check.stderr
     site.sh(second, f"svcadm disable {HOST_SERVICE}")
 
+    # The monitor action of an agent finds a copy that was started by hand.
+    def has_stray():
+        return bool(site.status(first)["groups"][site.group].get("strays"))
+
+    site.sh(second, f"touch {DUMMY_STATE.format(site.group)}")
+    site.until("the standby reports the stray", has_stray, WITHIN_S)
+    site.sh(second, f"rm {DUMMY_STATE.format(site.group)}")
+    site.until("the stray is gone", lambda: not has_stray(), WITHIN_S)
+
     # The zone's own service will start the same database when the zone boots on the other node.
     site.sh(
         first, "sed s,DATA,/opt/pg, /opt/postgresql.xml | zlogin app 'cat >/tmp/pg.xml && svccfg import /tmp/pg.xml'"
@@ -184,8 +221,10 @@ def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):
     site.sh(first, f"zlogin app svccfg -s {HOST_SERVICE} setprop general/enabled = true")
 
     site.until_fit(second, first, WITHIN_S)
+    assert len(site.sh(first, "pgrep -f 'sleep 7777[7]'").split()) == 2
     site.lab.exec(first, ["sundog", "group", "move", site.group, "--node", second], timeout=WITHIN_S)
-    assert site.sh(first, "pgrep -l 'postgres|mariadbd|apache2|nginx'", check=False) == ""
+    assert site.sh(first, "pgrep -l 'postgres|mariadbd|apache2|nginx|rsync'", check=False) == ""
+    assert site.sh(first, "pgrep -f 'sleep 7777[7]'", check=False) == ""
     assert "database system is shut down" in site.sh(first, "cat /var/log/sundog-postgresql-*.log")
     assert "Shutdown complete" in site.sh(first, "cat /var/log/sundog-mysql-*.log")
     until_healthy(site, second)

@@ -49,7 +49,7 @@ def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
     """Load a configuration file. Return it, and the version that it was exported from. Raises ConfigError."""
     from sundog.resource import parameters
 
-    reading = validate_file(file, parameters())
+    reading = validate_file(file, parameters(), asks_host=True)
     if reading.cluster is None:
         session.facts["problems"] = [problem.plain() for problem in reading.problems]
         raise ConfigError(reading.problems)

@@ -62,7 +62,7 @@ class _ProbeHost(Host):
 
     def __init__(self, run: Run, within_s: float) -> None:
         super().__init__(run)
-        self._timeout_s = within_s
+        self.check_timeout_s = within_s
 
     def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
-        return super().run_as(user, argv, timeout_s=min(timeout_s, self._timeout_s))
+        return super().run_as(user, argv, timeout_s=min(timeout_s, self.check_timeout_s))

@@ -1,0 +1,33 @@
+"""Lets resource types compare their parameters with what is installed on this host, for `sundog check`.
+
+A parameter class takes part by defining `review()`, which may run commands. The daemons never do this, because a
+configuration must load in the same way on every node.
+"""
+
+from typing import Iterator, NamedTuple
+
+from sundog.config.fields import Assignment
+from sundog.config.group_checks import values_of_resource
+from sundog.config.model import Cluster
+from sundog.config.schema_shapes import ParsedSection
+from sundog.config.validation_errors import ERROR, Problem
+
+
+class ReviewFinding(NamedTuple):
+    """A problem with a resource. `name` is that of the `Assignment` at fault, or ""."""
+
+    name: str
+    what: str
+    remedy: str
+    severity: str = ERROR
+
+
+def review_resources(top: ParsedSection, cluster: Cluster, file: str) -> Iterator[Problem]:
+    for group in cluster.groups.values():
+        for resource in (resource for resource in group.resources if hasattr(resource.params, "review")):
+            section = top.record("groups").record(group.name).record("resources").record(resource.name)
+            values = values_of_resource(group.name, resource.name, section)
+            marks = {value.word.name: value.mark for value in values if isinstance(value.word, Assignment)}
+            for finding in resource.params.review():
+                text = f"{group.name}.{resource.name}: {finding.what}"
+                yield Problem(finding.severity, file, marks.get(finding.name, section.mark), text, finding.remedy)

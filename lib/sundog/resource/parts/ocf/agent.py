@@ -1,0 +1,141 @@
+"""Runs one action of an OCF resource agent with its environment, in the global zone or in a zone."""
+
+import os
+import posixpath
+import re
+import shlex
+from functools import partial
+from typing import Any, Mapping, Optional, Sequence
+
+from sundog.config.ocf_fields import OCF_ROOT
+from sundog.resource.parts.ocf.exit_codes import ActionResult, OcfCode
+from sundog.system.run import CommandFailed, CommandResult, run, spawn
+from sundog.text import clean
+
+#: Agents keep their state in these directories, and rely on a boot to empty them. Their built-in ones may be elsewhere.
+VOLATILE_DIRECTORY = "/var/run"
+STATE_SUBDIRECTORY = "resource-agents"
+LOG_DIRECTORY = "/var/log"
+#: Most agents are written for the GNU tools.
+PATH = "/usr/gnu/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/ooce/bin:/opt/local/sbin:/opt/local/bin:/usr/local/bin"
+EXIT_REASON_PREFIX = "ocf-exit-reason:"
+MAX_REASON_LENGTH = 200
+MAX_OUTPUT_BYTES = 1_000_000
+_LOG_HEADER = "sundog: action"
+_ERROR_MESSAGE = re.compile(r"(?:ERROR|CRIT): *(\S.*)")
+_STANDARD_PATH = re.compile(r"(.+)/resource\.d/([^/]+)/[^/]+")
+
+# The operands of these scripts are the agent, the action and the log file.
+_REQUIRE_AGENT = (
+    f'[ -f "$1" ] && [ -x "$1" ] || {{ echo "{EXIT_REASON_PREFIX}there is no executable $1" >&2; '
+    f"exit {OcfCode.ERR_INSTALLED.value}; }}; cd /; umask 22; "
+)
+_PREPARE = _REQUIRE_AGENT + '[ -d "$HA_RSCTMP" ] || mkdir -p -m 1755 "$HA_RSCTMP"; '
+_RUN = 'exec "$1" "$2"'
+#: A server may inherit the agent's output, and a pipe would kill it later. A log that cannot be written is left out.
+_RUN_LOGGED = (
+    f'(umask 77; echo "{_LOG_HEADER} $2 at `date`" >>"$3") 2>/dev/null || {_RUN}; '
+    '"$1" "$2" >>"$3" 2>&1; s=$?; tail -40 "$3" >&2; [ $s -lt 256 ] || s="$((s % 128 + 128))"; exit $s'
+)
+_SCRIPTS = {
+    "meta-data": _REQUIRE_AGENT + '"$1" "$2" | sed 20000q',
+    "start": _PREPARE + _RUN_LOGGED,
+    "stop": _PREPARE + _RUN_LOGGED,
+}
+
+
+class OcfAgent:
+    """The agent of one resource. Methods raise SundogError if the agent's shell or a secret is not available."""
+
+    def __init__(self, params: Any) -> None:
+        self.params = params
+        self.name = str(params.agent)
+        self.path: str = params.agent.identity
+        location = _STANDARD_PATH.fullmatch(self.path)
+        self.root, self.provider = location.groups() if location else (OCF_ROOT, "local")
+        self.zone: str = params.zone or ""
+        self.instance: str = params.instance or posixpath.basename(self.path)
+        self.log_file = f"{LOG_DIRECTORY}/sundog-ocf-{self.instance}.log"
+
+    @property
+    def where(self) -> str:
+        return f"in zone {self.zone}" if self.zone else "on this host"
+
+    def call(self, action: str, timeout_s: float, interval_s: float = 0.0, depth: int = 0) -> ActionResult:
+        """Run an action. A monitor action without an interval is a probe, which expects a stopped resource."""
+        secrets = self._read_secrets() if action != "meta-data" else {}
+        values = {parameter.name: parameter.value for parameter in self.params.params or ()}
+        keys = {
+            **(values if action != "meta-data" else {}),
+            **secrets,
+            "CRM_meta_name": action,
+            "CRM_meta_timeout": str(round(timeout_s * 1000)),
+            "CRM_meta_interval": str(round(interval_s * 1000)),
+            "CRM_meta_on_node": os.uname().nodename.split(".")[0],
+            "CRM_meta_globally_unique": "false",
+        }
+        environment = {
+            **self._standard_variables(),
+            "OCF_CHECK_LEVEL": str(depth),
+            **{f"OCF_RESKEY_{name}": value for name, value in keys.items()},
+        }
+        argv = ["/bin/sh", "-c", _SCRIPTS.get(action, _PREPARE + _RUN), "sh", self.path, action, self.log_file]
+        # With a limit, only the beginning of the output is kept. The other actions limit their output themselves.
+        limit = None if action in _SCRIPTS else MAX_OUTPUT_BYTES
+        if self.zone:
+            result = self._run_in_zone(argv, environment, timeout_s, limit)
+        else:
+            start = partial(spawn, environment=environment)
+            result = run(argv, timeout_s=timeout_s, start=start, most=limit)
+        reason = clean(find_exit_reason(result), MAX_REASON_LENGTH, secrets.values())
+        return ActionResult(self.name, action, None if result.timed_out else result.rc, reason, result.out, timeout_s)
+
+    def _standard_variables(self) -> dict[str, str]:
+        return {
+            "PATH": PATH,
+            "LC_ALL": "C",
+            "OCF_ROOT": self.root,
+            "OCF_RA_VERSION_MAJOR": "1",
+            "OCF_RA_VERSION_MINOR": "1",
+            "OCF_RESOURCE_INSTANCE": self.instance,
+            "OCF_RESOURCE_PROVIDER": self.provider,
+            "OCF_RESOURCE_TYPE": posixpath.basename(self.path),
+            "OCF_EXIT_REASON_PREFIX": EXIT_REASON_PREFIX,
+            "HA_VARRUN": VOLATILE_DIRECTORY,
+            "HA_RSCTMP": f"{VOLATILE_DIRECTORY}/{STATE_SUBDIRECTORY}",
+            "HA_LOGFACILITY": "none",
+            "HA_debug": "0",
+        }
+
+    def _read_secrets(self) -> dict[str, str]:
+        if not self.params.secrets:
+            return {}
+        from sundog.net.key_files import read_password
+
+        return {secret.name: read_password(secret.value) for secret in self.params.secrets}
+
+    def _run_in_zone(
+        self, argv: Sequence[str], environment: Mapping[str, str], timeout_s: float, limit: Optional[int]
+    ) -> CommandResult:
+        """The variables travel on the standard input, because ps(1) would show a secret in the arguments."""
+        from sundog.monitor.parts import zone_shell
+
+        zlogin, zone, line = zone_shell.build_command(self.zone, "", argv, timeout_s)
+        # No shell can set a variable with a dash in its name.
+        exports = [f"export {name}={shlex.quote(value)}\n" for name, value in environment.items() if "-" not in name]
+        command = [zlogin, "-S", zone, f'eval "$(cat)" && {line}']
+        result = run(command, timeout_s=timeout_s, input="".join(exports), most=limit)
+        if result.rc == 1 and result.err.startswith("zlogin:"):
+            raise CommandFailed(result._replace(argv=(zlogin, zone, self.path)), "zoneadm list -cv")
+        return zone_shell.decode_result(result, timeout_s)
+
+
+def find_exit_reason(result: CommandResult) -> str:
+    """Return the last exit reason. Many agents give none, so an error message or the last line may replace it."""
+    if result.flooded:
+        return "it prints too much output"
+    _, header, text = result.err.rpartition(_LOG_HEADER)
+    lines = [line for line in text.splitlines()[1 if header else 0 :] if line.strip()]
+    reasons = [line.partition(EXIT_REASON_PREFIX)[2] for line in lines if EXIT_REASON_PREFIX in line]
+    errors = [match[1] for match in map(_ERROR_MESSAGE.search, lines) if match]
+    return (reasons or errors or lines or [""])[-1]
