@@ -2,9 +2,13 @@
 
 Both ends prove that they have the cluster key, so a request runs with root's rights on the other node. The sending host
 must check the user's rights. A request is sent at most once. The server side is daemon/rpc/peer_relay.py.
+
+The server greets before each request. Requests come in bursts, so a connection stays open for a few seconds after a
+reply. The client asks for a new greeting before it uses the connection again, so no request is lost in a dead one.
 """
 
 import asyncio
+import contextlib
 import hashlib
 import json
 import os
@@ -28,6 +32,9 @@ MAX_TIMEOUT_S = 25 * 3600.0
 _NEXT_LINK_S = 0.25
 #: Keeps a dead host from using up the whole timeout of a long operation.
 _CONNECT_TIMEOUT_S = 10.0
+#: How long a client keeps an unused connection, and how many it keeps for each node.
+IDLE_S = 5.0
+_MAX_IDLE = 2
 
 T = TypeVar("T")
 Opened = tuple[node_tls.TlsStream, asyncio.StreamWriter]
@@ -47,6 +54,41 @@ class PeerTooOld(Unreachable):
     code = "older-version"
 
 
+class IdleConnections:
+    """The authenticated connections to one node that carry no request at present."""
+
+    def __init__(self) -> None:
+        self._by_timer: "dict[asyncio.Future[None], Opened]" = {}
+
+    def keep(self, connection: Opened) -> None:
+        if len(self._by_timer) >= _MAX_IDLE:
+            connection[1].close()
+            return
+        # The end of the event loop cancels a task, unlike a timer handle, and that closes the connection too.
+        timer = asyncio.ensure_future(asyncio.sleep(IDLE_S))
+        timer.add_done_callback(self._expire)
+        self._by_timer[timer] = connection
+
+    def _expire(self, timer: "asyncio.Future[None]") -> None:
+        if timer in self._by_timer:
+            self._by_timer.pop(timer)[1].close()
+
+    async def take(self) -> Optional[Opened]:
+        """Return a connection on which the node has just greeted again, or None. Earlier versions have closed it."""
+        if not self._by_timer:
+            return None
+        timer, (stream, writer) = self._by_timer.popitem()
+        timer.cancel()
+        is_greeted = False
+        try:
+            with contextlib.suppress(*CONNECTION_ERRORS):
+                is_greeted = await asyncio.wait_for(_as_task(_ask_for_greeting(stream)), _NEXT_LINK_S)
+        finally:
+            if not is_greeted:
+                writer.close()
+        return (stream, writer) if is_greeted else None
+
+
 class PeerClient:
     """Sends requests to the nodes other than `name`. `members` returns the nodes that the ledger lists as joined."""
 
@@ -61,6 +103,7 @@ class PeerClient:
         self.name = name
         self._key = key
         self._members = members
+        self._idle: dict[tuple[object, ...], IdleConnections] = {}  # by event loop and addresses of the node
 
     def others(self) -> list[str]:
         return [node for node in self.cluster().nodes if node != self.name]
@@ -122,7 +165,8 @@ class PeerClient:
             raise Unreachable(f"there is no node {node}", "sundog status lists the nodes")
         own = heartbeat_links.lan_endpoints(cluster, self.name) if self.name in cluster.nodes else cluster.links
         addresses = [endpoint for link, endpoint in heartbeat_links.lan_endpoints(cluster, node).items() if link in own]
-        return await exchange(node, addresses, self._key, request, within_s)
+        idle = self._idle.setdefault((asyncio.get_running_loop(), *addresses), IdleConnections())
+        return await exchange(node, addresses, self._key, request, within_s, idle)
 
 
 def load_peer_client(path: str = CLUSTER_FILE) -> PeerClient:
@@ -141,17 +185,34 @@ def load_peer_client(path: str = CLUSTER_FILE) -> PeerClient:
 
 
 async def exchange(
-    peer_name: str, addresses: list[tuple[str, int]], key: bytes, request: Mapping[str, Any], within_s: float
+    peer_name: str,
+    addresses: list[tuple[str, int]],
+    key: bytes,
+    request: Mapping[str, Any],
+    within_s: float,
+    idle: Optional[IdleConnections] = None,
 ) -> Answer:
-    """Send one request to the first of `addresses` that proves the key. Raises `Unreachable`."""
+    """Send one request over a connection of `idle`, or else to the first of `addresses` that proves the key.
+
+    Raises `Unreachable`.
+    """
 
     async def send_and_receive() -> Answer:
-        stream, writer = await asyncio.wait_for(_as_task(_connect_first(peer_name, addresses, key)), _CONNECT_TIMEOUT_S)
+        connection = await idle.take() if idle else None
+        if connection is None:
+            connection = await asyncio.wait_for(_as_task(_connect_first(peer_name, addresses, key)), _CONNECT_TIMEOUT_S)
+        stream, writer = connection
         try:
             await write(stream, request)
-            return await read(stream)
-        finally:
+            reply = await read(stream)
+        except BaseException:
             writer.close()
+            raise
+        if idle:
+            idle.keep(connection)
+        else:
+            writer.close()
+        return reply
 
     try:
         return await asyncio.wait_for(_as_task(send_and_receive()), min(within_s, MAX_TIMEOUT_S))
@@ -224,6 +285,19 @@ async def _open(peer_name: str, address: str, port: int, key: bytes) -> Opened:
     except BaseException:
         writer.close()
         raise
+
+
+async def _ask_for_greeting(stream: node_tls.TlsStream) -> bool:
+    await write(stream, {})
+    return bool(await read(stream))
+
+
+async def await_next_request(stream: node_tls.TlsStream) -> bool:
+    """Wait on the server side after a reply. Return whether the client has asked for a new greeting."""
+    try:
+        return await asyncio.wait_for(_as_task(read(stream)), 2 * IDLE_S) == {}
+    except CONNECTION_ERRORS:
+        return False
 
 
 async def write(stream: node_tls.TlsStream, message: Mapping[str, Any]) -> None:

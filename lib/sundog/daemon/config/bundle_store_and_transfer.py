@@ -25,7 +25,7 @@ from sundog.errors import SundogError
 from sundog.net.tcp import node_tls
 from sundog.net.tcp.certificate import TemporaryCertificate, create_certificate
 from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
-from sundog.peer_requests import REQUEST
+from sundog.peer_requests import REQUEST, await_next_request
 
 _MAX_BUNDLE_BYTES = MAX_MESSAGE_BYTES
 _TIMEOUT_S = 5.0
@@ -156,7 +156,8 @@ class BundleServer:
         self._addresses: list[tuple[str, int]] = []
         self._bind_retries = TaskSet(loop, "listening for configuration requests")
         self._limiter = HandshakeLimiter()
-        self.requests: Optional[Callable[[node_tls.TlsStream], Awaitable[None]]] = (
+        self._is_closed = False
+        self.requests: Optional[Callable[[node_tls.TlsStream], Awaitable[bool]]] = (
             None  # serves sundog/peer_requests.py
         )
 
@@ -183,6 +184,7 @@ class BundleServer:
             await asyncio.sleep(_BIND_RETRY_S)
 
     async def close(self) -> None:
+        self._is_closed = True
         self._bind_retries.cancel()
         if self._certificate is not None:
             self._certificate.cancel()
@@ -196,7 +198,7 @@ class BundleServer:
         try:
             digest, stream = await self._limiter.authenticate(peer_address(writer), self._read_request(reader, writer))
             if digest == REQUEST and stream is not None and self.requests is not None:
-                await self.requests(stream)
+                await self._serve_requests(stream)
             else:
                 await self._send_bundle(digest, stream.write if stream else _cleartext_writer(writer))
         except asyncio.CancelledError:
@@ -206,6 +208,12 @@ class BundleServer:
             pass
         finally:
             writer.close()
+
+    async def _serve_requests(self, stream: node_tls.TlsStream) -> None:
+        """Serve control requests for as long as the client uses the connection."""
+        while self.requests is not None and await self.requests(stream):
+            if not await await_next_request(stream) or self._is_closed:
+                return
 
     async def _read_request(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter

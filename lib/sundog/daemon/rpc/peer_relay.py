@@ -21,8 +21,8 @@ class PeerRelay:
         self._path = path
         self._active_requests = 0
 
-    async def serve(self, connection: TlsStream) -> None:
-        """Serve one request of a node that has proved that it has the cluster key."""
+    async def serve(self, connection: TlsStream) -> bool:
+        """Serve one request of a node that has proved that it has the cluster key. Return whether it got its reply."""
         self._active_requests += 1
         try:
             with contextlib.suppress(
@@ -37,6 +37,8 @@ class PeerRelay:
                     else await asyncio.wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)
                 )
                 await asyncio.wait_for(peer_requests.write(connection, reply), _TRANSFER_TIMEOUT_S)
+                return True
+            return False
         finally:
             self._active_requests -= 1
 
