@@ -1,10 +1,12 @@
 """`sundog init`: creates a cluster on its first node."""
 
 import sys
+from dataclasses import asdict
 from typing import Optional, Sequence
 
 import click
 
+from sundog.cli.parts import replicated_pair
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.config.fields import BadValue, Name, RawPartition
 from sundog.config.validation_errors import RISK
@@ -60,20 +62,46 @@ def parse_cluster_name(value: str) -> str:
     metavar="DEVICE",
     help="A blank raw partition that all nodes can reach, to use as the quorum disk.",
 )
+@click.option("--witness", metavar="ADDRESS", help="A third host that runs a witness, in place of a quorum disk.")
+@click.option("--replicate", metavar="DATASET", help="A dataset of this host to replicate to the standby.")
+@click.option("--standby", metavar="HOST", help="With --replicate: the name of the second host.")
+@click.option(
+    "--standby-address",
+    "standby_addresses",
+    multiple=True,
+    metavar="ADDRESS",
+    help="With --replicate: an address of the second host. Repeat it for each heartbeat network.",
+)
 @json_option
 @pass_session
-def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_disk: Optional[str]) -> None:
+def command(
+    session: Session,
+    name: Optional[str],
+    links: tuple[str, ...],
+    vote_disk: Optional[str],
+    witness: Optional[str],
+    replicate: Optional[str],
+    standby: Optional[str],
+    standby_addresses: tuple[str, ...],
+) -> None:
     """Create a new cluster with this host as its first node.
 
     The command writes the cluster key and a commented /etc/sundog/cluster.yaml. It detects this host's addresses,
     networks and management controller, and possible quorum disks. At a terminal it asks for settings that no option
     gives. It overwrites no file, and starts nothing.
 
+    For two hosts without a shared disk, it also writes the second node, a witness, and a group that replicates a
+    dataset. The second host then gets the files with 'sundog join', as usual.
+
     \b
     Examples:
       sundog init
       sundog init --name shop --link 10.0.0.0/24 --link 192.168.7.0/24 --json
+      sundog init --name shop --link 10.0.0.0/24 --replicate tank/shop \\
+        --standby n2 --standby-address 10.0.0.2 --witness 10.0.0.9
     """
+    if witness is not None and vote_disk not in (None, "-"):
+        raise click.UsageError("a new cluster takes one tie-breaker: --vote-disk or --witness")
     require_global_zone()
     PLACES.check_not_in_cluster(session.control)
     is_interactive = not session.json and is_terminal()
@@ -92,12 +120,17 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
         run
     )  # must run first: on illumos no command starts while a thread waits for a disk
     candidates = host_discovery.find_quorum_disk_candidates()
-    disk = (
-        ask_for_disk(candidates)
-        if vote_disk is None and is_interactive and candidates
-        else (vote_disk or "-").strip("-")
+    is_pair = replicate is not None or standby is not None or bool(standby_addresses)
+    disk = (vote_disk or "-").strip("-")
+    if is_interactive and not is_pair and vote_disk is None:
+        disk = ask_for_disk(candidates) if candidates and witness is None else ""
+        is_pair = not disk and click.confirm(replicated_pair.OFFER)
+    settings = replicated_pair.PairSettings(node, selected, is_interactive)
+    pair = settings.choose_pair(replicate, standby, standby_addresses) if is_pair else None
+    witness_address = settings.choose_witness(witness, pair) if witness is not None or (pair and not disk) else ""
+    draft = InitialConfig(
+        cluster, node, selected, PLACES.key, disk, tuple(candidates), controller, witness_address, pair
     )
-    draft = InitialConfig(cluster, node, selected, PLACES.key, disk, tuple(candidates), controller)
     reading, new_key = init_cluster(draft, PLACES)
     session.record_change()
     addresses = [candidate.address for candidate in selected]
@@ -107,7 +140,7 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
                 f"{PLACES.key}: {'created' if new_key else 'already exists, and is used as the cluster key'}",
                 f"{PLACES.file}: cluster {cluster}, node {node} at {', '.join(addresses)}",
                 *(str(problem) for problem in reading.problems if problem.severity == RISK),
-                f"next: '{start_command()}' starts Sundog on this host,\n      'sundog invite' adds another node",
+                describe_next_steps(draft),
             )
         ),
         {
@@ -121,9 +154,21 @@ def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_
             "vote_disk": disk or None,
             "vote_candidates": candidates,
             "controller": draft.controller or None,
+            "witness": draft.witness or None,
+            "replica": None if pair is None else {"group": draft.replicated_group, **asdict(pair)},
             "problems": [problem.plain() for problem in reading.problems],
         },
     )
+
+
+def describe_next_steps(draft: InitialConfig) -> str:
+    steps = replicated_pair.preparation_steps(draft)
+    if not steps:
+        return f"next: '{start_command()}' starts Sundog on this host,\n      'sundog invite' adds another node"
+    if draft.pair is None:
+        steps.append("run 'sundog invite' to add another node")
+    steps.append(f"run '{start_command()}' on each node")
+    return "\n".join(("next:", *(f"  {number}. {step}" for number, step in enumerate(steps, 1))))
 
 
 def choose_networks(

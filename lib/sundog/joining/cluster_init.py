@@ -26,7 +26,7 @@ def init_cluster(draft: InitialConfig, places: NodePaths) -> tuple[ValidationRes
     if draft.vote_disk:
         from sundog.quorum.disk.init_disk import require_usable
 
-        require_usable(draft.vote_disk, draft.cluster, (draft.node,), base64.b64decode(key.split()[0]))
+        require_usable(draft.vote_disk, draft.cluster, tuple(reading.cluster.nodes), base64.b64decode(key.split()[0]))
     staged = StagedInstall(draft.key_file, key, text, {}, places.etc)
     staged.commit()
     return reading, is_new_key

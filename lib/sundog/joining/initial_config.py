@@ -1,11 +1,22 @@
-"""Generates the first cluster.yaml of a one-node cluster, with comments that explain the next steps."""
+"""Generates the first cluster.yaml of a cluster, with comments that explain the next steps."""
 
 from dataclasses import dataclass
-from typing import Sequence
+from typing import Optional, Sequence
 
+from sundog.config.fields import Name
 from sundog.joining.host_discovery import HostAddress
 
 KEY_FILE = "/etc/sundog/key"
+WITNESS_NAME = "w1"
+
+
+@dataclass(frozen=True)
+class ReplicatedPair:
+    """A dataset of this host, and the second node, to which it is replicated."""
+
+    dataset: str
+    standby: str
+    addresses: tuple[str, ...]  # the standby's, one in each heartbeat network
 
 
 @dataclass(frozen=True)
@@ -19,6 +30,14 @@ class InitialConfig:
     vote_disk: str = ""  # "" if there is no quorum disk yet
     candidates: tuple[str, ...] = ()  # partitions that could be a quorum disk
     controller: str = ""  # the address of the host's BMC
+    witness: str = ""  # its address; "" without one
+    pair: Optional[ReplicatedPair] = None
+
+    @property
+    def replicated_group(self) -> str:
+        """The name of the pair's group: the last part of the dataset's name if that is valid, else the cluster's."""
+        last = self.pair.dataset.rpartition("/")[2] if self.pair else ""
+        return last if last and not Name.objection(last) else self.cluster
 
     def text(self) -> str:
         return "\n".join(
@@ -30,18 +49,26 @@ class InitialConfig:
             f"# Cluster {self.cluster}. This file is the same on every node. To change it, edit a copy on any node:",
             "#   sundog check COPY && sundog apply COPY",
             "",
-            f"cluster: {self.cluster}",
+            f"cluster: {_quote_name(self.cluster)}",
             _with_comment(f"key_file: {self.key_file}", "the cluster key: on every node, readable only by root"),
             _with_comment("timing: {timeout: 2s}", "the groups of a node that is silent for this long fail over"),
         )
 
     def _nodes(self) -> Sequence[str]:
         addresses = ", ".join(seat.address for seat in self.seats)
+        standby = []
+        if self.pair is not None:
+            standby.append(
+                f"  {_quote_name(self.pair.standby)}: {{addresses: [{_quote_ipv6(', '.join(self.pair.addresses))}]}}"
+            )
         return (
             "",
             "# 'sundog invite' adds more nodes and lists them here.",
             "nodes:",
-            _with_comment(f"  {self.node}: {{addresses: [{_quote_ipv6(addresses)}]}}", bmc_comment(self.controller)),
+            _with_comment(
+                f"  {_quote_name(self.node)}: {{addresses: [{_quote_ipv6(addresses)}]}}", bmc_comment(self.controller)
+            ),
+            *standby,
         )
 
     def _links(self) -> Sequence[str]:
@@ -68,6 +95,9 @@ class InitialConfig:
         )
         if self.vote_disk:
             return (*introduction, "quorum:", "  holders:", f"    disk1: {{type: disk, device: {self.vote_disk}}}")
+        if self.witness:
+            witness = f"    {WITNESS_NAME}: {{type: witness, address: {_quote_ipv6(self.witness)}}}"
+            return (*introduction, "quorum:", "  holders:", witness)
         blank = (
             (f"# Blank partitions, usable if the other nodes reach them too: {', '.join(self.candidates)}",)
             if self.candidates
@@ -90,15 +120,27 @@ class InitialConfig:
         )
 
     def _groups(self) -> Sequence[str]:
+        introduction = ("", "# Groups: sets of resources that run on one node and fail over together.")
+        address = f"      ip:   {{type: floating-ip, address: {_example_address(self.seats[0])}, needs: [data]}}"
+        if self.pair is not None:
+            return (
+                *introduction,
+                "# A zfs-replica is copied to the other node every second; max_loss bounds what a failover may lose.",
+                "groups:",
+                f"  {_quote_name(self.replicated_group)}:",
+                f"    nodes: [{_quote_name(self.node)}, {_quote_name(self.pair.standby)}]",
+                "    resources:",
+                f'      data: {{type: zfs-replica, dataset: "{self.pair.dataset}"}}',
+                f"#{address}",
+            )
         return (
-            "",
-            "# Groups: sets of resources that run on one node and fail over together.",
+            *introduction,
             "#groups:",
             "#  web:",
             f"#    nodes: [{self.node}]",
             "#    resources:",
             "#      data: {type: zpool, pool: tank}",
-            f"#      ip:   {{type: floating-ip, address: {_example_address(self.seats[0])}, needs: [data]}}",
+            f"#{address}",
         )
 
 
@@ -109,6 +151,11 @@ def bmc_comment(controller: str) -> str:
 
 def _with_comment(line: str, remark: str) -> str:
     return f"{line:<44}  # {remark}" if remark else line
+
+
+def _quote_name(name: str) -> str:
+    """Quote a name that YAML would not read as text."""
+    return f'"{name}"' if name.lower() in ("yes", "no", "on", "off", "true", "false", "null") else name
 
 
 def _quote_ipv6(text: str) -> str:

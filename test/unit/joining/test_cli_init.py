@@ -6,6 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
+import yaml
 from click.testing import CliRunner
 
 from sundog.cli import init
@@ -13,6 +14,7 @@ from sundog.cli.main import run, sundog
 from sundog.config.load import validate_file
 from sundog.control.client import START_COMMAND
 from sundog.joining import host_discovery
+from sundog.joining.admission import JoiningHost, KnownNodes, choose_addresses
 from sundog.joining.host_discovery import HostAddress
 from sundog.joining.initial_config import InitialConfig
 from sundog.joining.node_paths import NodePaths
@@ -97,6 +99,8 @@ def test_result_is_printed_as_json(tmp_path: Path, places: NodePaths, capsys: py
         "vote_disk": disk,
         "vote_candidates": [disk],
         "controller": "10.9.0.1",
+        "witness": None,
+        "replica": None,
         "problems": [],
     }
     cluster = validate_file(places.file, parameters()).cluster
@@ -244,3 +248,70 @@ def test_blank_partitions_of_disks_without_a_pool_are_quorum_disk_candidates(
         (folder / name).write_bytes(text)
     monkeypatch.setattr(host_discovery, "RAW_DISKS", str(folder))
     assert host_discovery.find_quorum_disk_candidates() == [str(folder / "c0t1d0s0")]
+
+
+PAIR = {
+    "--replicate": "tank/web",
+    "--standby": "n2.example.com",
+    "--standby-address": "192.168.7.2, 10.0.0.2",
+    "--witness": "10.0.0.9",
+}
+
+
+def pair_options(changes):
+    return [word for option, value in {**PAIR, **changes}.items() if value is not None for word in (option, value)]
+
+
+def assert_replicated_pair(places):
+    reading = validate_file(places.file, parameters())
+    cluster = reading.cluster
+    assert cluster is not None and list(reading.problems) == []
+    assert cluster.nodes["n2"].addresses == ("10.0.0.2", "192.168.7.2") and cluster.holders["w1"].address == "10.0.0.9"
+    assert (cluster.groups["web"].nodes, cluster.groups["web"].replica.dataset) == (("n1", "n2"), "tank/web")
+    standby = JoiningHost("n2", ("10.0.0.2", "192.168.7.2"), "00000002", 0.0)
+    assert choose_addresses(standby, cluster, KnownNodes(["n1"], {})) == ()
+
+
+def test_options_set_up_a_replicated_pair_with_a_witness(tmp_path, places, capsys):
+    assert run_init(tmp_path, "--name", "shop", *pair_options({}), "--json") == 0
+    answer = json.loads(read_output(capsys)[0])
+    assert (answer["witness"], answer["replica"]["group"], answer["replica"]["standby"]) == ("10.0.0.9", "web", "n2")
+    assert_replicated_pair(places)
+
+
+def test_questions_set_up_the_same_pair_and_repeat_after_a_wrong_answer(tmp_path, places, monkeypatch):
+    monkeypatch.setattr(init, "is_terminal", lambda: True)
+    answers = "shop y y - y rpool/web tank tank/web N1 n2 10.0.0.1 10.0.1.2 10.0.0.2 192.168.7.2 10.0.0.2 10.0.0.9"
+    done = CliRunner().invoke(
+        sundog, ["--control", str(tmp_path / "control"), "init"], input="".join(f"{one} \n" for one in answers.split())
+    )
+    assert done.exit_code == 0 and done.output.count("Error: ") == 6, done.output
+    assert_replicated_pair(places)
+    witness = yaml.safe_load("\n".join(line.strip() for line in done.output.splitlines() if line.startswith(" " * 7)))
+    assert witness == {"listen": "10.0.0.9:3122", "clusters": {"shop": {"key_file": "/etc/sundog/keys/shop"}}}
+
+
+@pytest.mark.parametrize(
+    "changes, text",
+    [
+        ({"--witness": None}, "also needs --witness"),
+        ({"--replicate": None}, "also needs --replicate"),
+        ({"--standby": None}, "also needs --standby"),
+        ({"--standby-address": "10.0.0.2"}, "an address in 192.168.7.0/24"),
+        ({"--standby-address": "10.0.0.2,10.0.0.3"}, "two in 10.0.0.0/24"),
+        ({"--standby-address": "10.0.5.2"}, "is not in 10.0.0.0/24 or 192.168.7.0/24"),
+        ({"--replicate": "rpool/web"}, "root pool"),
+        ({"--replicate": "/tank/web"}, "it is a path"),
+        ({"--witness": "192.168.7.2"}, "third host"),
+        ({"--vote-disk": "/dev/rdsk/c0t5d0s6"}, "one tie-breaker"),
+    ],
+)
+def test_an_incomplete_or_wrong_pair_writes_nothing(tmp_path, capsys, changes, text):
+    assert run_init(tmp_path, "--name", "shop", *pair_options(changes)) == 2
+    assert text in read_output(capsys)[1] and not (tmp_path / "etc").exists()
+
+
+@pytest.mark.parametrize("dataset, group", [("tank/a/web", "web"), ("tank/1.0:x", "shop"), ("tank/no", "no")])
+def test_the_group_is_named_after_the_dataset_if_possible(tmp_path, places, dataset, group):
+    assert run_init(tmp_path, "--name", "shop", *pair_options({"--replicate": dataset})) == 0
+    assert validate_file(places.file, parameters()).cluster.groups[group].replica.dataset == dataset

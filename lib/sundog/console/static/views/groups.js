@@ -40,7 +40,7 @@ function list(cluster) {
     paged(found, PAGE, (page) => table(t("Groups"),
       [t("Group"), t("State"), t("Node"), t("Resources"), ...ifReplicated(t("Replication")), t("Reason"), t("Actions")],
       page.map(({ name, group, stateLabel }) => row(name, h("a", { href: link(cluster, "groups", name) }, name), state(stateLabel),
-        ownerOf(group) ?? "–", resources(group), ...ifReplicated(replicaSummary(group)), translate(group.why),
+        ownerOf(group) ?? "–", resources(group), ...ifReplicated(replicaSummary(cluster, name)), translate(group.why),
         h("div.tools", groupButtons(cluster, name).slice(0, 2)))))));
 }
 

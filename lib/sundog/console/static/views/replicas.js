@@ -18,8 +18,10 @@ const CONDITIONS = {
 const condition = (copy) => state(...CONDITIONS[copy.condition] ?? ["unknown", "idle"]);
 
 /** Returns the state of each standby, for the table of groups. */
-export function replicaSummary({ replica }) {
-  if (!replica) return "–";
+export function replicaSummary(cluster, name) {
+  const known = cluster.status.groups[name].replica;
+  if (!known) return "–";
+  const replica = query(cluster, "replicas")?.replicas?.find(({ group }) => group === name) ?? known;
   return [replica.paused && h("p", state("paused", "held")),
     Object.entries(replica.copies).filter(([node]) => node !== replica.source).map(([node, copy]) =>
       h("p", { key: node }, node, " ", condition(copy), copy.lag_s != null && h("span.muted", " ", formatLag(copy.lag_s))))];
