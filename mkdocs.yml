@@ -34,6 +34,7 @@ nav:
       - install.md
       - first-cluster.md
       - choose-votes.md
+      - replication.md
       - single.md
       - from-clusterpro.md
       - from-clusterpro.ja.md

@@ -166,7 +166,7 @@ def verify(session: Session, group: str, node: str, timeout: float) -> None:
         if not outcome["cause"]:
             lines.append(f"{group}: the copy on {outcome['node']} matches the source")
         lines += [f"{group} on {outcome['node']}: {difference}" for difference in outcome["differences"]]
-    lines += dict.fromkeys(f"compared: {outcome['compared']}" for outcome in reply["outcomes"] if outcome["compared"])
+    lines += dict.fromkeys(outcome["compared"] for outcome in reply["outcomes"] if outcome["compared"])
     report_task(session, f"the verification of {group}", reply, lines)
 
 

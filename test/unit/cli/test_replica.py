@@ -77,7 +77,7 @@ def test_list_shows_remedies_kept_data_and_a_pause(coordinator, sundog):  # noqa
         (["sync", "--timeout", "1s"], task_reply("running"), 4, "continues on n1"),
         (["sync", "--no-wait"], task_reply("running"), 0, "is sending"),
         (["sync", "--timeout", "25h"], task_reply("done"), 2, "at most 24h"),
-        (["verify"], task_reply("done", {"compared": "2 datasets"}), 0, "compared: 2 datasets"),
+        (["verify"], task_reply("done", {"compared": "compared 2 datasets"}), 0, "compared 2 datasets"),
         (["verify"], task_reply("failed", {"cause": NO_SPACE, "differences": ["a\x1b[2Jb"]}), 1, "on n2: ab"),
     ],
 )
