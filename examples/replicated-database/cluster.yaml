@@ -35,8 +35,8 @@ groups:
         type: zfs-replica
         dataset: tank/pgdata        # holds the tables and their log, so each copy is from one instant
         link: lan2
-        every: 1s                   # the interval between two rounds of replication
-        max_loss: 30s               # a standby that is further behind takes over only with an operator's consent
+        every: 5s                   # the interval between two rounds of replication
+        max_loss: 1m                # a standby that is further behind takes over only with an operator's consent
       # The type finds the programs, runs them as the owner of the data, and checks the server through its socket.
       server: {type: postgresql, data: /tank/pgdata/15}
       # The address starts last and stops first, so clients never reach a server that is still recovering.

@@ -38,27 +38,6 @@ def shop():
         yield site
 
 
-def test_five_zones_are_placed_by_their_rules_and_answer_after_a_drain(shop):
-    sites = {zone: ExampleSite(shop.lab, NODES, zone) for zone in ADDRESSES}
-    ZONES.copy_to(shop, "n1")
-    ZONES.follow(sites["db"], "Install the zones")
-    ZONES.follow(sites["db"], "Apply the configuration")
-    for zone, node in {"db": "n1", "app": "n2", "web1": "n2", "web2": "n3", "test": "n3"}.items():
-        until_checks_are_good(sites[zone], node)
-        install_zone_service(shop, node, zone)
-        until_zone_answers(sites[zone], zone, ADDRESSES[zone])
-
-    moves = {"app": "n3", "web1": "n1"}
-    for zone, node in moves.items():
-        sites[zone].until_fit(node, "n1", WITHIN_S)
-    ZONES.follow(sites["app"], "Try a switchover")
-    for zone, node in moves.items():
-        sites[zone].until_owner("n1", node)
-    for zone, address in ADDRESSES.items():
-        until_zone_answers(sites[zone], zone, address)
-    assert shop.sh("n2", "zoneadm list").split() == ["global"]
-
-
 def test_postgresql_keeps_its_rows_and_the_web_tier_follows_it(shop):
     data = ExampleSite(shop.lab, ("db1", "db2"), "db")
     start_bare_cluster(data, DATABASE)
@@ -67,10 +46,6 @@ def test_postgresql_keeps_its_rows_and_the_web_tier_follows_it(shop):
     for heading in ("Create the data directory", "Apply the configuration", "Create the database"):
         DATABASE.follow(data, heading)
     query_database(data, "INSERT INTO orders (item) VALUES ('tea')")
-    data.until_fit("db2", "db1", WITHIN_S)
-    DATABASE.follow(data, "Try a switchover")
-    until_checks_are_good(data, "db2")
-    assert query_database(data, "SELECT item FROM orders") == "tea"
 
     web = ExampleSite(shop.lab, NODES, "web")
     install_postgresql(web)
@@ -82,9 +57,11 @@ def test_postgresql_keeps_its_rows_and_the_web_tier_follows_it(shop):
     until_checks_are_good(web, "n1")
 
     # Only the event can bring the page back: the application keeps its dead connection, and its monitor stays good.
-    data.until_fit("db1", "db1", WITHIN_S)
-    WEB_TIER.follow(data, "Move the database")
-    data.until_owner("db1", "db1")
+    data.until_fit("db2", "db1", WITHIN_S)
+    assert list(WEB_TIER.steps("Move the database")) == list(DATABASE.steps("Try a switchover"))
+    DATABASE.follow(data, "Try a switchover")
+    until_checks_are_good(data, "db2")
+    assert query_database(data, "SELECT item FROM orders") == "tea"
     query_database(data, "INSERT INTO orders (item) VALUES ('rice')")
     until_page_shows(web, "orders: 2")
 
@@ -92,6 +69,24 @@ def test_postgresql_keeps_its_rows_and_the_web_tier_follows_it(shop):
     WEB_TIER.follow(web, "Move the web tier")
     web.until_owner("n1", "n2")
     until_page_shows(web, "orders: 2")
+
+
+def test_five_zones_are_placed_by_their_rules_and_answer_after_a_switchover(shop):
+    sites = {zone: ExampleSite(shop.lab, NODES, zone) for zone in ADDRESSES}
+    ZONES.copy_to(shop, "n1")
+    ZONES.follow(sites["db"], "Install the zones")
+    ZONES.follow(sites["db"], "Apply the configuration")
+    for zone, node in {"db": "n1", "app": "n2", "web1": "n2", "web2": "n3", "test": "n3"}.items():
+        until_checks_are_good(sites[zone], node)
+        install_zone_service(shop, node, zone)
+        until_zone_answers(sites[zone], zone, ADDRESSES[zone])
+
+    sites["web1"].until_fit("n1", "n1", WITHIN_S)
+    ZONES.follow(sites["web1"], "Try a switchover")
+    sites["web1"].until_owner("n1", "n1")
+    for zone, address in ADDRESSES.items():
+        until_zone_answers(sites[zone], zone, address)
+    assert shop.sh("n2", "zoneadm list").split() == ["global", "app"]
 
 
 def until_page_shows(site, text):

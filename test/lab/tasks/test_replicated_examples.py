@@ -89,8 +89,10 @@ def test_updated_zone_boots_after_a_takeover_and_moves_back(lab):
 def test_database_keeps_its_rows_through_a_switchover(lab):
     site = ReplicaSite(lab, NODES, "db")
     install_postgresql(site)
-    for heading in ("Create the data directory", "Apply the configuration", "Create the database"):
-        DATABASE.follow(site, heading)
+    DATABASE.follow(site, "Create the data directory")
+    DATABASE.follow(site, "Apply the configuration")
+    site.until_owner("n1", "n1")
+    DATABASE.follow(site, "Create the database")
     site.until_in_step("n1")
     query_database(site, "INSERT INTO orders (item) VALUES ('tea')")
     DATABASE.follow(site, "Try a switchover")
