@@ -62,6 +62,7 @@ _TESTS = (
     "members",
     "host_monitors",
     "replicas",
+    "replica_recovery",
 )
 _EXCLUDED = ("storms", "thirty_two")
 

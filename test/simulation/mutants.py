@@ -44,6 +44,8 @@ _LIKELY = {
     "placement/state_transitions": "resource_failures",
     "group/permits": "resource_failures",
     "recovery/host_monitor_recovery": "host_monitors",
+    "replica/copy_comparison": "replica_recovery",
+    "replica/local_replica": "replica_recovery",
 }
 _PR_SET_PDEATHSIG = 1  # prctl(2) of Linux
 
@@ -133,7 +135,7 @@ def main() -> int:
 
 def _first_attempt(known: dict[str, MutantResult], mutation: Mutation) -> str:
     killed_by = known[mutation.name].where if mutation.name in known else ""
-    return killed_by or ("replicas" if mutation in replicas.MUTATIONS else _LIKELY.get(mutation.module, ""))
+    return killed_by or _LIKELY.get(mutation.module, "replicas" if mutation in replicas.MUTATIONS else "")
 
 
 def print_line(text: str) -> None:

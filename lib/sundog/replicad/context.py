@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from typing import Callable, Optional
 
 from sundog.errors import NoThread
+from sundog.failfast.server import now
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, classify_error, log_line
 from sundog.replication import receive_guard
 from sundog.replication.duties import CopyReport, CopyState, Duty, DutyList, FaultCode, KeptDataset
@@ -65,6 +66,7 @@ class DatasetCopy:
 
     def read(self) -> PoolView:
         """Read the copy, and update `report`. The pool is imported if necessary. Raises FaultError."""
+        read_at = now()
         try:
             view = self._read_importing()
             if not self._intent_logs.are_replayed:
@@ -72,6 +74,7 @@ class DatasetCopy:
                     self._intent_logs.replay(self._context.zfs, read_view(self._context.zfs, self.dataset))
                 view = read_view(self._context.zfs, self.dataset)
             self.note_view(view)
+            self.report = replace(self.report, read_at=read_at)
         except EXPECTED_ERRORS as error:
             fault = classify_error(error, self._context.duties.node)
             self.report = CopyReport(fault=fault)

@@ -9,7 +9,7 @@ one after the other.
 """
 
 import dataclasses
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import Enum
 from functools import lru_cache
 from typing import Any, Optional, TypeVar, Union, get_args, get_origin, get_type_hints
@@ -151,6 +151,8 @@ class CopyReport:
     kept: tuple[KeptDataset, ...] = ()
     fault: Optional[ReplicationFault] = None
     created: int = 0  # when `round` was taken, in seconds since 1970; 0 if unknown
+    # Just before the pool was read, on the clock of `StandbyReport.taken_at`; None if unknown.
+    read_at: Optional[float] = field(default=None, compare=False)
 
 
 @dataclass(frozen=True)

@@ -52,6 +52,9 @@ class WriteHistory:
             return self.tenures[-1]
         is_accepted = machine.name in self.consents
         self.consents.discard(machine.name)
+        last = self.tenures[-1]
+        if last is not self.tenures[0]:
+            last.max_loss_s = max(last.max_loss_s, max_loss_s)  # the configuration may have raised it meanwhile
         for tenure in self.tenures:
             held = content.get(tenure, tenure.first)
             if is_accepted:

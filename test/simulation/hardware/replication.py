@@ -176,6 +176,7 @@ class SimulatedReplicad:
                 self._replication.copy(self.machine.key, sender.dataset).report(),
                 dict(sender.standbys),
                 sender.final,
+                self.machine.clock.read(),
             )
             for group, sender in self.senders.items()
         )
@@ -292,7 +293,11 @@ class Replication:
             return "the permit does not cover the dataset"
         if copy.round is None and not copy.was_source and not (copy.exists and allowed.is_original):
             return "no complete copy"
-        if allowed.basis == ON_FINAL and (copy.round is None or allowed.base not in copy.round.history):
+        if (
+            allowed.basis == ON_FINAL
+            and allowed.base
+            and (copy.round is None or allowed.base not in copy.round.history)
+        ):
             return "the copy lacks the final round"
         if machine.can_write:
             name = f"{permit.group}.{permit.epoch} on {machine.boot_id}"

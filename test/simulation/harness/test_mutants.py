@@ -230,7 +230,7 @@ MUTANTS = [
         19,
         "data_placement.awaits_final",
         lambda *_: False,
-        (replicas.test_switchovers_lose_nothing_and_take_little_longer,),
+        (lambda: replicas.test_a_failed_final_round_starts_the_group_on_its_source_again(True, "cut"),),
     ),
     Mutant(
         20,

@@ -111,3 +111,13 @@ def test_both_models_start_a_replicated_group_only_where_its_data_is(max_loss_s,
     world = World(1, TIMEOUT_S, drift=0.0).nodes("n1", "n2").witness().group("web").replicate("web", max_loss_s)
     world.settle().run(5)
     assert rehearse(world.first, faults)[0] == simulate(world, faults)[0] == owners
+
+
+@pytest.mark.parametrize("every_s, max_loss_s", [(0.5, 5.0), (10.0, 30.0)])
+def test_both_models_give_a_replicated_group_about_the_same_downtime(every_s, max_loss_s):
+    world = World(1, TIMEOUT_S, drift=0.0).nodes("n1", "n2").witness().group("web")
+    world.replicate("web", max_loss_s, every_s).settle().run(5)
+    rehearsed_owners, rehearsed_s = rehearse(world.first, [OWNER_CRASHES])
+    simulated_owners, simulated_s = simulate(world, [OWNER_CRASHES])
+    assert rehearsed_owners == simulated_owners == {"n2"}
+    assert rehearsed_s == pytest.approx(simulated_s, abs=TOLERANCE_S)

@@ -41,7 +41,17 @@ def with_replicas(ledger):
         listed = tuple(sorted(standbys))
         final = dict.fromkeys(listed, random.getrandbits(64))
         record = ReplicaRecord(
-            f"tank/{name}", 5.0, source, random.getrandbits(64), "final", False, listed, listed, listed, final
+            f"tank/{name}",
+            5.0,
+            source,
+            random.getrandbits(64),
+            "final",
+            False,
+            listed,
+            listed,
+            listed,
+            final,
+            fallback=listed,
         )
         entries[name] = replace(entry, replica=record)
     room = LEDGER_ROOM_GROUPS - (REPLICATED_GROUP_WEIGHT - 1) * len(entries)

@@ -6,6 +6,7 @@ from datetime import datetime, timezone
 import pytest
 
 from sundog.config.diff import diff
+from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, Group, LanLink, NodeSpec, ReplicaSpec, Resource, Timing
 from sundog.core.cause.utc_times import format_utc
 from sundog.core.group import exclusive_resources
@@ -51,12 +52,59 @@ def test_a_forecast_from_the_configuration_alone_assumes_that_rounds_succeed(max
     assert without_n1(configuration, forecast.stable_ledger(configuration))["groups"]["db"]["to"] == target
 
 
+def with_private_link(network):
+    """Return a cluster that replicates over the link "private". The group's address is in `network`."""
+    plain = cluster()
+    group = plain.groups["db"]
+    address = Resource("ip", "ip", (), (Cidr(f"{network}.50/24"),))
+    group = replace(group, resources=(*group.resources, address), replica=replace(group.replica, link="private"))
+    links = {**plain.links, "private": LanLink("private", "10.1.0.0/24")}
+    nodes = {name: NodeSpec(name, (f"10.0.0.{name[1]}", f"10.1.0.{name[1]}")) for name in NODES}
+    return replace(plain, nodes=nodes, links=links, groups={"db": group})
+
+
+@pytest.mark.parametrize(
+    "failing, cut", [("private", "n2, n3"), ("n1:private", "n2, n3"), ("n3:private", "n3"), ("n3:lan", "")]
+)
+def test_a_forecast_says_which_standbys_a_failed_link_cuts_off(failing, cut):
+    result = what_if.simulate_failures(
+        with_private_link("10.0.0"), NodeConditions(), running(), ClusterCondition(), [failing]
+    )
+    notes = [note.partition(";")[0] for note in result["notes"]]
+    assert (result["groups"]["db"]["to"], notes) == ("n1", [f"replication of db to {cut} stops"] if cut else [])
+
+
+@pytest.mark.parametrize(
+    "network, link, in_step, target",
+    [("10.0.0", "lan", (), "n2"), ("10.1.0", "private", (), None), ("10.1.0", "private", ("n2",), "n2")],
+)
+def test_a_forecast_sends_no_final_round_over_a_failed_link(network, link, in_step, target):
+    configuration = with_private_link(network)
+    result = what_if.simulate_failures(
+        configuration, NodeConditions(), running(in_step=in_step), ClusterCondition(), [f"n1:{link}"]
+    )
+    assert result["groups"]["db"]["to"] == target
+
+
 def test_a_standby_that_only_follows_allows_a_switchover_but_is_no_standby():
     groups = cluster().groups
     ledger = running(in_step=(), following=("n2",))
     assert group_placement.objection(groups["db"], "n2", NodeConditions(), ledger) is None
     assert group_placement.objection(groups["db"], "n3", NodeConditions(), ledger) is not None
     assert "db" in group_placement.groups_without_standby(groups.values(), NodeConditions(), ledger)
+
+
+def test_a_lapsed_consent_lets_no_dataset_be_adopted():
+    ledger = running()
+    entry = ledger.groups["db"]
+    consented = replace(entry.replica, accepted="n2", is_original=True)
+    for target, expected in (("n2", ("n2", True)), (None, ("", False))):
+        record = (
+            ledger.with_group("db", replace(entry, state="offline", target=target, replica=consented))
+            .groups["db"]
+            .replica
+        )
+        assert (record.accepted, record.is_original) == expected
 
 
 def test_no_replicated_group_starts_while_the_ledger_cannot_hold_its_record():

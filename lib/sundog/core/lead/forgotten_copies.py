@@ -36,7 +36,7 @@ def after_forced_quorum(entry: GroupEntry, runs_on: bool) -> GroupEntry:
     if record is None:
         return entry
     if runs_on:
-        return replace(entry, replica=replace(record, in_step=(), following=(), carried=()))
+        return replace(entry, replica=replace(record, in_step=(), following=(), carried=(), fallback=()))
     basis = record.basis if record.basis == replicas.SOURCE_GONE else ""
     unknown = ReplicaRecord(record.dataset, record.max_loss_s, basis=basis, paused=record.paused)
     return replace(state_transitions.begin_stop(entry, Cause(codes.SOURCE_UNKNOWN)), replica=unknown, graceful=False)

@@ -90,8 +90,9 @@ def _with_settings(record: ReplicaRecord, group: Group, max_loss_s: float) -> Re
     if max_loss_s != record.max_loss_s:
         # The standbys were only known to be within the old bound.
         in_step = record.in_step if max_loss_s > record.max_loss_s else ()
-        record = replace(record, max_loss_s=max_loss_s, in_step=in_step)
-    for node in sorted({*record.following, *record.in_step, *record.final} - set(group.nodes)):
+        fallback = tuple(node for node in record.fallback if node in (*in_step, *record.carried))
+        record = replace(record, max_loss_s=max_loss_s, in_step=in_step, fallback=fallback)
+    for node in sorted({*record.following, *record.in_step, *record.final, *record.fallback} - set(group.nodes)):
         record = record.without_standby(node)
     return record
 
@@ -137,8 +138,10 @@ def _record_final_round(view: LeaderView, draft: PlanDraft, name: str) -> None:
     beat = member_beat(view, draft.ledger, record.source, name)
     if beat is None:
         return
+    if beat.is_unused:
+        record = record.after_unused_start()
     if beat.final:
-        record = replace(record, final={**record.final, **beat.final}, is_original=False)
+        record = replace(record, final={**record.final, **beat.final}, is_original=False, fallback=())
     if beat.is_final_over and not record.is_final_over:
         _end_final_round(draft, name, record, beat.final_fault)
     else:

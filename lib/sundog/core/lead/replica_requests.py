@@ -46,7 +46,7 @@ def accept_replica_loss(
         )
     copy = nodes.copies.get(name, {}).get(node)
     is_foreign = copy is not None and copy.state == FOREIGN
-    consented = replace(record, accepted=node, is_original=record.is_original if node == record.source else is_foreign)
+    consented = replace(record, accepted=node, is_original=is_foreign or (record.is_original and node == record.source))
     wanted = replace(failure_records.clear_failures(entry, node), replica=consented, wanted=ONLINE, target=node)
     accepted = ledger.with_group(name, wanted.with_causes(Cause(codes.ONLINE_REQUESTED)))
     objection = group_placement.objection(group, node, nodes, accepted)
@@ -60,7 +60,8 @@ def accept_replica_loss(
             f"sundog explain {name}",
             code=codes.CANNOT_PLACE,
         )
-    loss = "nothing is lost" if record.has_every_write(node) else data_placement.describe_loss(copy)
+    is_lossless = record.has_every_write(node) and not data_placement.has_lost_data(record, copy)
+    loss = "nothing is lost" if is_lossless else data_placement.describe_loss(copy)
     return RequestOutcome(accepted, True, f"group {name} starts on {node}: {loss}")
 
 

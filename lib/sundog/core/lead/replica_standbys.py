@@ -9,12 +9,12 @@ from typing import Optional
 
 from sundog.core.lead import replica_records
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.member.membership import LastHeartbeat
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import COMPLETE, StandbyLag
-from sundog.core.replica import lag_bound
+from sundog.core.replica import data_placement, lag_bound
 
 #: A standby follows while its lag is within `max_loss`, or within two rounds and this many timeouts.
 _FOLLOWING_TIMEOUTS = 5
@@ -37,7 +37,7 @@ def update_standbys(view: LeaderView, draft: PlanDraft, chosen: Ledger) -> None:
         replica_records.put_record(draft, name, record)
         before = chosen.groups.get(name)
         if before is not None and before.epoch == entry.epoch and before.replica is not None:
-            draft.effects += _describe_changes(name, before.replica, record, beat)
+            draft.effects += _describe_changes(view, draft.ledger, name, before.replica, beat)
 
 
 def _judge_standbys(
@@ -59,11 +59,13 @@ def _judge_standbys(
         if node in in_step or (lag_s if node in record.following else joining_s) <= following_s:
             following.append(node)
     is_copied = not set(following) <= set(record.following)
+    fallback = () if entry.state == ONLINE else record.fallback
     return replace(
         record,
+        fallback=fallback,
         in_step=tuple(in_step),
         following=tuple(following),
-        carried=tuple(node for node in record.carried if node in following),
+        carried=tuple(node for node in record.carried if node in (*following, *fallback)),
         is_original=record.is_original and not is_copied,
     )
 
@@ -91,13 +93,27 @@ def _lag_for_joining_s(
 
 
 def _describe_changes(
-    name: str, old: ReplicaRecord, new: ReplicaRecord, beat: Optional[LastHeartbeat]
+    view: LeaderView, ledger: Ledger, name: str, old: ReplicaRecord, beat: Optional[LastHeartbeat]
 ) -> list[JournalMessage]:
+    entry = ledger.groups[name]
+    new = entry.replica
+    group = view.cluster.groups.get(name)
+    if new is None or group is None or new.in_step == old.in_step:
+        return []
     report = None if beat is None else beat.replicas.get(name)
     lags = {} if report is None else report.lags
     messages = []
-    for node in sorted(set(old.in_step) - set(new.in_step)):
-        text = f"group {name} cannot fail over to {node}: {_describe_lag(new, lags.get(node))}"
+    copies = replica_records.reported_copies(view, ledger, name)
+    for node in sorted(set(old.in_step).intersection(group.nodes) - set(new.in_step)):
+        if new.max_loss_s < old.max_loss_s:
+            reason = f"max_loss was lowered to {new.max_loss_s:g} s"
+        elif ledger.is_detached(new.source, entry.boot_id):
+            reason = f"{new.source} is detached"
+        elif data_placement.has_lost_data(new, copies.get(node)):
+            reason = f"it has no complete replica of {new.dataset}"
+        else:
+            reason = _describe_lag(new, lags.get(node))
+        text = f"group {name} cannot fail over to {node}: {reason}"
         messages.append(JournalMessage("REPLICA-BEHIND", "warning", text, name, node))
     for node in sorted(set(new.in_step) - set(old.in_step)):
         text = f"the replica of group {name} on {node} is in step: a failover loses at most {new.max_loss_s:g} s"

@@ -304,7 +304,7 @@ class Ledger:
             if entry.devices and (entry.wanted != ONLINE or old_state == STARTING != entry.state):
                 entry = replace(entry, devices=without_accepted(entry.devices))
             if entry.replica is not None and entry.replica.accepted not in ("", entry.target):
-                entry = replace(entry, replica=replace(entry.replica, accepted=""))
+                entry = replace(entry, replica=entry.replica.without_consent())
             groups[name] = entry
         return replace(self, groups=groups)
 

@@ -29,11 +29,13 @@ class ReplicaRecord:
     in_step: tuple[str, ...] = ()  # the standbys that lack at most `max_loss_s` of writes, and so may take over
     following: tuple[str, ...] = ()  # the standbys that receive rounds, and so can be the target of a switchover
     carried: tuple[str, ...] = ()  # the standbys that had every write when this epoch began
-    # While the group is offline: the standbys that have every write, each with its final round.
+    # While the group is offline: the standbys that have every write, each with its final round if known.
     final: Mapping[str, int] = field(default_factory=dict)
     is_final_over: bool = False  # while the group is offline: its start no longer waits for a final round
     paused: bool = False  # an operator has stopped the scheduled rounds
     accepted: str = ""  # the node on which an operator has accepted a loss, for the next start only
+    # Until the group is online: the nodes that could have started it instead of `source`, whatever the start takes.
+    fallback: tuple[str, ...] = ()
 
     def has_every_write(self, node: str) -> bool:
         """Return whether the node can start the offline group without any loss."""
@@ -46,6 +48,7 @@ class ReplicaRecord:
             in_step=_without(self.in_step, node),
             following=_without(self.following, node),
             carried=_without(self.carried, node),
+            fallback=_without(self.fallback, node),
             final={name: guid for name, guid in self.final.items() if name != node},
         )
 
@@ -69,7 +72,25 @@ class ReplicaRecord:
             final={},
             is_final_over=False,
             accepted="",
+            fallback=able,
         )
+
+    def after_unused_start(self) -> "ReplicaRecord":
+        """Return the record of an offline group whose source has provably not taken the dataset over.
+
+        Nothing was written in this epoch, so every node that could start the group before can do so again.
+        """
+        return replace(
+            self,
+            in_step=tuple(sorted({*self.in_step, *self.fallback})) if self.max_loss_s else (),
+            final={**{node: 0 for node in self.fallback if node in self.carried}, **self.final},
+            is_final_over=True,
+            fallback=(),
+        )
+
+    def without_consent(self) -> "ReplicaRecord":
+        """Return the record after a consent has lapsed, and with it the leave to adopt a dataset without rounds."""
+        return replace(self, accepted="", is_original=False)
 
     def _basis_for(self, node: str) -> str:
         if node == self.source:

@@ -88,6 +88,7 @@ class ReplicaStatus:
     copy: LocalCopy = LocalCopy()
     standbys: Mapping[str, AcknowledgedRound] = field(default_factory=dict)
     final: Optional[FinalOutcome] = None
+    copy_read_at: Optional[float] = None  # just before `copy` was read from the pool; None if unknown
 
 
 @dataclass(frozen=True)
@@ -100,7 +101,7 @@ class ReplicaPermit:
     """
 
     dataset: str
-    base: int  # the copy must have this round or descend from it if `basis` is ON_FINAL; otherwise a hint, or 0
+    base: int  # the copy must have this round or descend from it if `basis` is ON_FINAL; otherwise a hint. 0 if unknown
     basis: str  # as in ledger.replicas.ReplicaRecord
     was_source: bool  # the ledger named this node as the source before this start
     is_original: bool  # the dataset may be without any round
@@ -129,6 +130,7 @@ class ReplicaBeat:
     final: Mapping[str, int] = field(default_factory=dict)  # the standbys that have a final round, and its GUID
     is_final_over: bool = False  # the first final round of this stop has succeeded, failed or timed out
     final_fault: str = ""
+    is_unused: bool = False  # the group has stopped, and its takeover was never completed, so nothing was written
 
     @property
     def summary(self) -> tuple[object, ...]:
@@ -136,4 +138,4 @@ class ReplicaBeat:
         copy = self.copy
         known = None if copy is None else (copy.state, copy.was_source, copy.ancestors)
         working = [node for node, lag in self.lags.items() if lag.lag_s is not None and not lag.fault]
-        return self.group, self.epoch, known, self.is_active, working, self.final, self.is_final_over
+        return self.group, self.epoch, known, self.is_active, working, self.final, self.is_final_over, self.is_unused

@@ -1,4 +1,4 @@
-"""Forecasts what happens to groups whose floating IP address is on a failed link.
+"""Forecasts what happens to groups whose floating IP address or replication is on a failed link.
 
 As in core/lead/failover.py, such a group fails over if another node could run it now, and otherwise stays where it is.
 """
@@ -56,6 +56,35 @@ def find_lost_addresses(cluster: Cluster, failed: Collection[str]) -> LostAddres
                     if lost.fails_over or name not in cut.get(node, ()):
                         cut.setdefault(node, {})[name] = lost
     return cut
+
+
+def find_cut_standbys(
+    cluster: Cluster, ledger: Ledger, failed: Collection[str], down: Collection[str]
+) -> dict[str, list[str]]:
+    """Return the standbys that the owner of each running replicated group can no longer send rounds to."""
+    lans = [link.name for link in cluster.links.values() if isinstance(link, LanLink)]
+    cut: dict[str, list[str]] = {}
+    for name, group in cluster.groups.items():
+        entry = ledger.groups.get(name, NEW_ENTRY)
+        if group.replica is None or entry.state not in (STARTING, ONLINE) or entry.owner in down:
+            continue
+        links = [group.replica.link] if group.replica.link else lans
+        for node in group.nodes:
+            paths = [(link, f"{entry.owner}:{link}", f"{node}:{link}") for link in links]
+            if node != entry.owner and node not in down and all(any(part in failed for part in path) for path in paths):
+                cut.setdefault(name, []).append(node)
+    return cut
+
+
+def without_rounds_to(cut: Mapping[str, Collection[str]], ledger: Ledger) -> Ledger:
+    """Return the ledger in which the standbys from `find_cut_standbys` get no final round."""
+    entries = {}
+    for name, standbys in cut.items():
+        entry = ledger.groups[name]
+        if entry.replica is not None:
+            following = tuple(node for node in entry.replica.following if node not in standbys)
+            entries[name] = replace(entry, replica=replace(entry.replica, following=following))
+    return ledger.with_groups(entries)
 
 
 def not_ready_nodes(nodes: NodeConditions, cut: LostAddresses) -> Mapping[str, Mapping[str, str]]:

@@ -1,7 +1,7 @@
 """Computes the results of `sundog simulate` and `sundog balance`, as plain values for JSON."""
 
 from dataclasses import replace
-from typing import Collection, Iterable, Optional
+from typing import Collection, Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster, DiskHolder
 from sundog.core.cause import codes
@@ -45,7 +45,14 @@ def simulate_failures(
     cut = link_failure_forecast.find_lost_addresses(cluster, kinds)
     nodes = replace(nodes, down={**nodes.down, **lost}, not_ready=link_failure_forecast.not_ready_nodes(nodes, cut))
     leaving = link_failure_forecast.failover_entries(cluster, nodes, ledger.with_groups(freed), cut)
-    after, reasons = forecast.run_forecast(cluster, nodes, ledger.with_groups({**freed, **leaving}))
+    cut_standbys = link_failure_forecast.find_cut_standbys(cluster, ledger, kinds, lost)
+    failed = link_failure_forecast.without_rounds_to(cut_standbys, ledger.with_groups({**freed, **leaving}))
+    after, reasons = forecast.run_forecast(cluster, nodes, failed)
+    notes = [
+        *result.notes,
+        *_assumptions(cluster, kinds, freed.values()),
+        *_describe_cut_standbys(cut_standbys, ledger),
+    ]
     reasons.update((name, f"{entry.reason}; {reasons.get(name, '')}") for name, entry in leaving.items())
     has_quorum = result.votes >= result.needed
     groups = {
@@ -70,7 +77,7 @@ def simulate_failures(
         "nodes": {name: {"state": result.states[name], **load} for name, load in node_loads(cluster, after).items()},
         "groups": groups,
         "homeless": [name for name, group in groups.items() if group["outcome"] == "homeless"],
-        "notes": [*result.notes, *_assumptions(cluster, kinds, freed.values())] if has_quorum else [],
+        "notes": notes if has_quorum else [],
     }
 
 
@@ -106,6 +113,19 @@ def _assumptions(cluster: Cluster, kinds: dict[str, str], freed: Collection[Grou
             for name in remote
             if name not in kinds
         ]
+    return notes
+
+
+def _describe_cut_standbys(cut_standbys: Mapping[str, list[str]], ledger: Ledger) -> list[str]:
+    notes = []
+    for name, standbys in cut_standbys.items():
+        record = ledger.groups[name].replica
+        note = f"replication of {name} to {', '.join(standbys)} stops"
+        if record is not None and any(node in record.in_step for node in standbys):
+            note += (
+                f"; a failover there loses writes, and is refused once that could be more than {record.max_loss_s:g} s"
+            )
+        notes.append(note)
     return notes
 
 

@@ -7,7 +7,7 @@ chooses a copy only if that copy provably has every write. In all other cases an
 
 from typing import Mapping, Optional, Sequence
 
-from sundog.core.messages.replicas import COMPLETE, FOREIGN, UNKNOWN, LocalCopy
+from sundog.core.messages.replicas import COMPLETE, FOREIGN, MISSING, UNKNOWN, LocalCopy
 
 Copies = Mapping[str, LocalCopy]  # by node
 
@@ -24,7 +24,8 @@ def newest_copy(nodes: Sequence[str], copies: Copies) -> Optional[str]:
     """Return the node whose copy has every write, or None if that cannot be proven (rule 21).
 
     Only a copy that has been in use can have every write, because a standby lacks those since its last round. There
-    must be exactly one such copy, and it must descend from all the others.
+    must be exactly one such copy, and it must descend from all the others. Once there are rounds, a node without the
+    dataset may have lost a newer copy.
     """
     if unreported_nodes(nodes, copies):
         return None
@@ -33,5 +34,7 @@ def newest_copy(nodes: Sequence[str], copies: Copies) -> Optional[str]:
     if len(used) != 1:
         return None
     newest = copies[used[0]]
+    if newest.round and any(copies[node].state == MISSING for node in nodes):
+        return None
     history = {newest.round, *newest.ancestors}
     return used[0] if all(copies[node].round in history for node in holders) else None

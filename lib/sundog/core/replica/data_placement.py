@@ -29,6 +29,13 @@ def awaits_final(entry: GroupEntry, node: str) -> bool:
     return record is not None and bool(record.source) and not record.is_final_over and not record.has_every_write(node)
 
 
+def has_lost_data(record: ReplicaRecord, copy: Optional[LocalCopy]) -> bool:
+    """Return whether a node that should have the data reports a copy that a takeover would refuse."""
+    if copy is None or copy.was_source:
+        return False
+    return copy.state in (MISSING, INCOMPLETE) or (copy.state == FOREIGN and not record.is_original)
+
+
 def data_objection(group: Group, entry: GroupEntry, node: str, is_source_able: bool, copies: Copies) -> Optional[str]:
     """Return why the node's copy does not allow the group to start or move there, or None (rule 18).
 
@@ -38,6 +45,10 @@ def data_objection(group: Group, entry: GroupEntry, node: str, is_source_able: b
     record = record_of(group, entry)
     if record is None:
         return "the cluster has not recorded its replica yet: every node must be up once with this version of Sundog"
+    if has_lost_data(record, copies.get(record.source)):
+        is_source_able = False
+        if node == record.source != record.accepted:
+            return _describe_lost_source(group.name, record, copies[node])
     if record.has_every_write(node) or node == record.accepted:
         return None
     if entry.state != OFFLINE:
@@ -100,6 +111,14 @@ def _describe_lagging(group: str, record: ReplicaRecord) -> str:
     if record.paused:
         return f"replication is paused; run 'sundog replica resume {group}'"
     return "its replica is behind; see 'sundog replica list'"
+
+
+def _describe_lost_source(group: str, record: ReplicaRecord, copy: LocalCopy) -> str:
+    if copy.state == FOREIGN:
+        return (
+            f"its dataset {record.dataset} is not the one that was replicated; {_consent_remedy(group, record.source)}"
+        )
+    return f"it has no complete replica of {record.dataset}"
 
 
 def _describe_stale(group: str, record: ReplicaRecord, node: str, copy: Optional[LocalCopy]) -> str:

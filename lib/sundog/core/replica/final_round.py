@@ -23,6 +23,8 @@ class FinalRound:
         self.delivered: dict[str, int] = {}  # the standbys that have a final round, and that the ledger lacks
         self.is_over = False  # the leader need not wait any longer
         self.fault = ""
+        self.is_unused = False  # as in ReplicaBeat
+        self.began_at = now
         self._give_up_at = now + patience_s
         self._attempts = 0
         self._pause_s = pause_s

@@ -21,6 +21,7 @@ from sundog.core.messages.replicas import (
     ReplicaStatus,
     StandbyLag,
 )
+from sundog.core.replica import data_placement
 from sundog.core.replica.final_round import FinalRound
 
 #: A catch-up or a final round gets as long as the lag that is normal for the group, and at least this many timeouts.
@@ -173,9 +174,12 @@ class LocalReplica:
         final.record_outcome(now, None if status is None else status.final)
         if not final.delivered.keys().isdisjoint(record.final):
             final.delivered = {node: guid for node, guid in final.delivered.items() if node not in record.final}
+        is_fresh = status is not None and status.copy_read_at is not None and status.copy_read_at >= final.began_at
+        if status is not None and is_fresh and data_placement.has_lost_data(record, status.copy):
+            self._was_online = False  # whatever is there now must not replace the standbys' copies
         if not self._has_taken_over:
             if status is not None and status.copy.state != replicas.UNKNOWN:
-                final.end("not-taken-over")
+                self._end_without_takeover(final, status.copy, is_fresh)
             return
         lacking = [
             node
@@ -190,6 +194,18 @@ class LocalReplica:
             return  # the leader is about to start the group
         final.send_to(now, lacking)
 
+    def _end_without_takeover(self, final: FinalRound, copy: LocalCopy, is_fresh: bool) -> None:
+        """End a final round that cannot be sent, and find out whether the group may go back to other nodes.
+
+        A takeover marks the pool before it mounts anything. Only a reading from after the stop (`is_fresh`) proves that
+        the mark was never set, because an earlier one may have been overtaken by the takeover.
+        """
+        if self._record.fallback and copy.state == replicas.COMPLETE:
+            if not is_fresh:
+                return
+            final.is_unused = True
+        final.end("not-taken-over")
+
     # ---- the leader
 
     def build_beat(self, now: float) -> ReplicaBeat:
@@ -197,7 +213,13 @@ class LocalReplica:
         beat = ReplicaBeat(self._group, self._entry.epoch, self._reported_copy(), self._is_active)
         if self._final is not None:
             final = self._final
-            return replace(beat, final=final.delivered, is_final_over=final.is_over, final_fault=final.fault)
+            return replace(
+                beat,
+                final=final.delivered,
+                is_final_over=final.is_over,
+                final_fault=final.fault,
+                is_unused=final.is_unused,
+            )
         if not self._is_active or self._record.source != self._node:
             return beat
         return replace(
@@ -209,7 +231,8 @@ class LocalReplica:
     @property
     def final_progress(self) -> tuple[object, ...]:
         """A value that changes when the leader should learn of a final round at once."""
-        return () if self._final is None else (self._final.is_over, tuple(self._final.delivered))
+        final = self._final
+        return () if final is None else (final.is_over, final.is_unused, tuple(final.delivered))
 
     def _reported_copy(self) -> Optional[LocalCopy]:
         status = self._current_status

@@ -50,7 +50,7 @@ def choose_copy(group: str, record: ReplicaRecord, copies: Mapping[str, CopyRepo
         return None
     if complete:
         return max(complete, key=lambda node: (complete[node].created, complete[node].was_source))
-    if originals and (record.is_original or not record.source):
+    if originals and (record.is_original or not record.source or record.source in originals):
         if is_named:
             return originals[0]
         raise NotPermitted(

@@ -94,6 +94,7 @@ def report_for_core(report: ReplicaReport) -> replicas.ReplicaStatus:
         None
         if final is None
         else replicas.FinalOutcome(final.token, final.round, final.nodes, _fault_code(final.fault)),
+        copy.read_at,
     )
 
 

@@ -89,6 +89,7 @@ def test_missing_reports_are_shown_as_unknown_and_a_silent_service_as_a_cause():
         (replace(RECORD, in_step=("n2",)), {"n2": OLD, "n3": NEW}, False, None),
         (replace(RECORD, in_step=("n2",)), {"n2": OLD}, True, "n2"),
         (replace(RECORD, source="", is_original=True), {"n2": ORIGINAL}, True, "n2"),
+        (RECORD, {"n1": ORIGINAL}, True, "n1"),
     ],
 )
 def test_consent_goes_to_the_newest_copy_and_only_where_it_is_needed(record, copies, is_named, chosen):

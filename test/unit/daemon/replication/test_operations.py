@@ -28,6 +28,7 @@ class ScriptedService:
         self.duty_list = duties.DutyList()
         self.tasks = {}
         self.may_finish = True
+        self.is_running = True
 
     async def listen(self):
         reader, writer = await asyncio.open_unix_connection(self.machine.smf.control)
@@ -40,7 +41,7 @@ class ScriptedService:
             writer.close()
 
     async def report(self):
-        while True:
+        while self.is_running:
             results = tuple(
                 duties.TaskResult(task.id, tuple(map(duties.TaskOutcome, task.nodes or (self.machine.name,))))
                 for task in self.duty_list.tasks
@@ -81,6 +82,8 @@ async def replicated_group(cluster):
             service.copy = duties.CopyReport(CopyState.COMPLETE, 7, was_source=service.machine.name == "n2")
         yield services
     finally:
+        for service in services.values():
+            service.is_running = False  # a request that completes just now can swallow the cancellation
         for task in work:
             task.cancel()
         await asyncio.gather(*work, return_exceptions=True)
