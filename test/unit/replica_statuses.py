@@ -26,6 +26,7 @@ def replica(
     max_loss_s=5.0,
     paused=False,
     state="online",
+    down=(),
     **standby,
 ):
     """Return the status of tank/web with the source n1 and the standby n2, which `copy` and `silent_s` describe."""
@@ -38,4 +39,4 @@ def replica(
         "n2": (NodeReplicas((replace(report, role=duties.ReplicaRole.STANDBY, copy=copy),), silent_s), 0.0),
     }
     group = SimpleNamespace(name="web", nodes=("n1", "n2"), replica=spec)
-    return build_replica_status(group, GroupEntry(state=state, replica=record), messages.get)
+    return build_replica_status(group, GroupEntry(state=state, replica=record), messages.get, down)

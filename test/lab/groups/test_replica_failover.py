@@ -99,6 +99,13 @@ def commands_work_from_the_standby(site, owner):
     assert "ann asks: replica verify shop" in site.run(standby, "log -n 20")
     (replica,) = site.ask(standby, op="replicas")["replicas"]
     assert replica["in_step"] == [standby] and replica["copies"][standby]["state"] == "complete"
+    assert f"{standby} is up to date" in site.run(standby, "replica sync shop")
+    assert "tank/shop" in site.run(standby, "explain shop")
+    site.until("no replica has a problem", lambda: not replica_problems(site, standby))
+
+
+def replica_problems(site, ask):
+    return {(one["code"], one["node"]) for one in site.status(ask)["problems"] if one["code"].startswith("replica")}
 
 
 @contextmanager
@@ -143,6 +150,8 @@ def old_owner_keeps_its_unsent_writes(site, owner):
     assert read_kept(site, owner, f"{kept['name']}/home", "unsent") == "letter\n"
     assert "/tank/shop" not in site.sh(owner, "share")
     assert {"/tank/shop/home", "/tank/shop/public"} <= set(site.sh(standby, "share").split())
+    assert kept["name"] in site.run(standby, "replica list")
+    site.until("health reports the kept data", lambda: ("replica-kept-data", owner) in replica_problems(site, standby))
     site.run(standby, f"replica discard shop {kept['name']} --yes")
     assert kept["name"] not in site.sh(owner, "zfs list -H -o name")
 
@@ -185,6 +194,7 @@ def stalled_standby_starts_only_with_consent(site, owner):
     site.apply(owner, TIMING, TIGHT_TIMING)
     site.until("the standby has left", lambda: site.entry(standby)["replica"]["in_step"] == [])
     assert site.entry(owner)["epoch"] == epoch, "a new max_loss restarted the group"
+    site.until("health reports the lag", lambda: ("replica-behind", standby) in replica_problems(site, standby))
     write(site, owner, "stalled")
     site.lab.kill(owner)
     killed_at = time.time()

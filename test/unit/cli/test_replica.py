@@ -46,6 +46,7 @@ def words_of(text):
         ({"in_step": False, "max_loss_s": 0}, "0.4 s 4.0 KiB following; a failover needs --accept-loss"),
         ({"in_step": False, "max_loss_s": 0, "lag_s": 50}, "50.0 s 4.0 KiB behind"),
         ({"in_step": False, "report_age_s": 100}, "- - unknown"),
+        ({"in_step": False, "down": ["n1"]}, "- - unknown"),
         ({"in_step": False, "lag_s": None, "copy": CopyReport(CopyState.NONE)}, "- 4.0 KiB no complete copy"),
         ({"fault": FULL_POOL}, "0.4 s 4.0 KiB failing: pool tank on n2 is full"),
         ({"silent_s": 60}, "0.4 s 4.0 KiB failing: the replication service on n2 does not report"),

@@ -101,14 +101,19 @@ class CandidateNode(TypedDict):
     verdict: Annotated[str, "`chosen`, `fits`, or the reason against the node."]
 
 
-class GroupExplanation(GroupPlacement):
+class ExplanationExtras(TypedDict):
+    """Fields that only the explanations of some groups have."""
+
+    replica: NotRequired[Annotated[ReplicaInfo, "Only for a group with a `zfs-replica`: the state of its copies."]]
+
+
+class GroupExplanation(GroupPlacement, ExplanationExtras):
     """The placement of a group, as the leader sees it."""
 
     group: Annotated[str, "The group."]
     seen_by: Annotated[Optional[str], "The leader; null if none replied, so that this is the node's own view."]
     waits: Annotated[str, "The votes that a cluster without a leader waits for; empty otherwise."]
     candidates: Annotated[list[CandidateNode], "The group's nodes."]
-    replica: NotRequired[Annotated[ReplicaInfo, "Only for a group with a `zfs-replica`: the state of its copies."]]
 
 
 class ExplainReply(Reply):

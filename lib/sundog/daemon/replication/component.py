@@ -35,6 +35,7 @@ class ReplicationComponent:
             daemon.rollout.cluster.groups[group],
             daemon.node.ledger.groups.get(group, NEW_ENTRY),
             self.exchange.report_of,
+            [name for name, member in daemon.node.ledger.members.items() if not member.joined],
         )
 
     def statuses(self) -> dict[str, ReplicaInfo]:

@@ -106,7 +106,8 @@ class ReplicaReportExchange:
 
     def _content_for(self, peer: str, summary: object) -> object:
         member = self._daemon.node.ledger.members.get(peer)
-        return summary, None if member is None else member.incarnation
+        # A large lag must not remain on display after the standby has caught up.
+        return summary, self._is_a_standby_behind(), None if member is None else member.incarnation
 
     def _is_a_standby_behind(self) -> bool:
         now = self._daemon.loop.time()

@@ -1,7 +1,7 @@
 """Builds the status of a group's replica from the ledger and the nodes' reports. Pure."""
 
 import time
-from typing import Callable, NamedTuple, Optional
+from typing import Callable, Collection, NamedTuple, Optional
 
 from sundog.config.model import Group, ReplicaSpec
 from sundog.control.replies.replicas import KeptDatasetInfo, ReplicaCopyStatus, ReplicaFaultInfo, ReplicaInfo
@@ -54,13 +54,17 @@ def knowledge_of(group: Group, node: str, report_of: ReportLookup) -> ReplicaKno
     )
 
 
-def build_replica_status(group: Group, entry: GroupEntry, report_of: ReportLookup) -> ReplicaInfo:
+def build_replica_status(
+    group: Group, entry: GroupEntry, report_of: ReportLookup, down: Collection[str] = ()
+) -> ReplicaInfo:
+    """`down` has the nodes that are not in the cluster. The last lags that such a source reported are not shown."""
     spec = group.replica
     assert spec is not None
     record = entry.replica or ReplicaRecord(spec.dataset, spec.max_loss_s)
     source = knowledge_of(group, record.source, report_of) if record.source else ReplicaKnowledge()
+    is_current = record.source not in down and source.age_s is not None and source.age_s <= OUTDATED_AFTER_S
     copies = {
-        node: _copy_status(node, spec, record, knowledge_of(group, node, report_of), source)
+        node: _copy_status(node, spec, record, knowledge_of(group, node, report_of), source if is_current else None)
         for node in dict.fromkeys(filter(None, (*group.nodes, record.source)))
     }
     return {
@@ -79,10 +83,10 @@ def build_replica_status(group: Group, entry: GroupEntry, report_of: ReportLooku
 
 
 def _copy_status(
-    node: str, spec: ReplicaSpec, record: ReplicaRecord, own: ReplicaKnowledge, source: ReplicaKnowledge
+    node: str, spec: ReplicaSpec, record: ReplicaRecord, own: ReplicaKnowledge, source: Optional[ReplicaKnowledge]
 ) -> ReplicaCopyStatus:
-    is_outdated = source.age_s is None or source.age_s > OUTDATED_AFTER_S
-    standby = StandbyReport(node) if is_outdated else source.standby(node)
+    """`source` is None if the source has no current report."""
+    standby = StandbyReport(node) if source is None else source.standby(node)
     progress = standby.full_copy
     status: ReplicaCopyStatus = {
         "role": _role(node, record),
@@ -99,15 +103,15 @@ def _copy_status(
     if node in record.final:
         status["lag_s"] = 0.0
         status["lag_bytes"] = 0
-    status["condition"] = _condition(status, spec)
+    status["condition"] = _condition(status, spec, is_source_known=source is not None)
     return status
 
 
-def _condition(copy: ReplicaCopyStatus, spec: ReplicaSpec) -> str:
+def _condition(copy: ReplicaCopyStatus, spec: ReplicaSpec, is_source_known: bool) -> str:
     if copy["cause"] is not None:
         return "failing"
     if copy["role"] == "source":
-        return "unknown" if copy["age_s"] is None or copy["age_s"] > OUTDATED_AFTER_S else "source"
+        return "source" if is_source_known else "unknown"
     if copy["full_copy"] is not None:
         return "copying"
     if copy["in_step"]:

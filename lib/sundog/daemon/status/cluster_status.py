@@ -7,6 +7,7 @@ from sundog.config import start_stop_timeouts
 from sundog.config.model import Group
 from sundog.control.replies.common import LayoutFailure, StateCause
 from sundog.control.replies.groups import (
+    ExplanationExtras,
     GroupExplanation,
     GroupExtras,
     GroupStalePools,
@@ -252,7 +253,9 @@ async def explain_group(daemon: Coordinator, group: str) -> GroupExplanation:
             seen_by = None
     entry = daemon.node.ledger.groups.get(group, GroupEntry())
     candidates = with_current_owner((Candidate(*pair) for pair in verdicts.items()), entry)
-    explanation: GroupExplanation = {
+    replica = daemon.replica_statuses().get(group)
+    extras: ExplanationExtras = {} if replica is None else {"replica": replica}
+    return {
         "group": group,
         "owner": entry.owner,
         "state": entry.state,
@@ -265,9 +268,6 @@ async def explain_group(daemon: Coordinator, group: str) -> GroupExplanation:
         "waits_for_groups": list(entry.waits_for),
         "strays": _strays(entry),
         **_stale_pools(entry),
+        **extras,
         "candidates": [{"node": candidate.node, "verdict": candidate.verdict} for candidate in candidates],
     }
-    replica = daemon.replica_statuses().get(group)
-    if replica is not None:
-        explanation["replica"] = replica
-    return explanation
