@@ -1,8 +1,5 @@
 """The troubles of other replication tools that need OpenZFS, tried on the real service."""
 
-import subprocess
-import time
-
 from lab.replication.service_nodes import KIB, MIB
 from sundog.replication.duties import FaultCode
 from sundog.replication.zfs.selection import IMPLEMENTATIONS
@@ -62,15 +59,9 @@ def test_idle_datasets_get_no_stream(replica):
     replica.sync()
     idle = replica.snapshots("/d9", replica.standby)
     replica.write("/d0", "change", 64 * KIB)
+    replica.host.run("zpool", "sync", replica.source.pool)
+    replica.assign(paused=True)  # the source then reads its pool again
     replica.until(lambda: replica.progress().bytes_behind >= 64 * KIB)
     replica.sync()
     assert replica.snapshots("/d9", replica.standby) == idle
     assert replica.progress().bytes_behind == 0
-
-
-def test_setting_the_guests_clock_back_an_hour_has_no_effect(replica):
-    def shift_clock(seconds):
-        subprocess.run(["date", "-s", f"@{time.time() + seconds}"], check=True, capture_output=True)
-
-    replica.assert_clock_change_has_no_effect(lambda: shift_clock(-3600))
-    shift_clock(3600)

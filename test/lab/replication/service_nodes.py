@@ -87,6 +87,7 @@ class ServiceNode:
             "key_file": str(self.folder / "key"),
             "directory": self.directory,
             "idle_timeout_s": 60.0,
+            "upkeep_interval_s": 120.0,  # tests cause their own rounds, and idle readings are slow under emulation
             "implementation": os.environ.get("SUNDOG_TEST_ZFS_IMPLEMENTATION"),
             **options,
         }
@@ -366,20 +367,6 @@ class Replica:
         assert expected
         self.fail_over()
         assert self.checksums() == expected
-
-    def assert_clock_change_has_no_effect(self, set_clock_back):
-        self.create()
-        self.write("", "first", MIB)
-        self.start()
-        self.sync()
-        before = self.report()
-        set_clock_back()
-        self.write("", "second")
-        assert self.sync() < MIB / 4
-        assert self.report().copy.created < before.copy.created - 1800
-        assert self.progress().taken_at > before.standbys[0].taken_at
-        assert self.kept() == []
-        self.assert_standby_takes_over_all_data()
 
     def close(self):
         for node in self.nodes:

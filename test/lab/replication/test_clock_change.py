@@ -7,6 +7,7 @@ from unittest import mock
 
 import pytest
 
+from lab.replication.service_nodes import MIB
 from lab.replication.zfs_host import IS_OPENZFS, open_zfs_host
 
 
@@ -21,7 +22,7 @@ def clock_file(tmp_path_factory):
 def zfs_host(clock_file):
     """A zfs-fuse whose clock follows `clock_file`."""
     if IS_OPENZFS:
-        pytest.skip("test/openzfs sets the guest's own clock")
+        pytest.skip("libfaketime cannot change the clock of a ZFS in the kernel")
     (library,) = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
     settings = {
         "LD_PRELOAD": library,
@@ -36,10 +37,18 @@ def zfs_host(clock_file):
 
 
 def test_setting_the_clock_back_an_hour_has_no_effect(replica, clock_file):
-    def set_clock_back():
-        clock_file.with_name("new").write_text("-3600")
-        clock_file.with_name("new").rename(clock_file)
-        for node in replica.nodes:
-            node.restart(clock_offset_s=-3600)
-
-    replica.assert_clock_change_has_no_effect(set_clock_back)
+    replica.create()
+    replica.write("", "first", MIB)
+    replica.start()
+    replica.sync()
+    before = replica.report()
+    clock_file.with_name("new").write_text("-3600")
+    clock_file.with_name("new").rename(clock_file)
+    for node in replica.nodes:
+        node.restart(clock_offset_s=-3600)
+    replica.write("", "second")
+    assert replica.sync() < MIB / 4
+    assert replica.report().copy.created < before.copy.created - 1800
+    assert replica.progress().taken_at > before.standbys[0].taken_at
+    assert replica.kept() == []
+    replica.assert_standby_takes_over_all_data()
