@@ -18,6 +18,7 @@ from pathlib import Path
 import pytest
 
 from lab.replication.relay import Relay
+from lab.replication.zfs_host import IS_OPENZFS
 from sundog.net.key_files import format_key_file
 from sundog.replication import takeover
 from sundog.replication.duties import (
@@ -87,7 +88,7 @@ class ServiceNode:
             "key_file": str(self.folder / "key"),
             "directory": self.directory,
             "idle_timeout_s": 60.0,
-            "upkeep_interval_s": 120.0,  # tests cause their own rounds, and idle readings are slow under emulation
+            "upkeep_interval_s": 120.0 if IS_OPENZFS else 5.0,  # under emulation, idle readings take half of the time
             "implementation": os.environ.get("SUNDOG_TEST_ZFS_IMPLEMENTATION"),
             **options,
         }
