@@ -38,6 +38,8 @@ from unit.ports import free_port
 
 KEY = bytes(range(32))
 TIMEOUT_S = float(os.environ.get("SUNDOG_TEST_WAIT_S", 240))
+#: In the OpenZFS guest, pyzfs is on the inherited path.
+SERVICE_PATH = os.pathsep.join(filter(None, [str(Path(takeover.__file__).parents[2]), os.environ.get("PYTHONPATH")]))
 KIB = 1 << 10
 MIB = 1 << 20
 numbers = itertools.count(1)
@@ -99,7 +101,7 @@ class ServiceNode:
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                env={**os.environ, "PYTHONPATH": str(Path(takeover.__file__).parents[2])},
+                env={**os.environ, "PYTHONPATH": SERVICE_PATH},
             )
 
     def kill(self):
