@@ -31,6 +31,7 @@ _PROBING_MODULES = (
     "importlib._bootstrap",
     "sundog.config.schema",
     "sundog.config.sections.monitors",
+    "sundog.daemon.operations",
     "sundog.kinds",
     "sundog.method",
     "sundog.monitord.probe",
