@@ -180,8 +180,9 @@ def add_zfs_commands(image: Path) -> None:
         shutil.copy2(f"/usr/sbin/{name}", folder / name)
     for name, module in (("share", "zfs"), ("zvol", "zvol"), ("additions", "zfs_additions")):
         write_script(folder / name, LAUNCHER.format(python=SYSTEM_PYTHON, name=module))
-    source = HERE / "storage/zfs_fuse_shim.c"
-    subprocess.run(["gcc", "-shared", "-fPIC", "-Wall", "-o", str(folder / "shim.so"), str(source)], check=True)
+    for name in ("shim", "memory"):
+        source = HERE / f"storage/zfs_fuse_{name}.c"
+        subprocess.run(["gcc", "-shared", "-fPIC", "-Wall", "-o", str(folder / f"{name}.so"), str(source)], check=True)
 
 
 def _add_door_client(image: Path) -> None:

@@ -3,6 +3,7 @@
 `prepare` runs on the host's Python, before the exec. `main` runs after the exec, inside the node's own root.
 """
 
+import gc
 import os
 import socket
 import struct
@@ -109,6 +110,7 @@ def add_serial_lines(dev: str, lines: Mapping[str, str]) -> None:
 
 def main() -> None:
     """Boot the node: do the work that the Solaris kernel does before it starts svc.startd."""
+    gc.set_threshold(50_000)  # A boot creates many objects and little garbage.
     for directory in ("/run/zfs", "/run/lock/zfs", "/var/lib/zfs", "/etc/zfs", "/run/svc/volatile", "/etc/svc"):
         os.makedirs(directory, exist_ok=True)
     if not os.path.lexists("/etc/svc/volatile"):
@@ -133,7 +135,7 @@ def start_zfs() -> None:
     os.posix_spawn(
         "/usr/sbin/zfs-fuse",
         ["zfs-fuse", "--no-daemon"],
-        dict(os.environ),
+        {**os.environ, "LD_PRELOAD": "/usr/lib/sunlab/zfs-fuse/memory.so"},
         file_actions=[(os.POSIX_SPAWN_DUP2, null, 0), (os.POSIX_SPAWN_DUP2, log, 1), (os.POSIX_SPAWN_DUP2, log, 2)],
     )
     os.close(log)
