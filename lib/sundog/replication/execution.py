@@ -1,7 +1,7 @@
 """Carries out the planner's steps with a ZFS adapter."""
 
 import os
-from typing import Callable, Sequence
+from typing import Callable, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.replication import model
@@ -32,11 +32,15 @@ def read_view(zfs: Zfs, dataset: str) -> PoolView:
     )
 
 
-def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan]) -> None:
-    """Plan and run the stages of a job that receives nothing. Raises PlanRefused, ZfsError, JobDoesNotEnd."""
+def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view: Optional[PoolView] = None) -> None:
+    """Plan and run the stages of a job that receives nothing. Raises PlanRefused, ZfsError, JobDoesNotEnd.
+
+    `view` is the copy's present state, if the caller has just read it.
+    """
     progress = JobProgress(dataset)
     while True:
-        plan = plan_stage(read_view(zfs, dataset))
+        plan = plan_stage(view or read_view(zfs, dataset))
+        view = None
         progress.begin_stage(plan)
         for step in plan.steps:
             run_step(zfs, step)

@@ -50,9 +50,10 @@ def take_over(
             intent_logs = IntentLogs(dataset, directory)
             if not intent_logs.are_replayed:
                 intent_logs.replay(zfs, read_view(zfs, dataset))
+            view = read_view(zfs, dataset)
             if required_round:
-                _require_round(read_view(zfs, dataset), required_round)
-            run_job(zfs, dataset, lambda view: plan_takeover(view, token, may_adopt=may_adopt))
+                _require_round(view, required_round)
+            run_job(zfs, dataset, lambda each: plan_takeover(each, token, may_adopt=may_adopt), view)
         mount_ancestors(dataset)
     except SundogError:
         guard.drop_claim()
