@@ -17,6 +17,7 @@ from sundog.cli.parts.group_request_outcome import (
     GoalOutcome,
     GroupGoal,
     aborted_stop,
+    awaits_replica_reports,
     find_outcome,
     has_lost_owner,
     is_change,
@@ -31,6 +32,8 @@ from sundog.terminal.formatting import describe_progress
 
 QUIET_S = 1.0  # after this long without a change, check whether the request can still succeed
 PROPAGATION_S = 3.0  # within this time, an accepted request shows on every node that reaches the leader
+#: The time that the replication services of a new group get to start and to report.
+REPLICA_REPORTS_S = 20.0
 
 
 @click.group(epilog=EXITS)
@@ -576,6 +579,7 @@ def follow_status(
     now = find_group(session.control.status(), goal)
     recheck_at = time.monotonic() + QUIET_S
     visible_at = time.monotonic() + PROPAGATION_S
+    reports_due_at = time.monotonic() + REPLICA_REPORTS_S
     while True:
         outcome = find_outcome(goal, now)
         if outcome is not None:
@@ -596,7 +600,8 @@ def follow_status(
             # The group has not changed for a while. Check whether the request can still succeed, and reread the status
             # in case an update crossed with the request.
             if is_waiting_for_node(goal, now):
-                outcome = placement_failure(session.control.explain(goal.group))
+                if time.monotonic() >= reports_due_at or not awaits_replica_reports(now):
+                    outcome = placement_failure(session.control.explain(goal.group))
             elif time.monotonic() >= visible_at:
                 outcome = aborted_stop(goal, now)
             if outcome is not None:

@@ -153,6 +153,18 @@ def is_reached(goal: GroupGoal, now: Entry) -> bool:
     return goal.request == "online" or bool(now["owner"] != goal.before["owner"])
 
 
+def awaits_replica_reports(entry: Optional[Entry]) -> bool:
+    """Return whether the group's source is about to be chosen, when all reports on its copies have arrived."""
+    replica = entry.get("replica") if entry else None
+    if not replica or replica["source"]:
+        return False
+    copies = replica["copies"].values()
+    if any(copy["cause"] for copy in copies):
+        return False
+    states = [copy["state"] for copy in copies if copy["state"] != "none"]
+    return "unknown" in states or states == ["foreign"]
+
+
 def placement_failure(explanation: Mapping[str, Any]) -> Optional[GoalOutcome]:
     """Return a failure, with the reason for each node, if no node can run an offline group. Otherwise return None."""
     candidates: list[Mapping[str, str]] = explanation["candidates"]

@@ -141,7 +141,9 @@ def _describe_unknown_source(group: Group, record: ReplicaRecord, node: str, cop
             f"{' and '.join(sorted(holders))} each have their own {record.dataset}; run 'zfs rename' on all but one "
             f"of them; or {_consent_remedy(group.name, node)}"
         )
-    problem = f"{', '.join(silent)} may have newer data" if silent else "no copy is known to have every write"
+    problem = "no copy is known to have every write"
+    if silent:
+        problem = f"the group waits for a report from {', '.join(silent)}, which may have newer data"
     return f"{problem}; {_consent_remedy(group.name, node)}"
 
 

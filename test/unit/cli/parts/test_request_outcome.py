@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from sundog.cli.parts.group_request_outcome import GroupGoal, find_outcome, placement_failure
+from sundog.cli.parts.group_request_outcome import GroupGoal, awaits_replica_reports, find_outcome, placement_failure
 from sundog.core.cause import legacy
 from sundog.core.cause.codes import STOP_ABORTED, Cause
 from unit.coordinator import GIVEN_UP, group
@@ -68,6 +68,22 @@ def test_request_ends_when_its_goal_is_reached_or_unreachable(
 def test_placement_fails_only_for_an_offline_group_that_no_node_can_run(state: str, verdict: str, lost: bool) -> None:
     explained = {"group": "web", "state": state, "candidates": [{"node": "n1", "verdict": verdict}]}
     assert (placement_failure(explained) is not None) == lost
+
+
+@pytest.mark.parametrize(
+    ("source", "state", "cause", "waits"),
+    [
+        (None, "unknown", None, True),
+        (None, "none", None, True),
+        (None, "foreign", None, False),
+        (None, "unknown", {"code": "no-pool"}, False),
+        ("n1", "unknown", None, False),
+    ],
+)
+def test_a_new_replicated_group_waits_only_for_reports_that_can_come(source, state, cause, waits) -> None:
+    copies = {"n1": {"state": "foreign", "cause": None}, "n2": {"state": state, "cause": cause}}
+    assert awaits_replica_reports({**OFF, "replica": {"source": source, "copies": copies}}) == waits
+    assert not awaits_replica_reports(OFF)
 
 
 def test_aborted_stop_has_the_legacy_ledger_text() -> None:
