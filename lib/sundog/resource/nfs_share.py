@@ -3,10 +3,14 @@
 The share starts after its file system and before its address. NFSv4 clients can reclaim their locks on another host
 only if its server knows them and grants a grace period. The server's client records are in /var/nfs, so a copy is kept
 with the shared directory. The next owner's server reads the records only when it starts (nfs4_state.c, rfs4_ss_init;
-nfsd.c), so a running server is restarted.
+nfsd.c), so a running server is restarted. So is a server that shares the directory again: unsharing has discarded the
+clients' locks (nfs_export.c, unexport), and only a grace period lets the clients reclaim them.
 """
 
 import contextlib
+import hashlib
+import os
+import shutil
 from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Fmri
@@ -33,20 +37,24 @@ STATE_DIR = "/var/nfs/v4_state"
 OLD_STATE_DIR = "/var/nfs/v4_oldstate"
 CLIENTS_DIR_NAME = ".nfs-clients"
 LOCK = "/var/run/sundog/nfs.lock"
+#: Has a file for each directory that was unshared while the server had NFSv4 clients, until the server is restarted.
+UNSHARED_DIR = "/var/run/sundog/nfs-unshared"
 COPY_TIMEOUT_S = 20.0
-#: Run as `sh -c SCRIPT sundog STATE OLD_STATE COPY`. The first two directories do not exist if the server has never
-#: run. During the grace period, a client that has not reconnected yet is only in OLD_STATE. Each client's file has a
-#: unique name (rfs4_ss_clid).
+#: Run as `sh -c SCRIPT sundog STATE OLD_STATE COPY`. The first two directories may be missing on a host without an
+#: NFS server. During the grace period, a client that has not reconnected yet is only in OLD_STATE. Each client's file
+#: has a unique name (rfs4_ss_clid).
 SAVE_CLIENTS_SCRIPT = (
     'test -d "$1" && test -d "$2" || exit 0; test -d "$3" && '
     'test "$( (ls "$1"; ls "$2") | sort -u)" = "$(ls "$3")" && exit 0; rm -rf "$3.new"; mkdir -m 700 "$3.new" && '
     'for from in "$2" "$1"; do for one in "$from"/*; do test ! -f "$one" || cp -p "$one" "$3.new" || exit 1; done; '
     'done && rm -rf "$3" && mv "$3.new" "$3"'
 )
-#: Run as `sh -c SCRIPT sundog COPY OLD_STATE STATE`. A COPY directory that a client has created is ignored.
+#: Run as `sh -c SCRIPT sundog COPY OLD_STATE STATE`. A COPY directory that a client has created is ignored. After a
+#: crash during a save, only COPY.new may exist.
 RESTORE_CLIENTS_SCRIPT = (
-    'test -O "$1" && test -d "$2" || exit 0; cd "$1" || exit 1; for one in *; do '
-    'test ! -f "$one" || test -e "$2/$one" || test -e "$3/$one" || { cp -p "$one" "$2" && echo "$one"; }; done'
+    'test -d "$2" || exit 0; for from in "$1" "$1.new"; do test -O "$from" || continue; cd "$from" || exit 1; '
+    'for one in *; do test ! -f "$one" || test -e "$2/$one" || test -e "$3/$one" || '
+    '{ cp -p "$one" "$2" && echo "$one"; } || failed=1; done; done; exit "${failed:-0}"'
 )
 
 
@@ -84,8 +92,9 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     with share_lock():
         # Do this even if the directory is shared: Solaris 11.4 stores a share in the pool, so after a crash the import
         # publishes it.
-        if restore_clients(host, params):
-            restart_server(host)
+        if restore_clients(host, params) or has_dropped_locks(params.path):
+            restart_server(host, params)
+            shutil.rmtree(UNSHARED_DIR, ignore_errors=True)
         existing = share_operations.find_share("nfs", params.path)
         if existing is None or params.options and has_different_options(existing.options, params.options):
             share_directory(host, params.path, params.options or "")
@@ -149,7 +158,34 @@ def clients_directory(params: Params) -> str:
     return params.clients or f"{params.path}/{CLIENTS_DIR_NAME}"
 
 
-def restart_server(host: Host) -> None:
+def has_v4_clients() -> bool:
+    """Return whether this host's server has a record of any NFSv4 client."""
+    try:
+        return bool(os.listdir(STATE_DIR) or os.listdir(OLD_STATE_DIR))
+    except OSError:
+        return False
+
+
+def note_dropped_locks(path: str) -> None:
+    """Record that unsharing the directory may discard locks. A failure is logged, and must not fail the stop."""
+    try:
+        os.makedirs(UNSHARED_DIR, 0o700, exist_ok=True)
+        with open(_unshared_note(path), "w", encoding="utf-8"):
+            pass
+    except OSError as error:
+        log(f"sundog: NFSv4 clients of {path} will lose their locks if it is shared here again: {error}")
+
+
+def has_dropped_locks(path: str) -> bool:
+    """Return whether the server may still have clients whose locks it discarded when the directory was unshared."""
+    return os.path.exists(_unshared_note(path)) and has_v4_clients()
+
+
+def _unshared_note(path: str) -> str:
+    return f"{UNSHARED_DIR}/{hashlib.sha256(os.fsencode(path)).hexdigest()}"
+
+
+def restart_server(host: Host, starting: Optional[Params] = None) -> None:
     """Restart the server so that it reads the client records, and restore the temporary shares that its stop drops."""
     server = service.Params(Fmri(SERVER))
     if smf.read_states(host.run, SERVER).get(SERVER, smf.InstanceState(smf.DISABLED, "-")).state != smf.ONLINE:
@@ -157,6 +193,9 @@ def restart_server(host: Host) -> None:
     previous = [entry for entry in shares.list_shares() if entry.protocol == "nfs"]
     cluster_paths = smf.read_property_of_instances(host.run, "sundog/path", INSTANCES).values()
     service.stop(host, server)
+    if starting is not None:
+        # The stop has deleted the old records that the server read at its last start (nfs4_state.c, rfs4_ss_fini).
+        restore_clients(host, starting)
     # A server that runs without a share would tell its clients that their files are gone.
     restore_shares(host, [entry for entry in previous if entry.path in cluster_paths])
     share_operations.start_server(host, SERVER)
@@ -182,6 +221,8 @@ def stop(host: Host, params: Params) -> None:
         error = keep(host, params)
         if error:
             log(f"sundog: cannot save the NFSv4 client records of {params.path}: {error}")
+        if has_v4_clients():
+            note_dropped_locks(params.path)
         shares.unshare(host.run, "nfs", params.path)
 
 

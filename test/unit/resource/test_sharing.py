@@ -78,6 +78,7 @@ def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeShareHost:
     monkeypatch.setattr(shares, "SHARETAB", str(tmp_path / "sharetab"))
     monkeypatch.setattr(nfs_share, "STATE_DIR", str(tmp_path / "var/v4_state"))
     monkeypatch.setattr(nfs_share, "OLD_STATE_DIR", str(tmp_path / "var/v4_oldstate"))
+    monkeypatch.setattr(nfs_share, "UNSHARED_DIR", str(tmp_path / "unshared"))
     monkeypatch.setattr(nfs_share, "LOCK", str(tmp_path / "lock"))
     monkeypatch.setattr(smb_server_state, "DIRECTORY", str(tmp_path / "smb"))
     for name in ("var/v4_state", "var/v4_oldstate", "shop"):
@@ -133,6 +134,44 @@ def test_next_server_gets_the_client_records_before_it_starts(server: FakeShareH
     clients = nfs_share.ClientsDirectory(str(kept))
     nfs_share.start(Host(server), nfs_share.Params(SharedDirectory(f"{tmp_path}/var"), clients=clients), PERMIT)
     assert server.asked[4:] == [f"share -F nfs {tmp_path}/var"]
+
+
+def test_sharing_again_restarts_the_server_only_if_it_had_clients(server: FakeShareHost, tmp_path: Path) -> None:
+    p = nfs_share.Params(SharedDirectory(f"{tmp_path}/shop"))
+    nfs_share.start(Host(server), p, PERMIT)
+    nfs_share.stop(Host(server), p)
+    nfs_share.start(Host(server), p, PERMIT)
+    assert f"svcadm disable -t {NFS}" not in server.asked
+    (tmp_path / "var/v4_state/10.0.0.7-1").write_text("ann's locks")
+    nfs_share.stop(Host(server), p)
+    for _ in range(2):
+        nfs_share.start(Host(server), p, PERMIT)
+    assert server.asked.count(f"svcadm disable -t {NFS}") == 1
+
+
+def test_records_that_the_stop_of_the_server_deletes_are_restored(server: FakeShareHost, tmp_path: Path) -> None:
+    (tmp_path / "shop/.nfs-clients").mkdir()
+    for name in ("10.0.0.7-1", "10.0.0.8-2"):
+        (tmp_path / "shop/.nfs-clients" / name).write_text("locks")
+    read_at_last_start = tmp_path / "var/v4_oldstate/10.0.0.7-1"
+    read_at_last_start.write_text("locks")
+    server.online.add(NFS)
+
+    def run(argv: Sequence[str], **options: Any) -> CommandResult:
+        if "disable" in argv:
+            read_at_last_start.unlink()
+        return server(argv, **options)
+
+    nfs_share.start(Host(run), nfs_share.Params(SharedDirectory(f"{tmp_path}/shop")), PERMIT)
+    assert f"svcadm disable -t {NFS}" in server.asked
+    assert sorted(os.listdir(tmp_path / "var/v4_oldstate")) == ["10.0.0.7-1", "10.0.0.8-2"]
+
+
+def test_records_survive_a_crash_in_the_middle_of_a_save(server: FakeShareHost, tmp_path: Path) -> None:
+    (tmp_path / "shop/.nfs-clients.new").mkdir()
+    (tmp_path / "shop/.nfs-clients.new/10.0.0.7-1").write_text("ann's locks")
+    nfs_share.start(Host(server), nfs_share.Params(SharedDirectory(f"{tmp_path}/shop")), PERMIT)
+    assert (tmp_path / "var/v4_oldstate/10.0.0.7-1").read_text() == "ann's locks"
 
 
 def test_clients_keep_their_locks_if_the_pool_import_has_shared_the_directory(
