@@ -19,6 +19,7 @@ import yaml
 from sunlab import bmc, cgroups, image, init, linux, network, power, serial
 from sunlab.disks import array, driver_control
 from sunlab.disks.fault import parse_fault
+from sunlab.fileserver import installation as file_server_installation
 from sunlab.nfs import nas
 from sunlab.paths import BASE, LabPaths
 from sunlab.smf.client import call
@@ -405,6 +406,8 @@ def _build(spec: Spec, places: LabPaths) -> None:
     try:
         image.build(places.image, spec.preinstalled)
         image.add_python_packages(places.image, spec.python_packages)
+        if spec.file_servers:
+            file_server_installation.install(places.image)
     except image.ImageError as error:
         raise LabError(str(error)) from error
     if spec.arrays:

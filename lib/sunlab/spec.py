@@ -87,6 +87,7 @@ class Spec:
     arrays: Mapping[str, str] = field(default_factory=dict)  # disk -> the client that serves it by iSCSI
     preinstalled: bool = True  # the nodes have Sundog's package
     python_packages: tuple[str, ...] = ()  # distributions for the site-packages of the nodes' Python
+    file_servers: bool = False  # the nodes serve their shares by NFS and SMB
 
     @property
     def hosts(self) -> dict[str, Mapping[str, str]]:
@@ -228,7 +229,19 @@ def parse(text: str, name: str, folder: Path) -> Spec:
 def _parse_spec(reader: YamlReader, tree: Any, folder: Path) -> Spec:
     top = reader.mapping(
         tree,
-        ("lab", "networks", "disks", "nodes", "clients", "nas", "serial", "files", "preinstalled", "python-packages"),
+        (
+            "lab",
+            "networks",
+            "disks",
+            "nodes",
+            "clients",
+            "nas",
+            "serial",
+            "files",
+            "preinstalled",
+            "python-packages",
+            "file-servers",
+        ),
     )
     for key in ("lab", "networks", "nodes"):
         if key not in top:
@@ -260,6 +273,9 @@ def _parse_spec(reader: YamlReader, tree: Any, folder: Path) -> Spec:
     preinstalled = reader.text(top["preinstalled"]) if "preinstalled" in top else "true"
     if preinstalled not in ("true", "false"):
         reader.add_error(top["preinstalled"], "preinstalled must be true or false")
+    file_servers = reader.text(top["file-servers"]) if "file-servers" in top else "false"
+    if file_servers not in ("true", "false"):
+        reader.add_error(top["file-servers"], "file-servers must be true or false")
     python_packages = _parse_python_packages(reader, top["python-packages"]) if "python-packages" in top else ()
     return Spec(
         name,
@@ -275,6 +291,7 @@ def _parse_spec(reader: YamlReader, tree: Any, folder: Path) -> Spec:
         {disk: array for disk, (_, array) in arrays.items()},
         preinstalled == "true",
         python_packages,
+        file_servers == "true",
     )
 
 

@@ -14,6 +14,8 @@ from sunlab.fs import mount_table
 USAGE = "Usage:  fuser [-[k|s sig]un[c|f|d]] files [-[[k|s sig]un[c|f|d]] files]..\n"
 LINKS = (("c", "cwd"), ("r", "root"), ("t", "exe"))
 LETTER_ORDER = "crtom"
+#: The file servers stand in for parts of the kernel, whose uses fuser does not list.
+KERNEL_SERVERS = ("/usr/bin/ganesha.nfsd", "/usr/sbin/smbd")
 
 
 def read_mount_points() -> list[str]:
@@ -56,7 +58,7 @@ def main(argv: list[str]) -> int:
     users = {}
     for pid in sorted(filter(str.isdigit, os.listdir("/proc")), key=int):
         try:
-            if int(pid) != os.getpid():
+            if int(pid) != os.getpid() and os.readlink(f"/proc/{pid}/exe") not in KERNEL_SERVERS:
                 users[int(pid)] = mounts_used_by(pid, mounted), os.stat(f"/proc/{pid}").st_uid
         except OSError:
             continue  # the process has exited, or is a kernel thread

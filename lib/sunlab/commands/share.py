@@ -1,4 +1,4 @@
-"""share(8) and unshare(8) for NFS and SMB (sharemgr, sa_legacy_share). They edit sharetab, but no data is served."""
+"""share(8) and unshare(8) for NFS and SMB (sharemgr, sa_legacy_share)."""
 
 from __future__ import annotations
 
@@ -39,16 +39,16 @@ def main(argv: list[str]) -> int:
         sys.stderr.write("share: sunlab: -p for NFS: not modelled in this lab\n")
         return FAILED
     with shares.LockedSharetab() as table:
-        reason = refusal_reason(table, protocol, path, name)
+        options = opts.get("-o", "rw" if protocol == "nfs" else "")
+        reason = refusal_reason(table, protocol, path, name) or unserved_reason(protocol, path, options)
         if reason:
             sys.stderr.write(f"Could not share: {operands[0]}: {reason}\n")
             return FAILED
         if protocol == "smb" and not platform.here().smb_names:
             # It is not an error if the server is not running or refuses the share (smb_enable_resource).
-            if not smbserver.add(name, path, persistent="-p" in opts):
+            if not smbserver.add(name, path, options, persistent="-p" in opts):
                 return 0
             name = "-@smb"
-        options = opts.get("-o", "rw" if protocol == "nfs" else "")
         table[:] = [
             *(row for row in table if row[:3] != [path, name, protocol]),
             [path, name, protocol, options, opts.get("-d", "")],
@@ -76,6 +76,24 @@ def refusal_reason(table: list[list[str]], protocol: str, path: str, name: str) 
     return ""
 
 
+def unserved_reason(protocol: str, path: str, options: str) -> str:
+    """Return why the lab's file servers cannot serve the share, or "" if they can or the lab has none."""
+    if not shares.has_file_servers():
+        return ""
+    from sunlab.fileserver import nfs_server, share_options, smb_server
+
+    try:
+        if protocol == "smb":
+            smb_server.format_share(smb_server.SmbShare("", path, options))
+        elif os.stat(path).st_dev == os.stat("/").st_dev:
+            return "sunlab: an NFS share on the root file system: not modelled in this lab"
+        else:
+            nfs_server.format_export(1, path, options)
+    except share_options.OptionNotModelled as option:
+        return f"sunlab: {option}: not modelled in this lab"
+    return ""
+
+
 def unshare(argv: list[str]) -> int:
     """Run unshare(8)."""
     try:
@@ -95,5 +113,6 @@ def unshare(argv: list[str]) -> int:
         return FAILED
     shares.unshare([path], protocol)
     if protocol == "smb":
-        smbserver.remove(path, persistent="-p" in opts)
+        with shares.LockedSharetab():
+            smbserver.remove(path, persistent="-p" in opts)
     return 0

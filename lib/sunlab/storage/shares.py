@@ -1,4 +1,4 @@
-"""Maintains /etc/dfs/sharetab (sharetab(5)) for share(8), zfs(8) and zpool(8). No data is served.
+"""Maintains /etc/dfs/sharetab (sharetab(5)) for share(8), zfs(8) and zpool(8).
 
 As in libzfs_mount.c, an import shares every mounted file system that has sharenfs or sharesmb. An export unshares
 everything before it unmounts anything, and does not restore the shares if it then fails.
@@ -13,10 +13,12 @@ from sunlab.storage.datasets import Dataset
 
 TABLE = "/etc/dfs/sharetab"
 LOCK = "/run/sunlab-sharetab.lock"
+#: Only a lab with `file-servers: true` has this file. In other labs, no data is served.
+FILE_SERVER_METHOD = "/usr/lib/sunlab/file-server"
 
 
 class LockedSharetab:
-    """A context manager that locks sharetab, provides its rows for editing, and writes them on exit."""
+    """A context manager that locks sharetab, provides its rows for editing, and publishes them on exit."""
 
     def __enter__(self) -> list[list[str]]:
         self.lock = os.open(LOCK, os.O_RDWR | os.O_CREAT, 0o600)
@@ -30,7 +32,18 @@ class LockedSharetab:
             with open(f"{TABLE}.new", "w") as file:
                 file.writelines("\t".join(row) + "\n" for row in self.rows)
             os.replace(f"{TABLE}.new", TABLE)
-        os.close(self.lock)
+        try:
+            if has_file_servers():
+                from sunlab.fileserver import nfs_server, smb_server
+
+                nfs_server.reload(self.rows)
+                smb_server.reload(self.rows)
+        finally:
+            os.close(self.lock)
+
+
+def has_file_servers() -> bool:
+    return os.path.exists(FILE_SERVER_METHOD)
 
 
 def read_sharetab() -> list[list[str]]:
@@ -44,15 +57,15 @@ def read_sharetab() -> list[list[str]]:
 
 def share_all(filesystems: list[Dataset]) -> None:
     """Share the mounted file systems according to their properties."""
-    wanted = [(dataset.mountpoint, kind) for dataset in filesystems if dataset.mounted for kind in dataset.protocols]
+    wanted = [(dataset, kind) for dataset in filesystems if dataset.mounted for kind in dataset.protocols]
     if not wanted:
         return
     with LockedSharetab() as table:
         existing = {(row[0], row[2]) for row in table}
         table += [
-            [path, "-", kind, "sec=sys,rw" if kind == "nfs" else "-", ""]
-            for path, kind in wanted
-            if (path, kind) not in existing
+            [dataset.mountpoint, "-", kind, dataset.nfs_options if kind == "nfs" else "-", ""]
+            for dataset, kind in wanted
+            if (dataset.mountpoint, kind) not in existing
         ]
 
 

@@ -10,18 +10,23 @@ import os
 
 #: This directory exists while svc:/network/smb/server runs. It has a symbolic link to the path of each share.
 SERVED = "/run/smbsrv"
+#: This directory has a file with the options of each share.
+OPTIONS = "/run/smbsrv-options"
 STORED = "/etc/sunlab-smb-shares"
 BUILT_IN = ("ipc$", "c$", "vss$")
 
 
-def add(name: str, path: str, persistent: bool) -> bool:
+def add(name: str, path: str, options: str, persistent: bool) -> bool:
     """Add a share, unless its name is in use. Return False if the server is not running."""
     if persistent:
         os.makedirs(STORED, exist_ok=True)
         _link(STORED, name, path)
     if not os.path.isdir(SERVED):
         return False
-    if name.lower() not in BUILT_IN:
+    if name.lower() not in (*BUILT_IN, *_links(SERVED)):
+        os.makedirs(OPTIONS, exist_ok=True)
+        with open(f"{OPTIONS}/{name.lower()}", "w") as file:
+            file.write(options)
         _link(SERVED, name, path)
     return True
 
@@ -33,6 +38,15 @@ def remove(path: str, persistent: bool) -> None:
             os.unlink(f"{SERVED}/{name}")
         if persistent:
             os.unlink(f"{STORED}/{name}")
+
+
+def list_served() -> list[tuple[str, str, str]]:
+    """Return the name, path and options of each share that the server has."""
+    served = []
+    for name, path in _links(SERVED).items():
+        with open(f"{OPTIONS}/{name}") as file:
+            served.append((name, path, file.read()))
+    return served
 
 
 def has_share_on(point: str, points: list[str]) -> bool:
