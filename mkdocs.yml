@@ -44,6 +44,7 @@ nav:
       - examples/index.md
       - examples/five-zones.md
       - examples/postgresql.md
+      - examples/file-server.md
       - examples/iscsi-target.md
       - examples/linked-web-tier.md
       - examples/replicated-zone.md
