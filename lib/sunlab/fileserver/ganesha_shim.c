@@ -17,12 +17,20 @@
 #include <unistd.h>
 
 #define FUSE_MAGIC 0x65735546
+/* The machine may drop its caches between a walk and the open. */
+#define MAX_WALKS 5
 #define REAL(function) ((__typeof__(&function))dlsym(RTLD_NEXT, #function))
 
 static const char CURRENT_CLIENTS[] = "/run/ganesha/v4recov/node0/";
 static const char OLD_CLIENTS[] = "/run/ganesha/v4old/node0/";
 static const char STATE_DIR[] = "/var/nfs/v4_state";
 static const char OLD_STATE_DIR[] = "/var/nfs/v4_oldstate";
+
+/* Ganesha loads its VFS back end with RTLD_DEEPBIND, which would bind it to libc instead of to this library. */
+void *dlopen(const char *file, int flags)
+{
+    return REAL(dlopen)(file, flags & ~RTLD_DEEPBIND);
+}
 
 /* FUSE has no file system ID that another node would share, so derive one from the mount point. */
 int statfs64(const char *path, struct statfs64 *result)
@@ -50,7 +58,7 @@ static int visit(const char *path, const struct stat *status, int kind, struct F
 int open_by_handle_at(int mount_fd, struct file_handle *handle, int flags)
 {
     int descriptor = REAL(open_by_handle_at)(mount_fd, handle, flags);
-    if (descriptor < 0 && errno == ESTALE) {
+    for (int walks = 0; descriptor < 0 && errno == ESTALE && walks < MAX_WALKS; walks++) {
         char root[64];
         snprintf(root, sizeof root, "/proc/self/fd/%d/.", mount_fd);
         nftw(root, visit, 16, FTW_PHYS | FTW_MOUNT);

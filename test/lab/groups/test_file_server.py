@@ -121,8 +121,9 @@ def test_clients_keep_their_writes_and_locks_through_a_restart_a_switchover_and_
     assert "MNT3ERR_ACCES" in run_client(site, "mount-nfs", "192.168.7.1", "/tank/projects")
     assert run_client(site, "open-smb", "192.168.7.1", *SMB_LOGIN) == "AccessDenied"
 
-    site.sh("n1", "touch /tank/projects/locked && chown ann /tank/projects/locked")
-    locker = RunningClient(site, tmp_path, "lock-nfs", ADDRESS, "/tank/projects/locked")
+    # The monitor lists only the top directory, so a new owner must find this file by its handle alone.
+    site.sh("n1", "cd /tank/projects && mkdir deep && touch deep/locked && chown ann deep/locked")
+    locker = RunningClient(site, tmp_path, "lock-nfs", ADDRESS, "/tank/projects/deep/locked")
     writers = {
         "/tank/projects": RunningClient(site, tmp_path, "write-nfs", ADDRESS, "/tank/projects"),
         "/tank/documents": RunningClient(site, tmp_path, "write-smb", ADDRESS, *SMB_LOGIN),
