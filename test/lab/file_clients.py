@@ -28,6 +28,11 @@ INTERVAL_S = 0.2
 RETRY_AFTER_MS = 3000
 
 
+def report(value, stream=sys.stdout):
+    stream.write(f"{value}\n")
+    stream.flush()
+
+
 def format_record(number):
     return f"record {number}\n".encode().rjust(RECORD_BYTES, b".")
 
@@ -50,7 +55,7 @@ class Libnfs:
 
 
 def mount_nfs(address, path):
-    print(Libnfs().call("nfs_mount", address.encode(), path.encode()) or "mounted")
+    report(Libnfs().call("nfs_mount", address.encode(), path.encode()) or "mounted")
 
 
 def write_nfs(address, path):
@@ -65,10 +70,10 @@ def write_nfs(address, path):
     for number in itertools.count():
         place = (ctypes.c_uint64(number * RECORD_BYTES), ctypes.c_uint64(RECORD_BYTES))
         while error := client.call("nfs_pwrite", file, *place, format_record(number)):
-            print(error, file=sys.stderr)
+            report(error, sys.stderr)
             assert "NFS3ERR" not in error or "JUKEBOX" in error, error
             time.sleep(INTERVAL_S)
-        print(number, flush=True)
+        report(number)
         time.sleep(INTERVAL_S)
 
 
@@ -103,9 +108,9 @@ def open_smb(*login):
 
     try:
         open_smb_file(*login)
-        print("opened")
+        report("opened")
     except SMBResponseException as refusal:
-        print(type(refusal).__name__)
+        report(type(refusal).__name__)
 
 
 def write_smb(*login):
@@ -119,12 +124,12 @@ def write_smb(*login):
             file = file or open_smb_file(*login)
             file.write(format_record(number), number * RECORD_BYTES)
             file.flush()
-            print(number, flush=True)
+            report(number)
             number += 1
         except SMBResponseException:
             raise
         except (OSError, ValueError, SMBException) as error:
-            print(repr(error), file=sys.stderr)
+            report(repr(error), sys.stderr)
             file = None
         time.sleep(INTERVAL_S)
 
@@ -209,15 +214,15 @@ def lock_nfs(address, path):
     holder.handle = holder.look_up(path)
     holder.register()
     holder.open_and_lock(holder.look_up(directory), numbers(0) + opaque(name.encode()), reclaim=False)
-    print("locked", flush=True)
+    report("locked")
     while True:
         time.sleep(1)
         status, _ = holder.call(numbers(holder.RENEW) + holder.client_id)
         if status:
-            print(f"RENEW: status {status}", file=sys.stderr)
+            report(f"RENEW: status {status}", sys.stderr)
             holder.register()
             holder.open_and_lock(holder.handle, numbers(1, 0), reclaim=True)
-            print("reclaimed", flush=True)
+            report("reclaimed")
 
 
 if __name__ == "__main__":
