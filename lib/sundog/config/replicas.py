@@ -15,6 +15,7 @@ from sundog.config.model import (
     ReplicaSpec,
     Timing,
 )
+from sundog.config.nested_share_warnings import shared_paths
 from sundog.config.replica_fields import ReplicatedDataset
 from sundog.config.schema_shapes import ParsedSection, ProblemCollector, closest_match
 from sundog.config.sections import ping_tie_breaker, single_mode
@@ -108,6 +109,7 @@ def check(top: ParsedSection, topology: Topology, timing: Timing, report: Proble
         _check_nodes(top, replica, report)
         _check_link(top, topology, replica, report)
         _check_max_loss(top, timing, replica, report)
+        _warn_of_nfs_shares(top, replica, report)
 
 
 def _check_against_earlier(
@@ -218,3 +220,16 @@ def _check_max_loss(top: ParsedSection, timing: Timing, replica: ConfiguredRepli
             "use a witness under quorum.holders",
             WARNING,
         )
+
+
+def _warn_of_nfs_shares(top: ParsedSection, replica: ConfiguredReplica, report: ProblemCollector) -> None:
+    """An NFS file handle contains the ID of its file system, and `zfs receive` gives each copy a new ID."""
+    for share in shared_paths(top.record("groups")):
+        if share.group == replica.group and share.protocol == "nfs":
+            report.say(
+                share.mark,
+                f"if {share} is on the replica {replica.dataset}, NFS clients get stale file handles after each "
+                "switchover or failover, and must mount it again",
+                "use a pool on shared disks for clients that must continue",
+                WARNING,
+            )

@@ -139,3 +139,11 @@ def test_the_type_is_refused_while_a_node_may_run_an_earlier_version():
     check_readable_by_all_nodes(cluster, Ledger(format=formats.THIRD))
     with pytest.raises(ConfigProblem, match="zfs-replica"):
         check_readable_by_all_nodes(cluster, Ledger(format=formats.SECOND))
+
+
+def test_an_nfs_share_on_a_replica_gets_a_warning_about_stale_handles():
+    share = "type: nfs-share, path: /tank/shop/files"
+    cluster, problems = read(config(SHOP, f"{share}, needs: [r0]"))
+    assert cluster is not None
+    assert ["stale file handles" in problem.text for problem in problems] == [True]
+    assert not read(config(SHOP, other=share.replace("/tank/shop", "/export"))).problems
