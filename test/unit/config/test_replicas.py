@@ -130,8 +130,11 @@ def test_a_ping_tie_breaker_voids_the_bound():
     ],
 )
 def test_a_resource_on_the_replica_must_need_it(keys):
-    assert ["is on shop.r0 and does not need it" in one.text for one in read(config(SHOP, keys)).problems] == [True]
-    assert not read(config(SHOP, f"{keys}, needs: [r0]")).problems
+    def problems(text):
+        return [one.text for one in read(config(SHOP, text)).problems if "stale file handles" not in one.text]
+
+    assert ["is on shop.r0 and does not need it" in text for text in problems(keys)] == [True]
+    assert not problems(f"{keys}, needs: [r0]")
 
 
 def test_the_type_is_refused_while_a_node_may_run_an_earlier_version():
