@@ -12,11 +12,13 @@ from sundog.config.install import (
     PRIVATE_MODE,
     commit_temp_file,
     discard_temp_files,
+    file_mode,
     files_to_write,
     sync_directory,
     temp_path,
     write_synced,
 )
+from sundog.config.script_files import file_bytes
 from sundog.errors import SundogError
 
 
@@ -27,11 +29,11 @@ class StagedInstall:
         self.key_file = key_file
         self.texts = files_to_write(source, files, directory)
         self.new_key = not _has_key(key_file, key)
-        texts = {path: text.encode() for path, text in self.texts.items()}
+        texts = {path: file_bytes(text) for path, text in self.texts.items()}
         try:
             for path, text in {**({key_file: key} if self.new_key else {}), **texts}.items():
                 os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
-                write_synced(temp_path(path), text, PRIVATE_MODE)
+                write_synced(temp_path(path), text, PRIVATE_MODE if path == key_file else file_mode(directory, path))
         except OSError as error:
             self.abort()
             raise SundogError(
