@@ -1,6 +1,8 @@
 """What each part of clp.conf becomes."""
 
 import re
+import subprocess
+from pathlib import Path
 
 import pytest
 import yaml
@@ -156,6 +158,42 @@ def test_scripts_travel_with_their_neighbours_and_without_cr_lf():
     assert result.report.is_ready and recovery["script_before"] == ["move"]
     assert result.files == {**files, "scripts/monitor.s/m/genw.sh": b"#!/bin/sh\n# \xc9\xbd\n"}
     assert [entry.path for entry in result.report.files if entry.status == "not supported"] == ["scripts/old/x.sh"]
+
+
+@pytest.mark.parametrize(
+    ("relation", "settings", "step", "seen"),
+    [
+        ("type=rsc relation/name=exec-db", "threshold/script=2", "RESTART", "RECOVERY 1"),
+        (
+            "type=rsc relation/name=exec-db",
+            "threshold/script=2 preaction/userestart=1",
+            "RESTART",
+            "RECOVERY 1 RESTART 1",
+        ),
+        ("type=rsc relation/name=exec-db", "threshold/script=2 preaction/usefailover=1", "FAILOVER", "FAILOVER 0"),
+        ("type=cls relation/name=LocalServer", "threshold/script=2", "RESTART", "RECOVERY 1"),
+        ("type=cls relation/name=LocalServer", "preaction/use=1", "RESTART", "FINALACTION 1"),
+    ],
+)
+def test_recovery_script_sees_the_action_that_clusterpro_gave_it(tmp_path, relation, settings, step, seen):
+    words = " ".join(f"emergency/{word}" for word in f"preaction/path=preaction.sh {settings}".split())
+    own = {"scripts/monitor.s/m/preaction.sh": b"#!/bin/sh\necho $CLP_ACTION $CLP_RECOVERYCOUNT\n"}
+    text = with_monitor("genw", f"parameters/path=/opt/check {words}", f"relation/{relation}")
+    result = run(text, {**SOURCE.files, **own})
+    assert result.report.is_ready, todo(result)
+    config = yaml.safe_load(result.cluster_yaml)
+    script = {**config["monitors"], **config["groups"]["failover1"]["monitors"]}["m"]["recovery"]["script"]
+    for name in (script, *own):
+        (tmp_path / Path(name).name).write_bytes(result.files[name])
+        (tmp_path / Path(name).name).chmod(0o755)
+    variables = {"CLP_ACTION": step, "CLP_RESTARTCOUNT": "1", "CLP_RECOVERYCOUNT": "0"}
+    output = subprocess.check_output([tmp_path / Path(script).name], cwd=tmp_path, env=variables, text=True)
+    assert output.split() == seen.split()
+
+
+def test_recovery_script_that_would_never_run_needs_a_person():
+    words = "emergency/preaction/path=/opt/repair emergency/threshold/script=2 emergency/threshold/restart=0"
+    assert todo(run(with_monitor("genw", f"parameters/path=/opt/check {words}"))) == ["recovery-script"]
 
 
 def test_policy_failback_order_and_exclusion_of_groups():

@@ -2,18 +2,27 @@
 
 from typing import Optional
 
-from sundog.clusterpro.importer.elements import KeyPath
+from sundog.clusterpro.importer.draft import PLACEHOLDER
+from sundog.clusterpro.importer.elements import Element, KeyPath
 from sundog.clusterpro.importer.sections.groups import ImportedGroup
-from sundog.clusterpro.importer.sections.monitor_types import MonitorJob
+from sundog.clusterpro.importer.sections.monitor_types import MONITOR_SCRIPTS, MonitorJob
 from sundog.clusterpro.importer.sections.resource_types import CLUSTERPRO
 from sundog.clusterpro.importer.sections.settings import DEFAULT_MOVES, DEFAULT_RESTARTS, RESTART_WINDOW_S
 from sundog.clusterpro.importer.yaml_writer import format_duration
+from sundog.config.script_files import SCRIPTS_PREFIX
 from sundog.config.sections.recovery import MAX_FAILOVERS, MAX_RESTARTS
 
 #: NEC's final actions. Every other number above STOP_SERVICE takes the host down.
 DO_NOTHING, STOP_GROUP, STOP_SERVICE, STOP_RESOURCE = 1, 2, 3, 16
 LOCAL_SERVER = "cls"
 _SCRIPT_SWITCHES = {"userestart": "restart", "usefailover": "move", "use": "final"}
+_DISPATCHER_NAME = "dispatch.sh"
+_DISPATCHER = """\
+#!/bin/sh
+# Written by 'sundog import clusterpro'. Gives the recovery script the CLP_ACTION that CLUSTERPRO gave it.
+[ "$CLP_ACTION" = RESTART ] || exec {command}
+export CLP_RECOVERYCOUNT="$CLP_RESTARTCOUNT"
+{calls}"""
 
 
 def read_final_action(job: MonitorJob) -> int:
@@ -94,22 +103,54 @@ def _convert_script(job: MonitorJob, group: Optional[ImportedGroup]) -> None:
     runs = job.element.child("emergency/threshold/script")
     run_count = draft.read_number(runs, 0)
     runs.mark_carried(path)
-    if run_count:
-        steps = list(dict.fromkeys(["restart", *steps]))
-        runs.mark_changed(path, "the script runs before each restart, and is not a step of its own")
     script = section.child("path")
-    if not steps or not script.text or draft.is_recovery_disabled:
+    if not (steps or run_count) or not script.text or draft.is_recovery_disabled:
         section.mark_unsupported("no recovery action is set to run the script")
         return
     job.convert_script(script, (*path, "script"))
     draft.set((*path, "script_environment"), CLUSTERPRO)
-    if group is None:  # the script of a host monitor runs in place of a restart
-        draft.set((*path, "restarts"), min(run_count or 1, MAX_RESTARTS))
-    else:
-        draft.set((*path, "script_before"), steps)
     for tag in (*_SCRIPT_SWITCHES, "default"):
         section.child(tag).mark_carried((*path, "script"))
+    if group is None:  # the script of a host monitor runs in place of a restart
+        draft.set((*path, "restarts"), min(run_count or 1, MAX_RESTARTS))
+        _add_dispatcher(job, ["RECOVERY" if run_count else "FINALACTION"])
+        if run_count:
+            section.child("use").mark_unsupported("a host monitor has no final action to run the script before")
+    elif run_count:
+        draft.set((*path, "script_before"), list(dict.fromkeys(["restart", *steps])))
+        _add_dispatcher(job, ["RECOVERY", "RESTART"] if "restart" in steps else ["RECOVERY"])
+        _account_for_script_step(job, runs)
+    else:
+        draft.set((*path, "script_before"), steps)
     draft.read_number(section.child("timeout"), 0)
     section.child("timeout").mark_unsupported(
         "the timeout of a recovery script is fixed", "see docs/reference/daemons.md"
     )
+
+
+def _account_for_script_step(job: MonitorJob, runs: Element) -> None:
+    """CLUSTERPRO runs the script as a recovery action of its own. Sundog runs it only before a restart."""
+    path = job.key("recovery")
+    if job.draft.get((*path, "restarts")):
+        runs.mark_changed(path, "the script runs before each restart, and is not a step of its own")
+    else:
+        text = "Sundog runs the recovery script before a restart, and this monitor allows no restart"
+        action = "raise restarts, or let the monitor's own script try the repair"
+        job.draft.add_todo("recovery-script", runs, path, text, action)
+
+
+def _add_dispatcher(job: MonitorJob, actions: list[str]) -> None:
+    """Have the script run with these values of CLP_ACTION at Sundog's restart step. NEC's template branches on it."""
+    draft, path = job.draft, (*job.key("recovery"), "script")
+    script = draft.get(path, PLACEHOLDER)
+    if script == PLACEHOLDER:
+        return
+    folder = f"{SCRIPTS_PREFIX}{MONITOR_SCRIPTS}/{job.name}/"
+    command = script.replace(folder, "./", 1) if script.startswith(folder) else script
+    name = folder + _DISPATCHER_NAME
+    while name in draft.source.files:
+        name += "+"
+    calls = "".join(f"CLP_ACTION={action} {command}\n" for action in actions)
+    draft.files[name] = _DISPATCHER.format(command=command, calls=calls).encode()
+    draft.add_item(("scripts",), name, name)
+    draft.set(path, name)

@@ -49,7 +49,7 @@ def convert_settings(draft: Draft) -> None:
 
 
 def read_heartbeat_timeout_s(draft: Draft) -> int:
-    """No published source confirms the unit, milliseconds. A number below 1000 can only be seconds."""
+    """The unit is milliseconds. A number below 1000 can only be seconds."""
     number = draft.read_number(draft.root.child("cluster/heartbeat/timeout"), DEFAULT_HEARTBEAT_TIMEOUT_S)
     return max(number if number < 1000 else round(number / 1000), 1)
 
