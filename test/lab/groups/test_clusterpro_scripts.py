@@ -70,6 +70,9 @@ def test_scripts_get_their_variables_through_a_restart_and_clpdown(tmp_path):
         site.sh("n1", "clprsc -s sync")
         assert log("n1", "sync")[-2:] == ["stop START GROUPSTOP HOME NONE", "start START GROUPSTART HOME NONE"]
 
+        site.sh("n1", "clplogcc -t type1 -n server2 -o /var/tmp && tar tzf /var/tmp/server2-log.tar.gz")
+        site.sh("n2", "svcadm disable -s sundog/coordinator && clpcl -r")
+
         site.until_fit("n2", "n1", 60)
         boot = lab.pid("n1")
         pid = site.sh("n1", "cat /var/tmp/pid")

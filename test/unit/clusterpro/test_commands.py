@@ -216,6 +216,7 @@ def test_pipelines_find_owner_local_server_and_states(tmp_path):
             "clpstat -g | awk '$3 == \"beta\" {print $1}'": "*server1",
             "clpstat -m | grep Monitor": "Monitor0 [genw1 : Normal]",
             "clpstat -n | grep -c 'on server. : Online]'": "3",
+            "clpstat -p | grep -c 'on server. : Online]'": "3",
             "clpstat --rsc fip1 | grep IP | cut -d: -f2": "192.0.2.100",
             "clpstat --sv | grep Server | tr -d ']' | awk '{print $3}' | xargs": "alpha beta n3",
             "clpgrp -n 1st-failover; clpgrp -n web; clprsc -n db": "alpha\nalpha\nalpha",
@@ -329,6 +330,10 @@ def test_servers_and_cluster_stop_and_start(tmp_path):
         assert shop["n2"].smf.last() == "stop cluster-stopped START CLUSTERSHUTDOWN"
         await shop.out("n3", "clpcl -s -a")
         await shop.settled_on("n1")
+        await shop.out("n1", "clpcl -r")
+        await shop.settled_on("n2")
+        await shop.shows("n3", state_of("alpha"), "Online")
+        await shop.out("n3", "clpcl -t && clpstat | grep 'n3 [.]*: Offline' && clpcl -s")
 
         await shop.out("n1", "clpdown -h n3")
         await shop.until(lambda: shop["n3"].smf.shutdowns == [False])

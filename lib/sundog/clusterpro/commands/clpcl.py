@@ -47,8 +47,10 @@ def operate(arguments: Arguments, control: Control) -> None:
         return
     if action == "-r" and calling_group():
         raise SundogError("a script of a group cannot wait for its own stop", "use 'sundog group restart --no-wait'")
-    if action == "-s" and control.path == CONTROL and control.running() is None:
+    if action != "-t" and control.path == CONTROL and control.running() is None:
         _start_coordinator(control)
+        # This server's service was stopped, so only its start is left to do.
+        action = action if arguments.has("-a", "-h") else "-s"
     node = "" if is_all else NameTable(control).find_node(arguments.value("-h"))
     if action != "-s":
         _stop(control, node, timeout_s)
@@ -64,7 +66,8 @@ def _stop(control: Control, node: str, timeout_s: float) -> None:
     groups = [
         name for name, group in before.status["groups"].items() if is_active(group) and node in ("", group["owner"])
     ]
-    if node in ("", *serving) and (not node or len(serving) == 1):
+    stops_cluster = node in ("", *serving) and (not node or len(serving) == 1)
+    if stops_cluster:
         control.request("stop-cluster", "", "")
     else:
         control.maintain("suspend", node=node, reason="clpcl -t")
@@ -77,7 +80,8 @@ def _stop(control: Control, node: str, timeout_s: float) -> None:
             for name, reason in control.standbys().items():
                 if name in remaining and states.status["groups"][name]["state"] == "online":
                     raise SundogError(f"group {name} stays on {node}: {reason}", f"stop it with 'clpgrp -t {name} -f'")
-        return not remaining
+        # A start that follows ends the drain only if this node has learnt of it.
+        return not remaining and (stops_cluster or states.is_drained(node))
 
     wait_until(control, groups, timeout_s, is_done)
 

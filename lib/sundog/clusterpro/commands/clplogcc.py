@@ -13,6 +13,7 @@ from sundog.errors import SundogError
 
 USAGE = """\
 usage: clplogcc [-n SERVER]... [-l] [-o DIRECTORY]   write SERVER-log.tar.gz for these servers, this one, or all
+       -t PATTERN is accepted, and every pattern collects the same
 example: clplogcc -o /var/tmp"""
 _COLLECT_TIMEOUT_S = 360.0
 
@@ -58,7 +59,9 @@ def _write_private(path: str, content: bytes) -> None:
         raise SundogError(f"{path}: {error.strerror}", "name another directory with -o") from None
 
 
-COMMAND = ClpCommand("clplogcc", USAGE, {"-n": VALUE, "-h": VALUE, "-o": VALUE, "-l": FLAG}, "sundog collect", collect)
+COMMAND = ClpCommand(
+    "clplogcc", USAGE, {**dict.fromkeys(("-n", "-h", "-o", "-t"), VALUE), "-l": FLAG}, "sundog collect", collect
+)
 main = COMMAND.main
 
 if __name__ == "__main__":

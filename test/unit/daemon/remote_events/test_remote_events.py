@@ -9,6 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 from sundog.cli.main import run
+from sundog.clusterpro.commands import clprexec
 from sundog.config.load import parse
 from sundog.daemon.remote_events import outbox, protocol
 from sundog.daemon.remote_events.event_store import EventRecord, EventStore
@@ -105,7 +106,7 @@ def logged_texts(side, code):
     return [one["text"] for machine in side.machines for one in machine.run.journal.last(1000) if one["code"] == code]
 
 
-def test_owner_carries_out_event_once_whichever_node_receives_it(tmp_path, capsys):
+def test_owner_carries_out_event_once_whichever_node_receives_it(tmp_path, capsys, monkeypatch):
     sides = ClusterPair(tmp_path, 236)
 
     async def scene():
@@ -132,6 +133,11 @@ def test_owner_carries_out_event_once_whichever_node_receives_it(tmp_path, capsy
         assert capsys.readouterr().out.count("the restart of web.app is done") == 3 and len(starts) == 2
         for words, error in (("shop bad", "status 1"), ("shop other", "has no other"), ("x y", "no remote cluster")):
             assert await typed(f"sundog event send {words}") == 1 and error in capsys.readouterr().err
+
+        monkeypatch.setenv("SUNDOG_CONTROL", data["data"].smf.control)
+        for script, status in (("db.moved", 0), ("bad", 1)):
+            assert await asyncio.to_thread(clprexec.main, ["--script", script, "-h", f"{sides.net}.3"]) == status
+        assert len(starts) == 3 and "status 1" in capsys.readouterr().err
 
         results = await asyncio.gather(*(sides.send(host, "note", "one") for host in (1, 2, 3)))
         assert sorted(one.repeated for one in results) == [False, True, True]
