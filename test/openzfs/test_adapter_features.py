@@ -158,9 +158,10 @@ def test_a_volume_is_copied_resized_rolled_back_and_cloned(bench: Bench):
     zfs.rollback(f"{bench.target}@1")
     bench.receive(f"{bench.target}@2", bench.send(SendRequest(f"{volume}@2", f"{volume}@1", False)))
     source = bench.read(volume)[volume]
-    assert source.is_volume and list(source.properties) == ["refreservation"]
+    assert source.is_volume and source.properties == {"refreservation": "auto"}
     zfs.set_properties(bench.target, source.properties)
     assert bench.host.get(bench.target, "volsize") == str(8 * MIB)
+    assert bench.host.get(bench.target, "refreservation") == bench.host.get(volume, "refreservation")
     with copy.open("rb") as disk:
         assert disk.read(len(content)) == content
     zfs.clone(f"{bench.target}@2", f"{bench.target}-clone")

@@ -4,6 +4,7 @@ from collections import defaultdict
 from typing import Optional, Sequence
 
 from sundog.replication.model import Dataset, PartialReceive, Snapshot, Tree
+from sundog.replication.planning.names import ROUND_SNAPSHOT
 from sundog.replication.zfs import resume_tokens
 from sundog.replication.zfs.dialect import ZfsDialect
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
@@ -30,6 +31,11 @@ _UNSETTABLE = frozenset(
         "pbkdf2iters",
     ]
 )
+#: Solaris computes these, but can show their source as local.
+_SOLARIS_COMPUTED = frozenset(
+    {"effectivereadlimit", "effectivewritelimit", "keychangedate", "keystatus", "rekeydate"}
+    | {f"share.{name}" for name in ("auto", "fs", "name", "path", "point", "protocols", "state")}
+)
 _SOURCES = ("local", "received")
 _ATTEMPTS = 3
 
@@ -50,6 +56,7 @@ class TreeReader:
         #: On Solaris: the GUID of the snapshot that this process last began to receive into each dataset.
         self.arriving_guids: dict[str, int] = {}
         self._confirmed_keys: dict[str, list[PropertyKey]] = {}
+        self._listed_names: dict[str, set[str]] = {}
 
     def read(self, root: str) -> Tree:
         """Read the tree. It is read again if a dataset disappears between the commands."""
@@ -62,7 +69,7 @@ class TreeReader:
         return self._read_once(root)
 
     def _read_once(self, root: str) -> Tree:
-        states = self._read_states(root)
+        states = self._read_settled_states(root)
         snapshots = defaultdict(list)
         for name, state in states.items():
             if "@" in name:
@@ -86,6 +93,23 @@ class TreeReader:
             for name in names
         ]
         return Tree(root, (*datasets, *(Dataset(name, partial=partial) for name, partial in partials.items())))
+
+    def _read_settled_states(self, root: str) -> dict[str, dict[str, str]]:
+        """List the tree again if something has disappeared, until two listings agree or the attempts are used up.
+
+        zfs walks the tree while it changes. It silently leaves out what a rename or a promotion moves to a place that
+        it has passed (libzfs_iter.c). A standby would take that for a removal, and destroy its copy.
+        """
+        states = self._read_states(root)
+        names = _list_lasting_names(states)
+        if not names >= self._listed_names.get(root, set()):
+            for _ in range(_ATTEMPTS):
+                states = self._read_states(root)
+                earlier, names = names, _list_lasting_names(states)
+                if names == earlier:
+                    break
+        self._listed_names[root] = names
+        return states
 
     def _read_states(self, root: str) -> dict[str, dict[str, str]]:
         """Return the values of the columns that apply to each dataset and snapshot."""
@@ -126,20 +150,34 @@ class TreeReader:
         administrator could thus set `zoned` or `mountpoint` on the standby. A listing without values therefore confirms
         the set of properties whenever it changes.
         """
-        query = ("get", "-Hp", "-s", ",".join(_SOURCES), "-o")
+        # Without -e, Solaris prints the one line "share.* ..." for all settings of shares.
+        query = ("get", "-Hpe" if self._dialect.is_solaris else "-Hp", "-s", ",".join(_SOURCES), "-o")
         values = parse_properties(call_zfs("read", root, *query, "name,property,source,value", "all", *names), names)
         keys = [key for key, _ in values]
         if keys != self._confirmed_keys.get(root, []):
             lines = call_zfs("read", root, *query, "name,property", "all", *names).splitlines()
             real_keys = [(name, prop) for name, _, prop in (line.partition("\t") for line in lines)]
             if keys != real_keys:
-                values = [(key, _read_value(key)) for key in real_keys]
+                values = [(key, _read_value(key)) for key in real_keys if not key[1].endswith("*")]
             self._confirmed_keys[root] = real_keys
         properties: dict[str, dict[str, str]] = defaultdict(dict)
         for (name, prop), value in values:
             if _is_replicable(prop, value):
                 properties[name][prop] = value
+        for (name, prop), value in values:
+            if prop == "volsize" and _exceeds(properties[name].get("refreservation", ""), value):
+                # A volume also reserves room for its metadata. illumos accepts such a size only as "auto".
+                properties[name]["refreservation"] = "auto"
         return properties
+
+
+def _list_lasting_names(states: dict[str, dict[str, str]]) -> set[str]:
+    """Return all names except those of Sundog's snapshots, of which some disappear in every round."""
+    return {name for name in states if not ROUND_SNAPSHOT.fullmatch(name.partition("@")[2])}
+
+
+def _exceeds(size: str, limit: str) -> bool:
+    return size.isdecimal() and limit.isdecimal() and int(size) > int(limit)
 
 
 def parse_properties(output: str, names: Sequence[str]) -> list[tuple[PropertyKey, str]]:
@@ -163,6 +201,8 @@ def _read_value(key: PropertyKey) -> str:
 def _is_replicable(prop: str, value: str) -> bool:
     if prop == "keylocation":
         return value not in ("none", "prompt")  # a receive chooses between these two by itself
+    if prop in _SOLARIS_COMPUTED or prop.endswith("*"):
+        return False
     return prop not in _UNSETTABLE and NEUTRAL_VALUES.get(prop) != value
 
 
