@@ -81,3 +81,47 @@ def test_writes_that_only_the_intent_log_has_are_kept_when_the_old_owner_returns
         with mounted(replica.host, kept + child, "ro") as place:
             assert (place / "last").read_bytes() == data
     assert replica.verify().differences == ()
+
+
+def create_with_used_logs(replica):
+    """Replicate a tree in which every intent log has been used. One dataset is encrypted."""
+    key = replica.host.folder / "dataset-key"
+    key.write_bytes(bytes(range(32)))
+    replica.create()
+    encryption = ("-o", "encryption=on", "-o", "keyformat=raw", "-o", f"keylocation=file://{key}")
+    replica.run("create", *encryption, replica.name("/db"))
+    for child in ("", "/db"):
+        replica.write(child, "first")
+    replica.start()
+    replica.sync()
+
+
+def test_an_owner_that_has_used_fsync_returns_with_one_kept_tree(replica):
+    create_with_used_logs(replica)
+    unsent = replica.write("", "unsent")
+    replica.fail_over()
+    replica.sync()
+
+    assert int(replica.host.get(replica.name("/db", replica.standby), "written")) > 0  # the header of the clone's log
+    (kept,) = replica.kept()
+    with mounted(replica.host, kept, "ro") as place:
+        assert (place / "unsent").read_bytes() == unsent
+    assert replica.verify().differences == ()
+
+
+def test_an_owner_that_has_used_fsync_keeps_nothing_aside_after_an_orderly_reboot(replica):
+    create_with_used_logs(replica)
+    old_owner = replica.source
+    replica.stop()
+    assert replica.send_final_round(replica.standby.name).fault is None
+    old_owner.kill()
+    replica.host.run("zpool", "export", old_owner.pool)
+    replica.host.run("zpool", "import", "-N", old_owner.pool)
+    replica.host.run("zpool", "sync", old_owner.pool)
+    shutil.rmtree(old_owner.directory)
+    assert int(replica.host.get(replica.name(), "written")) > 0  # the import has claimed the log
+
+    replica.start(replica.standby)
+    old_owner.start()
+    replica.sync_eventually()
+    assert replica.kept() == []

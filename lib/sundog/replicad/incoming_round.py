@@ -11,7 +11,7 @@ from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, log_line
 from sundog.replicad.peer_protocol import PeerOperation, ReplicaAddressing, ServiceRequest, WantedStream, check_reply
 from sundog.replication.duties import ReplicaPeer, encode_message
-from sundog.replication.execution import JobProgress, run_step
+from sundog.replication.execution import JobProgress, confirm_writes, run_step
 from sundog.replication.model import Manifest, PlanStep, PoolView, ReceiveSnapshot
 from sundog.replication.planning.names import is_within
 from sundog.replication.planning.standby import plan_round
@@ -53,7 +53,7 @@ class IncomingRound:
         kept_before = {each.name for each in self._copy.report.kept}
         view = self._copy.read()
         while True:
-            plan = plan_round(view, self._manifest, self._modified)
+            plan = plan_round(confirm_writes(self._context.zfs, view), self._manifest, self._modified)
             progress.begin_stage(plan)
             self._modified = set()
             self._must_replan = False

@@ -11,7 +11,7 @@ from sundog.replicad.incoming_round import IncomingRound
 from sundog.replicad.peer_protocol import PeerOperation, ServiceReply, ServiceRequest, failure_reply
 from sundog.replicad.verification import list_differences
 from sundog.replication.duties import Duty
-from sundog.replication.execution import run_cleanup
+from sundog.replication.execution import confirm_writes, run_cleanup
 from sundog.replication.manifest_codec import decode_manifest
 from sundog.replication.planning.standby import needed_snapshots
 from sundog.replication.transport.channel import KEEPALIVE_INTERVAL_S, ChannelBroken, PeerChannel
@@ -87,7 +87,10 @@ class StandbyRole:
             needed = needed_snapshots(self._copy.read())
             job.finish(ServiceReply(round=self._copy.report.round, needed=tuple(needed)))
         elif request.operation is PeerOperation.VERIFY:
-            differences = list_differences(self._copy.read(), decode_manifest(request.manifest.encode()))
+            view = self._copy.read()
+            with self._copy.guard.receiving(self._duty.epoch):
+                view = confirm_writes(self._context.zfs, view)
+            differences = list_differences(view, decode_manifest(request.manifest.encode()))
             job.finish(ServiceReply(differences=differences))
         else:
             with self._copy.guard.receiving(self._duty.epoch):

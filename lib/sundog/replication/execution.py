@@ -1,11 +1,13 @@
 """Carries out the planner's steps with a ZFS adapter."""
 
 import os
+from dataclasses import replace
 from typing import Callable, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.replication import model
-from sundog.replication.model import HOLD_TAG, Plan, PlanStep, PoolView, store_name
+from sundog.replication.model import HOLD_TAG, Plan, PlanStep, PoolView, Tree, store_name
+from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.zfs.interface import Zfs, ZfsError, ZfsFailure
 from sundog.system.log import log
 
@@ -30,6 +32,25 @@ def read_view(zfs: Zfs, dataset: str) -> PoolView:
         capabilities.stream_format,
         capabilities.can_send_raw,
     )
+
+
+def confirm_writes(zfs: Zfs, view: PoolView) -> PoolView:
+    """Return the view with `written` at 0 wherever only the intent log has changed. Raises ZfsError.
+
+    The planner would keep such a copy aside, and then its new clone too, without end. The caller holds the copy's
+    `ReceiveGuard`.
+    """
+    unchanged = {
+        name
+        for name, dataset in PoolInventory(view).working.items()
+        if dataset.written and dataset.snapshots and not zfs.has_changes(dataset)
+    }
+
+    def correct(tree: Tree) -> Tree:
+        datasets = (replace(each, written=0) if each.name in unchanged else each for each in tree.datasets)
+        return replace(tree, datasets=tuple(datasets))
+
+    return replace(view, live=correct(view.live), store=correct(view.store))
 
 
 def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view: Optional[PoolView] = None) -> None:

@@ -12,6 +12,7 @@ import os
 
 from sundog import directories
 from sundog.errors import SundogError
+from sundog.replication.execution import confirm_writes
 from sundog.replication.model import Dataset, PoolView
 from sundog.replication.planning.copies import may_have_unreplayed_writes
 from sundog.replication.zfs.interface import Zfs
@@ -43,7 +44,7 @@ class IntentLogs:
 
         Raises SundogError, OSError.
         """
-        if may_have_unreplayed_writes(view):
+        if may_have_unreplayed_writes(view) and may_have_unreplayed_writes(confirm_writes(zfs, view)):
             if any(dataset.encryption_root for dataset in view.live.datasets):
                 zfs.load_keys(view.live.root)
             self._replay_tree(zfs, view)

@@ -7,12 +7,13 @@ from typing import Optional
 
 from sundog.errors import SundogError
 from sundog.replication import receive_guard
-from sundog.replication.execution import new_token, read_view, run_job
+from sundog.replication.execution import confirm_writes, new_token, read_view, run_job
 from sundog.replication.intent_log import IntentLogs
 from sundog.replication.local_pool import mount_ancestors, pool_of
-from sundog.replication.model import CopySummary, PoolView, Round
+from sundog.replication.model import CopySummary, Plan, PoolView, Round
 from sundog.replication.planning.copies import describe_copy
 from sundog.replication.planning.names import is_round_snapshot
+from sundog.replication.planning.record import read_record
 from sundog.replication.planning.removal import plan_release
 from sundog.replication.planning.takeover import plan_takeover
 from sundog.replication.receive_guard import ReceiveGuard
@@ -45,6 +46,10 @@ def take_over(
     zfs.import_pool(pool_of(dataset))
     token = new_token()
     guard = ReceiveGuard(dataset, directory)
+
+    def plan_stage(view: PoolView) -> Plan:
+        return plan_takeover(_confirm_standby_writes(zfs, view), token, may_adopt=may_adopt)
+
     try:
         with guard.claiming(epoch):
             intent_logs = IntentLogs(dataset, directory)
@@ -53,11 +58,17 @@ def take_over(
             view = read_view(zfs, dataset)
             if required_round:
                 _require_round(view, required_round)
-            run_job(zfs, dataset, lambda each: plan_takeover(each, token, may_adopt=may_adopt), view)
+            run_job(zfs, dataset, plan_stage, view)
         mount_ancestors(dataset)
     except SundogError:
         guard.drop_claim()
         raise
+
+
+def _confirm_standby_writes(zfs: Zfs, view: PoolView) -> PoolView:
+    """A source keeps whatever it has, and may be in use."""
+    record = read_record(view)
+    return view if record is None or record.is_source else confirm_writes(zfs, view)
 
 
 def _require_round(view: PoolView, guid: int) -> None:
@@ -94,4 +105,5 @@ def read_local_copy(dataset: str, zfs: Optional[Zfs] = None) -> CopySummary:
 
 def release(dataset: str, zfs: Optional[Zfs] = None) -> None:
     """Remove Sundog's holds, snapshots and records, after the resource has been removed. All data stays."""
-    run_job(zfs or open_zfs(), dataset, plan_release)
+    zfs = zfs or open_zfs()
+    run_job(zfs, dataset, lambda view: plan_release(_confirm_standby_writes(zfs, view)))

@@ -5,8 +5,8 @@ import tempfile
 from collections import defaultdict
 from typing import Optional, Sequence
 
-from sundog.replication.model import Tree
-from sundog.replication.zfs import mount_guard, resume_tokens
+from sundog.replication.model import Dataset, Tree
+from sundog.replication.zfs import change_probe, mount_guard, resume_tokens
 from sundog.replication.zfs.dialect import ZfsDialect
 from sundog.replication.zfs.interface import (
     DatasetSpace,
@@ -38,6 +38,8 @@ class CommandZfs:
         self._dialect = dialect
         self._reader = TreeReader(dialect)
         self._resuming_pools: set[str] = set()
+        #: By dataset: the GUID of the latest snapshot, and `written`, when it was last found to be unchanged.
+        self._unchanged: dict[str, tuple[int, Optional[int]]] = {}
 
     @property
     def capabilities(self) -> ZfsCapabilities:
@@ -63,6 +65,23 @@ class CommandZfs:
         with mount_guard.lock_notes():
             mount_guard.restore(_find_guard_notes(self._reader.read(dataset)))
             return self._reader.read(dataset)
+
+    def has_changes(self, dataset: Dataset) -> bool:
+        latest = dataset.snapshots[-1]
+        if self._unchanged.get(dataset.name) == (latest.guid, dataset.written):
+            return False
+        if dataset.is_mounted or (dataset.written or 0) > change_probe.MAX_HEADER_BYTES:
+            return True
+        options = self._dialect.raw_send_options if dataset.encryption_root else self._dialect.send_options
+        try:
+            if not change_probe.is_unchanged_since(check_name(f"{dataset.name}@{latest.name}", "@"), options):
+                return True
+        except ZfsError as error:
+            if error.failure is not ZfsFailure.BUSY:
+                raise
+            return True
+        self._unchanged[dataset.name] = (latest.guid, dataset.written)
+        return False
 
     def read_space(self, dataset: str) -> DatasetSpace:
         output = call_zfs("read", dataset, "get", "-Hp", "-o", "value", "used,available,usedbysnapshots", dataset)

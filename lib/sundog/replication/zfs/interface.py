@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Callable, Mapping, Optional, Protocol, Sequence
 
 from sundog.errors import SundogError
-from sundog.replication.model import Tree
+from sundog.replication.model import Dataset, Tree
 from sundog.system.run import never_cancelled
 
 #: Returns True once the caller has given up a transfer.
@@ -106,6 +106,12 @@ class Zfs(Protocol):
 
         Properties with a neutral value, such as canmount=on or quota=none, are left out. A dataset's `written` counts
         only what has reached the disk, whereas a snapshot's is exact.
+        """
+
+    def has_changes(self, dataset: Dataset) -> bool:
+        """Tell whether a dataset with a snapshot and a nonzero `written` may really differ from its latest snapshot.
+
+        The caller must keep the group from starting, because a mount would fail meanwhile. See change_probe.py.
         """
 
     def read_space(self, dataset: str) -> DatasetSpace: ...
