@@ -1,5 +1,6 @@
 """The ZFS adapter on OpenZFS: resuming, bookmarks, compression, encryption, large records and volumes."""
 
+import os
 import random
 import time
 from pathlib import Path
@@ -175,3 +176,25 @@ def test_a_pool_that_cannot_save_partial_state_still_receives(bench: Bench):
     bench.receive("old/copy@1", bench.send(SendRequest(f"{bench.source}@1", None, False)))
     assert bench.mount("old/copy").joinpath("file").read_bytes() == b"data"
     bench.host.destroy_pool("old")
+
+
+def test_the_reset_log_of_a_clone_or_a_rollback_is_no_change_and_one_byte_is(bench: Bench):
+    zfs, clone = bench.zfs, f"{bench.source}-clone"
+
+    def has_changes():
+        dataset = bench.read(clone)[clone]
+        assert dataset.written
+        return zfs.has_changes(dataset)
+
+    with open(bench.path(bench.source) / "file", "wb", buffering=0) as file:
+        file.write(b"a")
+        os.fsync(file.fileno())
+    zfs.snapshot(f"{bench.source}@1")
+    zfs.clone(f"{bench.source}@1", clone)
+    zfs.promote(clone)
+    assert not has_changes()
+    bench.mount(clone).joinpath("file").write_bytes(b"b")
+    zfs.unmount(clone)
+    assert has_changes()
+    zfs.rollback(f"{clone}@1")
+    assert not has_changes()

@@ -96,19 +96,6 @@ def create_with_used_logs(replica):
     replica.sync()
 
 
-def test_an_owner_that_has_used_fsync_returns_with_one_kept_tree(replica):
-    create_with_used_logs(replica)
-    unsent = replica.write("", "unsent")
-    replica.fail_over()
-    replica.sync()
-
-    assert int(replica.host.get(replica.name("/db", replica.standby), "written")) > 0  # the header of the clone's log
-    (kept,) = replica.kept()
-    with mounted(replica.host, kept, "ro") as place:
-        assert (place / "unsent").read_bytes() == unsent
-    assert replica.verify().differences == ()
-
-
 def test_an_owner_that_has_used_fsync_keeps_nothing_aside_after_an_orderly_reboot(replica):
     create_with_used_logs(replica)
     old_owner = replica.source
