@@ -10,7 +10,7 @@ from sundog.clusterpro.importer.errors import InputFault, InputRefused
 from sundog.clusterpro.importer.names import Namespace
 from sundog.clusterpro.importer.options import ImportOptions
 from sundog.clusterpro.importer.report import ImportReport, build_report, nearest_key
-from sundog.clusterpro.importer.scripts import account_for_other_files
+from sundog.clusterpro.importer.scripts import account_for_other_files, follow_references
 from sundog.clusterpro.importer.sections.alerts import convert_alerts
 from sundog.clusterpro.importer.sections.fencing import convert_fencing
 from sundog.clusterpro.importer.sections.groups import convert_groups
@@ -118,6 +118,7 @@ def _build_draft(source: Source, text: str, options: ImportOptions) -> Draft:
     MonitorConverter(draft, groups, host_monitors).convert_all()
     convert_alerts(draft)
     _account_for_other_devices(draft)
+    follow_references(draft)
     account_for_other_files(draft)
     _raise_faults(draft)
     return draft

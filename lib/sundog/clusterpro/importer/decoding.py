@@ -28,6 +28,10 @@ _DECLARED_NAMES = {
 _DECLARATION = re.compile(rb"""\s*<\?xml[^>]{0,100}?encoding\s*=\s*["']([^"'>]{0,60})["']""")
 #: Short EUC-JP text can be valid UTF-8 by chance, but then reads as characters below this one.
 _FIRST_TELLING_CHARACTER = "\u2000"
+#: Most EUC-JP text is also valid Shift_JIS. The reverse is rare, and does not read as a word in kana.
+_KANA_WORD = re.compile("[\u3041-\u30fc]{2}")
+#: The signatures of gzip, compress, bzip2, xz, zip and tar.
+_ARCHIVE = re.compile(rb"\x1f[\x8b\x9d]|BZh|\xfd7zXZ|PK\x03\x04|.{257}ustar[\0 ]", re.DOTALL)
 
 
 class DecodedText(NamedTuple):
@@ -40,6 +44,9 @@ class DecodedText(NamedTuple):
 
 def decode(data: bytes, file: str) -> DecodedText:
     """Decode the bytes of clp.conf. Raises InputRefused."""
+    if _ARCHIVE.match(data) and not _DECLARATION.match(data):
+        remedy = "unpack it, and name the folder that has clp.conf"
+        raise InputRefused(file, [InputFault("archive", 1, 1, "the file is an archive, or is compressed", remedy)])
     if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         try:
             return DecodedText(data.decode("utf-16"), "UTF-16", "UTF-16")
@@ -56,6 +63,9 @@ def decode(data: bytes, file: str) -> DecodedText:
     as_utf8 = _try_decode(data, "UTF-8")
     if as_utf8 is not None and max(as_utf8) >= _FIRST_TELLING_CHARACTER:
         return DecodedText(as_utf8, "UTF-8", declared)
+    as_euc = _try_decode(data, "EUC-JP") if declared == "Shift_JIS" else None
+    if as_euc is not None and _KANA_WORD.search(as_euc):
+        return DecodedText(as_euc, "EUC-JP", declared)
     for encoding in (declared, "EUC-JP", "Shift_JIS", "UTF-8"):
         text = _try_decode(data, encoding)
         if text is not None:

@@ -47,6 +47,7 @@ class Draft:
         self.faults: list[InputFault] = []
         self.files: dict[str, bytes] = {}  # those that travel with cluster.yaml
         self.file_outcomes: dict[str, Outcome] = {}  # by the name in the input
+        self.neighbour_names: dict[str, str] = {}  # the new name of each file in the folder of a copied script
         self.secrets: dict[str, Optional[str]] = {}  # None for a password that is not known
         self.nodes: dict[str, str] = {}  # the node of each server, in order of priority
         self.is_recovery_disabled = False

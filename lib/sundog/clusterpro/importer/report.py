@@ -89,7 +89,8 @@ class ImportReport(NamedTuple):
         previous = None
         for entry in (*self.elements, *self.files):
             lines.append(_format_entry(entry))
-            if (entry.text, entry.action) != previous and (entry.text or entry.action):
+            is_file_with_action = not entry.line and entry.action
+            if is_file_with_action or ((entry.text, entry.action) != previous and (entry.text or entry.action)):
                 lines.append(" " * 24 + "; ".join(filter(None, (entry.text, entry.action))))
             previous = (entry.text, entry.action)
         findings = [f"  {problem}" for problem in self.problems if problem.severity != ERROR]

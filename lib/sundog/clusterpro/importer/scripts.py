@@ -7,11 +7,14 @@ import shlex
 
 from sundog.clusterpro.importer.draft import PLACEHOLDER, TODO, Draft, display_name
 from sundog.clusterpro.importer.elements import CARRIED_OVER, CHANGED, NOT_SUPPORTED, Element, KeyPath, Outcome
+from sundog.clusterpro.importer.script_references import NEC_COMMANDS, NEC_DIRECTORY, FileIndex, find_foreign_commands
 from sundog.config.exposed_secrets import seems_to_contain_password
 from sundog.config.fields import quoted
 from sundog.config.script_files import SCRIPTS_PREFIX, ScriptFile
 
-NEC_DIRECTORY = "/opt/nec/clusterpro"
+#: A larger file next to a script, such as a log or a core dump, travels only if a script names it.
+MAX_NEIGHBOUR_BYTES = 256 << 10
+_DROP_DIRECTORY = "call the clp commands by their names alone, which finds those of Sundog"
 _SHELL_SAFE = re.compile(r"[\w./@+-]+(?: +[\w./@+=:,%-]+)*", re.ASCII)
 
 
@@ -67,7 +70,10 @@ def _convert_installed_program(draft: Draft, element: Element, path: KeyPath) ->
         except ValueError:
             command = shlex.join(command.split())
     draft.set(path, command, element)
-    if command.startswith(f"{NEC_DIRECTORY}/"):
+    if command.startswith(f"{NEC_COMMANDS}/"):
+        text = "the program is a command of CLUSTERPRO, which cannot reach Sundog"
+        draft.add_todo("clusterpro-command", element, path, text, f"name a script here, and {_DROP_DIRECTORY}")
+    elif command.startswith(f"{NEC_DIRECTORY}/"):
         element.mark_changed(
             path, "the program is in CLUSTERPRO's directory", "move it before you uninstall CLUSTERPRO"
         )
@@ -85,10 +91,11 @@ def _portable_name(name: str) -> str:
 
 def _copy_neighbours(draft: Draft, folder: str, new_folder: str) -> None:
     """Copy the other files of a script's folder, which the script may read."""
-    for name in draft.source.files:
+    for name, data in draft.source.files.items():
         if name.startswith(folder) and name not in draft.file_outcomes:
             new_name = new_folder + name.removeprefix(folder)
-            if not ScriptFile.objection(new_name):
+            draft.neighbour_names[name] = new_name
+            if not ScriptFile.objection(new_name) and len(data) <= MAX_NEIGHBOUR_BYTES:
                 _copy_file(draft, name, new_name)
 
 
@@ -111,11 +118,54 @@ def _copy_file(draft: Draft, name: str, new_name: str) -> None:
     draft.add_item(("scripts",), new_name, new_name)
 
 
+def follow_references(draft: Draft) -> None:
+    """Copy the files that the copied ones name, such as a shared library. Leave what cannot work to a person."""
+    index = FileIndex([*draft.source.files, *draft.source.unreadable])
+    seen = set(draft.file_outcomes)
+    pending = list(draft.file_outcomes)
+    while pending:
+        script = pending.pop(0)
+        _report_foreign_commands(draft, script)
+        for name, line in index.take_files_named_in(script, draft.source.files[script]):
+            if name in seen:
+                continue
+            seen.add(name)
+            new_name = draft.neighbour_names.get(name, name)
+            unreadable = draft.source.unreadable.get(name)
+            obstacle = unreadable.reason if unreadable else ScriptFile.objection(new_name)
+            if obstacle:
+                text = f"names {display_name(name)}, which was not copied: {obstacle}"
+                action = "put a copy with a plain ASCII name below scripts/, list it in the key scripts, and use that"
+                _add_script_todo(draft, "missing-file", script, line, text, action)
+            else:
+                _copy_file(draft, name, new_name)
+                pending.append(name)
+
+
+def _report_foreign_commands(draft: Draft, script: str) -> None:
+    for name, line in find_foreign_commands(draft.source.files[script]):
+        if name == NEC_COMMANDS:
+            text, action = f"uses {name}, whose commands cannot reach Sundog", _DROP_DIRECTORY
+        else:
+            text = f"runs {name}, which Sundog does not provide"
+            action = "remove or replace the call; see docs/reference/clusterpro-commands.md"
+        _add_script_todo(draft, "clusterpro-command", script, line, text, action)
+
+
+def _add_script_todo(draft: Draft, code: str, script: str, line: int, text: str, action: str) -> None:
+    outcome = draft.file_outcomes[script]
+    draft.file_outcomes[script] = outcome._replace(action=f"line {line} {text}: {action}")
+    draft.add_note(TODO, code, draft.root, outcome.target, f"line {line} of {outcome.target[-1]} {text}", action)
+
+
 def account_for_other_files(draft: Draft) -> None:
     """Give an outcome to each file of the input that was not copied."""
     action = "if a script needs it, copy it below scripts/ and list it in the key scripts"
     for name in draft.source.files:
-        text = "no imported resource or monitor uses it, or its name has characters that Sundog does not allow"
+        objection = ScriptFile.objection(draft.neighbour_names.get(name, name))
+        text = (
+            f"its name is not allowed: {objection}" if objection else "no imported resource, monitor or script names it"
+        )
         draft.file_outcomes.setdefault(name, Outcome(NOT_SUPPORTED, (), text, action))
     for name, unreadable in draft.source.unreadable.items():
         draft.file_outcomes[name] = Outcome(NOT_SUPPORTED, (), f"it was not read: {unreadable.reason}", action)

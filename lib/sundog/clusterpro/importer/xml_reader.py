@@ -23,6 +23,7 @@ _TRUNCATED = {
 }
 #: The XML declaration, and the blank lines that an editor or a mail program may have put before it.
 _PROLOGUE = re.compile(r"\s*<\?xml\s[^>]*\?>")
+_BARE_AMPERSAND = re.compile(r"&(?!#?\w+;)")
 
 
 def parse(text: str, file: str) -> Element:
@@ -46,6 +47,12 @@ class _TreeBuilder:
     def build(self, text: str) -> Element:
         if not text.strip():
             self.refuse("empty", "the file is empty", FETCH_AGAIN)
+        if not text.lstrip().startswith("<"):
+            self.refuse(
+                "not-xml",
+                "the file does not begin with '<', so it is not XML",
+                "name a clp.conf, or remove the text before '<?xml'",
+            )
         prologue = _PROLOGUE.match(text)
         if prologue:  # replaced by blanks, which keeps all positions
             text = re.sub(r"[^\r\n]", " ", prologue[0]) + text[prologue.end() :]
@@ -55,6 +62,8 @@ class _TreeBuilder:
             if error.code in _TRUNCATED:
                 inside = f" inside {self.open[-1][0].path}" if self.open else ""
                 code, problem = "truncated", f"the file is cut off{inside}"
+            elif _BARE_AMPERSAND.search(re.split(r"\r\n?|\n", text)[error.lineno - 1][: error.offset + 1]):
+                code, problem = "not-xml", "this is not valid XML: '&' must be written as '&amp;'"
             else:
                 code, problem = "not-xml", f"this is not valid XML: {expat.ErrorString(error.code)}"
             fault = InputFault(code, error.lineno, error.offset + 1, problem, f"correct it, or {FETCH_AGAIN}")

@@ -1,7 +1,10 @@
 """Any spelling of clp.conf gives the same result, a faulty one is named with its line, and nothing goes unreported."""
 
+import gzip
 import json
 import random
+import re
+import tarfile
 from xml.etree import ElementTree
 
 import pytest
@@ -161,3 +164,30 @@ def test_mutated_files_are_refused_or_fully_reported():
         assert report.is_valid or todo(result), seed
         assert PASSWORD not in result.cluster_yaml + report.format() + json.dumps(report.plain()), seed
     assert converted > 50
+
+
+@pytest.mark.parametrize(
+    "data, cause",
+    [
+        (gzip.compress(TEXT.encode()), "unpack it"),
+        (tarfile.TarInfo("clp.conf").tobuf() + TEXT.encode(), "unpack it"),
+        ("cluster: shop\n", "does not begin with '<'"),
+        (TEXT.replace("表の更新", "R&D"), "'&' must be written as '&amp;'"),
+    ],
+    ids=["gzip", "tar", "yaml", "ampersand"],
+)
+def test_refusal_names_the_cause(data, cause):
+    with pytest.raises(InputRefused) as caught:
+        run(data)
+    assert cause in str(caught.value)
+
+
+@pytest.mark.parametrize("comment, codec", [("受注データベース", "euc_jp"), ("ﾃﾞｰﾀﾍﾞｰｽ", "shift_jis")])
+def test_file_that_declares_sjis_keeps_its_comments(comment, codec):
+    text = re.sub(r"[^\0-\x7f]+", comment, re.sub(r'encoding="[^"]+"', 'encoding="SJIS"', TEXT))
+    assert f"# {comment}" in run(text.encode(codec)).cluster_yaml
+
+
+def test_assumed_network_says_that_the_option_did_not_match():
+    notes = run(networks=("10.9.0.0/22",)).report.notes_of("assumed")
+    assert any(note.text.endswith("no --network contains the address") for note in notes)

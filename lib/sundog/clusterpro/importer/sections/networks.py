@@ -97,6 +97,8 @@ class NetworkPlan:
     def note_if_assumed(self, network: IpNetwork, element: Element, path: KeyPath) -> None:
         if network in self.assumed:
             text = f"the network is taken to be {network}, because clp.conf has no prefix lengths"
+            if self.draft.options.networks:
+                text += ", and no --network contains the address"
             action = "compare it with 'ipadm show-addr'; import on one of the servers, or with --network"
             self.draft.add_note(ASSUMED, "prefix-length", element, path, text, action)
 

@@ -1,0 +1,68 @@
+"""The files and commands that imported scripts use."""
+
+import pytest
+
+from sundog.clusterpro.importer.conversion import convert
+from sundog.clusterpro.importer.source import Unreadable
+from unit.clusterpro.importer.samples import SOURCE, TEXT, run, todo
+
+FOLDER = "scripts/failover1/exec-db/"
+START = FOLDER + "start.sh"
+
+
+def files_with(start, others=()):
+    return {**SOURCE.files, START: start.encode(), **dict(others)}
+
+
+@pytest.mark.parametrize("line", [". ../../common/lib.sh", '. "${CLP_PATH}/scripts/common/lib.sh"', ". $LIB/lib.sh"])
+def test_shared_library_travels_with_what_it_reads(line):
+    others = {
+        "scripts/common/lib.sh": b". `dirname $0`/site.env\n",
+        "scripts/common/site.env": b"A=1\n",
+        "scripts/common/old.sh": b"",
+        "scripts/gone/exec1/stop.sh": b"",
+    }
+    result = run(files=files_with(f"# was old.sh\n{line}\nsh ./stop.sh\n", others))
+    assert result.report.is_ready
+    assert result.files.keys() - SOURCE.files.keys() == {"scripts/common/lib.sh", "scripts/common/site.env"}
+
+
+def test_large_neighbour_travels_only_if_a_script_names_it():
+    others = {FOLDER + "core": b"\xff" * (3 << 20), FOLDER + "schema.sql": b"x" * 300_000}
+    result = run(files=files_with("psql -f schema.sql\n", others))
+    assert result.report.is_ready and result.files.keys() - SOURCE.files.keys() == {FOLDER + "schema.sql"}
+
+
+def test_needed_file_that_cannot_travel_needs_a_person():
+    link = Unreadable("a symbolic link leads out of the folder", leaves_folder=True)
+    source = SOURCE._replace(
+        files=files_with(". ./site.env\n. ./設定.sh\n", {FOLDER + "設定.sh": b"", FOLDER + "start.sh~": b""}),
+        unreadable={FOLDER + "site.env": link, FOLDER + "unused": link},
+    )
+    first, second = convert(source).report.notes_of("todo")
+    assert first.text == f"line 1 of {START} names {FOLDER}site.env, which was not copied: {link.reason}"
+    assert second.text.startswith(f"line 2 of {START} names {FOLDER}設定.sh")
+
+
+@pytest.mark.parametrize(
+    "line, named",
+    [
+        ("/opt/nec/clusterpro/bin/clpgrp -m failover1", "/opt/nec/clusterpro/bin"),
+        ("PATH=/opt/nec/clusterpro/bin:$PATH", "/opt/nec/clusterpro/bin"),
+        ("state=`clpmdstat --mirror md1`", "clpmdstat"),
+        ("if clpcfctrl --pull; then :; fi", "clpcfctrl"),
+    ],
+)
+def test_command_that_cannot_reach_sundog_needs_a_person(line, named):
+    harmless = "# /opt/nec/clusterpro/bin/clpstat\nclpstat -g; su clpuser -c true\n"
+    (note,) = run(files=files_with(harmless + line)).report.notes_of("todo")
+    assert note.text.startswith(f"line 3 of {START}") and named in note.text
+
+
+def test_command_of_clusterpro_in_place_of_a_script_needs_a_person():
+    assert todo(run(TEXT.replace("start.sh", "/opt/nec/clusterpro/bin/clplogcmd -m up"))) == ["clusterpro-command"]
+
+
+def test_report_repeats_the_action_for_each_file():
+    files = dict.fromkeys((START, FOLDER + "stop.sh"), b"date >> /opt/nec/clusterpro/log/db\n")
+    assert run(files=files).report.format().count("line 1 names /opt/nec/clusterpro") == 2
