@@ -228,7 +228,7 @@ def _start_instance(host: Host, params: Params, fmri: str) -> None:
         raise LeftNoProcess(
             f"start command {program_name(params.start)} left no process running (set oneshot: true if it is "
             "meant to leave none)",
-            "if it starts a server, find out why the server exited in the log of this instance: svcs -L",
+            f"if it starts a server, find out why the server exited in {_describe_log()}",
         )
 
 
@@ -243,8 +243,16 @@ def _start_in_background(host: Host, params: Params, fmri: str) -> None:
         raise LeftNoProcess(
             f"start command {program_name(params.start)} exited at once with status {status}, although it runs in "
             "the background (set oneshot: true if it may exit)",
-            "see its output in the log of this instance: svcs -L",
+            f"see its output in {_describe_log()}",
         )
+
+
+def _describe_log() -> str:
+    """Return how to find this instance's log. The operator reads the message in a status, far from that log."""
+    fmri = os.environ.get("SMF_FMRI", "")
+    if not fmri.startswith(INSTANCE_PREFIX):
+        return "the log of this instance: svcs -L"
+    return f"the log: svcs -L {fmri.rpartition('/')[2]}"
 
 
 def _pidfile_of(params: Params, fmri: str) -> Optional[str]:
@@ -505,7 +513,7 @@ def run_command(
         problem = f"was killed by signal {-status}" if status < 0 else f"failed with status {status}"
         raise error_class_for(status)(
             f"{action} command {program_name(command)} {problem}",
-            "see its output in the log of this instance: svcs -L",
+            f"see its output in {_describe_log()}",
         )
     return pid
 

@@ -114,7 +114,7 @@ def test_failed_start_also_kills_processes_in_their_own_session(
     pid = tmp_path / "pid"
     server = f"setsid sh -c 'echo $$ > {pid}; exec sleep 20' &"
     p = exec_.Params(Command(f"{server} while ! test -s {pid}; do :; done; exit 1"))
-    with pytest.raises(exec_.CommandStatus, match="failed with status 1;"):
+    with pytest.raises(exec_.CommandStatus, match="failed with status 1; see its output in the log: svcs -L exec:"):
         exec_.start(Host(fake_ctstat(tmp_path, also=ended.pid)), p, PERMIT)
     wait_for_exit(int(pid.read_text()))
 

@@ -3,8 +3,9 @@
 import pytest
 
 from sundog.clusterpro.importer.conversion import convert
+from sundog.clusterpro.importer.options import ImportOptions
 from sundog.clusterpro.importer.source import Unreadable
-from unit.clusterpro.importer.samples import SOURCE, TEXT, run, todo
+from unit.clusterpro.importer.samples import NETWORKS, SOURCE, TEXT, run, todo
 
 FOLDER = "scripts/failover1/exec-db/"
 START = FOLDER + "start.sh"
@@ -39,7 +40,7 @@ def test_needed_file_that_cannot_travel_needs_a_person():
         files=files_with(". ./site.env\n. ./設定.sh\n", {FOLDER + "設定.sh": b"", FOLDER + "start.sh~": b""}),
         unreadable={FOLDER + "site.env": link, FOLDER + "unused": link},
     )
-    first, second = convert(source).report.notes_of("todo")
+    first, second = convert(source, ImportOptions(networks=NETWORKS)).report.notes_of("todo")
     assert first.text == f"line 1 of {START} names {FOLDER}site.env, which was not copied: {link.reason}"
     assert second.text.startswith(f"line 2 of {START} names {FOLDER}設定.sh")
 
@@ -61,6 +62,10 @@ def test_command_that_cannot_reach_sundog_needs_a_person(line, named):
 
 def test_command_of_clusterpro_in_place_of_a_script_needs_a_person():
     assert todo(run(TEXT.replace("start.sh", "/opt/nec/clusterpro/bin/clplogcmd -m up"))) == ["clusterpro-command"]
+
+
+def test_report_warns_that_a_failed_start_script_runs_again():
+    assert "start-attempts" in [note.code for note in run().report.notes_of("safety")]
 
 
 def test_report_repeats_the_action_for_each_file():

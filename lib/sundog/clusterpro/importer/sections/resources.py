@@ -48,6 +48,12 @@ def convert_resources(draft: Draft, groups: dict[str, ImportedGroup], plan: Netw
             "watch the processes of a synchronous start script"
         )
         draft.add_note(SAFETY, "health-checks", draft.root, (), text, "set 'watch: off' where that is not wanted")
+    if any(element.tag == "exec" for group in groups.values() for element in group.members.values()):
+        text = (
+            "a start script that fails runs up to three times; its processes are killed in between, without the "
+            "stop script"
+        )
+        draft.add_note(SAFETY, "start-attempts", draft.root, (), text, "check that each start script can be run again")
 
 
 def _convert_order(draft: Draft, element: Element, path: KeyPath, group: ImportedGroup) -> None:
