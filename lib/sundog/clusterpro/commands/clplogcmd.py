@@ -1,5 +1,7 @@
 """clplogcmd: writes a message into the journal, and through it into syslog."""
 
+import contextlib
+import os
 import sys
 
 from sundog.clusterpro.commands.command_line import (
@@ -31,12 +33,23 @@ def write_message(arguments: Arguments, control: Control) -> None:
     prefix = [f"[{arguments.value('-i')}]"] if arguments.has("-i") else []
     # Scripts often leave the message unquoted.
     text = " ".join([*prefix, arguments.value("-m"), *arguments.operands])
-    control.note(text, _SEVERITIES[level.upper()], calling_group())
+    control.note(_decode_message(text), _SEVERITIES[level.upper()], calling_group())
     for option in filter(arguments.has, ("--mail", "--trap")):
         raise UnsupportedOption(
             f"option {option} is not supported by Sundog, and the message is only in the journal and in syslog",
             "alerts report the cluster's own incidents: use 'sundog alert'",
         )
+
+
+def _decode_message(text: str) -> str:
+    """A script in EUC-JP or Shift_JIS passes its message in that encoding, whatever the locale of its process is."""
+    with contextlib.suppress(UnicodeEncodeError):
+        text.encode()
+        return text  # the locale's encoding has decoded every byte
+    for codec in ("utf-8", "euc_jp", "euc_jis_2004", "cp932"):
+        with contextlib.suppress(UnicodeError):
+            return os.fsencode(text).decode(codec)
+    return text
 
 
 COMMAND = ClpCommand(
