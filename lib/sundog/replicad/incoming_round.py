@@ -12,8 +12,9 @@ from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, log_line
 from sundog.replicad.peer_protocol import PeerOperation, ReplicaAddressing, ServiceRequest, WantedStream, check_reply
 from sundog.replication.duties import ReplicaPeer, encode_message
 from sundog.replication.execution import JobProgress, confirm_writes, run_step
-from sundog.replication.model import Manifest, PlanStep, PoolView, ReceiveSnapshot
+from sundog.replication.model import Manifest, PlanStep, PoolView, ReceiveSnapshot, Tree
 from sundog.replication.planning.names import is_within
+from sundog.replication.planning.properties import lift_quotas
 from sundog.replication.planning.standby import plan_round
 from sundog.replication.transport.channel import PeerChannel
 from sundog.replication.transport.streams import POLL_INTERVAL_S, TransferCancelled, receive_stream
@@ -40,6 +41,7 @@ class IncomingRound:
         self._addressing = addressing
         self._manifest = manifest
         self._is_cancelled = is_cancelled
+        self._planned_tree = Tree(copy.dataset, ())
         self._modified: set[str] = set()
         self._must_replan = False
         self._changed = threading.Condition()  # protects the rest
@@ -55,6 +57,7 @@ class IncomingRound:
         while True:
             plan = plan_round(confirm_writes(self._context.zfs, view), self._manifest, self._modified)
             progress.begin_stage(plan)
+            self._planned_tree = view.live
             self._modified = set()
             self._must_replan = False
             self._run_steps(plan.steps)
@@ -128,11 +131,19 @@ class IncomingRound:
             try:
                 self._receive(step)
             except ZfsError as error:
-                if error.failure is not ZfsFailure.MODIFIED:
+                if error.failure is ZfsFailure.MODIFIED:
+                    self._modified.add(step.dataset)
+                elif error.failure is not ZfsFailure.NO_SPACE or not self._lift_quotas(step.dataset):
                     raise
-                self._modified.add(step.dataset)
                 self._must_replan = True
                 return
+
+    def _lift_quotas(self, dataset: str) -> bool:
+        """Return whether the stage has begun with any quota in the way, so that another attempt may succeed."""
+        steps = lift_quotas(self._planned_tree, dataset)
+        for step in steps:
+            run_step(self._context.zfs, step)
+        return bool(steps)
 
     def _receive(self, step: ReceiveSnapshot) -> None:
         zfs = self._context.zfs

@@ -202,6 +202,29 @@ def test_a_full_standby_is_reported_and_keeps_its_last_round(replica, limit):
     assert replica.progress().fault is None
 
 
+def test_quotas_within_the_replica_stop_no_round(replica):
+    """The snapshot was taken while the quotas were raised for a moment, which the standby has never seen."""
+    limited = {"refquota": "/my files", "quota": ""}
+    replica.create("/my files")
+    for prop, dataset in limited.items():
+        replica.run("set", f"{prop}=2M", replica.name(dataset))
+    replica.start()
+    replica.sync()
+    for prop, dataset in limited.items():
+        replica.run("set", f"{prop}=none", replica.name(dataset))
+    replica.write("/my files", "large", 3 * MIB)
+    replica.run("snapshot", replica.name("/my files@before cleanup"))
+    (replica.path("/my files") / "large").unlink()
+    replica.run("snapshot", replica.name("/my files@after cleanup"))
+    replica.run("set", "refquota=2M", replica.name("/my files"))
+    replica.run("set", "quota=8M", replica.name())
+    replica.sync()
+    assert "before cleanup" in replica.snapshots("/my files", replica.standby)
+    replica.fail_over()
+    quotas = {prop: replica.host.get(replica.name(dataset), prop) for prop, dataset in limited.items()}
+    assert quotas == {"refquota": str(2 * MIB), "quota": str(8 * MIB)}
+
+
 def test_a_renamed_dataset_is_not_sent_again(replica):
     begin(replica, "/old")
     replica.unmount(replica.name("/old"))

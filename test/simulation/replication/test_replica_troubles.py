@@ -13,6 +13,7 @@ from sundog.replication.manifest_codec import decode_manifest, encode_manifest
 from sundog.replication.model import PlanRefused, ReceiveSnapshot, RefusalCode, RoundOrder
 from sundog.replication.planning import copies, removal, retention, source, standby, takeover
 from sundog.replication.planning.names import ROUND_SNAPSHOT
+from sundog.replication.planning.properties import lift_quotas
 from sundog.replication.planning.record import HEAD_PROPERTY
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 
@@ -368,6 +369,23 @@ def test_a_raised_quota_reaches_the_standby_before_the_data_that_needs_it(shop):
     shop.first.pool.set_properties(DB, {"quota": "500"})
     shop.first.pool.write(DB, size=400)
     shop.sync_and_compare()
+
+
+def test_only_the_quotas_in_the_way_of_a_receive_are_lifted(shop):
+    for name in (ROOT, DB, LOG):
+        shop.first.pool.set_properties(name, {"quota": "100", "refquota": "100"})
+    shop.sync()
+    lifted = lift_quotas(shop.second.view.live, DB)
+    assert sorted((step.dataset, step.name) for step in lifted) == [(ROOT, "quota"), (DB, "quota"), (DB, "refquota")]
+
+
+@pytest.mark.parametrize(("size", "quota"), [(100, "100"), (102, "105"), (150, "200")])
+def test_a_takeover_keeps_a_limit_on_a_dataset_that_exceeds_its_quota(shop, size, quota):
+    shop.first.pool.set_properties(DB, {"quota": "100"})
+    shop.first.pool.write(DB, size=size)
+    shop.sync()
+    shop.fail_over(shop.second)
+    assert shop.second.state()[DB][1] == {"quota": quota}
 
 
 def test_renamed_datasets_and_snapshots_are_not_sent_again(shop):

@@ -37,7 +37,7 @@ from sundog.replication.planning.names import (
     is_round_snapshot,
     parent_of,
 )
-from sundog.replication.planning.properties import change_properties, standby_properties
+from sundog.replication.planning.properties import change_properties, set_fallback_quotas, standby_properties
 from sundog.replication.planning.record import CompletionRecord
 from sundog.replication.planning.renames import rename_holders
 
@@ -81,6 +81,8 @@ def plan_arrangement(
         wanted = recorded.properties if is_takeover else standby_properties(recorded.properties, not recorded.name)
         ordinary, space = change_properties(tip.dataset, wanted)
         steps += ordinary
+        if is_takeover:
+            cleanup += set_fallback_quotas(tip.dataset, wanted)
         cleanup += space
     return Plan(tuple(steps), is_last=True, cleanup=tuple(cleanup))
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Mapping
 
-from sundog.replication.model import ClearProperty, Dataset, PlanStep, SetProperties
-from sundog.replication.planning.names import KEPT_PROPERTY, SCRATCH_PROPERTY
+from sundog.replication.model import ClearProperty, Dataset, PlanStep, SetProperties, Tree
+from sundog.replication.planning.names import KEPT_PROPERTY, SCRATCH_PROPERTY, is_within
 
 #: These arrive in the stream, or cannot be set.
 FIXED = frozenset(
@@ -13,6 +13,9 @@ FIXED = frozenset(
     | {"receive_resume_token", "snapshot_count", "utf8only", "version", "volblocksize", "volsize"}
 )
 QUOTAS = ("filesystem_limit", "quota", "refquota", "snapshot_limit")
+SIZE_QUOTAS = ("quota", "refquota")
+#: What a takeover sets in place of a quota that the data exceeds, in per cent of that quota, largest first.
+FALLBACK_PERCENTAGES = (200, 105)
 RESERVATIONS = ("refreservation", "reservation")
 #: ZFS rejects one of these if it does not fit the space in use. That must not prevent a round or a takeover.
 SPACE_PROPERTIES = frozenset(QUOTAS + RESERVATIONS)
@@ -66,3 +69,28 @@ def raise_quotas(dataset: Dataset, wanted: Mapping[str, str]) -> list[PlanStep]:
         elif wanted[name].isdecimal() and present[name].isdecimal() and int(wanted[name]) > int(present[name]):
             steps.append(SetProperties(dataset.name, {name: wanted[name]}))
     return steps
+
+
+def lift_quotas(tree: Tree, full: str) -> list[PlanStep]:
+    """Remove the quotas that apply to a dataset whose receive has run out of space. The arrangement sets them again.
+
+    The source has enforced them already. The same data takes more room during a receive, or in a pool of another shape.
+    """
+    return [
+        ClearProperty(dataset.name, name)
+        for dataset in tree.datasets
+        if is_within(full, dataset.name)
+        for name in (SIZE_QUOTAS if dataset.name == full else ("quota",))
+        if name in replicated_properties(dataset.properties)
+    ]
+
+
+def set_fallback_quotas(dataset: Dataset, wanted: Mapping[str, str]) -> list[PlanStep]:
+    """Approach each missing quota from above. ZFS lets data exceed a quota a little, but then refuses to set it."""
+    present = replicated_properties(dataset.properties)
+    return [
+        SetProperties(dataset.name, {name: str(int(wanted[name]) * percentage // 100)})
+        for name in SIZE_QUOTAS
+        if name not in present and wanted.get(name, "").isdecimal()
+        for percentage in FALLBACK_PERCENTAGES
+    ]
