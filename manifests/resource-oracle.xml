@@ -3,8 +3,8 @@
 <!-- Resource type oracle (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-oracle'>
 <service name='system/sundog/resource/oracle' type='service' version='1'>
-	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource oracle start group=%{sundog/group} resource=%{sundog/resource} home=%{sundog/home} sid=%{sundog/sid} listener=%{sundog/listener} zone=%{sundog/zone} user=%{sundog/user} end_backup=%{sundog/end_backup} timeout=%{sundog/timeout} stop_timeout=%{sundog/stop_timeout}' timeout_seconds='600'/>
-	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource oracle stop group=%{sundog/group} resource=%{sundog/resource} home=%{sundog/home} sid=%{sundog/sid} listener=%{sundog/listener} zone=%{sundog/zone} user=%{sundog/user} end_backup=%{sundog/end_backup} timeout=%{sundog/timeout} stop_timeout=%{sundog/stop_timeout}' timeout_seconds='600'/>
+	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource oracle start group=%{sundog/group} resource=%{sundog/resource} home=%{sundog/home} sid=%{sundog/sid} listener=%{sundog/listener} zone=%{sundog/zone} user=%{sundog/user} tns_admin=%{sundog/tns_admin} end_backup=%{sundog/end_backup} timeout=%{sundog/timeout} stop_timeout=%{sundog/stop_timeout}' timeout_seconds='600'/>
+	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource oracle stop group=%{sundog/group} resource=%{sundog/resource} home=%{sundog/home} sid=%{sundog/sid} listener=%{sundog/listener} zone=%{sundog/zone} user=%{sundog/user} tns_admin=%{sundog/tns_admin} end_backup=%{sundog/end_backup} timeout=%{sundog/timeout} stop_timeout=%{sundog/stop_timeout}' timeout_seconds='600'/>
 	<property_group name='general' type='framework'>
 		<propval name='action_authorization' type='astring' value='solaris.smf.manage.sundog'/>
 	</property_group>
@@ -19,6 +19,7 @@
 		<propval name='listener' type='astring' value=''/>
 		<propval name='zone' type='astring' value=''/>
 		<propval name='user' type='astring' value=''/>
+		<propval name='tns_admin' type='astring' value=''/>
 		<propval name='end_backup' type='astring' value=''/>
 		<propval name='timeout' type='astring' value=''/>
 		<propval name='stop_timeout' type='astring' value=''/>

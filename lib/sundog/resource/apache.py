@@ -25,6 +25,7 @@ _WITH_VARIABLES = 'file=$1; shift; [ -r "$file" ] && . "$file"; exec "$@"'
 #: The messages of the prefork, worker and event modules: a start or reload, and all workers in use.
 _STARTED = re.compile(r"AH00163|AH00292|AH00489")
 _FULL = re.compile(r"AH00161|AH00286|AH00287|AH00484|AH00485|AH03490|AH10159")
+_CONDITIONAL_SECTION = re.compile(r"(?i)[ \t]*<(/?)If")
 _SEARCHED_LOG_BYTES = 256 * 1024
 
 
@@ -78,7 +79,7 @@ class ApacheServer(WebServer):
         return {
             "pid_file": pid_file[1] if pid_file and has_pid_file else self.own_pid_file,
             "log": log[1] if log else "",
-            "addresses": self.choose_addresses(map(parse_address, _arguments(text, "Listen"))),
+            "addresses": self.choose_addresses(map(parse_address, _list_listens(text))),
         }
 
     def _is_of_other_server(self, pid_file: str) -> bool:
@@ -108,6 +109,19 @@ class ApacheServer(WebServer):
 def _arguments(configuration: str, directive: str) -> list[str]:
     """Return the first argument of each use of a directive."""
     return re.findall(rf'(?im)^[ \t]*{directive}[ \t]+"?([^\s"]+)', configuration)
+
+
+def _list_listens(configuration: str) -> list[str]:
+    """Return the addresses. Those in a section such as <IfDefine> come last, because another server may have them."""
+    always: list[str] = []
+    conditional: list[str] = []
+    depth = 0
+    for line in re.sub(r"\\\r?\n", "", configuration).splitlines():
+        section = _CONDITIONAL_SECTION.match(line)
+        if section:
+            depth += -1 if section[1] else 1
+        (conditional if depth else always).extend(_arguments(line, "Listen"))
+    return always + conditional
 
 
 def _expand(configuration: str, variables: Mapping[str, str]) -> str:

@@ -41,6 +41,10 @@ QUERY = "select 1 from information_schema.schemata limit 1"
 CANNOT_CONNECT = 2002
 #: The files in which a server records the version of its data. MySQL 8.0 has none.
 VERSION_FILES = ("mysql_upgrade_info", "mariadb_upgrade_info", "mysql_upgrade_history")
+_IGNORED_FILE = re.compile(r"World-writable config file '(.*)' is ignored")
+_INCLUDE = re.compile(r"(?m)^[ \t]*!include(?:dir)?[ \t]+(/.*\S)")
+#: Prints those of the files, and of the option files in the directories, that exist and cannot be read.
+_FIND_UNREADABLE = 'for p; do for f in "$p" "$p"/*.cnf; do [ ! -e "$f" ] || [ -r "$f" ] || echo "$f"; done; done'
 
 
 class Params(NamedTuple):
@@ -170,11 +174,9 @@ class MySQLServer(Application):
         if config is None and self.shell.exists(f"{self.subject}/my.cnf"):
             config = f"{self.subject}/my.cnf"
         options = [] if config is None else [f"--defaults-file={config}"]
-        result = self.shell.run([setup.installation.program, *options, "--print-defaults"], setup.user)
-        if not result.ok:
-            raise explain_failure(self, "cannot read its option file", result.err)
-        pairs = (option.strip().partition("=") for option in re.split(r"\s--", result.out)[1:])
-        configured = {name.replace("_", "-"): value for name, _, value in pairs}
+        if config is not None:
+            self._require_readable_includes(setup, config)
+        configured = self._read_options(setup, options)
         socket = self.params.socket or configured.get("socket") or f"{self.user_directory}/mysql.sock"
         socket = posixpath.join(self.subject, socket)
         options += [f"--datadir={self.subject}", f"--socket={socket}", f"--pid-file={self.user_directory}/mysqld.pid"]
@@ -188,6 +190,30 @@ class MySQLServer(Application):
         if log and not posixpath.splitext(log)[1]:
             log += ".err"
         return {"options": options, "socket": socket, "log": log and posixpath.join(self.subject, log)}
+
+    def _read_options(self, setup: ServerSetup, options: Sequence[str]) -> dict[str, str]:
+        is_valid, output = self.capture(setup, [setup.installation.program, *options, "--print-defaults"])
+        self.shell.script(': >"$1"', self.scratch_file, user=setup.user)  # an option may be a password
+        if not is_valid:
+            raise explain_failure(self, "cannot read its option file", output)
+        ignored = _IGNORED_FILE.search(output)
+        if ignored:
+            raise ConfigProblem(
+                f"{self.title} would ignore its option file {ignored[1]}, because every user may write to it",
+                self.shell.for_operator(f"chmod o-w {ignored[1]}"),
+            )
+        pairs = (option.partition("\n")[0].strip().partition("=") for option in re.split(r"\s--", output)[1:])
+        return {name.replace("_", "-").removeprefix("loose-"): value for name, _, value in pairs}
+
+    def _require_readable_includes(self, setup: ServerSetup, config: str) -> None:
+        """The server skips such a file without a word. Under mysqld_safe it has read its options as root."""
+        included = _INCLUDE.findall(self.shell.read(config))
+        unreadable = self.shell.script(_FIND_UNREADABLE, *included, user=setup.user).out if included else ""
+        if unreadable:
+            raise ConfigProblem(
+                f"user {setup.user.name} cannot read {unreadable.splitlines()[0]}, which {config} includes",
+                "correct the owner or mode of that file",
+            )
 
     def launch(self, setup: ServerSetup) -> int:
         if not setup.user.uid:

@@ -100,7 +100,11 @@ class NginxServer(WebServer):
         directives = parse_dump(dump)
         top_level = {words[0]: words[1] for context, words in directives if not context}
         listens = [(context, words[1]) for context, words in directives if words[0] == "listen" and "quic" not in words]
-        http_listens = [argument for context, argument in listens if context == "http"]
+        # An address that expects the PROXY protocol logs an error for each check, so any other is preferred.
+        proxied = {words[1] for _, words in directives if words[0] == "listen" and "proxy_protocol" in words}
+        http_listens = sorted(
+            (argument for context, argument in listens if context == "http"), key=lambda argument: argument in proxied
+        )
         if not http_listens and any(context == "http" for context, _ in directives):
             http_listens = ["8000" if setup.user.uid else "80"]
         log = top_level.get("error_log", "stderr")

@@ -54,6 +54,10 @@ class OracleHome(ApplicationPath):
     is_incomplete = True
 
 
+class NetworkDirectory(ApplicationPath):
+    example = "/shop/network/admin"
+
+
 class OracleName(ApplicationValue):
     kind = "the name of an instance or listener"
     example = "SHOP"
@@ -84,6 +88,9 @@ class Params(NamedTuple):
     listener: Annotated[Optional[ListenerName], "the name of the listener in listener.ora", "no listener"] = None
     zone: ZoneKey = None
     user: Annotated[Optional[ApplicationUser], "the user who runs them", "the owner of bin/oracle in `home`"] = None
+    tns_admin: Annotated[
+        Optional[NetworkDirectory], "TNS_ADMIN, the directory of listener.ora and sqlnet.ora", "Oracle's default"
+    ] = None
     end_backup: Annotated[Optional[Boolean], "end a hot backup that a crash has interrupted", "`false`"] = None
     timeout: StartTimeoutKey = ApplicationTimeout("10m")
     stop_timeout: StopTimeoutKey = ApplicationTimeout("10m")
@@ -108,7 +115,7 @@ class OracleServer(Application):
         r"ORA-01102": "another instance has mounted the database: stop that instance",
         r"TNS-12542|TNS-01106": "another listener uses its address: give each its own port or address in listener.ora",
         r"TNS-12545": "correct the host in listener.ora, or add its floating-ip resource to this resource's needs",
-        r"TNS-01151": "correct listener, or define that name in listener.ora on every node",
+        r"TNS-01151": "correct listener or tns_admin, or define that name in listener.ora on every node",
     }
 
     @property
@@ -145,6 +152,8 @@ class OracleServer(Application):
             f"LD_LIBRARY_PATH={self._home}/lib",
             f"ORACLE_SID={self.params.sid or ''}",
         ]
+        if self.params.tns_admin is not None:
+            variables.append(f"TNS_ADMIN={self.params.tns_admin}")
         return [SH, "-c", 'unset TWO_TASK ORACLE_PATH SQLPATH; exec env "$@"', "sh", *variables, *argv]
 
     def _sqlplus(self, *statements: str) -> list[str]:

@@ -149,6 +149,7 @@ class PostgreSQLServer(Application):
                 f"{self.title} would run as root, which PostgreSQL refuses",
                 f"chown -R postgres {self.subject}, and do not set user to root",
             )
+        self._require_own_data(setup)
         sockets = [
             posixpath.normpath(posixpath.join(self.subject, directory))
             for directory in self._read_parameter(setup, "unix_socket_directories")
@@ -160,6 +161,16 @@ class PostgreSQLServer(Application):
             "sockets": sockets,
             "host": "localhost" if host in ("*", "0.0.0.0", "::") else host,
         }
+
+    def _require_own_data(self, setup: ServerSetup) -> None:
+        """A copied postgresql.conf may lead to another database, whose processes this resource would never find."""
+        result = self.shell.run([setup.installation.program, "-C", "data_directory", *self._options()], setup.user)
+        directory = "".join(result.out.splitlines()[-1:])
+        if result.ok and not self.shell.script('[ "$1" -ef "$2" ]', directory, self.subject).ok:
+            raise ConfigProblem(
+                f"the configuration in {self.subject} sets data_directory to {directory}",
+                "remove data_directory from postgresql.conf, or set data to that directory and config to the file",
+            )
 
     def launch(self, setup: ServerSetup) -> int:
         """PostgreSQL respects a lock file whose pid belongs to any process of its user, as is likely after a boot."""

@@ -137,7 +137,7 @@ def lsnrctl(arguments):
     command, name = arguments
     if command != "status":
         append("history", f"lsnrctl {command}")
-    if f"{name} =" not in (HOME / "network/admin/listener.ora").read_text():
+    if f"{name} =" not in Path(os.environ.get("TNS_ADMIN", HOME / "network/admin"), "listener.ora").read_text():
         say(f"TNS-01151: Missing listener name, {name}, in LISTENER.ORA")
         return 1
     if is_running(name) == (command == "start"):

@@ -155,3 +155,11 @@ def test_standby_needs_the_same_release_update_unless_the_home_moves(database, r
 
 def test_resource_without_instance_and_listener_is_refused():
     assert oracle.lacks(oracle.Params(oracle.OracleHome("/u01")), {}) == [oracle.NOTHING_TO_RUN]
+
+
+def test_listener_is_defined_in_tns_admin(database, top):
+    (database.state.parent / "network/admin").rename(top / "network")
+    del database.keys["sid"]
+    database.keys["tns_admin"] = str(top / "network")
+    database.start()
+    assert database.probe().condition is Condition.ONLINE

@@ -25,7 +25,6 @@ from sundog.resource.parts.application.server import (
     ServerReply,
     ServerSetup,
 )
-from sundog.resource.parts.application.shell import SH
 
 #: The server answers this itself, also on a TLS port, so a slow or failed application behind it causes no restart.
 SERVER_REQUEST = "OPTIONS *"
@@ -105,12 +104,6 @@ class WebServer(Application):
         """Create the directories of the pid files and sockets that the configuration puts below /var/run."""
         for directory in dict.fromkeys(map(posixpath.dirname, _VOLATILE_PATH.findall(configuration))):
             self.shell.create_volatile_directory(directory, setup.user)
-
-    def capture(self, setup: ServerSetup, argv: Sequence[str]) -> tuple[bool, str]:
-        """Run a command as the server's user. Return whether it succeeded, and its output of any length."""
-        script = 'file=$1; shift; "$@" >"$file" 2>&1'
-        result = self.shell.run([SH, "-c", script, "sh", self.scratch_file, *argv], setup.user)
-        return result.ok, self.shell.read(self.scratch_file) + result.err
 
     def choose_addresses(self, configured: Iterable[Optional[tuple[str, int]]]) -> list[tuple[str, int]]:
         given = configured if self.params.listen is None else [parse_address(self.params.listen)]
