@@ -83,6 +83,13 @@ def test_broken_meta_data_is_named(tmp_path, text):
     assert "prints no valid meta-data" in OcfResource(ScriptedAgent(tmp_path, text).path).preflight()[0]
 
 
+@pytest.mark.parametrize(("line", "words"), [("#!@BASH_SHELL@", "'@BASH_SHELL@'"), ("#!/bin/sh\r", "line endings")])
+def test_missing_interpreter_is_named(tmp_path, line, words):
+    agent = ScriptedAgent(tmp_path)
+    agent.path.write_text(f"{line}\nexit 0\n")
+    assert words in OcfResource(agent.path).preflight()[0]
+
+
 def test_advised_timeout_above_the_default_limit_is_pointed_out(tmp_path):
     agent = ScriptedAgent(tmp_path, META_DATA.replace('"2m"', '"1800s"'))
     assert [problem.remedy for problem in findings(f"agent: {agent.path}")] == ["add 'timeout: 1800s'"]

@@ -73,11 +73,28 @@ def read_meta_data(agent: OcfAgent) -> AgentMetaData:
     try:
         meta_data = parse_meta_data(result.output)
     except ValueError as error:
+        _require_interpreter(agent)
         reason = f" ({result.reason})" if result.reason else ""
         raise ConfigProblem(f"agent {agent.name} prints no valid meta-data: {error}{reason}", remedy) from None
     if version is not None:
         _cache[agent.path] = (version, meta_data)
     return meta_data
+
+
+def _require_interpreter(agent: OcfAgent) -> None:
+    """If a script's interpreter is missing, the shell reports that the script itself is."""
+    line = b""
+    with contextlib.suppress(OSError):
+        if not agent.zone:
+            with open(agent.path, "rb") as file:
+                line = file.readline(256)
+    match = re.match(rb"#![ \t]*([^ \t\n]+)", line)
+    if match and not os.path.exists(match[1]):
+        is_crlf = match[1].endswith(b"\r")
+        raise ConfigProblem(
+            f"agent {agent.name} needs the interpreter {os.fsdecode(match[1])!r}, which does not exist {agent.where}",
+            "save the agent with Unix line endings" if is_crlf else "install it, or correct the agent's first line",
+        )
 
 
 def _suggest_agent(agent: OcfAgent) -> str:
