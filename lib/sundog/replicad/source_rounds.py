@@ -11,13 +11,15 @@ from typing import Collection, NamedTuple, Optional
 
 from sundog.failfast.server import now
 from sundog.replicad.context import DatasetCopy, ServiceContext
-from sundog.replicad.faults import EXPECTED_ERRORS
+from sundog.replicad.faults import EXPECTED_ERRORS, log_line
 from sundog.replication.duties import Duty
 from sundog.replication.execution import new_token, run_cleanup, run_step
 from sundog.replication.model import Dataset, Manifest, PoolView
+from sundog.replication.planning.anchor import is_rolled_back
 from sundog.replication.planning.names import round_snapshot_name
 from sundog.replication.planning.retention import SnapshotNeeds, is_short_of_space
-from sundog.replication.planning.source import build_manifest, plan_prune, plan_snapshot
+from sundog.replication.planning.source import build_manifest, plan_anchor, plan_prune, plan_snapshot
+from sundog.replication.planning.takeover import plan_new_timeline
 from sundog.replication.transport.streams import TransferCancelled
 
 
@@ -122,13 +124,18 @@ class SourceRounds:
         self._final_token = ""
         for step in plan.steps:
             run_step(self._context.zfs, step)
-        # The store of a source changes only by a discard, which resets `view`.
-        self._note(replace(view, live=self._context.zfs.read_tree(self._copy.dataset)))
+        # The store of a source changes only here, and by a discard, which resets `view`.
+        self._note(self._follow_rollback(replace(view, live=self._context.zfs.read_tree(self._copy.dataset))))
         self._token, self._taken_at = token, taken_at
 
     def _prune(self) -> None:
         view, needs = self._recall()
         self._is_pruned = True
+        anchoring = plan_anchor(view).cleanup
+        if anchoring:
+            self.view = None
+            run_cleanup(self._context.zfs, anchoring, self._copy.log_cleanup_error)
+            view = self.view = replace(view, store=self._context.zfs.read_tree(view.store.root))
         plan = plan_prune(view, needs.keep, use_holds=not self.duty.paused)
         run_cleanup(self._context.zfs, plan.cleanup, self._copy.log_cleanup_error)
 
@@ -142,11 +149,22 @@ class SourceRounds:
     def _read(self) -> tuple[PoolView, SnapshotNeeds]:
         if self._stopped.is_set():
             raise TransferCancelled
-        view = self._copy.read()
+        view = self._follow_rollback(self._copy.read())
         self._note(view)
         if self._needs is None:
             self._needs = SnapshotNeeds(view, [peer.node for peer in self.duty.peers])
         return view, self._needs
+
+    def _follow_rollback(self, view: PoolView) -> PoolView:
+        """Go on after a user has rolled back a tree that is in use, and so is being served already."""
+        duty = self.duty
+        if not is_rolled_back(view) or duty.final is not None or not self._copy.guard.is_claimed(0):
+            return view
+        self.view = self._taken_at = None
+        for step in plan_new_timeline(view, new_token()).steps:
+            run_step(self._context.zfs, step)
+        log_line(f"{duty.dataset} was rolled back; the standbys keep the later writes aside")
+        return replace(view, store=self._context.zfs.read_tree(view.store.root))
 
     def _note(self, view: PoolView) -> None:
         self._copy.note_view(view)

@@ -8,6 +8,8 @@ from sundog.errors import SundogError
 from sundog.replication import model
 from sundog.replication.model import HOLD_TAG, Plan, PlanStep, PoolView, Tree, store_name
 from sundog.replication.planning.inventory import PoolInventory
+from sundog.replication.model import HOLD_TAG, Plan, PlanStep, PoolView, store_name
+from sundog.replication.planning.anchor import is_rolled_back, read_anchor
 from sundog.replication.zfs.interface import Zfs, ZfsError, ZfsFailure
 from sundog.system.log import log
 
@@ -24,7 +26,20 @@ def new_token() -> int:
 
 
 def read_view(zfs: Zfs, dataset: str) -> PoolView:
-    """Read one host's copy. Raises ZfsError."""
+    """Read one host's copy. Raises ZfsError.
+
+    Another process may move the anchor between the readings of the tree and of the store, which looks like a rollback.
+    So a rollback counts only if the anchor was the same before and after the tree was read.
+    """
+    view = _read_trees(zfs, dataset)
+    earlier = None
+    while is_rolled_back(view) and read_anchor(view) != earlier:
+        earlier = read_anchor(view)
+        view = _read_trees(zfs, dataset)
+    return view
+
+
+def _read_trees(zfs: Zfs, dataset: str) -> PoolView:
     capabilities = zfs.capabilities
     return PoolView(
         zfs.read_tree(dataset),

@@ -59,6 +59,7 @@ class Dataset:
     is_mounted: bool = False
     encryption_root: Optional[str] = None
     partial: Optional[PartialReceive] = None
+    guid: int = 0  # of the dataset itself; a rename, a rollback and a promotion keep it
 
 
 @dataclass(frozen=True)
@@ -312,7 +313,7 @@ class CopySummary:
     """What a host has.
 
     `round` is a standby's last complete round, or a source's latest one; `created` is its time. A source may have
-    later writes. `is_managed` says that the copy has a completion record. `kept` names the trees kept aside.
+    later writes. `is_managed` says that a completion record covers the copy. `kept` names the trees kept aside.
     """
 
     exists: bool

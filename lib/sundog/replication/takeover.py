@@ -38,9 +38,9 @@ def take_over(
 ) -> None:
     """Make the local copy the source: import its pool, end all receives, and roll back to the last complete round.
 
-    A copy that already is the source keeps its writes. A dataset without any round is accepted only with `may_adopt`.
-    The copy must have `required_round` or descend from it. Raises PlanRefused, RoundMissing, CopyInUse, and the errors
-    of an import.
+    A copy that already is the source keeps its writes. A dataset without any round, or one that a user has replaced or
+    rolled back, is accepted only with `may_adopt`. The copy must have `required_round` or descend from it. Raises
+    PlanRefused, RoundMissing, CopyInUse, and the errors of an import.
     """
     zfs = zfs or open_zfs()
     zfs.import_pool(pool_of(dataset))

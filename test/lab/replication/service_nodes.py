@@ -218,9 +218,8 @@ class Replica:
         """Do what the start method does. The services hear nothing of it."""
         self.epoch += 1
         self.source = node
-        takeover.take_over(
-            self.name(), self.epoch, may_adopt=self.epoch == 1, zfs=self.zfs, directory=node.directory, **options
-        )
+        options.setdefault("may_adopt", self.epoch == 1)
+        takeover.take_over(self.name(), self.epoch, zfs=self.zfs, directory=node.directory, **options)
         self.zfs.load_keys(self.name())
         self.mount(self.name())
 

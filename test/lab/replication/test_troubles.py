@@ -10,7 +10,7 @@ import pytest
 from lab.replication.service_nodes import KIB, MIB
 from sundog.failfast.server import now
 from sundog.replication.duties import CopyState, FaultCode, TaskKind
-from sundog.replication.model import store_name
+from sundog.replication.model import PlanRefused, RefusalCode, store_name
 
 #: Far less than the files of 1 MiB that a needless full copy would carry.
 SMALL = 256 * KIB
@@ -287,7 +287,7 @@ def test_a_pause_lets_a_user_roll_back_and_a_release_leaves_no_hold_or_snapshot(
     replica.create()
     replica.write("", "first", MIB)
     replica.run("snapshot", replica.name("@before"))
-    replica.write("", "mistake")
+    mistake = replica.write("", "mistake")
     replica.start()
     replica.sync()
     replica.until(holds)
@@ -296,6 +296,9 @@ def test_a_pause_lets_a_user_roll_back_and_a_release_leaves_no_hold_or_snapshot(
     replica.run("rollback", "-r", replica.name("@before"))
     replica.assign(paused=False)
     assert replica.sync() < SMALL
+    (kept,) = replica.kept()
+    assert read_kept(replica, kept, "mistake") == mistake
+    assert replica.begin_task(TaskKind.DISCARD, replica.standby, name=kept)()[0].fault is None
     replica.until(holds)
     (refused,) = replica.begin_task(TaskKind.RELEASE)()
     assert refused.fault.code is FaultCode.BUSY
@@ -333,3 +336,26 @@ def test_idle_datasets_and_users_snapshots_are_not_sent_again(replica):
     assert replica.report(replica.standby).copy.state is CopyState.COMPLETE
     assert replica.snapshots("/d4", replica.standby)[:2] == ["daily1", "daily2"]
     assert replica.verify().differences == ()
+
+
+def test_a_dataset_that_is_created_again_is_served_only_with_consent_and_overwrites_nothing(replica):
+    replica.create()
+    good = replica.write("", "good")
+    replica.start()
+    replica.sync()
+    replica.unmount(replica.name())
+    replica.run("rename", replica.name(), f"{replica.name()}-old")
+    replica.create()
+    replica.write("", "restored")
+    assert replica.try_sync().fault is not None
+    replica.until(lambda: replica.report().copy.state is CopyState.FOREIGN)
+    replica.stop()
+    with pytest.raises(PlanRefused) as caught:
+        replica.take_over(replica.source, may_adopt=False)
+    assert caught.value.refusal is RefusalCode.FOREIGN_DATA
+    replica.take_over(replica.source, may_adopt=True)
+    replica.start(replica.source)
+    replica.sync()
+    (kept,) = replica.kept()
+    assert read_kept(replica, kept, "good") == good
+    replica.assert_standby_takes_over_all_data()

@@ -5,6 +5,7 @@ encryption roots. Where the platforms differ it takes the stricter rule. Data is
 """
 
 from dataclasses import dataclass, field
+from itertools import count
 from typing import NamedTuple, Optional
 
 from sundog.replication import model
@@ -59,6 +60,7 @@ class StoredDataset:
     properties: dict = field(default_factory=dict)
     is_mounted: bool = False
     partial: Optional[model.PartialReceive] = None
+    guid: int = field(default_factory=count(1).__next__)
 
 
 class Stream(NamedTuple):
@@ -136,6 +138,7 @@ class MemoryPool:
             dataset.is_mounted,
             dataset.key_root.name if dataset.key_root else None,
             dataset.partial,
+            dataset.guid,
         )
 
     def _check_new_name(self, name):

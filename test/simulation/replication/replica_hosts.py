@@ -10,8 +10,8 @@ from typing import NamedTuple, Optional
 
 from simulation.replication.memory_pool import LOCAL_DEFAULTS, PLATFORMS, MemoryPool, split_step
 from sundog.replication.manifest_codec import decode_manifest, encode_manifest
-from sundog.replication.model import ReceiveSnapshot, store_name
-from sundog.replication.planning import copies, removal, retention, source, standby, takeover
+from sundog.replication.model import ReceiveSnapshot, TakeSnapshot, store_name
+from sundog.replication.planning import anchor, copies, removal, retention, source, standby, takeover
 from sundog.replication.zfs.interface import ZfsError, ZfsFailure
 
 ROOT = "tank/shop"
@@ -155,15 +155,24 @@ class ReplicaHosts:
 
     def take_round(self, is_final=False):
         host = self.source
+        if not is_final:
+            self.follow_rollback()
         token = self.random.getrandbits(64)
         yield from self.run_plans(host, lambda view, _: source.plan_snapshot(view, token, is_final))
-        name = self.steps_of(host)[-1].snapshot.partition("@")[2]
+        name = self.steps_of(host, TakeSnapshot)[-1].snapshot.partition("@")[2]
         manifest = source.build_manifest(host.view, self.needs.needed, token)
         self.manifest = decode_manifest(encode_manifest(manifest))
         self.ancestors |= {manifest.round.guid}
         self.rounds[manifest.round.guid] = TakenRound(host.state(name), self.ancestors)
 
+    def follow_rollback(self):
+        """Do what the service does when the root of a running group has lost its anchor."""
+        if anchor.is_rolled_back(self.source.view):
+            token = len(self.steps)
+            finish(self.run_plans(self.source, lambda view, _: takeover.plan_new_timeline(view, token)))
+
     def prune(self, use_holds=True):
+        finish(self.run_plans(self.source, lambda view, _: source.plan_anchor(view)))
         finish(self.run_plans(self.source, lambda view, _: source.plan_prune(view, self.needs.keep, use_holds)))
 
     def send_round(self, host):

@@ -194,6 +194,7 @@ class ReplicaStorm(ReplicaHosts):
         for host in self.hosts:
             host.user_snapshots -= guids
             host.unsent -= contents
+        self.follow_rollback()
 
     def write(self):
         self.source.pool.write(self._pick_dataset().name)

@@ -170,9 +170,11 @@ def test_a_takeover_after_any_step_serves_the_old_round_or_the_new_one(platform,
 
 
 def test_without_any_common_snapshot_a_full_copy_replaces_the_old_one(shop):
+    """The old copy is kept, because a root without any round may also have been rolled back."""
     destroy_every_base(shop)
     shop.sync_and_compare()
     assert len(shop.full_copies()) == 3
+    finish(shop.discard(shop.second, KEPT))
     assert [each.name for each in shop.second.pool.subtree(STORE)] == [STORE]
 
 

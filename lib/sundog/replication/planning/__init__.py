@@ -9,6 +9,7 @@ On the source (source.py), for each round:
     plan_snapshot(view, token, is_final=False) -> Plan    the view may be that of the round before
     build_manifest(view, needed, token) -> Manifest       of the latest round; `needed` are GUIDs that any copy needs
     resolve_stream(manifest, root, guid, base_guid)       -> StreamSource(snapshot, base, is_encrypted)
+    plan_anchor(view) -> Plan                             before pruning; read the store again after it
     plan_prune(view, keep, use_holds=True) -> Plan        `keep` is `needed` and `listed_snapshots` of rounds in transit
 
 retention.py computes `needed` and `keep` (`SnapshotNeeds`), and says when to give up an absent standby.
@@ -21,6 +22,7 @@ On a standby (standby.py):
 On any host:
 
     takeover.plan_takeover(view, token, may_adopt=False)  makes the copy the source; the caller mounts afterwards
+    takeover.plan_new_timeline(view, token)               goes on after a rollback of a source that is in use
     removal.plan_discard(view, name), removal.plan_release(view)
     copies.describe_copy(view) -> CopySummary, copies.compare_rounds(first, second) -> RoundOrder
 """

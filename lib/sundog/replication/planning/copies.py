@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Optional
 
 from sundog.replication.model import BranchPoint, CopySummary, PoolView, Round, RoundOrder, Snapshot
+from sundog.replication.planning.anchor import has_lost_anchor
 from sundog.replication.planning.arrangement import has_complete_round
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.names import is_final_snapshot, is_round_snapshot
@@ -36,7 +37,7 @@ def may_have_unreplayed_writes(view: PoolView) -> bool:
     A final snapshot is taken after the unmount, and a takeover takes another snapshot before it mounts.
     """
     record = read_record(view)
-    if record is None or record.round is None or not record.is_source:
+    if record is None or record.round is None or not record.is_source or has_lost_anchor(view):
         return False
     latest = latest_round_snapshot(view)
     if latest is None or not is_final_snapshot(latest) or latest.guid == record.round.guid:
@@ -58,6 +59,8 @@ def describe_copy(view: PoolView) -> CopySummary:
     kept = tuple(inventory.kept)
     if record is None or record.round is None:
         return CopySummary(exists, is_managed=record is not None, kept=kept)
+    if has_lost_anchor(view):
+        return CopySummary(exists, is_managed=False, kept=kept)
     if record.is_source:
         snapshot = latest_round_snapshot(view)
         if snapshot is None:

@@ -23,6 +23,7 @@ from sundog.replication.model import (
     Snapshot,
     TakeSnapshot,
 )
+from sundog.replication.planning.anchor import read_anchor, require_anchor, write_anchor
 from sundog.replication.planning.copies import identify_round, latest_round_snapshot
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.names import (
@@ -169,8 +170,17 @@ def resolve_stream(manifest: Manifest, root: str, guid: int, base_guid: Optional
     )
 
 
+def plan_anchor(view: PoolView) -> Plan:
+    """Move the anchor to the latest round. If that fails, the old anchor stays, and pruning still works."""
+    _require_source(view)
+    latest, anchor = latest_round_snapshot(view), read_anchor(view)
+    if latest is None or (anchor is not None and anchor.snapshot == latest.guid):
+        return Plan(is_last=True)
+    return Plan(is_last=True, cleanup=(write_anchor(view, latest.guid),))
+
+
 def plan_prune(view: PoolView, keep: Collection[int], use_holds: bool = True) -> Plan:
-    """Destroy Sundog's snapshots, except those in `keep` and those of the latest round.
+    """Destroy Sundog's snapshots, except those in `keep`, those of the latest round, and the anchor's.
 
     Only the root's snapshots are held. That stops 'zfs destroy -r ROOT@SNAPSHOT', and lets users and zones destroy or
     roll back the datasets below. Without `use_holds` all holds are released. A snapshot is destroyed one round after
@@ -179,6 +189,7 @@ def plan_prune(view: PoolView, keep: Collection[int], use_holds: bool = True) ->
     _require_source(view)
     inventory = PoolInventory(view)
     latest = latest_round_snapshot(view)
+    anchor = read_anchor(view)
     hold, release, destroy = [], [], []
     for dataset in view.live.datasets:
         tip = _find_tip(dataset.snapshots, latest.name, (), dataset.name != inventory.root) if latest else None
@@ -188,12 +199,13 @@ def plan_prune(view: PoolView, keep: Collection[int], use_holds: bool = True) ->
             name = f"{dataset.name}@{snapshot.name}"
             is_base = snapshot.guid in keep
             is_latest = latest is not None and (number == tip or snapshot.name == latest.name)
+            is_anchor = anchor is not None and snapshot.guid == anchor.snapshot
             if is_base and use_holds and dataset.name == inventory.root:
                 if not snapshot.holds:
                     hold.append(name)
             elif snapshot.holds:
                 release.append(name)
-            elif not is_base and not is_latest and inventory.can_destroy(dataset, snapshot):
+            elif not (is_base or is_latest or is_anchor) and inventory.can_destroy(dataset, snapshot):
                 destroy.append(name)
     steps: list[PlanStep] = [
         HoldSnapshots(tuple(hold)),
@@ -224,6 +236,9 @@ def _require_source(view: PoolView) -> Round:
         raise PlanRefused(RefusalCode.NO_DATASET, f"dataset {view.live.root} does not exist")
     if record is None or not record.is_source or record.round is None:
         raise PlanRefused(RefusalCode.NOT_SOURCE, f"{view.live.root} has not been taken over on this node")
+    require_anchor(
+        view, "take the group offline; then start it on a standby, or on this node to use this data, with --accept-loss"
+    )
     return record.round
 
 

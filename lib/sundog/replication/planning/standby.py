@@ -18,6 +18,7 @@ from sundog.replication.model import (
     TakeSnapshot,
     UnmountDataset,
 )
+from sundog.replication.planning.anchor import require_anchor
 from sundog.replication.planning.arrangement import plan_arrangement
 from sundog.replication.planning.copies import latest_round_snapshot
 from sundog.replication.planning.inventory import PoolInventory
@@ -102,6 +103,7 @@ def _demote(inventory: PoolInventory, start: Round, manifest: Manifest) -> list[
     view = inventory.view
     if not view.live.datasets:
         return write_record(view, CompletionRecord())
+    require_anchor(view, f"move it away there with 'zfs rename {inventory.root} {inventory.root}-old'")
     mounted = [each.name for each in reversed(inventory.subtree(inventory.root)) if each.is_mounted]
     if mounted:
         return [UnmountDataset(name) for name in mounted]

@@ -7,11 +7,13 @@ from sundog.replication.model import (
     BranchPoint,
     Plan,
     PlanRefused,
+    PlanStep,
     PoolView,
     RefusalCode,
     Round,
     TakeSnapshot,
 )
+from sundog.replication.planning.anchor import has_lost_anchor, require_anchor, write_anchor
 from sundog.replication.planning.arrangement import plan_arrangement
 from sundog.replication.planning.copies import latest_round_snapshot
 from sundog.replication.planning.inventory import PoolInventory
@@ -22,8 +24,8 @@ from sundog.replication.planning.record import CompletionRecord, read_record, wr
 def plan_takeover(view: PoolView, token: int, may_adopt: bool = False) -> Plan:
     """Return the next stage. All receives must have ended. After the last stage the caller loads keys and mounts.
 
-    A standby goes back to its last complete round. A source stays as it is. A dataset that Sundog has never replicated
-    becomes the source only if it `may_adopt`.
+    A standby goes back to its last complete round. A source stays as it is. A dataset that Sundog has never replicated,
+    or that was replaced or rolled back since, becomes the source only if it `may_adopt`.
     """
     root = view.live.root
     record = read_record(view)
@@ -40,13 +42,16 @@ def plan_takeover(view: PoolView, token: int, may_adopt: bool = False) -> Plan:
                 f"{root} on this node is not a copy that Sundog has made",
                 "start the group on the node that has its data",
             )
-        return Plan(tuple(write_record(view, CompletionRecord(True, Round(0, token, 0)))), is_last=True)
+        return Plan(tuple(_mark_as_source(view, Round(0, token, 0))), is_last=True)
     if not record.is_source:
         raise PlanRefused(
             RefusalCode.NO_COMPLETE_ROUND,
             f"the first copy of {root} to this node is not complete",
             "start the group on the node that has its data",
         )
+    if may_adopt and has_lost_anchor(view):
+        return plan_new_timeline(view, token)
+    require_anchor(view, "start the group on another node; to use this data, start it here with --accept-loss")
     latest = latest_round_snapshot(view)
     if latest is not None and is_final_snapshot(latest):
         # Writes are about to follow, so the latest snapshot must no longer be a final one.
@@ -54,10 +59,28 @@ def plan_takeover(view: PoolView, token: int, may_adopt: bool = False) -> Plan:
     return Plan(is_last=True)
 
 
+def plan_new_timeline(view: PoolView, token: int) -> Plan:
+    """Go on from a source that was replaced or rolled back.
+
+    Its rounds no longer descend from any earlier one, so each standby keeps aside what the source now lacks. The anchor
+    comes last: a crash must not leave it with the old timeline.
+    """
+    latest = latest_round_snapshot(view)
+    guid = latest.guid if latest else 0
+    commit = write_record(view, CompletionRecord(True, Round(guid, token, 0)))
+    return Plan((*commit, write_anchor(view, guid)), is_last=True)
+
+
+def _mark_as_source(view: PoolView, start: Round) -> list[PlanStep]:
+    """The anchor precedes the commit, which would otherwise revive the anchor of an earlier time as the source."""
+    *preparation, commit = write_record(view, CompletionRecord(True, start))
+    return [*preparation, write_anchor(view, start.guid), commit]
+
+
 def _take_over_round(view: PoolView, record: CompletionRecord, base: Round, token: int) -> Plan:
     plan = plan_arrangement(PoolInventory(view), record, is_takeover=True)
     if not plan.is_last:
         return plan
     history = (*base.history, BranchPoint(base.guid, base.timeline, base.txg))[-MAX_HISTORY:]
-    commit = write_record(view, CompletionRecord(True, Round(base.guid, token, 0, history)))
+    commit = _mark_as_source(view, Round(base.guid, token, 0, history))
     return Plan((*plan.steps, *commit), is_last=True, cleanup=plan.cleanup)

@@ -89,6 +89,7 @@ class TreeReader:
                 is_mounted=states[name].get("mounted") == "yes",
                 encryption_root=_encryption_root(name, states[name]),
                 partial=partials.pop(name, None),
+                guid=int(states[name]["guid"]),
             )
             for name in names
         ]
