@@ -7,6 +7,10 @@ Any sign of a later generation ends this node's part in its own generation, and 
 does not lead, vote or accept a lease until it has a chosen ledger of the later generation. It then discards its old
 state and joins like any node that has been away. The survivors of a forced quorum enter the new generation in the same
 way.
+
+A node that has lost its vote file has no ledger to discard. If no chosen one arrives, it enters once a quorum device
+shows it any ledger of the generation, and stays without a ledger. An election then finds the newest one, even if no
+other node has it.
 """
 
 from dataclasses import replace
@@ -22,6 +26,9 @@ from sundog.core.messages.effects import Send
 from sundog.core.messages.frames import NO_BALLOT, Block, Blocks, Body, Elected, Grant, Heartbeat, LedgerIs, Write
 from sundog.core.node_state import NodeState
 from sundog.core.vote import paxos, ping_tie_breaker, voters
+
+#: A node without a ledger waits for this many timeouts for a chosen one, before it enters a generation without any.
+_WAIT_TIMEOUTS = 5
 
 
 class GenerationFilter:
@@ -58,7 +65,7 @@ class GenerationFilter:
         if forced_quorum_generations.supersedes(theirs, self._voting.generation):
             self._leave_generation(now, theirs)
         if forced_quorum_generations.is_outdated(theirs, self._voting.generation):
-            if theirs < ours and self._claim_reply_slot(now, event.sender):
+            if theirs < ours and self._state.ledger.version and self._claim_reply_slot(now, event.sender):
                 self._state.out.append(
                     Send(event.sender, LedgerIs(self._state.ledger, forced_quorum_generations.first_ballot(ours)))
                 )
@@ -95,17 +102,25 @@ class GenerationFilter:
             self._leave_generation(now, latest)
         if not self._voting.generation:
             return event
-        for block in event.blocks:
-            if (
-                self._voting.is_superseded
-                and block.ledger is not None
-                and block.committed == block.version
-                and block.ledger.generation == self._voting.generation
-            ):
-                self.enter(now, block.ledger)
+        if self._voting.is_superseded:
+            self._enter_from_device(now, event.blocks)
         return replace(
             event, blocks=tuple(_restrict_to_generation(block, self._state.ledger.generation) for block in event.blocks)
         )
+
+    def _enter_from_device(self, now: float, blocks: tuple[Block, ...]) -> None:
+        """Enter the latest generation, if the blocks allow it. A ledger that may not be chosen is never adopted."""
+        accepted = None
+        for block in blocks:
+            if block.ledger is not None and block.ledger.generation == self._voting.generation:
+                if block.committed == block.version:
+                    self.enter(now, block.ledger)
+                    return
+                accepted = block.ledger
+        waited_s = 0.0 if self._entered_at is None else now - self._entered_at
+        is_overdue = waited_s >= _WAIT_TIMEOUTS * self._state.timing.timeout_s
+        if accepted is not None and is_overdue and not self._state.ledger.version:
+            self.enter(now, Ledger(format=accepted.format, forced=accepted.forced))
 
     # ---- changing the generation
 
@@ -120,7 +135,7 @@ class GenerationFilter:
         state.following.forget_leader(state.ledger.version)
 
     def enter(self, now: float, ledger: Ledger) -> None:
-        """Continue from a chosen ledger of a later generation."""
+        """Continue from a chosen ledger of a later generation, or from an empty one."""
         state = self._state
         forced = ledger.forced
         assert forced is not None

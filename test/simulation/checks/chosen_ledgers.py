@@ -129,6 +129,8 @@ class LedgerChain:
 
     def why_not_chosen(self, ledger: Ledger) -> Optional[str]:
         """Return why `ledger`, which a node considers chosen, is not chosen; None if it is."""
+        if not ledger.version and ledger == Ledger(format=ledger.format, forced=ledger.forced):
+            return None  # the node has no ledger, and knows only its generation
         known = self.by_version.get(ledger.version)
         if known is None:
             return f"version {ledger.version} has not been chosen by a majority"

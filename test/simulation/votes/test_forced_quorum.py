@@ -230,6 +230,36 @@ def test_quorum_can_be_forced_after_all_nodes_have_lost_their_vote_files(older: 
     bring_all_back(force(world, "n2"))
 
 
+def forced_and_all_vote_files_lost() -> World:
+    """Only the quorum disks have the ledger, and its writer never recorded there that it is chosen."""
+    world = World(1).nodes("n1").nodes("n2", votes=0).disk("disk1").disk("disk2").group("db").settle()
+    bring_all_back(force(lose_all_but(world, "n2"), "n2"))
+    version = world.invariants.latest.version
+    world.ask("move", "db")
+    world.run(until=lambda: world.invariants.latest.version > version)
+    for key, machine in world.machines.items():
+        world.power_off(key)
+        machine.lose_vote_file()
+    return world
+
+
+def test_quorum_disks_elect_a_leader_after_a_forced_quorum_and_the_loss_of_all_vote_files() -> None:
+    world = forced_and_all_vote_files_lost()
+    before = world.invariants.latest
+    world.boot("n1").boot("n2").run(until=lambda: world.online("db") and world.has_all_voters())
+    assert world.invariants.latest.generation == before.generation
+    assert world.entry("db").epoch > before.groups["db"].epoch
+
+
+def test_voters_that_know_nothing_of_a_forced_quorum_begin_no_ledger_in_its_generation() -> None:
+    world = forced_and_all_vote_files_lost().boot("n1").boot("n2")
+    nodes = world.machines.values()
+    world.run(until=lambda: all(machine.node and machine.node.ledger.generation for machine in nodes))
+    for partition in world.partitions.values():
+        partition.reinitialise()
+    assert world.run(10 * L).leader() is None
+
+
 def test_force_is_refused_while_there_is_quorum_or_an_election_may_succeed() -> None:
     world = three()
     assert try_force(world, "n3") == try_force(world.power_off("n1").run(L), "n3") == forced_quorum.HAS_QUORUM

@@ -75,7 +75,8 @@ def newest_ledger(survivors: Sequence[Survivor]) -> tuple[Ledger, str]:
 
 
 def _ledger_order(ledger: Ledger) -> tuple[int, int]:
-    return ledger.generation, ledger.version
+    # An empty ledger may have a generation, but any other ledger knows more.
+    return ledger.generation if ledger.version else 0, ledger.version
 
 
 def lost_nodes(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor]) -> tuple[str, ...]:

@@ -164,6 +164,10 @@ class Voting:
             return
         newest = paxos.newest_block(answer.blocks)
         writer.record_promise(self.name, Promise(newest, now - (answer.leader_age_s or 0.0), self.store_id))
+        if writer.inherited_ledger().generation < self.roll.ledger.generation:
+            # These voters know nothing of the forced quorum, and would begin a second ledger in its generation.
+            self._abandon_ballot(now, 0.0)
+            return
         if writer.inherited_ledger().version < self.roll.ledger.version:
             # The majority has lost a ledger that this node knows to be chosen, so its state is unsafe to build on.
             self._abandon_ballot(now, 0.0)
