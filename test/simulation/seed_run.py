@@ -192,6 +192,9 @@ def choose_sources(world: World) -> None:
     if replication.groups_without_source():
         world.run(2 * world.cluster.timing.timeout_s)
     for group in replication.groups_without_source():
+        if replication.restore_if_no_node_has_data(group):
+            world.run(2 * world.cluster.timing.timeout_s)
+    for group in replication.groups_without_source():
         any(world.await_reply(replication.accept_loss(group, node)).ok for node in world.cluster.groups[group].nodes)
 
 

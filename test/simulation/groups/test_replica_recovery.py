@@ -9,6 +9,7 @@ from simulation.groups.test_replicas import (
     await_online,
     await_stop,
     behind_and_lost,
+    described,
     in_step,
     losses,
     record,
@@ -17,6 +18,7 @@ from simulation.hardware.replication import Copy
 from simulation.world import World
 from simulation.world_builder import with_replica
 from sundog.core.messages.requests import PauseReplica
+from sundog.core.replica.data_placement import AWAITS_REPORTS
 
 THREE = ("n1", "n2", "n3")
 
@@ -196,3 +198,45 @@ def test_a_change_of_max_loss_turns_failover_on_and_off(before_s, after_s, owner
     world = in_step(max_loss_s=before_s)
     assert world.await_reply(world.apply(with_replica(world.cluster, "db", after_s, 1.0), "n2")).ok
     assert world.run(6).power_off("n1").run(6).online("db") == owner
+
+
+# ---- an unknown source
+
+
+def forced_after_a_failover_to_n2():
+    """n1 has the old data of a former source, and n2 the newest. Both are down when quorum is forced on n3."""
+    world = in_step().power_off("n1")
+    await_online(world, "n2").run(10).power_off("n2").run(10)
+    assert world.invariants.generations.force("n3") is None
+    return world.run(5)
+
+
+def test_the_last_owner_is_not_removed_while_the_source_is_unknown():
+    world = set_nodes(forced_after_a_failover_to_n2(), "n1", "n3").run(3)
+    nodes = {name: spec for name, spec in world.cluster.nodes.items() if name != "n2"}
+    reply = world.await_reply(world.apply(replace(world.cluster, nodes=nodes), "n3"))
+    assert not reply.ok and "only n2 has the last writes" in reply.text
+
+
+def test_an_old_copy_is_not_chosen_because_the_last_owner_has_left_the_groups_nodes():
+    world = set_nodes(forced_after_a_failover_to_n2(), "n1")
+    assert world.boot("n1").run(15).online("db") is None
+    world.replication.accept_loss("db", "n1")
+    await_online(world, "n1")
+
+
+def verdicts(world):
+    node = world.machines[world.leader()]
+    return node.node.explain(node.clock.read(), "db").verdicts
+
+
+def test_no_consent_is_advised_for_a_new_group_that_only_waits_for_reports_or_for_its_start():
+    world = described().build()
+    world.replication.hung.add("n2")
+    world.boot("n1").boot("n2").boot("n3").run(6)
+    assert set(verdicts(world).values()) == {AWAITS_REPORTS}
+    assert world.await_reply(world.ask("online", "db", "n1")).ok
+    world.await_reply(world.ask("offline", "db"))
+    assert verdicts(world.heal().run(3))["n1"] == "chosen"
+    assert world.await_reply(world.ask("online", "db", "n1")).ok
+    assert await_online(world, "n1").entry("db").epoch == 1

@@ -369,6 +369,17 @@ class Replication:
             and (entry.state, entry.wanted) == (OFFLINE, ONLINE)
         ]
 
+    def restore_if_no_node_has_data(self, group: str) -> bool:
+        """Restore a backup, if operators have taken every node with a copy out of the group. Return whether so."""
+        configured = self.world.cluster.groups[group]
+        assert configured.replica is not None
+        dataset = configured.replica.dataset
+        if any(self.copy(node, dataset).exists for node in configured.nodes):
+            return False
+        self.create(dataset, configured.nodes[0])
+        self.history_of(group).consents.add(configured.nodes[0])
+        return True
+
     def can_fail_over(self, group: str) -> bool:
         """Return whether the group has shared storage, or a `max_loss` that the configured timeout can meet."""
         spec = self.world.cluster.groups[group].replica

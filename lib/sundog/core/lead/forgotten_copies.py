@@ -43,12 +43,15 @@ def after_forced_quorum(entry: GroupEntry, runs_on: bool) -> GroupEntry:
 
 
 def sole_source_groups(node: str, ledger: Ledger) -> list[str]:
-    """Return the offline groups whose last writes are only on this node."""
+    """Return the offline groups whose last writes are only on this node.
+
+    While the source is unknown, they are presumed to be on the last owner.
+    """
     return [
         name
         for name, entry in ledger.groups.items()
         if entry.state == OFFLINE
         and entry.replica is not None
-        and entry.replica.source == node
+        and (entry.replica.source or entry.owner) == node
         and not entry.replica.final
     ]

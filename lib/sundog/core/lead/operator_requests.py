@@ -43,6 +43,7 @@ from sundog.core.placement import (
     state_transitions,
 )
 from sundog.core.recovery import failure_records
+from sundog.core.replica import data_placement
 from sundog.core.vote import voter_changes, voters
 
 
@@ -317,7 +318,7 @@ def _bring_online(
         return _switch_over(MoveGroup(request.group, request.node), ledger, group, entry, nodes)
     if request.node and request.node != entry.owner or entry.state == OFFLINE and request.node:
         reason = group_placement.objection(group, request.node, nodes, ledger)
-        if reason is not None:
+        if reason is not None and reason != data_placement.AWAITS_REPORTS:
             return _refuse_placement(request, ledger, reason)
     new = replace(
         entry,

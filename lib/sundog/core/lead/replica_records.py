@@ -11,12 +11,12 @@ from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead.planning_types import LeaderView, PlanDraft
-from sundog.core.ledger import formats, replicas
+from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.replicas import FOREIGN, INCOMPLETE, MISSING, LocalCopy, ReplicaBeat
-from sundog.core.replica import copy_comparison, data_placement
+from sundog.core.replica import data_placement
 
 
 def update_records(view: LeaderView, draft: PlanDraft) -> None:
@@ -112,12 +112,12 @@ def _choose_source(view: LeaderView, draft: PlanDraft, name: str) -> None:
     entry = draft.entry(name)
     record = entry.replica
     group = view.cluster.groups.get(name)
-    if record is None or record.source or record.basis == replicas.SOURCE_GONE or entry.wanted != ONLINE:
+    if record is None or record.source or entry.wanted != ONLINE:
         return
     if group is None or view.cluster.digest != draft.ledger.config_digest:
         return
     copies = reported_copies(view, draft.ledger, name)
-    source = copy_comparison.newest_copy(group.nodes, copies)
+    source = data_placement.find_source(group, entry, copies)
     if source is not None:
         copy = copies[source]
         put_record(draft, name, replace(record, source=source, base=copy.round, is_original=not copy.round))

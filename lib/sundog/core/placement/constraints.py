@@ -68,7 +68,9 @@ def replica_objection(group: Group, node: str, nodes: NodeConditions, entry: Gro
         and group.name not in nodes.not_ready.get(source, _NONE)
         and all(failure.node != source for failure in entry.failures)
     )
-    return data_placement.data_objection(group, entry, node, is_source_able, nodes.copies.get(group.name, {}))
+    return data_placement.data_objection(
+        group, entry, node, is_source_able, nodes.copies.get(group.name, {}), nodes.down
+    )
 
 
 def takeover_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:

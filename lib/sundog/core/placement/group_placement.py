@@ -166,7 +166,9 @@ def choose_retry_node(group: Group, nodes: NodeConditions, ledger: Ledger) -> Op
         (
             node
             for node in candidates
-            if objection(group, node, nodes, without_failures) is None and not data_placement.awaits_final(entry, node)
+            if objection(group, node, nodes, without_failures) is None
+            and not data_placement.awaits_final(entry, node)
+            and not data_placement.awaits_source(entry, node)
         ),
         None,
     )

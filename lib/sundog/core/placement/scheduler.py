@@ -113,7 +113,7 @@ class _Placer:
                 self._stop(name, Cause(codes.FOLLOWS_PARTNER, group=group.name), node)
         entry = self._redirected(group.name, entries[group.name], node)
         waits_for = (*constraints.groups_to_wait_for(group, self._ledger), *leaving)
-        if waits_for or data_placement.awaits_final(entry, node):
+        if waits_for or data_placement.awaits_final(entry, node) or data_placement.awaits_source(entry, node):
             entry = replace(_reserve_node(entry, node), waits_for=waits_for)
         else:
             boot_id = self._ledger.members[node].boot_id

@@ -6,15 +6,18 @@ consent.
 """
 
 from dataclasses import replace
-from typing import Optional, Sequence
+from typing import Container, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause.utc_times import format_utc
 from sundog.core.ledger.ledger import OFFLINE, GroupEntry
-from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.core.ledger.replicas import SOURCE_GONE, ReplicaRecord
 from sundog.core.messages.replicas import COMPLETE, FOREIGN, INCOMPLETE, MISSING, LocalCopy
 from sundog.core.replica import copy_comparison
 from sundog.core.replica.copy_comparison import Copies
+
+#: The verdict on every node while a report that is due may still settle the source.
+AWAITS_REPORTS = "it waits for the replication service of every node to report"
 
 
 def record_of(group: Group, entry: GroupEntry) -> Optional[ReplicaRecord]:
@@ -29,6 +32,12 @@ def awaits_final(entry: GroupEntry, node: str) -> bool:
     return record is not None and bool(record.source) and not record.is_final_over and not record.has_every_write(node)
 
 
+def awaits_source(entry: GroupEntry, node: str) -> bool:
+    """Return whether the start on this node has to wait until the leader has recorded the source (rule 21)."""
+    record = entry.replica
+    return record is not None and not record.source and node not in (*record.final, *record.in_step, record.accepted)
+
+
 def has_lost_data(record: ReplicaRecord, copy: Optional[LocalCopy]) -> bool:
     """Return whether a node that should have the data reports a copy that a takeover would refuse."""
     if copy is None or copy.was_source:
@@ -36,11 +45,25 @@ def has_lost_data(record: ReplicaRecord, copy: Optional[LocalCopy]) -> bool:
     return copy.state in (MISSING, INCOMPLETE) or (copy.state == FOREIGN and not record.is_original)
 
 
-def data_objection(group: Group, entry: GroupEntry, node: str, is_source_able: bool, copies: Copies) -> Optional[str]:
+def find_source(group: Group, entry: GroupEntry, copies: Copies) -> Optional[str]:
+    """Return the node that provably has every write of a group whose source is unknown, or None (rule 21).
+
+    A last owner that is no longer among the group's nodes does not report, and may have the newest copy.
+    """
+    if entry.replica is None or entry.replica.basis == SOURCE_GONE:
+        return None
+    if entry.owner and entry.owner not in group.nodes:
+        return None
+    return copy_comparison.newest_copy(group.nodes, copies)
+
+
+def data_objection(
+    group: Group, entry: GroupEntry, node: str, is_source_able: bool, copies: Copies, down: Container[str] = ()
+) -> Optional[str]:
     """Return why the node's copy does not allow the group to start or move there, or None (rule 18).
 
     A node that is about to get a final round has no objection; `awaits_final` holds the start back. `is_source_able`
-    means that nothing keeps the group off its source.
+    means that nothing keeps the group off its source. The nodes in `down` are not expected to report.
     """
     record = record_of(group, entry)
     if record is None:
@@ -58,7 +81,12 @@ def data_objection(group: Group, entry: GroupEntry, node: str, is_source_able: b
     if node in record.in_step and not is_source_able:
         return None
     if not record.source and not record.final and not record.in_step:
-        return _describe_unknown_source(group, record, node, copies)
+        unheard = [name for name in group.nodes if name not in copies]
+        if unheard and not any(name in down for name in unheard):
+            return AWAITS_REPORTS
+        if node == find_source(group, entry, copies):
+            return None  # `awaits_source` holds the start back
+        return _describe_unknown_source(group, entry, record, node, copies)
     return _describe_stale(group.name, record, node, copies.get(node))
 
 
@@ -127,10 +155,12 @@ def _describe_stale(group: str, record: ReplicaRecord, node: str, copy: Optional
     return f"its replica lacks writes: with --accept-loss, {describe_loss(copy)}; {_consent_remedy(group, node)}"
 
 
-def _describe_unknown_source(group: Group, record: ReplicaRecord, node: str, copies: Copies) -> str:
+def _describe_unknown_source(group: Group, entry: GroupEntry, record: ReplicaRecord, node: str, copies: Copies) -> str:
     holders = copy_comparison.nodes_with_data(copies)
     silent = copy_comparison.unreported_nodes(group.nodes, copies)
     if not silent and not holders:
+        if entry.owner and entry.owner not in group.nodes:
+            return f"no node has the dataset {record.dataset}; add the last owner, {entry.owner}, to the group's nodes"
         return f"no node has the dataset {record.dataset}; create it on one node"
     if node in silent:
         return f"its replication service has not reported on {record.dataset}"
@@ -141,6 +171,9 @@ def _describe_unknown_source(group: Group, record: ReplicaRecord, node: str, cop
             f"{' and '.join(sorted(holders))} each have their own {record.dataset}; run 'zfs rename' on all but one "
             f"of them; or {_consent_remedy(group.name, node)}"
         )
+    newest = find_source(group, entry, copies)
+    if newest is not None:
+        return f"{newest} has the newest data of {record.dataset}"
     problem = "no copy is known to have every write"
     if silent:
         problem = f"the group waits for a report from {', '.join(silent)}, which may have newer data"
