@@ -164,7 +164,7 @@ def verify(session: Session, group: str, node: str, timeout: float) -> None:
     lines = []
     for outcome in reply["outcomes"]:
         if not outcome["cause"]:
-            lines.append(f"{group}: the copy on {outcome['node']} matches the source")
+            lines.append(f"{group}: the copy on {outcome['node']} matches the source as of its last round")
         lines += [f"{group} on {outcome['node']}: {difference}" for difference in outcome["differences"]]
     lines += dict.fromkeys(outcome["compared"] for outcome in reply["outcomes"] if outcome["compared"])
     report_task(session, f"the verification of {group}", reply, lines)

@@ -8,12 +8,13 @@ from sundog.errors import NoThread
 from sundog.failfast.server import now
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, classify_error, log_line
 from sundog.replication import receive_guard
-from sundog.replication.duties import CopyReport, CopyState, Duty, DutyList, FaultCode, KeptDataset
+from sundog.replication.duties import CopyReport, CopyState, Duty, DutyList, FaultCode, KeptDataset, ReplicationFault
 from sundog.replication.execution import read_view
 from sundog.replication.intent_log import IntentLogs
-from sundog.replication.local_pool import pool_of
-from sundog.replication.model import PoolView, Round
+from sundog.replication.local_pool import is_pool_missing, pool_of
+from sundog.replication.model import Dataset, PoolView, Round
 from sundog.replication.planning.copies import describe_copy
+from sundog.replication.planning.names import is_within
 from sundog.replication.receive_guard import ReceiveGuard
 from sundog.replication.takeover import list_ancestors
 from sundog.replication.transport.channel import IDLE_TIMEOUT_S
@@ -63,6 +64,7 @@ class DatasetCopy:
         self._context = context
         self._intent_logs = IntentLogs(dataset, context.settings.directory)
         self._logged_error = ""
+        self._measured_trees: dict[str, list[Dataset]] = {}  # each kept tree as it was when its size was read
 
     def read(self) -> PoolView:
         """Read the copy, and update `report`. The pool is imported if necessary. Raises FaultError."""
@@ -88,12 +90,16 @@ class DatasetCopy:
         except ZfsError as error:
             if error.failure is not ZfsFailure.NOT_FOUND:
                 raise
+        node = self._context.duties.node
+        pool = pool_of(self.dataset)
         try:
-            zfs.import_pool(pool_of(self.dataset))
+            zfs.import_pool(pool)
         except EXPECTED_ERRORS as error:
-            raise FaultError(
-                replace(classify_error(error, self._context.duties.node), code=FaultCode.NO_POOL)
-            ) from None
+            fault = replace(classify_error(error, node), code=FaultCode.NO_POOL)
+            if is_pool_missing(error):
+                remedy = f"check the disks of {node}; if it never had the pool, run 'zpool create {pool} DISK' there"
+                fault = ReplicationFault(FaultCode.NO_POOL, f"{node} has no pool {pool}", remedy)
+            raise FaultError(fault) from None
         return read_view(zfs, self.dataset)
 
     def note_view(self, view: PoolView, completed: Optional[Round] = None) -> None:
@@ -116,15 +122,17 @@ class DatasetCopy:
             tuple(self._describe_kept(view, name) for name in summary.kept),
             created=next(times, 0),
         )
+        self._measured_trees = {name: _list_kept_tree(view, name) for name in summary.kept}
 
     def _describe_kept(self, view: PoolView, name: str) -> KeptDataset:
-        """A kept tree does not change, so its size is read once."""
+        """Read the size again only if the tree has changed. A promote, for one, moves the shared data out of it."""
         created = max(
             (each.created for dataset in view.store.datasets if dataset.name == name for each in dataset.snapshots),
             default=None,
         )
+        is_unchanged = self._measured_trees.get(name) == _list_kept_tree(view, name)
         for known in self.report.kept:
-            if (known.name, known.created) == (name, created) and known.used is not None:
+            if known.name == name and is_unchanged and known.used is not None:
                 return known
         try:
             return KeptDataset(name, self._context.zfs.read_space(name).used, created)
@@ -136,6 +144,10 @@ class DatasetCopy:
         if text != self._logged_error:
             self._logged_error = text
             log_line(text)
+
+
+def _list_kept_tree(view: PoolView, name: str) -> list[Dataset]:
+    return [dataset for dataset in view.store.datasets if is_within(dataset.name, name)]
 
 
 def is_same_assignment(first: Duty, second: Duty) -> bool:

@@ -8,13 +8,18 @@ from typing import Callable, Collection
 from sundog.errors import SundogError
 from sundog.replication.model import store_name
 from sundog.replication.planning.names import is_within
-from sundog.solaris.storage import mnttab, mountpoints, zfs
+from sundog.solaris.storage import mnttab, mountpoints, zfs, zpool
 from sundog.system.log import log
 from sundog.system.run import Run, run
 
 
 def pool_of(dataset: str) -> str:
     return dataset.partition("/")[0]
+
+
+def is_pool_missing(error: Exception) -> bool:
+    """Return whether an import has failed because no disk of this host has the pool."""
+    return isinstance(error, zpool.PoolNotFound)
 
 
 def mount_ancestors(dataset: str, run: Run = run) -> None:

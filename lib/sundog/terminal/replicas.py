@@ -52,6 +52,8 @@ def describe_copy(replica: Replica, copy: Mapping[str, Any]) -> str:
     if condition == "source":
         state = "in use" if replica["active"] else "not in use"
         return f"{state}; paused" if replica["paused"] else state
+    if copy["role"] == "none" and copy["state"] == "foreign":
+        return "not replicated yet"
     return _CONDITIONS.get(condition, str(condition))
 
 

@@ -11,7 +11,7 @@ import pytest
 from sundog.cli.parts import completion, full_copy_progress
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.progress import Progress
-from sundog.control import client
+from sundog.control import client, operation_table
 from sundog.replication.duties import CopyReport, CopyState, FullCopyProgress
 from sundog.terminal.formatting import TerminalSize
 from sundog.terminal.status_overview import render_overview
@@ -61,6 +61,18 @@ def test_list_shows_the_lag_and_state_of_a_standby(coordinator, sundog, changes,
     assert code == 0 and f"web tank/web n2 standby {row}" in words_of(out)
 
 
+def test_list_does_not_call_the_original_data_incomplete(coordinator, sundog):  # noqa: F811
+    shown = replica(in_step=False, lag_s=None, bytes_behind=None, copy=CopyReport(CopyState.FOREIGN))
+    shown["copies"]["n2"]["role"] = "none"
+    serve(coordinator, shown)
+    assert "web tank/web n2 none - - not replicated yet" in words_of(sundog("replica", "list")[1])
+
+
+def test_a_user_who_may_only_read_can_only_list_replicas():
+    names = [name for name in operation_table.OPERATIONS if name.startswith("replica")] + ["accept-loss"]
+    assert [name for name in names if operation_table.required_right(name, {}) == operation_table.READ] == ["replicas"]
+
+
 def test_list_shows_remedies_kept_data_and_a_pause(coordinator, sundog):  # noqa: F811
     serve(coordinator, replica(copy=WITH_KEPT_DATA, fault=FULL_POOL, paused=True))
     lines = words_of(sundog("replica", "list", "w*")[1])
@@ -78,6 +90,7 @@ def test_list_shows_remedies_kept_data_and_a_pause(coordinator, sundog):  # noqa
         (["sync", "--timeout", "1s"], task_reply("running"), 4, "continues on n1"),
         (["sync", "--no-wait"], task_reply("running"), 0, "is sending"),
         (["sync", "--timeout", "25h"], task_reply("done"), 2, "at most 24h"),
+        (["verify"], task_reply("done", {}), 0, "matches the source as of its last round"),
         (["verify"], task_reply("done", {"compared": "compared 2 datasets"}), 0, "compared 2 datasets"),
         (["verify"], task_reply("failed", {"cause": NO_SPACE, "differences": ["a\x1b[2Jb"]}), 1, "on n2: ab"),
     ],

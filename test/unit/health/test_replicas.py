@@ -47,6 +47,12 @@ def test_each_trouble_has_its_code_and_names_the_standby(changes, codes):
         assert one.remedy and translate_line(one.message, "ja") != one.message
 
 
+@pytest.mark.parametrize("detail, shown", [("n2: out of space", "out of space"), ("n1: I/O error", "n1: I/O error")])
+def test_a_failure_names_each_host_once(detail, shown):
+    (problem,) = problems(fault=ReplicationFault(FaultCode.FAILED, detail))
+    assert problem.message == f"replication of group web fails on n2: {shown}"
+
+
 def test_problems_give_the_cause_and_the_next_step():
     (failing,) = problems(fault=FULL_POOL)
     assert FULL_POOL.detail in failing.message and failing.remedy == FULL_POOL.remedy

@@ -11,7 +11,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.messages.requests import PauseReplica
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.operations import Answer, ClientCall
-from sundog.daemon.replication.replica_status import describe_fault, silent_service_fault
+from sundog.daemon.replication.replica_status import describe_fault_on, silent_service_fault
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.errors import NotPermitted, SundogError
 from sundog.replication.duties import DutyList, ReplicaTask, TaskKind, TaskResult, encode_message
@@ -134,7 +134,7 @@ async def _run_task(call: ClientCall, task: ReplicaTask, action: str) -> Answer:
         "outcomes": [
             {
                 "node": outcome.node,
-                "cause": describe_fault(outcome.fault),
+                "cause": describe_fault_on(outcome.node, outcome.fault),
                 "differences": list(outcome.differences),
                 "compared": outcome.compared,
             }

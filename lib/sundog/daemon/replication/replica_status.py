@@ -1,6 +1,7 @@
 """Builds the status of a group's replica from the ledger and the nodes' reports. Pure."""
 
 import time
+from dataclasses import replace
 from typing import Callable, Collection, NamedTuple, Optional
 
 from sundog.config.model import Group, ReplicaSpec
@@ -96,7 +97,9 @@ def _copy_status(
         "lag_s": None if standby.taken_at is None else round(max(-standby.taken_at, 0.0), 1),
         "lag_bytes": standby.bytes_behind,
         "full_copy": None if progress is None else {"sent_bytes": progress.sent, "total_bytes": progress.total},
-        "cause": silent_service_fault(node) if own.is_silent else describe_fault(own.copy.fault or standby.fault),
+        "cause": silent_service_fault(node)
+        if own.is_silent
+        else describe_fault_on(node, own.copy.fault or standby.fault),
         "kept": [_describe_kept(kept) for kept in own.copy.kept],
         "age_s": own.age_s,
     }
@@ -131,6 +134,11 @@ def _role(node: str, record: ReplicaRecord) -> str:
 
 def describe_fault(fault: Optional[ReplicationFault]) -> Optional[ReplicaFaultInfo]:
     return None if fault is None else {"code": fault.code.value, "detail": fault.detail, "remedy": fault.remedy}
+
+
+def describe_fault_on(node: str, fault: Optional[ReplicationFault]) -> Optional[ReplicaFaultInfo]:
+    """Describe a fault that is shown beside the name of `node`. Its detail then names only another host."""
+    return None if fault is None else describe_fault(replace(fault, detail=fault.detail.removeprefix(f"{node}: ")))
 
 
 def silent_service_fault(node: str) -> ReplicaFaultInfo:

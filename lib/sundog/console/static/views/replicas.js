@@ -15,7 +15,11 @@ const CONDITIONS = {
   "no-copy": ["no complete copy", "warn"],
   failing: ["failing", "bad"],
 };
-const condition = (copy) => state(...CONDITIONS[copy.condition] ?? ["unknown", "idle"]);
+
+function condition(copy) {
+  if (copy.condition === "no-copy" && copy.role === "none" && copy.state === "foreign") return state("not replicated yet", "idle");
+  return state(...CONDITIONS[copy.condition] ?? ["unknown", "idle"]);
+}
 
 /** Returns the state of each standby, for the table of groups. */
 export function replicaSummary(cluster, name) {
