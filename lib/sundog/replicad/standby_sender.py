@@ -30,6 +30,8 @@ from sundog.replication.transport.streams import TransferCancelled
 CONTACT_PAUSES_S = (0.1, 0.2, 0.5, 1.0, 2.0)
 FAILURE_PAUSES_S = (0.2, 1.0, 2.0, 4.0, 8.0, 15.0, 30.0)
 _CONTACT_FAULTS = (FaultCode.UNREACHABLE, FaultCode.REFUSED)
+#: The service of a standby that was just added may still be starting, so a sync waits this long for the first contact.
+FIRST_CONTACT_S = 10.0
 #: A round is taken again at once this many times if a dataset was created or rolled back during it.
 _TREE_CHANGE_RETRIES = 3
 _NEVER = float("inf")
@@ -76,6 +78,7 @@ class StandbySender:
         self._interrupted: Optional[FullCopyProgress] = None
         self._has_inventory = False
         self._retry_at = -_NEVER
+        self._first_contact_by = now() + FIRST_CONTACT_S
         self._changed = threading.Condition()  # protects the rest
         self._is_stopped = False
         self._tasks: list[SenderTask] = []
@@ -134,10 +137,20 @@ class StandbySender:
             if task is None:
                 self._run_round(self._oldest_useful_time())
                 continue
-            task.outcome = self._run_round(task.requested_at) if task.kind is TaskKind.SYNC else self._verify()
+            task.outcome = self._sync(task.requested_at) if task.kind is TaskKind.SYNC else self._verify()
             with self._changed:
                 self._tasks.remove(task)
             task.done.set()
+
+    def _sync(self, requested_at: float) -> TaskOutcome:
+        while True:
+            outcome = self._run_round(requested_at)
+            is_unreachable = outcome.fault is not None and outcome.fault.code is FaultCode.UNREACHABLE
+            if not is_unreachable or now() >= self._first_contact_by:
+                return outcome
+            with self._changed:
+                if self._changed.wait_for(lambda: self._is_stopped, self._retry_at - now()):
+                    return outcome
 
     def _due_at(self) -> float:
         duty = self._rounds.duty
@@ -177,6 +190,7 @@ class StandbySender:
         if not self._has_inventory:
             self._rounds.note_inventory(self.node, self._call(PeerOperation.INVENTORY).needed)
             self._has_inventory = True
+            self._first_contact_by = -_NEVER
         offered = self._offer(not_before)
         manifest = self._unacknowledged = offered.manifest
         duty = self._rounds.duty
