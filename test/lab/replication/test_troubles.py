@@ -94,6 +94,7 @@ def test_unsent_writes_of_the_old_owner_stay_readable_until_they_are_discarded(r
     (kept,) = replica.until(lambda: replica.report(replica.standby).copy.kept)
     assert kept.name == f"{store_name(replica.name(node=replica.standby))}/kept-1"
     assert kept.used > 0
+    replica.until(lambda: replica.report(replica.standby).copy.kept[0].used < SMALL)
     assert read_kept(replica, kept.name, "unsent") == unsent
     (refused,) = replica.begin_task(TaskKind.DISCARD, replica.standby, name=replica.name(node=replica.standby))()
     assert refused.fault is not None
