@@ -10,7 +10,7 @@ from simulation.replication.memory_pool import PLATFORMS
 from simulation.replication.replica_hosts import ROOT, STORE, ReplicaHosts, finish
 from sundog.replication import model
 from sundog.replication.manifest_codec import decode_manifest, encode_manifest
-from sundog.replication.model import PlanRefused, ReceiveSnapshot, RefusalCode, RoundOrder
+from sundog.replication.model import DestroySnapshots, PlanRefused, ReceiveSnapshot, RefusalCode, RoundOrder
 from sundog.replication.planning import copies, removal, retention, source, standby, takeover
 from sundog.replication.planning.names import ROUND_SNAPSHOT
 from sundog.replication.planning.properties import lift_quotas
@@ -671,3 +671,12 @@ def test_a_damaged_record_is_refused(head):
     shop.second.pool.set_properties(STORE, {HEAD_PROPERTY: head})
     assert refusal_of(shop.sync) is RefusalCode.BAD_RECORD
     assert refusal_of(takeover.plan_takeover, shop.second.view, 1, True) is RefusalCode.BAD_RECORD
+
+
+def test_without_written_a_round_is_pruned_from_all_datasets_at_once():
+    shop = Shop("solaris")
+    for _ in range(4):
+        shop.sync()
+    pruned = shop.steps_of(shop.first, DestroySnapshots)[-1].snapshots
+    assert len(pruned) == len(shop.first.pool.subtree(ROOT))
+    assert len({name.partition("@")[2] for name in pruned}) == 1

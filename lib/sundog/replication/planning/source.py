@@ -184,13 +184,16 @@ def plan_prune(view: PoolView, keep: Collection[int], use_holds: bool = True) ->
 
     Only the root's snapshots are held. That stops 'zfs destroy -r ROOT@SNAPSHOT', and lets users and zones destroy or
     roll back the datasets below. Without `use_holds` all holds are released. A snapshot is destroyed one round after
-    its release, because it may also have a user's hold.
+    its release, because it may also have a user's hold. Where ZFS lacks `written`, every dataset has a part in
+    each round. The other parts then wait for the root's, so that one recursive command destroys them all.
     """
     _require_source(view)
     inventory = PoolInventory(view)
     latest = latest_round_snapshot(view)
     anchor = read_anchor(view)
     hold, release, destroy = [], [], []
+    root = inventory.datasets[inventory.root]
+    waiting = {each.name for each in root.snapshots if each.holds and each.guid not in keep and each.written is None}
     for dataset in view.live.datasets:
         tip = _find_tip(dataset.snapshots, latest.name, (), dataset.name != inventory.root) if latest else None
         for number, snapshot in enumerate(dataset.snapshots):
@@ -200,12 +203,13 @@ def plan_prune(view: PoolView, keep: Collection[int], use_holds: bool = True) ->
             is_base = snapshot.guid in keep
             is_latest = latest is not None and (number == tip or snapshot.name == latest.name)
             is_anchor = anchor is not None and snapshot.guid == anchor.snapshot
+            is_waiting = snapshot.name in waiting
             if is_base and use_holds and dataset.name == inventory.root:
                 if not snapshot.holds:
                     hold.append(name)
             elif snapshot.holds:
                 release.append(name)
-            elif not (is_base or is_latest or is_anchor) and inventory.can_destroy(dataset, snapshot):
+            elif not (is_base or is_latest or is_anchor or is_waiting) and inventory.can_destroy(dataset, snapshot):
                 destroy.append(name)
     steps: list[PlanStep] = [
         HoldSnapshots(tuple(hold)),
