@@ -1,6 +1,7 @@
 """Lets resource types compare their parameters with what is installed on this host, for `sundog check`.
 
-A parameter class takes part by defining `review()`, which may run commands. The daemons never do this, because a
+A parameter class takes part by defining `review()`, or `review_replica(spec, timing)` if it needs its group's
+`ReplicaSpec`. Both may run commands. The daemons never do this, because a
 configuration must load in the same way on every node.
 """
 
@@ -24,10 +25,16 @@ class ReviewFinding(NamedTuple):
 
 def review_resources(top: ParsedSection, cluster: Cluster, file: str) -> Iterator[Problem]:
     for group in cluster.groups.values():
-        for resource in (resource for resource in group.resources if hasattr(resource.params, "review")):
+        for resource in group.resources:
+            if hasattr(resource.params, "review"):
+                findings = resource.params.review()
+            elif hasattr(resource.params, "review_replica"):
+                findings = resource.params.review_replica(group.replica, cluster.timing)
+            else:
+                continue
             section = top.record("groups").record(group.name).record("resources").record(resource.name)
             values = values_of_resource(group.name, resource.name, section)
             marks = {value.word.name: value.mark for value in values if isinstance(value.word, Assignment)}
-            for finding in resource.params.review():
+            for finding in findings:
                 text = f"{group.name}.{resource.name}: {finding.what}"
                 yield Problem(finding.severity, file, marks.get(finding.name, section.mark), text, finding.remedy)

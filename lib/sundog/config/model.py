@@ -45,12 +45,13 @@ class Timing:
         """
         return self.timeout_s * 0.38
 
-    def smallest_max_loss_s(self, every_s: float) -> float:
+    def smallest_max_loss_s(self, every_s: float, round_s: float = 0.0) -> float:
         """Return the smallest `max_loss` under which a standby can stay in step, with rounds at this interval.
 
-        It allows 0.25 s for a round, and has the margins of core/replica/lag_bound.py.
+        It allows `round_s` and at least 0.25 s for a round, and has the margins of core/replica/lag_bound.py.
         """
-        return math.ceil(10 * ((every_s + 0.25) / 0.95 + 1.3 * self.timeout_s)) / 10
+        peak_lag_s = max(every_s, round_s) + max(0.25, round_s)
+        return math.ceil(10 * (peak_lag_s / 0.95 + 1.3 * self.timeout_s)) / 10
 
 
 @dataclass(frozen=True)

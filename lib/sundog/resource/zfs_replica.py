@@ -7,7 +7,7 @@ alone, unless the permit names it as the original.
 
 import contextlib
 import time
-from typing import Annotated, Mapping, NamedTuple, Optional
+from typing import Annotated, Any, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import PoolName
 from sundog.config.replica_fields import MaxLoss, ReplicatedDataset, ReplicationLink, RoundInterval, TransferLimit
@@ -18,7 +18,7 @@ from sundog.resource import zpool as zpool_type
 from sundog.resource.parts import mount_operations, pool_mount_check, pool_mounting, replica_pool, stop_blockers
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab, zfs, zpool
-from sundog.system.run import CommandFailed
+from sundog.system.run import CommandFailed, run
 
 TITLE = "replicated ZFS dataset"
 EXAMPLE = "{type: zfs-replica, dataset: tank/shop}"
@@ -42,6 +42,11 @@ class Params(NamedTuple):
         Optional[ReplicationLink], "the LAN link or network that carries the data", "the first LAN link that works"
     ] = None
     limit: Annotated[Optional[TransferLimit], "the most bytes sent in a second", "no limit"] = None
+
+    def review_replica(self, spec: Any, timing: Any) -> list[Any]:
+        from sundog.resource.parts.replica_size import review_size
+
+        return review_size(run, spec, timing)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

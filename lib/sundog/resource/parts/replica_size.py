@@ -1,0 +1,50 @@
+"""Warns of a replicated tree that is so large that its rounds may not meet `max_loss`."""
+
+import math
+from typing import Optional
+
+from sundog.config.host_review import ReviewFinding
+from sundog.config.model import ReplicaSpec, Timing
+from sundog.config.validation_errors import WARNING
+from sundog.solaris.os_release import UNAME
+from sundog.solaris.storage import zfs
+from sundog.system.run import CommandNotRun, Run
+
+#: Rules of thumb for a round that carries little data: each dataset is sent, and each snapshot is listed on both hosts.
+DATASET_COST_S = 0.05
+SNAPSHOT_COST_S = 0.001
+
+
+def review_size(run: Run, spec: ReplicaSpec, timing: Timing) -> list[ReviewFinding]:
+    """Return the warning for `sundog check`. A machine without a copy, such as a workstation, finds nothing."""
+    counts = _count_tree(run, spec.dataset) if spec.max_loss_s else None
+    if counts is None:
+        return []
+    datasets, snapshots = counts
+    round_s = datasets * DATASET_COST_S + snapshots * SNAPSHOT_COST_S
+    needed_s = timing.smallest_max_loss_s(spec.every_s, round_s)
+    if needed_s <= spec.max_loss_s:
+        return []
+    return [
+        ReviewFinding(
+            "",
+            f"{spec.dataset} has {datasets} datasets and {snapshots} snapshots, so a round may take {round_s:.1f} s, "
+            f"which is too long for max_loss {spec.max_loss_s:g}s; a standby that lags does not take over",
+            f"set max_loss to {math.ceil(needed_s)}s or more, destroy old snapshots, or divide the datasets among "
+            "several groups",
+            WARNING,
+        )
+    ]
+
+
+def _count_tree(run: Run, dataset: str) -> Optional[tuple[int, int]]:
+    """Return the numbers of datasets and snapshots in this host's copy."""
+    try:
+        if run([UNAME, "-s"], timeout_s=zfs.QUERY_TIMEOUT_S).out.strip() != "SunOS":
+            return None
+        argv = [zfs.ZFS, "list", "-H", "-r", "-t", "filesystem,volume,snapshot", "-o", "name", dataset]
+        names = run(argv, timeout_s=zfs.QUERY_TIMEOUT_S).out.splitlines()  # a snapshot may be pruned meanwhile
+    except CommandNotRun:
+        return None
+    snapshots = sum("@" in name for name in names)
+    return (len(names) - snapshots, snapshots) if names else None
