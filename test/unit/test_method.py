@@ -253,9 +253,10 @@ def test_successful_probe_prints_only_the_state(
     assert capfd.readouterr() == (f"{State(Condition.OFFLINE, 'not imported')}\n", "")
 
 
-def test_a_method_imports_only_what_its_type_needs() -> None:
+@pytest.mark.parametrize("kind", ["zpool", "zfs-replica"])
+def test_a_method_imports_only_what_its_type_needs(kind: str) -> None:
     code = (
-        "import sys, sundog.method; sundog.method.load_type('zpool'); import sundog.solaris.host\n"
+        f"import sys, sundog.method; sundog.method.load_type({kind!r}); import sundog.solaris.host\n"
         "print(*sorted(set(sys.modules) & {'asyncio', 'dataclasses', 'ipaddress', 'logging', 'subprocess', 'yaml',"
         " 'sundog.resource.zone', 'sundog.config.model', 'sundog.core'}))"
     )

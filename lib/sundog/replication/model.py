@@ -12,17 +12,13 @@ from functools import cached_property
 from typing import Mapping, NamedTuple, Optional, Union
 
 from sundog.errors import SundogError
+from sundog.replication.store import store_name as store_name
 
 MAX_DATASETS = 1000
 MAX_SNAPSHOTS = 50_000
 #: The number of takeovers that a round remembers. A copy that has missed more of them counts as diverged.
 MAX_HISTORY = 32
 HOLD_TAG = "sundog"
-
-
-def store_name(root: str) -> str:
-    """Return the name of Sundog's own dataset beside `root`. It has the completion record and the data kept aside."""
-    return f"{root}.sundog"
 
 
 class Snapshot(NamedTuple):

@@ -56,15 +56,16 @@ def mount_missing(run: Run, pool: str) -> list[str]:
         for entry in file_systems
         if entry.mounted and any(is_below(entry.mountpoint, mountpoint) for mountpoint in mountpoints)
     ]
+    mounts = mnttab.list_mounts(run)
     other_pool_mounts = [
         entry
-        for entry in mnttab.list_mounts(run)
+        for entry in mounts
         if any(is_below(entry.place, mountpoint) for mountpoint in mountpoints)
         and _is_other_cluster_pool(run, pool, entry)
     ]
     for mountpoint in mountpoints:
-        refuse_occupied(
-            run,
+        _refuse_occupied_in(
+            mounts,
             pool,
             mountpoint,
             [*(entry.mountpoint for entry in file_systems), *(entry.place for entry in other_pool_mounts)],
@@ -105,7 +106,10 @@ def _mountpoint_of(file_system: zfs.ZfsFileSystem) -> str:
 
 def refuse_occupied(run: Run, pool: str, mountpoint: str, own: Sequence[str] = ()) -> None:
     """Raise MountpointNotEmpty if the mount point contains anything but empty directories and the mounts in `own`."""
-    mounted = mnttab.list_mounts(run)
+    _refuse_occupied_in(mnttab.list_mounts(run), pool, mountpoint, own)
+
+
+def _refuse_occupied_in(mounted: Sequence[mnttab.Mount], pool: str, mountpoint: str, own: Sequence[str]) -> None:
     for mount in mounted:
         if mount.place in own or mount.place == mountpoint or not is_below(mount.place, mountpoint):
             continue

@@ -10,7 +10,7 @@ from typing import Iterator
 from sundog.config.replica_fields import ReplicatedDataset
 from sundog.errors import SundogError
 from sundog.kinds import Problem
-from sundog.replication.model import store_name
+from sundog.replication.store import store_name
 from sundog.resource.parts import pool_mounting, stop_blockers
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zfs, zpool
