@@ -71,6 +71,12 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "replica-behind": ProblemType(
         WARNING, "group", 60, "a standby is not known to be within `max_loss`, or has no complete copy"
     ),
+    "replica-property-skipped": ProblemType(
+        WARNING,
+        "group",
+        60,
+        "a standby's pool rejects a tuning property, quota or reservation; a failover works without it",
+    ),
     "replica-kept-data": ProblemType(
         WARNING, "group", 60, "a node keeps writes that were never sent, until an operator discards them"
     ),

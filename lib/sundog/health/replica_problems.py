@@ -67,6 +67,16 @@ def _own_problems(replica: Replica, node: str) -> Iterator[Problem]:
             f"if this lasts, see 'sundog replica list {group}'",
             group,
         )
+    skipped = copy["skipped_properties"]
+    if skipped is not None:
+        yield Problem(
+            "replica-property-skipped",
+            group,
+            node,
+            f"the replica of group {group} on {node} lacks a property of the source: {skipped['detail']}",
+            clean(skipped["remedy"], _MAX_REMEDY_CHARS),
+            group,
+        )
     if copy["kept"]:
         names = [kept["name"] for kept in copy["kept"]]
         yield Problem(

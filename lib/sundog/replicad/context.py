@@ -121,6 +121,7 @@ class DatasetCopy:
             summary.is_source,
             tuple(self._describe_kept(view, name) for name in summary.kept),
             created=next(times, 0),
+            skipped_properties=None if summary.is_source else self.report.skipped_properties,
         )
         self._measured_trees = {name: _list_kept_tree(view, name) for name in summary.kept}
 

@@ -1,7 +1,7 @@
 """Turns the errors of replication into the faults that the service reports, and logs them."""
 
 import threading
-from typing import Optional
+from typing import Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.replication.duties import FaultCode, ReplicationFault
@@ -45,6 +45,17 @@ class FaultError(SundogError):
 
 def refusal(detail: str) -> FaultError:
     return FaultError(ReplicationFault(FaultCode.REFUSED, detail))
+
+
+def property_fault(node: str, rejections: Sequence[str]) -> ReplicationFault:
+    """Return the fault for properties that the ZFS of `node` rejects. Only the first rejection is quoted."""
+    more = f", and {len(rejections) - 1} more" if len(rejections) > 1 else ""
+    return ReplicationFault(
+        FaultCode.PROPERTY_REJECTED,
+        f"{node}: {rejections[0]}"[: MAX_DETAIL_LENGTH - len(more)] + more,
+        f"change the property on the source, or give the pool on {node} the feature ('zpool upgrade') or the space "
+        "that it needs",
+    )
 
 
 def classify_error(error: Exception, node: str, peer: str = "the peer") -> ReplicationFault:

@@ -8,11 +8,11 @@ from dataclasses import replace
 from typing import Callable, Iterator, Optional, Sequence
 
 from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
-from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, log_line
+from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, log_line, property_fault
 from sundog.replicad.peer_protocol import PeerOperation, ReplicaAddressing, ServiceRequest, WantedStream, check_reply
 from sundog.replication.duties import ReplicaPeer, encode_message
-from sundog.replication.execution import JobProgress, confirm_writes, run_step
-from sundog.replication.model import Manifest, PlanStep, PoolView, ReceiveSnapshot, Tree
+from sundog.replication.execution import JobProgress, confirm_writes, describe_rejection, run_step
+from sundog.replication.model import Manifest, PlanStep, PoolView, ReceiveSnapshot, SetProperties, Tree, store_name
 from sundog.replication.planning.names import is_within
 from sundog.replication.planning.properties import lift_quotas
 from sundog.replication.planning.standby import plan_round
@@ -35,6 +35,7 @@ class IncomingRound:
         manifest: Manifest,
         is_cancelled: Callable[[], bool],
     ) -> None:
+        self.rejections: list[str] = []  # of the properties that the round does without
         self._context = context
         self._copy = copy
         self._source = source
@@ -86,7 +87,21 @@ class IncomingRound:
             for step in run:
                 if self._is_cancelled():
                     raise TransferCancelled
-                run_step(self._context.zfs, step)
+                self._run_local_step(step)
+
+    def _run_local_step(self, step: PlanStep) -> None:
+        try:
+            run_step(self._context.zfs, step)
+        except ZfsError as error:
+            if not isinstance(step, SetProperties) or step.dataset == store_name(self._copy.dataset):
+                raise
+            rejection = describe_rejection(step, error)
+            if step.is_optional:
+                self.rejections.append(rejection)
+            elif error.failure in (ZfsFailure.UNSUPPORTED, ZfsFailure.OTHER):
+                raise FaultError(property_fault(self._context.duties.node, [rejection])) from None
+            else:
+                raise
 
     def _receive_all(self, steps: Sequence[ReceiveSnapshot]) -> None:
         """Receive the datasets in parallel, and each one's snapshots in order. No receive outlasts this call."""

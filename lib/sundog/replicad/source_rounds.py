@@ -18,7 +18,13 @@ from sundog.replication.model import Dataset, Manifest, PoolView
 from sundog.replication.planning.anchor import is_rolled_back
 from sundog.replication.planning.names import round_snapshot_name
 from sundog.replication.planning.retention import SnapshotNeeds, is_short_of_space
-from sundog.replication.planning.source import build_manifest, plan_anchor, plan_prune, plan_snapshot
+from sundog.replication.planning.source import (
+    build_manifest,
+    plan_anchor,
+    plan_prune,
+    plan_snapshot,
+    without_unfinished_receives,
+)
 from sundog.replication.planning.takeover import plan_new_timeline
 from sundog.replication.transport.streams import TransferCancelled
 
@@ -108,7 +114,7 @@ class SourceRounds:
         token = int.from_bytes(digest[:8], "big")
         name = round_snapshot_name(token, is_final=True)
         if any(each.name == name for dataset in view.live.datasets for each in dataset.snapshots):
-            if all(_is_unchanged_since(each, name) for each in view.live.datasets):
+            if all(_is_unchanged_since(each, name) for each in without_unfinished_receives(view).live.datasets):
                 self._token, self._taken_at = token, now()
                 self._final_token = request
                 return

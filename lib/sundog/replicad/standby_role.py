@@ -3,19 +3,22 @@
 import contextlib
 import threading
 import time
-from typing import Callable, Optional
+from dataclasses import replace
+from typing import Callable, Optional, Sequence
 
 from sundog.replicad.context import DatasetCopy, ServiceContext, start_thread
-from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, refusal
+from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, log_line, property_fault, refusal
 from sundog.replicad.incoming_round import IncomingRound
 from sundog.replicad.peer_protocol import PeerOperation, ServiceReply, ServiceRequest, failure_reply
 from sundog.replicad.verification import list_differences
 from sundog.replication.duties import Duty
-from sundog.replication.execution import confirm_writes, run_cleanup
+from sundog.replication.execution import confirm_writes, describe_rejection, run_cleanup, run_step
 from sundog.replication.manifest_codec import decode_manifest
+from sundog.replication.model import SetProperties
 from sundog.replication.planning.standby import needed_snapshots
 from sundog.replication.transport.channel import KEEPALIVE_INTERVAL_S, ChannelBroken, PeerChannel
 from sundog.replication.transport.streams import TransferCancelled
+from sundog.replication.zfs.interface import ZfsError
 
 
 class _StandbyJob:
@@ -112,5 +115,19 @@ class StandbyRole:
         job.finish(ServiceReply())
         self._context.report_now()
         for step in cleanup:
-            if not is_cancelled():
+            if is_cancelled():
+                return
+            if not isinstance(step, SetProperties):
                 run_cleanup(self._context.zfs, [step], self._copy.log_cleanup_error)
+                continue
+            try:
+                run_step(self._context.zfs, step)
+            except ZfsError as error:
+                incoming.rejections.append(describe_rejection(step, error))
+        self._report_rejections(incoming.rejections)
+
+    def _report_rejections(self, rejections: Sequence[str]) -> None:
+        fault = property_fault(self._context.duties.node, rejections) if rejections else None
+        if fault is not None and fault != self._copy.report.skipped_properties:
+            log_line(f"{fault.detail}; rounds go on without that setting")
+        self._copy.report = replace(self._copy.report, skipped_properties=fault)

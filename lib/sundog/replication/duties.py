@@ -110,6 +110,7 @@ class FaultCode(str, Enum):
     NO_SPACE = "no-space"
     BUSY = "busy"
     GIVEN_UP = "given-up"  # the source no longer keeps a base for this standby, which needs a full copy
+    PROPERTY_REJECTED = "property-rejected"  # the standby's ZFS does not accept a property of the source
     DIFFERS = "differs"  # a verification found a difference
     FAILED = "failed"  # anything else; see the detail
 
@@ -153,6 +154,7 @@ class CopyReport:
     created: int = 0  # when `round` was taken, in seconds since 1970; 0 if unknown
     # Just before the pool was read, on the clock of `StandbyReport.taken_at`; None if unknown.
     read_at: Optional[float] = field(default=None, compare=False)
+    skipped_properties: Optional[ReplicationFault] = None  # what the last round could not set; it is complete anyway
 
 
 @dataclass(frozen=True)

@@ -78,10 +78,20 @@ def run_job(zfs: Zfs, dataset: str, plan_stage: Callable[[PoolView], Plan], view
         view = None
         progress.begin_stage(plan)
         for step in plan.steps:
-            run_step(zfs, step)
+            try:
+                run_step(zfs, step)
+            except ZfsError as error:
+                if not (isinstance(step, model.SetProperties) and step.is_optional):
+                    raise
+                log(f"sundog: {describe_rejection(step, error)}; the dataset is used without that setting")
         if plan.is_last:
             run_cleanup(zfs, plan.cleanup)
             return
+
+
+def describe_rejection(step: model.SetProperties, error: ZfsError) -> str:
+    settings = ", ".join(f"{name}={value}" for name, value in step.properties.items())
+    return f"cannot set {settings} on {step.dataset} ({error.said or error.failure.value})"
 
 
 class JobProgress:

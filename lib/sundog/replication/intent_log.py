@@ -15,6 +15,7 @@ from sundog.errors import SundogError
 from sundog.replication.execution import confirm_writes
 from sundog.replication.model import Dataset, PoolView
 from sundog.replication.planning.copies import may_have_unreplayed_writes
+from sundog.replication.planning.source import without_unfinished_receives
 from sundog.replication.zfs.interface import Zfs
 from sundog.replication.zfs.mount_guard import MountState, read_mount_states
 from sundog.solaris.storage import comstar, mnttab
@@ -44,6 +45,7 @@ class IntentLogs:
 
         Raises SundogError, OSError.
         """
+        view = without_unfinished_receives(view)  # these cannot be mounted
         if may_have_unreplayed_writes(view) and may_have_unreplayed_writes(confirm_writes(zfs, view)):
             if any(dataset.encryption_root for dataset in view.live.datasets):
                 zfs.load_keys(view.live.root)
@@ -61,7 +63,10 @@ class IntentLogs:
         waiting = [
             state
             for state in read_mount_states(view.live.root)
-            if state.mounted == "no" and state.canmount != "off" and state.mountpoint != "none"
+            if state.name in datasets
+            and state.mounted == "no"
+            and state.canmount != "off"
+            and state.mountpoint != "none"
         ]
         for state in _mount_in_place(waiting):
             self._mount_elsewhere(zfs, state, datasets[state.name])

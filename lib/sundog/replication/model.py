@@ -199,10 +199,11 @@ class Rename:
 
 @dataclass(frozen=True)
 class SetProperties:
-    """Zfs.set_properties"""
+    """Zfs.set_properties. If it `is_optional` and fails, report that and go on."""
 
     dataset: str
     properties: Mapping[str, str]
+    is_optional: bool = False
 
 
 @dataclass(frozen=True)

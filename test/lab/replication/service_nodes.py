@@ -49,7 +49,7 @@ open_command_zfs = functools.lru_cache(lambda: open_zfs("command"))
 class ServiceNode:
     """One host: a service process, its pool, and the relay through which the others reach it."""
 
-    def __init__(self, host, name, size_mib=256):
+    def __init__(self, host, name, size_mib=256, pool_options=()):
         self.name = name
         self.pool = f"p{name}"
         self.folder = host.folder / name
@@ -61,7 +61,7 @@ class ServiceNode:
         self.process = None
         self._subscribers = []
         self._lock = threading.Lock()
-        host.create_pool(self.pool, size_mib)
+        host.create_pool(self.pool, size_mib, *pool_options)
         self.write_key(KEY)
         self.open_coordinator()
         self.start()

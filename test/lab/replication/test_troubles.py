@@ -3,11 +3,12 @@
 test/openzfs has the cases that need encryption, resuming or large records, and test_clock_change.py that of the clock.
 """
 
+import contextlib
 import os
 
 import pytest
 
-from lab.replication.service_nodes import KIB, MIB
+from lab.replication.service_nodes import KIB, MIB, Replica, ServiceNode
 from sundog.failfast.server import now
 from sundog.replication.duties import CopyState, FaultCode, TaskKind
 from sundog.replication.model import PlanRefused, RefusalCode, store_name
@@ -279,6 +280,21 @@ def test_properties_are_equal_after_changes_between_three_moves(replica):
         assert properties() == expected
     assert expected == {replica.group: {"atime": "off", "shop:tier": "silver"}}
     assert replica.kept() == []
+
+
+def test_a_compression_that_an_older_pool_rejects_is_reported_and_prevents_no_takeover(zfs_host, service_nodes):
+    older = ServiceNode(zfs_host, "older", pool_options=("-o", "version=19"))  # zle came with version 20
+    with contextlib.closing(older), contextlib.closing(Replica(zfs_host, [service_nodes[0], older])) as replica:
+        begin(replica)
+        replica.run("set", "compression=zle", replica.name())
+        replica.run("set", "setuid=off", replica.name())
+        replica.write("", "second")
+        replica.sync()
+        skipped = replica.until(lambda: replica.report(older).copy.skipped_properties)
+        assert skipped.code is FaultCode.PROPERTY_REJECTED
+        assert "compression=zle" in skipped.detail and "zpool upgrade" in skipped.remedy
+        replica.assert_standby_takes_over_all_data()
+        assert zfs_host.get(replica.name(), "setuid") == "off"
 
 
 def test_a_pause_lets_a_user_roll_back_and_a_release_leaves_no_hold_or_snapshot(replica):

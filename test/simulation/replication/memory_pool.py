@@ -4,7 +4,7 @@ Its checks follow those of the illumos kernel for receive, rollback, destroy, pr
 encryption roots. Where the platforms differ it takes the stricter rule. Data is a `Content`, which each write replaces.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import count
 from typing import NamedTuple, Optional
 
@@ -85,6 +85,7 @@ class MemoryPool:
         self.txg = random.randrange(1, 1000)
         self.clock = 1_000_000
         self.is_full = False
+        self.unsupported = set()  # the names and values of properties for which this pool lacks a feature
 
     def dataset(self, name):
         require(name in self.datasets, ZfsFailure.NOT_FOUND, name)
@@ -163,6 +164,9 @@ class MemoryPool:
     def snapshot(self, name, recursive=False):
         top, _, label = name.partition("@")
         datasets = self.subtree(self.dataset(top).name) if recursive else [self.dataset(top)]
+        if recursive:  # zfs passes over a dataset whose first receive is unfinished, and over all below it
+            arriving = [each.name for each in datasets[1:] if each.content is None]
+            datasets = [each for each in datasets if not any(is_within(each.name, other) for other in arriving)]
         for dataset in datasets:
             require(dataset.content is not None, ZfsFailure.BUSY, name)
             require(all(each.name != label for each in dataset.snapshots), ZfsFailure.EXISTS, name)
@@ -244,6 +248,7 @@ class MemoryPool:
         dataset = self.dataset(name)
         for key, value in properties.items():
             require(len(value) <= MAX_PROPERTY_LENGTH, ZfsFailure.OTHER, key)
+            require((key, value) not in self.unsupported, ZfsFailure.UNSUPPORTED, key)
             require(
                 not dataset.is_volume or key not in ("canmount", "mountpoint", "sharenfs", "zoned"),
                 ZfsFailure.OTHER,
@@ -356,7 +361,7 @@ class MemoryPool:
 def split_step(step):
     """Yield the parts of a step that a crash can separate."""
     if isinstance(step, model.SetProperties):
-        yield from (model.SetProperties(step.dataset, {key: value}) for key, value in step.properties.items())
+        yield from (replace(step, properties={key: value}) for key, value in step.properties.items())
     elif isinstance(step, model.DestroySnapshots):
         yield from (model.DestroySnapshots((name,)) for name in step.snapshots)
     else:

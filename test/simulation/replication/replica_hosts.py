@@ -59,6 +59,8 @@ class Host:
         """Return the content and properties of each dataset, now or in a snapshot."""
         state = {}
         for dataset in self.pool.subtree(ROOT):
+            if dataset.content is None:
+                continue
             at = self.pool.locate(f"{dataset.name}@{snapshot_name}")[1] if snapshot_name else dataset
             own = dataset.properties.items()
             state[dataset.name] = (
@@ -131,7 +133,11 @@ class ReplicaHosts:
     def _run_step(self, host, step, manifest):
         self.steps.append((host.name, step))
         if not isinstance(step, ReceiveSnapshot):
-            host.pool.apply(step)
+            try:
+                host.pool.apply(step)
+            except ZfsError:
+                if not getattr(step, "is_optional", False):
+                    raise
             return
         sent = source.resolve_stream(manifest, ROOT, step.guid, step.base_guid)
         stream = self.source.pool.send(*sent)

@@ -14,6 +14,7 @@ from unit.replica_statuses import FULL_POOL, KEPT, WITH_KEPT_DATA, replica
 
 BEHIND = {"in_step": False, "lag_s": 47.0}
 UNREACHABLE = ReplicationFault(FaultCode.UNREACHABLE, "no connection")
+NO_ZSTD = ReplicationFault(FaultCode.PROPERTY_REJECTED, "n2: cannot set compression=zstd", "upgrade the pool")
 CASES = [
     ({}, []),
     ({"in_step": False, "max_loss_s": 0}, []),
@@ -30,6 +31,7 @@ CASES = [
     ({"silent_s": 60}, ["replicad-down"]),
     ({"copy": CopyReport()}, ["replica-unknown"]),
     ({"copy": WITH_KEPT_DATA}, ["replica-kept-data"]),
+    ({"copy": CopyReport(CopyState.COMPLETE, skipped_properties=NO_ZSTD)}, ["replica-property-skipped"]),
 ]
 
 

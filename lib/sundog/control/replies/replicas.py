@@ -12,7 +12,8 @@ class ReplicaFaultInfo(TypedDict):
     code: Annotated[
         str,
         "`unreachable`, `refused`, `no-pool`, `no-dataset`, `foreign-data`, `mixed-platforms`, `no-space`, `busy`, "
-        "`given-up`, `differs`, `no-service` (the replication service does not report) or `failed`.",
+        "`given-up`, `property-rejected`, `differs`, `no-service` (the replication service does not report) or "
+        "`failed`.",
     ]
     detail: Annotated[str, "The problem, for people."]
     remedy: Annotated[str, "The next step; may be empty."]
@@ -51,6 +52,11 @@ class ReplicaCopyStatus(TypedDict):
     lag_bytes: Annotated[Optional[int], "For a standby: the bytes that it does not have; null if unknown."]
     full_copy: Annotated[Optional[FullCopyInfo], "The progress of a full copy to this standby; null without one."]
     cause: Annotated[Optional[ReplicaFaultInfo], "The reason why replication to or on this node fails; null if none."]
+    skipped_properties: Annotated[
+        Optional[ReplicaFaultInfo],
+        "The tuning properties, quotas or reservations that this standby's pool rejects; null if there are none. "
+        "They prevent no failover.",
+    ]
     kept: Annotated[list[KeptDatasetInfo], "The datasets that this node keeps until an operator discards them."]
     age_s: Annotated[Optional[float], "The age of the node's own report (`state`, `kept`); null without one."]
 

@@ -87,6 +87,7 @@ class ReplicaReportExchange:
         return self._bridge.is_reporting, [
             (
                 (report.group, report.source, report.epoch, report.copy.state, report.copy.fault),
+                report.copy.skipped_properties,
                 [kept.name for kept in report.copy.kept],
                 [
                     (standby.node, standby.epoch, standby.full_copy is None, standby.fault and standby.fault.code)

@@ -100,6 +100,7 @@ def _copy_status(
         "cause": silent_service_fault(node)
         if own.is_silent
         else describe_fault_on(node, own.copy.fault or standby.fault),
+        "skipped_properties": describe_fault_on(node, own.copy.skipped_properties),
         "kept": [_describe_kept(kept) for kept in own.copy.kept],
         "age_s": own.age_s,
     }

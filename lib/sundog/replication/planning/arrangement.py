@@ -37,7 +37,12 @@ from sundog.replication.planning.names import (
     is_round_snapshot,
     parent_of,
 )
-from sundog.replication.planning.properties import change_properties, set_fallback_quotas, standby_properties
+from sundog.replication.planning.properties import (
+    change_properties,
+    set_fallback_quotas,
+    set_required_properties,
+    standby_properties,
+)
 from sundog.replication.planning.record import CompletionRecord
 from sundog.replication.planning.renames import rename_holders
 
@@ -85,6 +90,20 @@ def plan_arrangement(
             cleanup += set_fallback_quotas(tip.dataset, wanted)
         cleanup += space
     return Plan(tuple(steps), is_last=True, cleanup=tuple(cleanup))
+
+
+def try_properties(inventory: PoolInventory, record: CompletionRecord) -> list[PlanStep]:
+    """Return the steps that prove, before a commit, that this pool accepts the properties of the round.
+
+    If one fails, the round before stays complete, and a takeover restores its properties.
+    """
+    tips = _locate_tips(inventory, record)
+    return [
+        step
+        for recorded in record.datasets
+        if tips[recorded.name].dataset.name in inventory.working
+        for step in set_required_properties(tips[recorded.name].dataset, recorded.properties)
+    ]
 
 
 def can_end_with(inventory: PoolInventory, place: SnapshotPlace, protected: Collection[int]) -> bool:

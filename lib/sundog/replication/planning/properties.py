@@ -19,6 +19,13 @@ FALLBACK_PERCENTAGES = (200, 105)
 RESERVATIONS = ("refreservation", "reservation")
 #: ZFS rejects one of these if it does not fit the space in use. That must not prevent a round or a takeover.
 SPACE_PROPERTIES = frozenset(QUOTAS + RESERVATIONS)
+#: These only tune how data is stored or cached, so a copy does without a value that its pool rejects. Any property that
+#: is not known to be harmless may decide on mounts, shares or access, and is required.
+TUNING_PROPERTIES = frozenset(
+    {"checksum", "compression", "copies", "dedup", "dnodesize", "logbias", "primarycache", "recordsize"}
+    | {"redundant_metadata", "secondarycache", "special_small_blocks"}
+    | {"defaultreadlimit", "defaultwritelimit", "readlimit", "writelimit"}
+)
 #: A property that cannot be inherited stays local for ever, so a local default counts as no value.
 DEFAULTS = {
     **dict.fromkeys(("quota", "refquota", *RESERVATIONS), ("0", "none")),
@@ -52,11 +59,26 @@ def change_properties(dataset: Dataset, wanted: Mapping[str, str]) -> tuple[list
     changed = {name: value for name, value in wanted.items() if present.get(name) != value}
     steps: list[PlanStep] = [ClearProperty(dataset.name, name) for name in cleared if name not in SPACE_PROPERTIES]
     ordinary = {name: value for name, value in changed.items() if name not in SPACE_PROPERTIES}
-    if ordinary:
-        steps.append(SetProperties(dataset.name, ordinary))
+    required = {name: value for name, value in ordinary.items() if name not in TUNING_PROPERTIES}
+    if required:
+        steps.append(SetProperties(dataset.name, required))
+    for name in sorted(ordinary.keys() & TUNING_PROPERTIES):
+        steps.append(SetProperties(dataset.name, {name: ordinary[name]}, is_optional=True))
     space: list[PlanStep] = [ClearProperty(dataset.name, name) for name in cleared if name in SPACE_PROPERTIES]
     space += [SetProperties(dataset.name, {name: changed[name]}) for name in sorted(changed.keys() - ordinary.keys())]
     return steps, space
+
+
+def set_required_properties(dataset: Dataset, wanted: Mapping[str, str]) -> list[PlanStep]:
+    """Set the new values that a takeover cannot do without. `readonly` and `keylocation` wait for the arrangement."""
+    present = replicated_properties(dataset.properties)
+    later = SPACE_PROPERTIES | TUNING_PROPERTIES | {"keylocation", "readonly"}
+    changed = {
+        name: value
+        for name, value in replicated_properties(wanted).items()
+        if name not in later and present.get(name) != value
+    }
+    return [SetProperties(dataset.name, changed)] if changed else []
 
 
 def raise_quotas(dataset: Dataset, wanted: Mapping[str, str]) -> list[PlanStep]:

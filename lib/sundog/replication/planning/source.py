@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Collection, NamedTuple, Optional, Sequence
 
 from sundog.replication.model import (
@@ -89,11 +90,28 @@ def check_tree(view: PoolView) -> None:
         raise PlanRefused(RefusalCode.ENCRYPTION, f"{dataset.name} {problem}", remedy)
 
 
+def list_unfinished_receives(view: PoolView) -> set[str]:
+    """Return the datasets that a user's resumable receive is still creating. They have no data that can be read.
+
+    A recursive snapshot passes over them and their descendants. One with a descendant is not listed, because a round
+    without that descendant would make the standbys destroy it.
+    """
+    parents = {parent_of(each.name) for each in view.live.datasets}
+    return {each.name for each in view.live.datasets if each.partial and not each.snapshots} - parents
+
+
+def without_unfinished_receives(view: PoolView) -> PoolView:
+    unfinished = list_unfinished_receives(view)
+    datasets = tuple(each for each in view.live.datasets if each.name not in unfinished)
+    return replace(view, live=replace(view.live, datasets=datasets))
+
+
 def describe_latest_round(inventory: PoolInventory, start: Round, needed: Collection[int]) -> Manifest:
     latest = latest_round_snapshot(inventory.view)
     if latest is None:
         raise _tree_changed(inventory.root)
-    live = inventory.subtree(inventory.root)
+    unfinished = list_unfinished_receives(inventory.view)
+    live = [each for each in inventory.subtree(inventory.root) if each.name not in unfinished]
     copied = _find_copied_snapshots(live)
     origins = {}
     for dataset in live:
@@ -115,7 +133,7 @@ def describe_latest_round(inventory: PoolInventory, start: Round, needed: Collec
             dataset.name != inventory.root and len(snapshots) == len(dataset.snapshots),
         )
         if tip is None:
-            raise _tree_changed(dataset.name)
+            raise _tree_changed(dataset.name) if dataset.snapshots else _has_no_snapshot(dataset.name)
         earlier = (each for each in snapshots[:tip] if each.guid in required or not is_round_snapshot(each))
         datasets.append(
             ManifestDataset(
@@ -248,3 +266,13 @@ def _require_source(view: PoolView) -> Round:
 
 def _tree_changed(name: str) -> PlanRefused:
     return PlanRefused(RefusalCode.TREE_CHANGED, f"{name} was created, promoted or rolled back during the round")
+
+
+def _has_no_snapshot(name: str) -> PlanRefused:
+    """Such a dataset is not left out: it may be one that the standbys have, whose snapshots were just destroyed."""
+    return PlanRefused(
+        RefusalCode.TREE_CHANGED,
+        f"{name} has no snapshot: a 'zfs receive' into it is unfinished, or it was created during the round",
+        "finish or abort that receive; to let rounds go on meanwhile, use 'zfs receive -s', or receive outside the "
+        "replica and rename the dataset afterwards",
+    )

@@ -19,12 +19,12 @@ from sundog.replication.model import (
     UnmountDataset,
 )
 from sundog.replication.planning.anchor import require_anchor
-from sundog.replication.planning.arrangement import plan_arrangement
+from sundog.replication.planning.arrangement import plan_arrangement, try_properties
 from sundog.replication.planning.copies import latest_round_snapshot
 from sundog.replication.planning.inventory import PoolInventory
 from sundog.replication.planning.names import is_final_snapshot, is_round_snapshot, round_snapshot_name
 from sundog.replication.planning.record import CompletionRecord, read_record, record_of_round, write_record
-from sundog.replication.planning.source import describe_latest_round, listed_snapshots
+from sundog.replication.planning.source import describe_latest_round, listed_snapshots, without_unfinished_receives
 from sundog.replication.planning.transfer import RoundTransfer
 
 
@@ -52,7 +52,7 @@ def plan_round(view: PoolView, manifest: Manifest, modified: Collection[str] = (
         if steps:
             return Plan(tuple(steps))
         record = record_of_round(manifest, transfer.list_retired())
-        steps = write_record(view, record)
+        steps = [*try_properties(inventory, record), *write_record(view, record)]
     plan = plan_arrangement(inventory, record, is_takeover=False, modified=modified)
     pruning = _prune(inventory, transfer.listed) if plan.is_last else []
     return Plan((*steps, *plan.steps), plan.is_last, (*pruning, *plan.cleanup))
@@ -107,7 +107,7 @@ def _demote(inventory: PoolInventory, start: Round, manifest: Manifest) -> list[
     mounted = [each.name for each in reversed(inventory.subtree(inventory.root)) if each.is_mounted]
     if mounted:
         return [UnmountDataset(name) for name in mounted]
-    if _is_unchanged_since_round(view, start):
+    if _is_unchanged_since_round(without_unfinished_receives(view), start):
         try:
             own = describe_latest_round(inventory, start, listed_snapshots(manifest))
             return [*release_holds(inventory), *write_record(view, record_of_round(own))]

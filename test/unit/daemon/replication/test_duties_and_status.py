@@ -68,6 +68,7 @@ def test_status_joins_the_reports_of_source_and_standby_and_states_their_age():
         "lag_bytes": 4096,
         "full_copy": {"sent_bytes": 1, "total_bytes": 2},
         "cause": {"code": "no-space", "detail": "tank is full", "remedy": ""},
+        "skipped_properties": None,
         "kept": [{"name": "tank/shop.sundog/kept-1", "used_bytes": 9, "created": "1970-01-01T00:00:00Z"}],
         "age_s": 0.0,
     }
