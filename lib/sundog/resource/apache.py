@@ -72,6 +72,9 @@ class ApacheServer(WebServer):
         variables.update(re.findall(r"(?m)^Define: (\w+)=(.*)$", dump))
         files = re.findall(r"(?m)^ +\((?:\*|\d+)\) (/.*)$", dump) or [self.subject]
         text = _expand(self.shell.read(*dict.fromkeys(files)), variables)
+        # The dump names the built-in runtime directory. Solaris and OpenIndiana have it below /var/run, and their
+        # httpd creates it only if it runs without -f.
+        self.create_volatile_parents(setup, f"{dump}\n{text}")
         log = re.search(r'(?m)^Main ErrorLog: "(/[^|"]*)"', dump)
         has_pid_file = (
             pid_file is not None and _arguments(text, "PidFile") and not self._is_of_other_server(pid_file[1])

@@ -5,6 +5,7 @@ import re
 from abc import abstractmethod
 from typing import Annotated, Iterable, NamedTuple, Optional, Sequence
 
+from sundog.resource.parts.application.shell import SH
 from sundog.config.application_fields import (
     ApplicationTimeout,
     ApplicationUser,
@@ -31,6 +32,8 @@ SERVER_REQUEST = "OPTIONS *"
 PAGE_REQUEST = "HEAD /"
 _GOOD_STATUS = re.compile(rb"HTTP/\S+ [23]\d\d")
 MAX_ADDRESSES = 8
+#: The soft limit may be as low as 256. The packages' start scripts raise it, because the servers do not.
+_WITH_ALL_DESCRIPTORS = 'ulimit -S -n "$(ulimit -H -n)"; exec "$@"'
 _ADDRESS = re.compile(r"(?:(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9*][A-Za-z0-9._-]*):)?([0-9]{1,5})")
 _LOOPBACK = {"": "127.0.0.1", "*": "127.0.0.1", "0.0.0.0": "127.0.0.1", "::": "::1"}
 _VOLATILE_PATH = re.compile(r"(?m)^[^#\n]*?[\s\"':=]((?:/var/run|/run|/system/volatile)/[\w./-]+)")
@@ -104,6 +107,9 @@ class WebServer(Application):
         """Create the directories of the pid files and sockets that the configuration puts below /var/run."""
         for directory in dict.fromkeys(map(posixpath.dirname, _VOLATILE_PATH.findall(configuration))):
             self.shell.create_volatile_directory(directory, setup.user)
+
+    def run_in_background(self, setup: ServerSetup, argv: Sequence[str]) -> int:
+        return super().run_in_background(setup, [SH, "-c", _WITH_ALL_DESCRIPTORS, "sh", *argv])
 
     def choose_addresses(self, configured: Iterable[Optional[tuple[str, int]]]) -> list[tuple[str, int]]:
         given = configured if self.params.listen is None else [parse_address(self.params.listen)]
