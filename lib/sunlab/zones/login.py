@@ -7,6 +7,8 @@ import sys
 
 SAFE_SHELL = "/usr/sbin/sh"
 PATH = "/usr/sbin:/usr/bin"
+#: The login shells for which /etc/profile prints the message of the day.
+GREETING_SHELLS = ("sh", "ksh", "ksh93", "jsh", "bash", "zsh")
 
 
 class Login:
@@ -21,7 +23,7 @@ class Login:
     def exec_shell(self) -> None:
         """Replace this process, which is already in the zone, with the shell.
 
-        Raises OSError. Exits with 1 for an unknown user.
+        Raises OSError. Exits with 1 for an unknown user, and if `su -` finds no home directory.
         """
         shell = SAFE_SHELL
         home = "/"
@@ -41,11 +43,25 @@ class Login:
                 os.initgroups(self.user, entry.pw_gid)
                 os.setgid(entry.pw_gid)
                 os.setuid(entry.pw_uid)
+            if self.command is not None and self.user != "root":
+                begin_su_login(home, entry.pw_shell)
         environment.update(HOME=home, SHELL=shell)
         os.chdir(home if os.path.isdir(home) else "/")
         name = os.path.basename(shell)
         arguments = [f"-{name}"] if self.command is None and not self.safe else [name]
         os.execve(shell, arguments if self.command is None else [name, "-c", self.command], environment)
+
+
+def begin_su_login(home: str, shell: str) -> None:
+    """Do what `su - USER -c` does before the command, which is how zlogin runs it for every user but root."""
+    try:
+        os.chdir(home)
+    except OSError as error:
+        os.write(2, f"zlogin: Could not chdir to home directory {home}: {error.strerror}\nsu: No directory!\n".encode())
+        os._exit(1)
+    if os.path.basename(shell) in GREETING_SHELLS and not os.path.isfile(".hushlogin") and os.path.isfile("/etc/motd"):
+        with open("/etc/motd", "rb") as file:
+            os.write(1, file.read())
 
 
 def password_hash(user: str) -> str | None:

@@ -35,6 +35,10 @@ AGENTS = {
     "stubborn": "agent: /shop/ocf/careless, stop_timeout: 8s, params: {waits: true}",
     "zonedummy": "agent: 'heartbeat:Dummy', zone: app, secrets: {state: /etc/sundog/state}",
 }
+ZONE_MONITOR = """\
+    monitors:
+      who: {type: command, run: echo $LOGNAME $SUNDOG_MONITOR, zone: app, user: postgres, resource: zonepg, every: 10s}
+"""
 DUMMY_STATE = "/var/run/resource-agents/Dummy-{}.dummy.state"
 #: An agent whose server ignores SIGTERM. Its stop action either leaves the server behind, or waits for it forever.
 CARELESS_AGENT = """#!/bin/sh
@@ -115,7 +119,7 @@ def site(tmp_path) -> Iterator[Site]:
         quorum="quorum: {holders: {disk: {type: disk, device: /dev/rdsk/c0t1d0s0}}}",
         disks={"c0t1d0s0": {"size": "16M"}, "c0t2d0s0": {"size": "512M"}},
         files={"/etc/sundog/app.cfg": ZONE_FILE, "/opt/postgresql.xml": MANIFEST},
-        more="".join(f"      {name}: {{{keys}}}\n" for name, keys in resources.items()),
+        more="".join(f"      {name}: {{{keys}}}\n" for name, keys in resources.items()) + ZONE_MONITOR,
         timeout_s=8,
     )
     with Lab.up(file) as lab:
@@ -136,6 +140,7 @@ def site(tmp_path) -> Iterator[Site]:
             "cd /opt/servers && cp -a pg maria apache nginx ocf /shop",
             "zonecfg -z app -f /etc/sundog/app.cfg && zoneadm -z app install",
             f"cp -a /opt/servers/pg /opt/servers/zone/nginx {ZONE_ROOT}/opt",
+            f"mkdir -p {ZONE_ROOT}/var/lib/postgresql && echo Welcome >{ZONE_ROOT}/etc/motd",
             "zoneadm -z app detach && zonecfg -z app delete -F && zpool export shop",
         )
         for step in steps:
@@ -155,7 +160,7 @@ def main_pid(site, node, name):
 
 def sql(site, node, name, statement):
     quoted = f"\"'{statement}'\"" if name.startswith("zone") else f"'{statement}'"
-    return site.sh(node, f"cd / && {SQL[name]} {quoted}").strip()
+    return site.sh(node, f"cd / && {SQL[name]} {quoted}").removeprefix("Welcome").strip()
 
 
 def until_healthy(site, node):
@@ -191,6 +196,11 @@ def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):
     assert all("200 OK" in str(checks[name]) for name in ("apache", "nginx", "zonenginx"))
     assert site.sh(first, f"ps -o user= -p {main_pid(site, first, 'maria')}").strip() == servers.MARIADB_USER
     assert site.sh(first, f"zlogin app ps -o user= -p {main_pid(site, first, 'zonenginx')}").strip() == "www-data"
+    site.until(
+        "the monitor in the zone has its variables, and ignores the message of the day",
+        lambda: "'postgres who'" in str(site.status(first)["groups"][site.group]["monitors"]["who"]),
+        WITHIN_S,
+    )
 
     # The standby compares the user's ID with the one that the owner has recorded.
     def standby_problems():

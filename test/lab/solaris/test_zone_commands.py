@@ -173,10 +173,9 @@ def test_a_zone_is_cloned_moved_and_uninstalled(hosts: Hosts) -> None:
 
 def test_zlogin_runs_commands_and_tilde_dot_ends_a_session(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web boot")
-    assert (
-        hosts.sh("n1", "zlogin -l nobody web 'id -un' 2>&1 || true").count("not available")
-        or hosts.sh("n1", "zlogin -l nobody web 'id -un'") == "nobody"
-    )
+    hosts.sh("n1", "zlogin web 'echo ann:x:4711:1::/var/ann:/bin/sh >>/etc/passwd; echo Welcome >/etc/motd'")
+    assert hosts.sh("n1", "zlogin -l ann web 'id -un' 2>&1 || true").endswith("su: No directory!")
+    assert hosts.sh("n1", "zlogin web mkdir /var/ann; zlogin -l ann web 'id -un'").split() == ["Welcome", "ann"]
     assert hosts.sh("n1", "zlogin -S web 'id -un; echo $HOME'").split() == ["root", "/"]
     assert hosts.sh("n1", "echo given | zlogin -n web cat") == ""
     assert hosts.fails("n1", "zlogin web 'zoneadm -z web halt'") == (

@@ -21,6 +21,9 @@ UNKNOWN = Condition.UNKNOWN
 ZLOGIN = """#!{python} -IS
 import os, sys
 os.set_inheritable(os.open("{fifo}", os.O_WRONLY), True)
+if sys.argv[1] == "-l":
+    del sys.argv[1:3]
+    print("The illumos Project\\nYou have new mail.", flush=True)
 pid = os.posix_spawn("/bin/bash", ["bash", "-c", " ".join(sys.argv[2:])], os.environ, setpgroup=0)
 sys.exit(os.WEXITSTATUS(os.waitpid(pid, 0)[1]))
 """
@@ -70,6 +73,13 @@ def test_only_exit_status_0_is_good_and_no_process_is_left(
 ) -> None:
     found = run_check("command", 300.0, run=command)
     assert found.condition is condition and said in found.detail, found
+    until_empty()
+
+
+@pytest.mark.parametrize(("command", "said"), [("echo 3 orders", "output: '3 orders'"), ("true", "no output")])
+def test_message_of_the_day_is_not_taken_for_the_output(until_empty: Wait, command: str, said: str) -> None:
+    found = run_check("command", 300.0, run=command, user="app")
+    assert (found.condition, found.detail) == (GOOD, said)
     until_empty()
 
 

@@ -29,6 +29,8 @@ SCRIPT = (
 EXIT_TIMEOUT_S = 1.0
 #: Replaces exit status 0, which from zlogin means that a signal killed the command.
 _SUCCESS_STATUS = 250
+#: zlogin runs a user's command with `su -`, whose profiles print the message of the day. This line marks their end.
+_OUTPUT_MARK = "sundog-output-begins"
 #: The operands are the timeout in seconds and the command. The script is one line with a space after each `!`, because
 #: the user's login shell may be csh.
 _WRAPPER = (
@@ -50,11 +52,14 @@ def build_command(zone: str, user: str, argv: Sequence[str], within_s: float) ->
 
     # Pass a single argument, because some versions of zlogin add their own quotes around each of several.
     line = shlex.join(["exec", PLAIN_SHELL, "-c", _WRAPPER, "sh", str(math.ceil(within_s)), *argv])
-    return [ZLOGIN, *(["-l", user] if user else []), zone, line]
+    if user:
+        return [ZLOGIN, "-l", user, zone, f"echo {_OUTPUT_MARK}; {line}"]
+    return [ZLOGIN, zone, line]
 
 
 def decode_result(result: CommandResult, within_s: float) -> CommandResult:
     """Convert the result of zlogin into the result of the command that it ran."""
+    result = result._replace(out=result.out.split(f"{_OUTPUT_MARK}\n", 1)[-1])
     if result.rc == _SUCCESS_STATUS:
         return result._replace(rc=0)
     if result.rc == 0:

@@ -2,6 +2,7 @@
 
 import os
 import re
+import resource
 import select
 import shutil
 import signal
@@ -14,7 +15,8 @@ import pytest
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition
-from sundog.resource.parts.application import shell
+from sundog.monitor.parts import zone_shell
+from sundog.resource.parts.application import discovery, shell
 from sundog.resource.parts.application.server_log import ServerStartFailed
 from unit.ports import free_port
 from unit.resource.application.servers import (
@@ -313,6 +315,40 @@ def test_directory_that_the_boot_has_removed_is_created(create, top, monkeypatch
     server.replace(old, old.replace(str(server.top), f"{top}/run/server/sockets"))
     server.start()
     assert server.probe().condition is Condition.ONLINE
+
+
+def test_apache_gets_its_built_in_runtime_directory_and_those_of_included_files(create, monkeypatch):
+    requested = []
+    monkeypatch.setattr(shell.ServerShell, "create_volatile_directory", lambda _, path, user: requested.append(path))
+    server = create("apache")
+    server.replace(f"DefaultRuntimeDir {server.top}\n", "Include more.conf\n")
+    (server.top / "more.conf").write_text("ScoreBoardFile /var/run/shop/scoreboard\n")
+    discovery.discover_setup(server.application)
+    assert {"/var/run/apache2", "/var/run/shop"} <= set(requested)
+
+
+@pytest.mark.parametrize("type_name", WEB)
+def test_web_server_is_not_held_to_a_low_limit_of_open_files(create, type_name):
+    server = create(type_name)
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    low = max(map(int, os.listdir("/proc/self/fd"))) + 256
+    resource.setrlimit(resource.RLIMIT_NOFILE, (low, hard))
+    try:
+        server.start()
+    finally:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
+    assert resource.prlimit(server.main_pid(), resource.RLIMIT_NOFILE)[0] == hard > low
+
+
+def test_user_without_a_home_directory_is_refused_in_a_zone(top, monkeypatch):
+    account = shell.ServerAccount("postgres", 90, 90, "/bin/sh", f"{top}/absent")
+    monkeypatch.setattr(shell.ServerShell, "find_account", lambda *_: account)
+    monkeypatch.setattr(zone_shell, "ZLOGIN", str(top / "zlogin"))
+    (top / "zlogin").write_text('#!/bin/sh\nexec /bin/sh -c "$3"\n')
+    (top / "zlogin").chmod(0o755)
+    server = Server("postgresql", top, data=str(top), zone="db1")
+    with pytest.raises(ConfigProblem, match="absent of user postgres does not exist in zone db1"):
+        discovery.discover_setup(server.application)
 
 
 def test_configuration_outside_the_data_and_port_key_are_used(create):

@@ -5,7 +5,7 @@ from typing import Optional
 
 from sundog.errors import ConfigProblem
 from sundog.resource.parts.application.server import Application, Installation, ServerSetup
-from sundog.resource.parts.application.shell import ServerAccount
+from sundog.resource.parts.application.shell import ServerAccount, ServerShell
 
 #: Prints the programs that match the patterns, each only once although links may lead to it.
 _FIND_BY_PATTERN = (
@@ -21,6 +21,7 @@ _CREATE_FILES = (
 def discover_setup(server: Application) -> ServerSetup:
     """Find out how to run the server, and create its log file and run directory. Raises SundogError."""
     user = find_user(server)
+    _require_home(server.shell, user)
     server.shell.require(
         _CREATE_FILES,
         f"{user.uid}:{user.gid}",
@@ -51,6 +52,15 @@ def find_user(server: Application) -> ServerAccount:
         f"{server.owned_path} belongs to user ID {status[0]}, which does not exist {shell.where}",
         f"give the server's user the same ID on every node: usermod -u {status[0]} USER",
     )
+
+
+def _require_home(shell: ServerShell, user: ServerAccount) -> None:
+    """In a zone, the user's commands run through `su -`, which fails without a home. useradd(8) creates none."""
+    if shell.zone and user.uid and user.can_log_in and not shell.exists(user.home):
+        raise ConfigProblem(
+            f"the home directory {user.home} of user {user.name} does not exist {shell.where}",
+            f"create it, or run '{shell.for_operator(f'usermod -d / {user.name}')}'",
+        )
 
 
 def find_programs(server: Application) -> list[str]:

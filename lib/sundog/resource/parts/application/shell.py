@@ -32,6 +32,11 @@ class ServerAccount(NamedTuple):
     uid: int
     gid: int
     shell: str
+    home: str
+
+    @property
+    def can_log_in(self) -> bool:
+        return posixpath.basename(self.shell) not in NO_LOGIN_SHELLS
 
 
 class ServerShell:
@@ -71,7 +76,7 @@ class ServerShell:
     def _run_in_zone(self, argv: Sequence[str], user: Optional[ServerAccount], timeout_s: float) -> CommandResult:
         from sundog.monitor.parts import zone_shell
 
-        if user is not None and posixpath.basename(user.shell) in NO_LOGIN_SHELLS:
+        if user is not None and not user.can_log_in:
             argv = ["perl", "-e", _SWITCH_USER, str(user.uid), str(user.gid), *argv]
             user = None
         zlogin, *arguments = zone_shell.build_command(self.zone, user.name if user else "", argv, timeout_s)
@@ -119,7 +124,9 @@ class ServerShell:
 
     def find_account(self, name_or_uid: str) -> Optional[ServerAccount]:
         fields = self.run(["/usr/bin/getent", "passwd", name_or_uid]).out.strip().split(":")
-        return ServerAccount(fields[0], int(fields[2]), int(fields[3]), fields[6]) if len(fields) >= 7 else None
+        if len(fields) < 7:
+            return None
+        return ServerAccount(fields[0], int(fields[2]), int(fields[3]), shell=fields[6], home=fields[5])
 
     def create_volatile_directory(self, path: str, user: ServerAccount) -> None:
         """Create a missing directory below /var/run, which a package's own start method would have created.
