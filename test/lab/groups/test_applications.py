@@ -37,7 +37,7 @@ AGENTS = {
 }
 ZONE_MONITOR = """\
     monitors:
-      who: {type: command, run: echo $LOGNAME $SUNDOG_MONITOR, zone: app, user: postgres, resource: zonepg, every: 10s}
+      who: {type: command, run: /bin/echo $LOGNAME $SUNDOG_MONITOR, zone: app, user: postgres, every: 10s}
 """
 DUMMY_STATE = "/var/run/resource-agents/Dummy-{}.dummy.state"
 #: An agent whose server ignores SIGTERM. Its stop action either leaves the server behind, or waits for it forever.
