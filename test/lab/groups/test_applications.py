@@ -233,7 +233,9 @@ def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):
     site.until_fit(second, first, WITHIN_S)
     assert len(site.sh(first, "pgrep -f 'sleep 7777[7]'").split()) == 2
     site.lab.exec(first, ["sundog", "group", "move", site.group, "--node", second], timeout=WITHIN_S)
-    assert site.sh(first, "pgrep -l 'postgres|mariadbd|apache2|nginx|rsync'", check=False) == ""
+    # The standby's checks briefly run the agent rsyncd, and each server's program for its version.
+    listing = "pgrep -l 'postgres|mariadbd|apache2|nginx|rsync'"
+    site.until("no server is left", lambda: not site.sh(first, listing, check=False), WITHIN_S)
     assert site.sh(first, "pgrep -f 'sleep 7777[7]'", check=False) == ""
     assert "database system is shut down" in site.sh(first, "cat /var/log/sundog-postgresql-*.log")
     assert "Shutdown complete" in site.sh(first, "cat /var/log/sundog-mysql-*.log")
