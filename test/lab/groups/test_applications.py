@@ -250,6 +250,8 @@ def test_servers_survive_a_switchover_a_hang_and_a_power_cut(site):
     for name, pid in hung.items():
         site.until(f"{name} is restarted", lambda: main_pid(site, second, name) not in ("", pid), WITHIN_S)  # noqa: B023
     until_healthy(site, second)
+    # PostgreSQL's recovery ends with a checkpoint, whose fsyncs zfs-fuse ignores (docs/developer/lab.md, "ZFS").
+    site.sh(second, "zfs snapshot shop@checkpoint && zfs destroy shop@checkpoint")
     assert_serves_and_write(site, second, 2)
 
     # After the power cut, the stale pid files name a process of the database's user on the next node.

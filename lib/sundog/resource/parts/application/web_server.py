@@ -5,7 +5,6 @@ import re
 from abc import abstractmethod
 from typing import Annotated, Iterable, NamedTuple, Optional, Sequence
 
-from sundog.resource.parts.application.shell import SH
 from sundog.config.application_fields import (
     ApplicationTimeout,
     ApplicationUser,
@@ -26,6 +25,7 @@ from sundog.resource.parts.application.server import (
     ServerReply,
     ServerSetup,
 )
+from sundog.resource.parts.application.shell import SH
 
 #: The server answers this itself, also on a TLS port, so a slow or failed application behind it causes no restart.
 SERVER_REQUEST = "OPTIONS *"
