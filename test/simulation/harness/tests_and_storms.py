@@ -10,14 +10,20 @@ import pytest
 
 from simulation import run
 
+#: Each profile's share of the hours. Every run has the same seeds, beginning with 0.
+SHARES = {"mixed": 0.8, "replicas": 0.1, "replicas-upkeep": 0.1}
+
 
 def main(hours: str, *paths: str) -> int:
     # Skip test/conftest.py, which needs Hypothesis. The timeout is long, because lab tests compete for the processors.
     failed = pytest.main(
         ["-q", "-p", "no:cacheprovider", "--timeout", "3000", "--confcutdir", str(Path(run.__file__).parent), *paths]
     )
-    broken = run.main(["--hours", hours, "--jobs", "1"])
-    return int(failed) or broken
+    broken = [
+        run.main(["--hours", str(share * float(hours)), "--profile", profile, "--jobs", "1"])
+        for profile, share in SHARES.items()
+    ]
+    return int(failed) or max(broken)
 
 
 if __name__ == "__main__":
