@@ -61,7 +61,7 @@ def test_idle_datasets_get_no_stream(replica):
     replica.write("/d0", "change", 64 * KIB)
     replica.host.run("zpool", "sync", replica.source.pool)
     replica.assign(paused=True)  # the source then reads its pool again
-    replica.until(lambda: replica.progress().bytes_behind >= 64 * KIB)
+    replica.until(lambda: (replica.progress().bytes_behind or 0) >= 64 * KIB)
     replica.sync()
     assert replica.snapshots("/d9", replica.standby) == idle
     assert replica.progress().bytes_behind == 0

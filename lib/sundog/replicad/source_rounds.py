@@ -139,9 +139,13 @@ class SourceRounds:
         self._is_pruned = True
         anchoring = plan_anchor(view).cleanup
         if anchoring:
-            self.view = None
-            run_cleanup(self._context.zfs, anchoring, self._copy.log_cleanup_error)
-            view = self.view = replace(view, store=self._context.zfs.read_tree(view.store.root))
+            # The view stays meanwhile, because the reports count the unsent bytes from it.
+            try:
+                run_cleanup(self._context.zfs, anchoring, self._copy.log_cleanup_error)
+                view = self.view = replace(view, store=self._context.zfs.read_tree(view.store.root))
+            except EXPECTED_ERRORS:
+                self.view = None
+                raise
         plan = plan_prune(view, needs.keep, use_holds=not self.duty.paused)
         run_cleanup(self._context.zfs, plan.cleanup, self._copy.log_cleanup_error)
 
