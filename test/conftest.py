@@ -12,6 +12,8 @@ from typing import Any, Generator
 import pytest
 
 HERE = Path(__file__).parent
+#: A lab test shares two cores with three others and with the simulation.
+LAB_TIMEOUT_S = 600
 ORDER = ("lab/votes", "conformance", "lab", "unit/daemon", "model", "simulation", "unit")
 
 # The programs that tests start are those of this checkout, whatever is installed.
@@ -86,11 +88,14 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, A
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Order the tests by `ORDER`.
+    """Order the tests by `ORDER`, and give the lab tests a longer default timeout.
 
     Tests that mostly wait run first, beside the simulation. Short tests run last, which keeps every worker busy to the
     end.
     """
+    for item in items:
+        if HERE / "lab" in item.path.parents and item.get_closest_marker("timeout") is None:
+            item.add_marker(pytest.mark.timeout(LAB_TIMEOUT_S))
     seed = config.getoption("--shuffle")
     if seed is not None:
         items.sort(key=lambda item: shuffle_key(item, seed))

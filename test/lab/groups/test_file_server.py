@@ -15,7 +15,7 @@ from lab.site import Site
 from sunlab.demo.shop import write_key
 from sunlab.lab import Lab
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(900), pytest.mark.xdist_group("file-server")]
+pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("file-server")]
 
 EXAMPLE = Example("file-server")
 ADDRESS = "10.0.0.100"
