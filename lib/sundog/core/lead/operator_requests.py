@@ -42,8 +42,8 @@ from sundog.core.placement import (
     pending_restart_marks,
     state_transitions,
 )
+from sundog.core.placement.constraints import only_awaits_reports
 from sundog.core.recovery import failure_records
-from sundog.core.replica import data_placement
 from sundog.core.vote import voter_changes, voters
 
 
@@ -318,7 +318,7 @@ def _bring_online(
         return _switch_over(MoveGroup(request.group, request.node), ledger, group, entry, nodes)
     if request.node and request.node != entry.owner or entry.state == OFFLINE and request.node:
         reason = group_placement.objection(group, request.node, nodes, ledger)
-        if reason is not None and reason != data_placement.AWAITS_REPORTS:
+        if reason is not None and not only_awaits_reports(group, request.node, nodes, ledger):
             return _refuse_placement(request, ledger, reason)
     new = replace(
         entry,

@@ -44,16 +44,27 @@ def objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) ->
 
 def node_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
     """Return a reason why the node cannot run the group that does not depend on where other groups run, or None."""
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    return _host_objection(group, node, nodes, entry) or replica_objection(group, node, nodes, entry)
+
+
+def only_awaits_reports(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> bool:
+    """Return whether the node's first objection is that the replication services have yet to report."""
+    entry = ledger.groups.get(group.name, NEW_ENTRY)
+    return not _host_objection(group, node, nodes, entry) and data_placement.awaits_reports(
+        group, entry, node, nodes.copies.get(group.name, {}), nodes.down
+    )
+
+
+def _host_objection(group: Group, node: str, nodes: NodeConditions, entry: GroupEntry) -> Optional[str]:
     if node not in group.nodes:
         return f"not among the nodes of {group.name}: {', '.join(group.nodes)}"
-    entry = ledger.groups.get(group.name, NEW_ENTRY)
     return (
         (failure_records.failure_objection(group.name, node, entry) if entry.failures else None)
         or nodes.down.get(node)
         or nodes.blocked_groups.get(group.name)
         or stray_objection(entry, node)
         or nodes.not_ready.get(node, _NONE).get(group.name)
-        or replica_objection(group, node, nodes, entry)
     )
 
 

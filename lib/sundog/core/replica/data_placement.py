@@ -57,6 +57,17 @@ def find_source(group: Group, entry: GroupEntry, copies: Copies) -> Optional[str
     return copy_comparison.newest_copy(group.nodes, copies)
 
 
+def awaits_reports(group: Group, entry: GroupEntry, node: str, copies: Copies, down: Container[str]) -> bool:
+    """Return whether the start on this node waits for reports that are due, and that will show the source."""
+    record = record_of(group, entry)
+    if record is None or entry.state != OFFLINE or node == record.accepted:
+        return False
+    if record.source or record.final or record.in_step:
+        return False
+    silent = [name for name in group.nodes if name not in copies]
+    return bool(silent) and not any(name in down for name in silent)
+
+
 def data_objection(
     group: Group, entry: GroupEntry, node: str, is_source_able: bool, copies: Copies, down: Container[str] = ()
 ) -> Optional[str]:
@@ -81,8 +92,7 @@ def data_objection(
     if node in record.in_step and not is_source_able:
         return None
     if not record.source and not record.final and not record.in_step:
-        unheard = [name for name in group.nodes if name not in copies]
-        if unheard and not any(name in down for name in unheard):
+        if awaits_reports(group, entry, node, copies, down):
             return AWAITS_REPORTS
         if node == find_source(group, entry, copies):
             return None  # `awaits_source` holds the start back
