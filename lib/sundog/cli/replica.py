@@ -31,7 +31,7 @@ def command() -> None:
 
     \b
     Examples:
-      sundog replica list
+      sundog replica list --json
       sundog replica sync shop
       sundog replica verify shop --node n2
     """

@@ -55,7 +55,7 @@ groups:
 def few_types(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the command use the resource types of this test."""
     for module in (host_check, config_change):
-        monkeypatch.setattr(module, "validate_file", lambda file, _: validate_file(file, TYPES))
+        monkeypatch.setattr(module, "validate_file", lambda file, _, **options: validate_file(file, TYPES, **options))
     monkeypatch.setattr(requirements, "check_requirements", lambda host, types: [])  # the test host is not Solaris
 
 

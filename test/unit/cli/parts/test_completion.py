@@ -61,7 +61,7 @@ def test_bash_loads_the_packaged_completion_script(tmp_path):
 
 
 def test_every_group_node_resource_and_monitor_in_a_command_is_completed(coordinator):  # noqa: F811
-    coordinator.status = status(web=group(monitors={"page": {}}))
+    coordinator.status = status(web={**group(monitors={"page": {}}), "replica": {}})
     context = click.Context(sundog)
     commands = [sundog]
     lacking = []
