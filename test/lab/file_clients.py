@@ -26,6 +26,7 @@ RECORDS_FILE = "records"
 RECORD_BYTES = 512
 INTERVAL_S = 0.2
 RETRY_AFTER_MS = 3000
+STATUS_NETWORK_NAME_DELETED = 0xC00000C9
 
 
 def report(value, stream=sys.stdout):
@@ -126,8 +127,12 @@ def write_smb(*login):
             file.flush()
             report(number)
             number += 1
-        except SMBResponseException:
-            raise
+        except SMBResponseException as error:
+            # A connection can outlast a quick restart on the same node. Real clients then connect to the share again.
+            if file is None or error.status != STATUS_NETWORK_NAME_DELETED:
+                raise
+            report(repr(error), sys.stderr)
+            file = None
         except (OSError, ValueError, SMBException) as error:
             report(repr(error), sys.stderr)
             file = None
