@@ -27,6 +27,7 @@ from sundog.replication.zfs.invocation import (
 )
 from sundog.replication.zfs.tree_reader import NEUTRAL_VALUES, TreeReader
 from sundog.solaris.storage import zpool
+from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.system.run import CommandFailed, never_cancelled, run
 
 SNAPSHOTS_PER_COMMAND = 100
@@ -190,16 +191,14 @@ class CommandZfs:
         columns = "name,keystatus" if self._dialect.is_solaris else "name,keystatus,encryptionroot,keylocation"
         output = call_zfs("list", pool, "list", "-H", "-r", "-t", "filesystem,volume", "-o", columns, pool)
         rows = {row[0]: row for row in (line.split("\t") for line in output.splitlines())}
-        locked = [
-            row for name, row in rows.items() if mount_guard.is_within(name, dataset) and "unavailable" in row[1:2]
-        ]
+        locked = [row for name, row in rows.items() if is_in_tree(name, dataset) and "unavailable" in row[1:2]]
         if self._dialect.is_solaris:
             if locked:
                 call_zfs("load the key of", dataset, "key", "-l", "-r", dataset)
             return
         locations = {name: row[3] for name, row in rows.items() if "://" in row[-1]}
         for root in dict.fromkeys(row[2] for row in locked):
-            holders = [name for name in locations if mount_guard.is_within(root, name)]
+            holders = [name for name in locations if is_in_tree(root, name)]
             if not holders:
                 raise ZfsError(ZfsFailure.KEY, "load the key of", root, "its keylocation is prompt")
             location = locations[max(holders, key=len)]

@@ -14,6 +14,7 @@ from typing import ContextManager, Iterable, Iterator, NamedTuple
 
 from sundog import directories
 from sundog.replication.zfs.invocation import call_zfs
+from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.system.lock import exclusive_lock
 
 #: Holds words such as "canmount=on zoned=on". An empty value stands for an inherited one.
@@ -57,16 +58,12 @@ def read_mount_states(top: str) -> list[MountState]:
     return [MountState(*row) for row in rows if len(row) == len(MountState._fields)]
 
 
-def is_within(name: str, top: str) -> bool:
-    return f"{name}/".startswith(f"{top}/")
-
-
 def read_dependents(top: str) -> list[MountState]:
     """Return what a rename of `top` affects: the file systems from there down, and their clones anywhere."""
     states = read_mount_states(top.partition("/")[0])
     tops = {top}
     while True:
-        found = [state for state in states if any(is_within(state.name, name) for name in tops)]
+        found = [state for state in states if any(is_in_tree(state.name, name) for name in tops)]
         names = {state.name for state in found}
         clones = {state.name for state in states if state.origin.partition("@")[0] in names} - names
         if not clones:
@@ -138,7 +135,7 @@ def _find_zoned_roots(top: str, states: list[MountState]) -> dict[str, str]:
 
 
 def _rename(name: str, top: str, new_top: str) -> str:
-    return new_top + name[len(top) :] if is_within(name, top) else name
+    return new_top + name[len(top) :] if is_in_tree(name, top) else name
 
 
 def _set(name: str, setting: str) -> None:
