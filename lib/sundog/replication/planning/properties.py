@@ -14,7 +14,7 @@ FIXED = frozenset(
 )
 QUOTAS = ("filesystem_limit", "quota", "refquota", "snapshot_limit")
 SIZE_QUOTAS = ("quota", "refquota")
-#: What a takeover sets in place of a quota that the data exceeds, in per cent of that quota, largest first.
+#: The quotas that a takeover tries if the data exceeds the configured one, in percent of it, largest first.
 FALLBACK_PERCENTAGES = (200, 105)
 RESERVATIONS = ("refreservation", "reservation")
 #: ZFS rejects one of these if it does not fit the space in use. That must not prevent a round or a takeover.
