@@ -1,0 +1,62 @@
+// The page of one group.
+import { groupButtons, moveGroup } from "../actions/groups.js";
+import { freezeButton } from "../actions/maintenance.js";
+import { hasRight } from "../base/api.js";
+import { h } from "../base/dom.js";
+import { groupState, ownerOf } from "../base/health.js";
+import { formatTime, translate, t } from "../base/language.js";
+import { query } from "../base/query.js";
+import { renderReply, banner, button, card, commandLine, empty, row, state, table, toneOf } from "../base/widgets.js";
+import { monitorTable } from "./monitors.js";
+import { maintenanceBanners } from "./overview.js";
+import { problemCard } from "./problems.js";
+import { replicaCard } from "./replicas.js";
+import { timeline } from "./timeline.js";
+
+function resourcesByNode(cluster, name, { instances }) {
+  const group = cluster.status.groups[name];
+  const hosts = Object.keys(instances).sort((a, b) => (b === ownerOf(group)) - (a === ownerOf(group)));
+  const parts = Object.keys(group.resources);
+  const troubled = (host) => Object.values(instances[host].resources).some((stateLabel) => toneOf(stateLabel) === "bad");
+  return [
+    table(t("Resources by node"), [t("Resource"), ...hosts, t("Actions")], parts.map((part) =>
+      row(part, part, ...hosts.map((host) => [state(instances[host].resources[part] ?? "unknown"),
+        instances[host].ill[part] && h("p", state("unhealthy"), " ", translate(instances[host].ill[part]))]),
+      freezeButton(cluster, "resource", name, part)))),
+    hosts.map((host) => instances[host].explanation && h("details", { key: host, open: troubled(host) },
+      h("summary", t("SMF status on {node}", { node: host })), h("pre", { lang: "en" }, instances[host].explanation))),
+  ];
+}
+
+function placement(cluster, name, { explain }) {
+  const tone = (verdict) => verdict === "chosen" ? "good" : verdict === "fits" ? "idle" : "warn";
+  const movable = hasRight(cluster, "manage", name) && explain.state === "online";
+  return table(t("Placement"), [t("Node"), t("Reason"), t("Actions")], explain.candidates.map(({ node, verdict }) =>
+    row(node, node, state(verdict, tone(verdict)),
+      movable && tone(verdict) === "idle" && button(t("Move here"), () => moveGroup(cluster, name, node)))));
+}
+
+export function groupPage(cluster, name) {
+  if (!Object.hasOwn(cluster.status.groups, name)) {
+    return empty(hasRight(cluster, "read") ? t("there is no group {group}", { group: name }) : t("You have no rights to group {group}.", { group: name }));
+  }
+  const group = cluster.status.groups[name];
+  const fact = (label, value) => value?.length !== 0 && value != null && h("div", h("dt", label), h("dd", value));
+  const show = (op, draw) => renderReply(query(cluster, op, { group: name }), draw);
+  return [
+    card(name, groupButtons(cluster, name),
+      h("dl.facts", fact(t("State"), state(groupState(cluster.status, name))), fact(t("Node"), ownerOf(group) ?? "–"),
+        fact(t("Since"), `${group.earlier ? "< " : ""}${formatTime(group.since)}`), fact(t("Reason"), translate(group.why)),
+        fact(t("Waits for"), translate(String(group.waits_for ?? ""))), fact(t("Placement"), translate(group.misplaced))),
+      group.failures.map(({ node, reason }) => banner("warn", t("failed on {node}: {why}", { node, why: translate(reason) })))),
+    problemCard(cluster, name),
+    h("div.stack", maintenanceBanners(cluster, ({ scope }) => scope.group === name || !(scope.group || scope.node || scope.name))),
+    replicaCard(cluster, name),
+    h("div.pair",
+      card(t("Resources by node"), null, show("instances", (answer) => resourcesByNode(cluster, name, answer))),
+      card(t("Placement"), commandLine("explain", name), show("explain", (answer) => placement(cluster, name, answer)))),
+    Object.keys(group.monitors ?? {}).length > 0
+      && card(t("Monitors"), null, show("monitors", (answer) => monitorTable(cluster, answer.monitors))),
+    timeline(cluster, name),
+  ];
+}
