@@ -53,6 +53,7 @@ nav:
       - tasks.md
       - looking.md
       - console.md
+      - builder.md
       - maintenance.md
       - changes.md
       - troubleshooting.md
