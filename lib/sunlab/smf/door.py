@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Optional
 
 from sunlab.smf.configd.fmri import Fmri
 from sunlab.smf.request import PendingReply, Reply, Request
+from sunlab.smf.restarter.messages import StateReported
 from sunlab.smf.restarter_connections import RestarterConnections
 
 if TYPE_CHECKING:
@@ -81,6 +82,16 @@ class Door:
         except (ValueError, KeyError, TypeError):
             self.close(descriptor)
 
+    def apply_restarter_reports(self) -> None:
+        """Apply every state that a restarter has sent, so that no later command sees an older one.
+
+        A real restarter writes the repository itself, and restarter_set_states returns only after the commit.
+        """
+        for descriptor in list(self.bindings.restarters):
+            self.read(descriptor)
+        if any(isinstance(event, StateReported) for event in self.startd.queue):
+            self.startd.process_queue()
+
     def send(self, descriptor: int, line: bytes) -> None:
         """Send a line to a restarter. Close the connection if the restarter does not read."""
         caller = self.callers[descriptor]
@@ -115,6 +126,7 @@ class Door:
             if not self.bindings.bind(descriptor, request):
                 self.close(descriptor)
             return
+        self.apply_restarter_reports()
         reply = Reply()
         status = self.execute(request, reply)
         if reply.waiting is not None:
