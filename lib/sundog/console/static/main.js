@@ -1,13 +1,12 @@
 // The page frame, and the selection of the view.
 import { actionDialog, lastAction } from "./actions/dialog.js";
-import { connect, isCurrent, live, logOut, session } from "./base/api.js";
+import { connect, isCurrent, live, session } from "./base/api.js";
 import { h, mount, redraw } from "./base/dom.js";
-import { hasDrafts } from "./base/draft.js";
 import { health } from "./base/health.js";
-import { BROWSER_ZONE, LANGUAGES, formatTime, language, preferredLanguage, translate, setLanguage, t, timeZone } from "./base/language.js";
+import { formatTime, preferredLanguage, translate, setLanguage, t } from "./base/language.js";
 import { FRESH_MS } from "./base/query.js";
 import { link, path } from "./base/route.js";
-import { banner, button, empty, loading, select, state } from "./base/widgets.js";
+import { banner, button, empty, loading, state } from "./base/widgets.js";
 import { builder } from "./builder/builder.js";
 import { events } from "./views/events.js";
 import { fleet } from "./views/fleet.js";
@@ -18,6 +17,7 @@ import { loginDialog, loginPage } from "./views/login.js";
 import { monitors } from "./views/monitors.js";
 import { operations } from "./views/operations.js";
 import { overview } from "./views/overview.js";
+import { preferencesMenu, setTheme, userMenu } from "./views/user-menu.js";
 import { whatIf } from "./views/what-if.js";
 
 /** A view with `right` is offered only to users with that right. The others also serve a single group's administrator. */
@@ -78,24 +78,6 @@ function guarded(draw) {
   }
 }
 
-function setTheme(theme) {
-  document.documentElement.dataset.theme = localStorage.theme = theme;
-}
-
-function preferences() {
-  return h("div.preferences",
-    select({ "aria-label": t("Language"), value: language,
-      onchange: (event) => setLanguage(localStorage.language = event.target.value) }, Object.entries(LANGUAGES)),
-    select({ "aria-label": t("Theme"), value: localStorage.theme, onchange: (event) => setTheme(event.target.value) },
-      [["auto", t("Auto")], ["light", t("Light")], ["dark", t("Dark")]]),
-    session.user && select({ "aria-label": t("Time zone"), value: timeZone(), onchange: (event) => { localStorage.zone = event.target.value; } },
-      [...new Set([BROWSER_ZONE, "UTC"])]));
-}
-
-function confirmLogOut() {
-  if (!hasDrafts() || confirm(t("A draft has not been applied. Log out and discard it?"))) logOut();
-}
-
 function sidebar() {
   const [place, name] = path();
   // Sorting by health would move another cluster under the pointer just when something happens.
@@ -110,8 +92,7 @@ function sidebar() {
         class: health(cluster).tone, ...current(name === cluster.name) },
       h("span", cluster.name), h("small", translate(health(cluster).stateLabel)))),
       h("a", { href: "#/builder", ...current(place === "builder") }, t("New cluster"))),
-    preferences(),
-    h("div.user", h("span", session.user), button(t("Log out"), confirmLogOut)));
+    userMenu());
 }
 
 function page() {
@@ -119,7 +100,7 @@ function page() {
     live.lastContactAt > 0 && h("span", t("Last contact: {text}", { text: formatTime(live.lastContactAt) })));
   const upgraded = live.version && live.version !== document.documentElement.dataset.version
     && banner("warn", h("div", t("The console runs another version now.")), button(t("Reload"), () => location.reload()));
-  if (!session.user) return session.ended ? loginPage(preferences()) : cutOff;
+  if (!session.user) return session.ended ? loginPage(preferencesMenu()) : cutOff;
   return [sidebar(), h("main", { key: "content", tabindex: -1 }, cutOff, upgraded, guarded(content)), guarded(lastAction), guarded(actionDialog),
     session.ended && loginDialog()];
 }

@@ -19,11 +19,12 @@ let running = 0;
  * Opens the dialog. An action has `title`, `text`, `confirm` (the button's label), `danger` and `fields`. It also has
  * functions of the field values: `command` (the arguments), `run` (a promise of the reply), `preview` and `ready`.
  * With `result(answer)` the dialog stays open and shows the result. `follow(cluster)` shows the progress afterwards.
- * With `next(answer, values)` the action only prepares another action.
+ * With `next(answer, values)` the action only prepares another action. With `once`, it cannot be repeated from its result.
+ * `cluster` is null for an action on the console itself.
  */
 export function openDialog(cluster, action) {
   const values = Object.fromEntries((action.fields ?? []).map((field) => [field.name, field.value ?? ""]));
-  open = { key: ++opened, name: cluster.name, action, values, busy: false, answer: null };
+  open = { key: ++opened, name: cluster?.name, action, values, busy: false, answer: null };
   redraw();
 }
 
@@ -48,7 +49,7 @@ function control(values, { name, label, options, value, clean = String, ...props
 async function submit(event, current) {
   const [action, values] = [current.action, { ...current.values }];
   Object.assign(current, { busy: true, answer: null });
-  const command = action.command(values);
+  const command = action.command?.(values);
   running++;
   const answer = await action.run(values).finally(() => running--);
   Object.assign(current, { busy: false, answer });
@@ -63,39 +64,74 @@ async function submit(event, current) {
   redraw();
 }
 
+const closeDialog = (event) => event.target.closest("dialog").close();
+
+/** Shows the reply. It is scrolled into view, because a long preview may fill the dialog. */
+function outcome(action, answer) {
+  const content = answer.ok ? action.result?.(answer) : errorBanner({ title: failureTitle(action, answer), ...answer });
+  return content && h("div.stack", { key: "outcome", created: (part) => part.scrollIntoView({ block: "nearest" }) }, content);
+}
+
+function failureTitle(action, answer) {
+  return answer.lost ? t("No reply") : t("Failed: {text}", { text: action.title });
+}
+
+function dialogBody({ name, action, values, busy, answer }, cluster) {
+  const isUnknown = name && !(isCurrent() && cluster?.reachable);
+  return h("div.dialog-body",
+    isUnknown && banner("warn", t("The current state of this cluster is unknown.")),
+    action.text && h("p", action.text),
+    !(action.once && answer?.ok) && (action.fields ?? []).map((field) => control(values, field)),
+    h("div.stack", { "aria-live": "polite" }, action.preview?.(values, cluster)),
+    action.command && h("div.field", h("span", t("Equivalent command")), commandLine(action.command(values))),
+    h("div.stack", { "aria-live": "polite" },
+      busy && h("p.state.busy", t("Working… The action continues if you close the dialog.")),
+      answer && outcome(action, answer)));
+}
+
 export function actionDialog() {
   if (!open) return null;
   const current = open;
   const { action, values, busy, answer } = current;
   const cluster = live.clusters.get(current.name);
-  const blocked = busy || action.ready?.(values, cluster) === false;
-  return h("dialog", { key: current.key, "aria-labelledby": "action", created: (dialog) => dialog.showModal(),
-    onclose: () => { if (open === current) open = null; } },
-  h("form.stack", { onsubmit: (event) => { event.preventDefault(); if (!blocked && !current.busy) submit(event, current); } },
-    h("div.card-head", h("h2", { id: "action" }, action.title), current.name && h("span.tag", current.name)),
-    !(isCurrent() && cluster.reachable) && banner("warn", t("The current state of this cluster is unknown.")),
-    action.text && h("p", action.text),
-    (action.fields ?? []).map((field) => control(values, field)),
-    h("div.stack", { "aria-live": "polite" }, action.preview?.(values, cluster)),
-    h("div.field", h("span", t("Equivalent command")), commandLine(action.command(values))),
-    h("div.stack", { "aria-live": "polite" }, busy && h("p.state.busy", t("Working… The action continues if you close the dialog.")),
-      answer && (answer.ok ? action.result?.(answer) : errorBanner(answer))),
-    h("div.tools.end", button(busy || answer?.ok ? t("Close") : t("Cancel"), (event) => event.target.closest("dialog").close()),
-      h("button", { class: action.danger ? "danger" : "primary", "aria-disabled": blocked }, action.confirm))));
+  const isSpent = action.once && answer?.ok;
+  const blocked = Boolean(busy || isSpent) || action.ready?.(values, cluster) === false;
+  const props = {
+    key: current.key,
+    "aria-labelledby": "action",
+    created: (dialog) => dialog.showModal(),
+    onclose: () => { if (open === current) open = null; },
+  };
+  const onsubmit = (event) => {
+    event.preventDefault();
+    if (!blocked && !current.busy) submit(event, current);
+  };
+  const confirmProps = { class: action.danger ? "danger" : "primary", "aria-disabled": blocked };
+  return h("dialog.framed", props, h("form", { onsubmit },
+    h("div.dialog-head", h("h2", { id: "action" }, action.title), current.name && h("span.tag", current.name)),
+    dialogBody(current, cluster),
+    h("div.dialog-foot",
+      button(busy || answer?.ok ? t("Close") : t("Cancel"), closeDialog),
+      !isSpent && h("button", confirmProps, action.confirm))));
+}
+
+function toast({ name, action, answer, command }) {
+  const success = () => action.follow?.(live.clusters.get(name), answer) ?? action.result?.(answer);
+  return h("div.card",
+    h("div.card-head", h("strong", action.title), name && h("span.tag", name),
+      button(t("Close"), () => { announced = null; })),
+    answer.ok ? success() ?? h("p", translate(answer.text)) : errorBanner(answer),
+    command && commandLine(command));
 }
 
 export function lastAction() {
-  const { name, action, answer, command } = announced ?? {};
-  return h("aside.toasts", { "aria-label": t("Last action"), "aria-live": "polite" }, announced && h("div.card",
-    h("div.card-head", h("strong", action.title), h("span.tag", name), button(t("Close"), () => { announced = null; })),
-    answer.ok ? action.follow?.(live.clusters.get(name), answer) ?? action.result?.(answer) ?? h("p", translate(answer.text)) : errorBanner(answer),
-    commandLine(command)));
+  return h("aside.toasts", { "aria-label": t("Last action"), "aria-live": "polite" }, announced && toast(announced));
 }
 
 addEventListener("hashchange", () => {
   announced = null;
   // The Back button works behind a dialog, and the dialog must not stay open over another cluster's page.
-  if (open?.name !== path()[1]) open = null;
+  if (!open?.name || open.name !== path()[1]) open = null;
 });
 // Balancing, or the removal of a node, stops halfway if the page is closed.
 addEventListener("beforeunload", (event) => running && event.preventDefault());

@@ -3,10 +3,11 @@ import { callOperation, live, hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { groupState, ownerOf, maintenanceOf } from "../base/health.js";
 import { formatDuration, translate, t } from "../base/language.js";
+import { actionMenu } from "../base/menu.js";
 import { query } from "../base/query.js";
 import { renderReply, banner, button, state } from "../base/widgets.js";
 import { openDialog, flagField } from "./dialog.js";
-import { suspend } from "./maintenance.js";
+import { resumeButton, suspend } from "./maintenance.js";
 
 const MAX_SHOWN = 5;
 const STEP_TIMEOUT_MS = 300000;
@@ -105,26 +106,43 @@ function plainButton(cluster, group, verb, label, text) {
     command: () => ["group", verb, group], run: () => callOperation(cluster.name, "request", { request: verb, group }) }));
 }
 
-/** Returns a group's action buttons, with the two most common first. */
+/** Returns the name of the action that an operator most likely wants next. */
+function mainAction(status, group) {
+  if (group.state === "stop-failed" || (!ownerOf(group) && group.failures.length > 0)) return "clear";
+  if (!ownerOf(group)) return "online";
+  return status.mode === "single" ? "restart" : "move";
+}
+
+/** Returns a group's action buttons, with the main one first. */
 export function groupButtons(cluster, name) {
   if (!hasRight(cluster, "manage", name)) return [];
   const { status } = cluster;
   const group = status.groups[name];
-  return [
-    ownerOf(group) ? status.mode !== "single" && button(t("Move"), () => moveGroup(cluster, name))
-      : button(t("Bring online"), () => request(cluster, "online", [name])),
-    (ownerOf(group) || group.wanted === "online") && button(t("Take offline"), () => request(cluster, "offline", [name])),
-    group.state === "online" && button(t("Restart"), () => restart(cluster, name)),
-    hasRight(cluster, "manage") && !maintenanceOf(status, { group: name }) && button(t("Suspend"), () => suspend(cluster, name)),
-    plainButton(cluster, name, "clear", t("Clear failures"), t("Allows the group to run again on the nodes where it failed.")),
-    hasRight(cluster, "manage") && plainButton(cluster, name, "accept", t("Accept new pools"),
+  const held = maintenanceOf(status, { group: name });
+  const isPlaced = Boolean(ownerOf(group));
+  const buttons = {
+    move: isPlaced && status.mode !== "single" && button(t("Move"), () => moveGroup(cluster, name)),
+    online: !isPlaced && button(t("Bring online"), () => request(cluster, "online", [name])),
+    restart: group.state === "online" && button(t("Restart"), () => restart(cluster, name)),
+    offline: (isPlaced || group.wanted === "online")
+      && button(t("Take offline"), () => request(cluster, "offline", [name])),
+    suspend: !held && button(t("Suspend"), () => suspend(cluster, name)),
+    resume: held && resumeButton(cluster, held),
+    clear: plainButton(cluster, name, "clear", t("Clear failures"),
+      t("Allows the group to run again on the nodes where it failed.")),
+    accept: hasRight(cluster, "manage") && plainButton(cluster, name, "accept", t("Accept new pools"),
       t("At its next start, the group accepts the pools with the configured names, even if their GUIDs have changed.")),
-  ];
+  };
+  const { [held ? "resume" : mainAction(status, group)]: main, ...others } = buttons;
+  return [main, ...Object.values(others)].filter(Boolean);
 }
+
+/** Returns a group's main action, and a menu with the others. */
+export const groupActions = (cluster, name) => actionMenu(name, groupButtons(cluster, name));
 
 export function manyGroupButtons(cluster, names) {
   return names.every((name) => hasRight(cluster, "manage", name)) && [
-    button(t("Move these"), () => request(cluster, "move", names)),
+    cluster.status.mode !== "single" && button(t("Move these"), () => request(cluster, "move", names)),
     button(t("Bring these online"), () => request(cluster, "online", names)),
     button(t("Take these offline"), () => request(cluster, "offline", names)),
   ];

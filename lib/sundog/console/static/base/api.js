@@ -22,7 +22,7 @@ for (const type of ["keydown", "pointerdown"]) addEventListener(type, () => { us
 // The user may have logged in again in another tab.
 addEventListener("focus", () => session.ended && connect());
 
-/** Sends a request and never throws. A failure is {ok: false, error, remedy}, with `lost` if no reply arrived. */
+/** Sends a request and never throws. A failure is {ok: false, error, remedy}, and `lost` if no reply came. */
 export async function call(method, path, body, signal) {
   const { csrf } = session;
   const headers = { "Content-Type": "application/json", "X-CSRF-Token": csrf, ...!used && { "X-Background": "1" } };
@@ -34,11 +34,15 @@ export async function call(method, path, body, signal) {
     if (response.status === 401 && csrf === session.csrf) {
       Object.assign(session, { ended: true, logins: answer.logins ?? session.logins });
       closeStream();
-      if (path !== "session") return { ok: false, error: t("The session had ended, so the request was not carried out. Try again.") };
+      if (path !== "session") {
+        const error = t("The session had ended, so the request was not carried out. Try again.");
+        return { ok: false, code: answer.code, error };
+      }
     }
     return { ok: response.ok, ...answer };
   } catch {
-    return { ok: false, lost: true, error: t("The console is not responding."), remedy: "svcs -x sundog/console" };
+    const remedy = t("Check your network. On the console's host, run 'svcs -x sundog/console'.");
+    return { ok: false, lost: true, error: t("The console is not responding."), remedy };
   } finally {
     redraw();
   }

@@ -25,8 +25,21 @@ export function card(title, tools, ...content) {
   return h("section.card", h("div.card-head", h("h2", title), h("div.tools", tools)), content);
 }
 
-export function errorBanner({ error, remedy }) {
-  return banner("bad", h("div", h("strong", translate(error)), remedy && h("p", translate(remedy))));
+function errorTitle({ code, denied, lost }) {
+  if (lost) return t("No reply");
+  if (denied || code === "denied") return t("Permission denied");
+  if (code === "unreachable") return t("The cluster is unreachable");
+  if (code === "rate-limited") return t("Too many requests");
+  if (code === "login-needed") return t("Not logged in");
+  return t("The request failed");
+}
+
+/** Shows a failed reply as a title, its cause (`error`) and what to do (`remedy`). `title` is optional. */
+export function errorBanner(answer) {
+  const part = (label, text) => text && h("div", h("dt", label), h("dd", translate(text)));
+  return banner("bad", h("div.error",
+    h("strong.state.bad", answer.title ?? errorTitle(answer)),
+    h("dl", part(t("Cause"), answer.error), part(t("What to do"), answer.remedy))));
 }
 
 /** Renders a query's reply with `show`, or else a loading note or the error. */
@@ -38,10 +51,20 @@ export function renderReply(answer, show) {
     show(answer)];
 }
 
-/** Returns a table that can take the focus, so that the keyboard can scroll it sideways. */
-export function table(label, heads, rows) {
+/** Returns a table that can take the focus, so that the keyboard can scroll it sideways. `heads` are its top cells. */
+export function scrollingTable(label, heads, rows) {
   return h("div.scroll", { tabindex: 0, role: "group", "aria-label": label },
-    h("table", h("thead", h("tr", heads.map((head) => h("th", { scope: "col" }, head)))), h("tbody", rows)));
+    h("table", h("thead", h("tr", heads)), h("tbody", rows)));
+}
+
+/** Returns a table of `row()`s. On a phone each row becomes a card, in which every cell has its column's head. */
+export function table(label, heads, rows) {
+  for (const line of [rows].flat(Infinity)) {
+    line?.children?.forEach((cell, index) => {
+      if (cell.tag === "td" && typeof heads[index] === "string") cell.props["data-label"] ??= heads[index];
+    });
+  }
+  return scrollingTable(label, heads.map((head) => h("th", { scope: "col" }, head)), rows);
 }
 
 export const row = (key, head, ...cells) => h("tr", { key }, h("th", { scope: "row" }, head), cells.map((cell) => h("td", cell)));

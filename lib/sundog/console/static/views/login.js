@@ -18,7 +18,7 @@ async function submit(event) {
 function form() {
   const focusIf = (wanted) => (input) => wanted && input.focus();
   return h("form.stack", { onsubmit: submit },
-    refused && errorBanner(refused),
+    refused && errorBanner({ title: t("The login failed"), ...refused }),
     session.logins.includes("password") && [
       labelled(t("User"), h("input", { name: "user", autocomplete: "username", autocapitalize: "none", required: true,
         value: session.user, created: focusIf(!session.user) })),
