@@ -145,8 +145,8 @@ def cut(stack, folder):
     take_screenshot(window, "incident")
     for view in ("groups/web", "hosts", "events", "operations"):
         take_screenshot(window, view.partition("/")[0], f"cluster/shop/{view}")
-    window.field("Theme").select_option("dark")
-    window.field("Language").select_option("ja")
+    window.prefer("dark")
+    window.prefer("ja")
     take_screenshot(window, "monitors", "cluster/shop/monitors?hours=1", 680)
     take_screenshot(window, "phone", "cluster/shop/overview", 1100, PHONE["width"])
 

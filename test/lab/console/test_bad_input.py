@@ -126,7 +126,7 @@ def test_group_administrator_is_offered_only_that_group(browser, console, annex)
     with open_window(browser, console, "alice", timezone_id="Asia/Tokyo") as window:
         window.go("cluster/annex/groups/constructor")
         expect(window.main).to_contain_text("2026-01-01 09:00:00")
-        window.field("Time zone").select_option("UTC")
+        window.prefer("UTC")
         expect(window.main).to_contain_text("2026-01-01 00:00:00")
         window.go("cluster/annex/groups")
         expect(window.main.get_by_role("rowheader")).to_have_text(["constructor"])
@@ -151,7 +151,7 @@ def show(window, annex):
     """Shows the overview of the annex with another status, and restores the healthy one afterwards."""
     window.go("cluster/annex/overview")
     yield annex.show
-    window.page.locator("select:has(option[value=ja])").select_option("en")
+    window.prefer("en")
     annex.show(STATUS)
     window.go("cluster/annex/overview")
     expect(window.main.locator(".pill")).to_have_text("healthy")
@@ -183,7 +183,7 @@ def test_the_problems_are_shown_with_their_remedies_as_text_and_in_japanese(wind
     expect(rows).to_have_count(1)
     window.go("")
     expect(window.main.locator(".problems li")).to_have_count(2)
-    window.field("Language").select_option("ja")
+    window.prefer("ja")
     expect(window.main).to_contain_text("n1 は構成を適用できません: the disk is full")
 
 

@@ -125,7 +125,9 @@ def test_restart_brings_a_group_back_on_the_same_node(window, ask, lab):
     host = wait_for_owner(lab, "db")
     epoch = ask("status")["status"]["groups"]["db"]["epoch"]
     window.go("cluster/shop/groups/db")
-    perform_action(window, "Restart")
+    window.choose("Restart")
+    assert_commands_parse(window.dialog)
+    window.confirm("Restart")
     assert wait_for_owner(lab, "db") == host and ask("status")["status"]["groups"]["db"]["epoch"] > epoch
 
 
@@ -250,5 +252,5 @@ def test_diagram_follows_a_failover_to_the_forecast_node(window, lab):
     window.row(re.compile("^web$")).get_by_role("link").click()
     expect(window.main.locator(".bars").first).to_contain_text(re.compile(f"starts on {heir}.*zpool.*zone.*ip"))
     assert window.findings() == []
-    window.field("Language").select_option("ja")
+    window.prefer("ja")
     expect(window.main).to_contain_text(f"{dead} が応答なし")

@@ -102,6 +102,19 @@ class Window:
     def button(self, name, within=None):
         return (within or self.main).get_by_role("button", name=name, exact=True)
 
+    def choose(self, name, within=None):
+        """Choose an action from a menu of further actions."""
+        (within or self.main).locator(".actions [aria-haspopup]").first.click()
+        self.page.get_by_role("menuitem", name=name, exact=True).click()
+
+    def prefer(self, value):
+        """Choose a language, theme or time zone in the user menu, such as "ja", "dark" or "UTC"."""
+        self.page.locator(".user-menu [aria-haspopup]").click()
+        option = self.page.locator(f".user-menu [data-value='{value}']")
+        option.click()
+        expect(option).to_be_checked()
+        self.page.keyboard.press("Escape")
+
     def row(self, head):
         return self.main.get_by_role("row").filter(has=self.page.get_by_role("rowheader", name=head))
 

@@ -140,8 +140,11 @@ export function groupButtons(cluster, name) {
 /** Returns a group's main action, and a menu with the others. */
 export const groupActions = (cluster, name) => actionMenu(name, groupButtons(cluster, name));
 
+/** Returns the actions for the selected groups, or a note if the user may not manage all of them. */
 export function manyGroupButtons(cluster, names) {
-  return names.every((name) => hasRight(cluster, "manage", name)) && [
+  const foreign = names.find((name) => !hasRight(cluster, "manage", name));
+  if (foreign) return h("span.muted", t("You have no rights to group {group}.", { group: foreign }));
+  return [
     cluster.status.mode !== "single" && button(t("Move these"), () => request(cluster, "move", names)),
     button(t("Bring these online"), () => request(cluster, "online", names)),
     button(t("Take these offline"), () => request(cluster, "offline", names)),

@@ -9,7 +9,8 @@ const SEVERITY_TONES = { critical: "bad", warning: "warn", unknown: "idle" };
 const GROUP_LABELS = { "group-owner-down": "down", "group-down": "down", "group-unhealthy": "unhealthy" };
 const groupLabels = new WeakMap();
 
-export const byTone = (a, b) => TONES.indexOf(a) - TONES.indexOf(b);
+export const toneRank = (tone) => TONES.indexOf(tone);
+export const byTone = (a, b) => toneRank(a) - toneRank(b);
 export const ownerOf = (group) => group.state === "offline" ? null : group.owner;
 export const problemTone = ({ severity, planned }) => planned && severity !== "critical" ? "held" : SEVERITY_TONES[severity] ?? "idle";
 

@@ -1,5 +1,5 @@
 // The page of one group.
-import { groupButtons, moveGroup } from "../actions/groups.js";
+import { groupActions, moveGroup } from "../actions/groups.js";
 import { freezeButton } from "../actions/maintenance.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
@@ -44,7 +44,7 @@ export function groupPage(cluster, name) {
   const fact = (label, value) => value?.length !== 0 && value != null && h("div", h("dt", label), h("dd", value));
   const show = (op, draw) => renderReply(query(cluster, op, { group: name }), draw);
   return [
-    card(name, groupButtons(cluster, name),
+    card(name, groupActions(cluster, name),
       h("dl.facts", fact(t("State"), state(groupState(cluster.status, name))), fact(t("Node"), ownerOf(group) ?? "–"),
         fact(t("Since"), `${group.earlier ? "< " : ""}${formatTime(group.since)}`), fact(t("Reason"), translate(group.why)),
         fact(t("Waits for"), translate(String(group.waits_for ?? ""))), fact(t("Placement"), translate(group.misplaced))),

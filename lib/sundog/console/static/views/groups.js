@@ -1,10 +1,12 @@
 // The table of groups.
-import { groupButtons, manyGroupButtons } from "../actions/groups.js";
+import { groupActions, manyGroupButtons } from "../actions/groups.js";
+import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { groupState, ownerOf } from "../base/health.js";
+import { groupState, ownerOf, toneRank } from "../base/health.js";
 import { translate, t } from "../base/language.js";
 import { filter, link } from "../base/route.js";
-import { card, filterBy, paged, row, search, filterBySearch, state, table, toneOf } from "../base/widgets.js";
+import { sortableTable } from "../base/sortable.js";
+import { card, filterBy, search, filterBySearch, state, toneOf } from "../base/widgets.js";
 import { groupPage } from "./group-page.js";
 import { replicaSummary } from "./replicas.js";
 
@@ -18,23 +20,50 @@ function resources(group) {
   }));
 }
 
+function columns(cluster, hasReplicas) {
+  return [
+    {
+      name: "name",
+      label: t("Group"),
+      cell: ({ name }) => h("a", { href: link(cluster, "groups", name) }, name),
+      sort: ({ name }) => name,
+    },
+    {
+      name: "state",
+      label: t("State"),
+      cell: ({ stateLabel }) => state(stateLabel),
+      sort: ({ stateLabel }) => `${toneRank(toneOf(stateLabel))} ${stateLabel}`,
+    },
+    { name: "node", label: t("Node"), cell: ({ group }) => ownerOf(group) ?? "–", sort: ({ group }) => ownerOf(group) },
+    { name: "resources", label: t("Resources"), cell: ({ group }) => resources(group) },
+    hasReplicas && { name: "replica", label: t("Replication"), cell: ({ name }) => replicaSummary(cluster, name) },
+    { name: "reason", label: t("Reason"), cell: ({ group }) => translate(group.why) },
+    { name: "actions", label: t("Actions"), cell: ({ name }) => groupActions(cluster, name) },
+  ];
+}
+
 function list(cluster) {
   const { status } = cluster;
-  const all = Object.entries(status.groups).map(([name, group]) => ({ name, group, stateLabel: groupState(status, name) }));
+  const all = Object.entries(status.groups)
+    .map(([name, group]) => ({ name, group, stateLabel: groupState(status, name) }));
+  const isFailed = ({ stateLabel }) => toneOf(stateLabel) === "bad";
   const found = filterBySearch(all, ({ name, stateLabel }) => `${name} ${translate(stateLabel)}`)
     .filter(({ group }) => !filter("host") || ownerOf(group) === filter("host"))
-    .sort((a, b) => (toneOf(b.stateLabel) === "bad") - (toneOf(a.stateLabel) === "bad"));
-  const narrowed = found.length > 1 && (filter("q") || filter("host"));
-  const hasReplicas = all.some(({ group }) => group.replica);
-  const ifReplicated = (cell) => hasReplicas ? [cell] : [];
-  return card(t("Groups"),
-    [search(t("Find a group")), filterBy("host", t("Node"), [["", t("All nodes")], ...Object.keys(status.nodes)]),
-      narrowed && manyGroupButtons(cluster, found.map(({ name }) => name))],
-    paged(found, PAGE, (page) => table(t("Groups"),
-      [t("Group"), t("State"), t("Node"), t("Resources"), ...ifReplicated(t("Replication")), t("Reason"), t("Actions")],
-      page.map(({ name, group, stateLabel }) => row(name, h("a", { href: link(cluster, "groups", name) }, name), state(stateLabel),
-        ownerOf(group) ?? "–", resources(group), ...ifReplicated(replicaSummary(cluster, name)), translate(group.why),
-        h("div.tools", groupButtons(cluster, name).slice(0, 2)))))));
+    .sort((a, b) => isFailed(b) - isFailed(a));
+  const canManage = all.some(({ name }) => hasRight(cluster, "manage", name));
+  const tools = [
+    search(t("Find a group")),
+    filterBy("host", t("Node"), [["", t("All nodes")], ...Object.keys(status.nodes)]),
+  ];
+  return card(t("Groups"), tools, sortableTable({
+    id: "groups",
+    label: t("Groups"),
+    columns: columns(cluster, all.some(({ group }) => group.replica)),
+    items: found,
+    keyOf: ({ name }) => name,
+    actions: canManage && ((chosen) => manyGroupButtons(cluster, chosen.map(({ name }) => name))),
+    pageSize: PAGE,
+  }));
 }
 
 export const groups = (cluster, name) => name ? groupPage(cluster, name) : list(cluster);
