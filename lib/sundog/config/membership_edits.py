@@ -43,7 +43,8 @@ def with_node_retired(text: str, name: str) -> str:
     """Return the text in which the node `name` has no vote, and runs no group that another node can run."""
     values = _values(text)
     _require_node(values, name)
-    return with_values(text, [(("nodes", name, "votes"), "0"), *_removals_from_groups(values, name)])
+    # `nodes_removed_by_step` recognises this step by its words, also on a node of an earlier release.
+    return with_values(text, [(("nodes", name, "votes"), "0"), *_removals_from_groups(values, name)], keep_flow=True)
 
 
 def without_node(text: str, name: str) -> str:
@@ -58,7 +59,7 @@ def without_node(text: str, name: str) -> str:
             paths.append(("links", link, "devices", name))
     paths += [(*_HOLDERS, device, "devices", name) for device in _section(values, *_HOLDERS)]
     removals: list[Change] = [(path, None) for path in paths if path[-1] in _section(values, *path[:-1])]
-    return with_values(text, [*removals, *_removals_from_groups(values, name)])
+    return with_values(text, [*removals, *_removals_from_groups(values, name)], keep_flow=True)
 
 
 def nodes_removed_by_step(before: str, step: str, after: str) -> list[str]:

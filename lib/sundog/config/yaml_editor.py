@@ -3,6 +3,10 @@
 A path is a sequence of keys and list indexes from the top. A value is a string, or a list or mapping of values. An edit
 finds its entry by the positions that PyYAML records, and replaces only that range of the text. The result is parsed
 again, and refused unless it means exactly what was asked for.
+
+New mappings are written in block style. A collection that is written in flow style stays so while it is flat and its
+line is short. An edit that would change this unfolds the collections on its path, and keeps their other entries as
+they were written.
 """
 
 import json
@@ -22,6 +26,7 @@ Step = Union[str, int]
 Change = tuple[Sequence[Step], Any]
 _BARE = re.compile(r"(?!(?:yes|no|on|off|true|false|null)$)(?:-?\d|[a-z/])(?:[\w./@+=% -]*[\w./%])?", re.I | re.A)
 _LONGEST_FLOW = 80
+_LONGEST_LINE = 120
 
 
 class CannotEdit(ConfigProblem):
@@ -41,7 +46,7 @@ class _Verbatim:
     """A value that is YAML text already. The comment is written only if the entry gets its own line."""
 
     text: str
-    comment: str
+    comment: str = ""
 
 
 @lru_cache(maxsize=1)  # An edit reads the same text several times, and parsing a large one takes seconds.
@@ -62,30 +67,42 @@ def with_value(text: str, path: Sequence[Step], value: Any) -> str:
     return with_values(text, [(path, value)])
 
 
-def with_values(text: str, changes: Sequence[Change]) -> str:
+def with_values(text: str, changes: Sequence[Change], keep_flow: bool = False) -> str:
     """Make several changes at once, without parsing the text again for each. Raises CannotEdit.
 
-    No path may lead through the entry of another change, and at most one may end in a given list.
+    No path may lead through the entry of another change, and at most one may end in a given list. With `keep_flow`,
+    no collection is unfolded.
     """
     root = parse_root(text)
     wanted = value_of(root)
     splices = []
-    changed_parents = set()
+    changed = set()
     postponed = []
     for path, value in changes:
         parent, _ = _deepest(root, path)
-        # The ranges of neighbouring entries can overlap, so each collection takes one change in a pass.
-        if id(parent) in changed_parents:
+        flow_depth = None if keep_flow else _outermost_flow(root, path)
+        # The ranges of neighbouring entries can overlap, so each collection takes one change in a pass. So does a whole
+        # value in flow style, because a change may unfold it.
+        collection = parent if flow_depth is None else _node_at(root, path[:flow_depth])
+        if id(collection) in changed:
             postponed.append((path, value))
             continue
         splice = _plan_change(text, root, wanted, path, value)
-        if splice is not None:
-            splices.append(splice)
-            changed_parents.add(id(parent))
+        if splice is None:
+            continue
+        if flow_depth is not None and _needs_unfolding(text, collection, splice, path, value):
+            splice = _unfolded(text, root, path, flow_depth, value)
+        splices.append(splice)
+        changed.add(id(collection))
     if not splices:
         return text
     edited = _verified(_spliced(text, splices), wanted, changes[0][0])
-    return with_values(edited, postponed) if postponed else edited
+    return with_values(edited, postponed, keep_flow) if postponed else edited
+
+
+def block_text(values: dict[str, Any]) -> str:
+    """Return a whole file in block style."""
+    return _block(values, 0).lstrip("\n") + "\n"
 
 
 def with_new_entry(text: str, path: Sequence[str], flow_text: str, comment: str = "") -> str:
@@ -102,18 +119,33 @@ def with_new_entry(text: str, path: Sequence[str], flow_text: str, comment: str 
 
 
 def with_key_renamed(text: str, path: Sequence[Step], name: str) -> str:
-    """Return the text with the key at `path` renamed. References to the old name stay, and validation reports them."""
+    """Return the text with the key at `path` renamed. config/references.py also updates the references to it."""
+    return with_renames(text, [(path, name)], [])
+
+
+def with_renames(text: str, keys: Sequence[Change], values: Sequence[Change]) -> str:
+    """Return the text with new names for the `keys`, and new texts for the scalar `values`. Raises CannotEdit.
+
+    All paths use the old names.
+    """
     root = parse_root(text)
-    parent, depth = _deepest(root, path)
-    entry = _entry(parent, path[-1])
-    if entry is None or depth + 1 < len(path) or not isinstance(parent, MappingNode):
-        raise _refusal(path)
-    if name != path[-1] and _entry(parent, name):
-        raise CannotEdit(f"the name {name} is taken", "choose another")
     wanted = value_of(root)
-    container = _at(wanted, path[:-1])
-    container[name] = container.pop(path[-1])
-    return _verified(text[: entry[0].start_mark.index] + _flow(name) + text[entry[0].end_mark.index :], wanted, path)
+    replaced = []
+    for path, value in values:
+        _at(wanted, path[:-1])[path[-1]] = value
+        replaced.append((_node_at(root, path), value))
+    for path, name in sorted(keys, key=lambda change: -len(change[0])):
+        parent, depth = _deepest(root, path)
+        entry = _entry(parent, path[-1])
+        if entry is None or depth + 1 < len(path) or not isinstance(parent, MappingNode):
+            raise _refusal(path)
+        if name != path[-1] and _entry(parent, name):
+            raise CannotEdit(f"the name {name} is taken", "choose another")
+        container = _at(wanted, path[:-1])
+        container[name] = container.pop(path[-1])
+        replaced.append((entry[0], name))
+    splices = [_Splice(node.start_mark.index, _end(text, node), _flow(name)) for node, name in replaced]
+    return _verified(_spliced(text, splices), wanted, keys[0][0])
 
 
 def line_of(root: Node, path: Sequence[Step]) -> int:
@@ -169,6 +201,60 @@ def _plan_change(text: str, root: Node, wanted: Any, path: Sequence[Step], value
     else:
         container[step] = value
     return _appended(text, parent, step, value) if entry is None else _replaced(text, parent, entry, value)
+
+
+def _node_at(root: Node, path: Sequence[Step]) -> Node:
+    node = root
+    for step in path:
+        entry = _entry(node, step)
+        if entry is None:
+            raise _refusal(path)
+        node = entry[1]
+    return node
+
+
+def _outermost_flow(root: Node, path: Sequence[Step]) -> Optional[int]:
+    """Return the number of steps to the outermost collection in flow style that holds the entry, or None.
+
+    A file that is in flow style as a whole, such as JSON, stays so.
+    """
+    _, depth = _deepest(root, path)
+    for steps in range(depth + 1):
+        if getattr(_node_at(root, path[:steps]), "flow_style", False):
+            return steps or None
+    return None
+
+
+def _needs_unfolding(text: str, collection: Node, splice: _Splice, path: Sequence[Step], value: Any) -> bool:
+    """Return True if the splice would put a mapping into this flow collection, or make its line too long."""
+    written = text[collection.start_mark.index : collection.end_mark.index]
+    # Comments inside the braces have no place of their own in another layout.
+    if value is None or ("\n" in written and "#" in written):
+        return False
+    _, depth = _deepest(parse_root(text), path)
+    growth = len(splice.replacement) - (splice.end - splice.begin)
+    length = _line_end(text, splice.end) - text.rfind("\n", 0, splice.begin) - 1 + growth
+    return _has_mapping(_nested(path[depth + 1 :], value)) or (growth > 0 and length > _LONGEST_LINE)
+
+
+def _unfolded(text: str, root: Node, path: Sequence[Step], flow_depth: int, value: Any) -> _Splice:
+    """Return the splice that makes the change, and writes the collections on its path in block style."""
+    _, depth = _deepest(root, path)
+
+    def unfold(node: Node, steps: int) -> Any:
+        entries = _entries(node)
+        children: list[Any] = [_Verbatim(text[child.start_mark.index : child.end_mark.index]) for _, child in entries]
+        entry = _entry(node, path[steps])
+        changed = unfold(entry[1], steps + 1) if entry and steps < depth else _nested(path[steps + 1 :], value)
+        if isinstance(node, MappingNode):
+            return {**{key.value: child for (key, _), child in zip(entries, children)}, path[steps]: changed}
+        index = entries.index(entry) if entry else len(entries)
+        return [*children[:index], changed, *children[index + 1 :]]
+
+    parent, _ = _deepest(root, path[:flow_depth])
+    outermost = _entry(parent, path[flow_depth - 1])
+    assert outermost is not None
+    return _replaced(text, parent, outermost, unfold(outermost[1], flow_depth))
 
 
 def _nested(missing: Sequence[Step], value: Any) -> Any:
@@ -229,7 +315,7 @@ def _appended(text: str, parent: CollectionNode, step: Step, value: Any) -> _Spl
         return _Splice(end, end, f", {key}{_flow(value)}")
     first = _entries(parent)[0][0].start_mark
     if isinstance(step, int):
-        lines = f"\n{text[first.index - first.column : first.index]}{_flow(value)}"
+        lines = _block([value], parent.start_mark.column if text[parent.start_mark.index] == "-" else first.column - 2)
     else:
         lines = _block({step: value}, first.column)
     at = _line_end(text, end)
@@ -240,14 +326,18 @@ def _replaced(text: str, parent: CollectionNode, entry: tuple[Node, Node], value
     head, old = entry
     begin = old.start_mark.index
     end = _end(text, old)
-    if head is old:
+    line_end = _line_end(text, end)
+    is_flow = parent.flow_style or _is_small(value)
+    if head is old and is_flow:
         return _Splice(begin, end, _flow(value))
+    if head is old:
+        first, newline, rest = _block(value, old.start_mark.column).lstrip().partition("\n")
+        return _Splice(begin, line_end, first + text[end:line_end] + newline + rest)
     colon = text.find(":", head.end_mark.index) + 1
     same_line = old.start_mark.line == head.start_mark.line
     # Comments between a key and its old value stay behind the key.
     between = "" if same_line else re.sub(r"\r?\n[ -]*\Z", "", text[colon:begin])
-    line_end = _line_end(text, end)
-    if not parent.flow_style and not _is_small(value):
+    if not is_flow:
         return _Splice(colon, line_end, between + text[end:line_end] + _block(value, head.start_mark.column + 2))
     gap = text[colon:begin] if same_line and begin > colon else " "
     return _Splice(colon, end, gap + _flow(value) + between)
@@ -269,11 +359,20 @@ def _removed(text: str, parent: CollectionNode, entry: tuple[Node, Node]) -> _Sp
     return _Splice(begin if "#" in text[before:begin] else before, end, "")
 
 
+def _has_mapping(value: Any) -> bool:
+    """Return True if the value is a mapping with entries, or a list that holds one."""
+    if isinstance(value, _Verbatim):
+        return value.text.startswith("{")
+    if isinstance(value, list):
+        return any(map(_has_mapping, value))
+    return isinstance(value, dict) and bool(value)
+
+
 def _is_small(value: Any) -> bool:
-    """Return True if the value reads well on one line."""
-    return not isinstance(value, dict) or (
-        len(_flow(value)) <= _LONGEST_FLOW and not any(isinstance(child, (dict, _Verbatim)) for child in value.values())
-    )
+    """Return True if the value is written on the line of its key: a scalar, or a short list of scalars."""
+    if not isinstance(value, (dict, list)):
+        return True
+    return not _has_mapping(value) and len(_flow(value)) <= _LONGEST_FLOW
 
 
 def _flow(value: Any) -> str:
@@ -286,10 +385,15 @@ def _flow(value: Any) -> str:
     return str(value) if _BARE.fullmatch(value) else json.dumps(value, ensure_ascii=not value.isprintable())
 
 
-def _block(mapping: Any, column: int) -> str:
+def _block(collection: Any, column: int) -> str:
+    """Return a mapping or list in block style. Each line is preceded by a newline."""
+    indent = "\n" + " " * column
+    if isinstance(collection, list):
+        items = (_flow(item) if _is_small(item) else _block(item, column + 2).lstrip() for item in collection)
+        return "".join(f"{indent}- {item}" for item in items)
     pieces = []
-    for key, child in mapping.items():
-        pieces.append(f"\n{' ' * column}{_flow(key)}:")
+    for key, child in collection.items():
+        pieces.append(f"{indent}{_flow(key)}:")
         pieces.append(f" {_flow(child)}" if _is_small(child) else _block(child, column + 2))
         if isinstance(child, _Verbatim) and child.comment:
             pieces.append(f"    # {child.comment}")

@@ -8,10 +8,10 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from sundog.config import json_schema, schema, yaml_editor
+from sundog.config import json_schema, references, schema, yaml_editor
 from sundog.config.install import FILE
 from sundog.config.yaml_parser import MAX_DEPTH
-from sundog.console.builder import archive, drafts, membership_edits
+from sundog.console.builder import archive, drafts, membership_edits, merging
 from sundog.console.request_context import read_json_body
 from sundog.control.operation_table import TEXT, TEXT_MAPPING, BadRequest, RequestField, parse_field
 from sundog.errors import SundogError
@@ -71,7 +71,7 @@ def _edit_draft(fields: RequestBody) -> Answer:
     if not isinstance(path, list) or len(path) > MAX_DEPTH or any(type(step) not in (str, int) for step in path):
         raise BadRequest("path is not a list of keys and indexes")
     if "name" in fields:
-        source = yaml_editor.with_key_renamed(source, path, parse_field("name", TEXT, fields))
+        source = references.with_object_renamed(source, path, parse_field("name", TEXT, fields))
         path = [*path[:-1], fields["name"]]
     else:
         source = yaml_editor.with_value(source, path, value)
@@ -86,10 +86,11 @@ def _change_member(fields: RequestBody) -> Answer:
 
 
 def _merge_drafts(fields: RequestBody) -> Answer:
-    draft, conflicts = drafts.merge_drafts(
-        _parse_draft(fields, "base"), _parse_draft(fields), _parse_draft(fields, "theirs")
-    )
-    return {"draft": draft, "conflicts": conflicts}
+    choices = fields.get("choices", [])
+    if not isinstance(choices, list) or not all(map(merging.is_choice, choices)):
+        raise BadRequest("choices is not a list of conflicts, each with 'keep': 'mine' or 'theirs'")
+    merged = merging.merge(_parse_draft(fields, "base"), _parse_draft(fields), _parse_draft(fields, "theirs"), choices)
+    return {"draft": merged.draft, "conflicts": len(merged.undecided), "undecided": merged.undecided}
 
 
 def _import_files(fields: RequestBody) -> Answer:
