@@ -168,20 +168,27 @@ def switch_over(site, owner):
     return other
 
 
+def count_unhealthy_reports(site, node):
+    return site.sh(node, "grep -c RESOURCE-ILL /var/sundog/journal || true")
+
+
 def hang(site, owner, kind, moves):
     """Hang the server, wait for its recovery, and return the node that runs it afterwards."""
     (home,) = set(NODES[:2]) - {owner} if moves else {owner}
     pid = site.sh(owner, f"head -1 {DATA}/postmaster.pid").strip()
+    reports = count_unhealthy_reports(site, owner)
     site.sh(owner, HANGS[kind].format(pid=pid))
     began_at = time.monotonic()
+    site.until("the hang is noticed", lambda: count_unhealthy_reports(site, owner) != reports, 300)
+    noticed_s = time.monotonic() - began_at
     site.until(
         "the hung server has ended", lambda: not os.path.exists(f"/proc/{site.lab.pid(owner)}/root/proc/{pid}"), 300
     )
     ended_s = time.monotonic() - began_at
     wait_good(site, home)
     print(
-        f"{kind} hung: ended after {ended_s:.0f} s, {'moved' if moves else 'restarted'}, a good answer on {home} "
-        f"after {time.monotonic() - began_at:.0f} s",
+        f"{kind} hung: noticed after {noticed_s:.1f} s, ended after {ended_s:.0f} s, "
+        f"{'moved' if moves else 'restarted'}, a good answer on {home} after {time.monotonic() - began_at:.0f} s",
         flush=True,
     )
     assert home != owner or site.sh(owner, f"head -1 {DATA}/postmaster.pid").strip() != pid, site.told(owner)

@@ -42,6 +42,8 @@ from sundog.net.key_files import read_password
 #: After three timeouts, one more check runs with the timeout multiplied by this factor. If that check also gets no
 #: answer, the result is bad.
 PATIENT = 6
+#: The code of an unknown result for which the server has sent no byte.
+SILENT = "silent"
 
 
 def ask(
@@ -88,7 +90,7 @@ def ask(
             return State(Condition.FAILED, error.what, warning=call.warning)
         if error.tells:
             call.warn(str(error))
-        return State(Condition.UNKNOWN, error.what, warning=call.warning)
+        return State(Condition.UNKNOWN, error.what, warning=call.warning, code=SILENT if error.silent else "")
     except SundogError as error:  # a password file is missing or readable by others
         call.warn(str(error))
         return State(Condition.UNKNOWN, error.what, warning=call.warning)

@@ -2,6 +2,7 @@
 
 A check result is good, bad or unknown. A bad result counts when a confirming check is also bad. Unknown results count
 as a failure only after three in a row, and only if the type's secondary check is then bad: high load is not a failure.
+An inspection (monitord/hang_inspection.py) may show sooner that the resource hangs, and then counts as that check.
 A result obtained while monitord itself was starved of CPU never counts against a resource.
 """
 
@@ -19,6 +20,8 @@ UNCHECKED = ""
 PROBE = "probe"
 CONFIRM = "confirm"
 SECONDARY = "second"
+#: A search for clear evidence of a hang, which runs beside the other checks.
+INSPECT = "inspect"
 WAIT = ""
 
 UNKNOWN_LIMIT = 3
@@ -35,7 +38,7 @@ class ProbeResult(NamedTuple):
     """The result of one check.
 
     `starved` is true if monitord or its host stalled during the check. `settles_s` is the time after its start during
-    which the resource may still be coming up.
+    which the resource may still be coming up. `may_hang` marks an unknown result that calls for an inspection.
     """
 
     state: str
@@ -44,6 +47,7 @@ class ProbeResult(NamedTuple):
     warning: str = ""
     starved: bool = False
     settles_s: float = 0.0
+    may_hang: bool = False
 
 
 class HealthState(NamedTuple):

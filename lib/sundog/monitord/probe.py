@@ -12,16 +12,20 @@ from sundog import fmris
 from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
 from sundog.method_args import build_params, parse_args
-from sundog.monitor import ask
+from sundog.monitor import SILENT, ask
 from sundog.monitor.parts.connection_pool import ConnectionPool
+from sundog.monitord import hang_inspection
 from sundog.monitord.command_cache import CommandCache
-from sundog.monitord.health_state import BAD, GOOD, SECONDARY, UNKNOWN, ProbeResult
+from sundog.monitord.health_state import BAD, GOOD, INSPECT, PROBE, SECONDARY, UNKNOWN, ProbeResult
 from sundog.monitord.scheduler import CheckOrder
 from sundog.resource import module
+from sundog.solaris import process_activity
 from sundog.solaris.host import Host
+from sundog.solaris.process_contracts import STOPPED
 from sundog.system.run import CommandResult, Run, run
 
 STATE_BY_CONDITION = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNKNOWN}
+_SHARED_S = 0.2
 
 
 class ProbeOutcome(NamedTuple):
@@ -90,6 +94,8 @@ class CheckHost(Host):
 
 def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[ConnectionPool] = None) -> ProbeOutcome:
     """Run a check and return its outcome. An error in the check itself makes the result unknown."""
+    if order.kind == INSPECT:
+        return ProbeOutcome(_inspect(answers, order), order.at, None)
     if order.spec.is_monitor:
         return ProbeOutcome(_run_monitor(order, reserve), order.at, None)
     host = CheckHost(answers, order)
@@ -110,6 +116,7 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
             state.cure,
             state.warning,
             settles_s=settles_s,
+            may_hang=state.code == STOPPED,
         )
         if result.state == BAD and host.timed_out and order.kind != SECONDARY:
             result = result._replace(state=UNKNOWN)
@@ -148,7 +155,30 @@ def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeR
         return ProbeResult(UNKNOWN, str(error))
     except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
         return ProbeResult(UNKNOWN, f"the monitor type {spec.type} is defective: {error!r}")
-    return ProbeResult(STATE_BY_CONDITION[result.condition], result.detail, result.cure, result.warning)
+    state = STATE_BY_CONDITION[result.condition]
+    return ProbeResult(state, result.detail, result.cure, result.warning, may_hang=result.code == SILENT)
+
+
+def _inspect(answers: CommandCache, order: CheckOrder) -> ProbeResult:
+    """Look for clear evidence that the resource, or the monitor's server, hangs."""
+    spec = order.spec
+
+    def check(within_s: float = spec.within_s) -> ProbeResult:
+        # Inspections that run at the same time share the results of their commands.
+        again = order._replace(kind=PROBE, spec=spec._replace(within_s=within_s), after=time.monotonic() - _SHARED_S)
+        return run_check(answers, again).result
+
+    def read_processes() -> hang_inspection.Processes:
+        pids = process_activity.list_pids(run, spec.resource_instance, spec.resource_zone)
+        return process_activity.read_activity(run, pids)
+
+    if not spec.is_monitor:
+        return hang_inspection.inspect_resource(check, spec.every_s)
+    server = hang_inspection.MonitoredServer(check, read_processes, lambda: process_activity.is_host_idle(run))
+    try:
+        return hang_inspection.inspect_server(server, spec.within_s)
+    except (SundogError, OSError):
+        return hang_inspection.INCONCLUSIVE
 
 
 def read_identity(kind: Any, host: Host, params: Any) -> Optional[dict[str, str]]:

@@ -20,10 +20,12 @@ from sundog.monitord.health_state import (
     BAD,
     CONFIRM,
     GOOD,
+    INSPECT,
     PROBE,
     SECONDARY,
     UNCHECKED,
     UNKNOWN,
+    UNKNOWN_LIMIT,
     HealthState,
     ProbeResult,
     SlowestCheck,
@@ -76,6 +78,9 @@ class CheckSpec(NamedTuple):
     separator: str = fmris.COMMA  # in the name of the resource's instance
     question: str = ""  # the monitor's key (monitord/check_fingerprints.py); an earlier coordinator sends none
     variables: Mapping[str, str] = {}  # for an operator's command
+    #: Where the processes of a monitor's resource are: in this zone, or else in this SMF instance.
+    resource_zone: str = ""
+    resource_instance: str = ""
 
     @property
     def subject(self) -> tuple[str, Mapping[str, str], str]:
@@ -183,6 +188,7 @@ class CheckScheduler:
         self.samples: list[tuple[str, result_history.Sample]] = []  # results of monitors, by GROUP.MONITOR
         self._running: dict[tuple[str, str, bool], tuple[ScheduledCheck, CheckOrder]] = {}
         self._late: set[tuple[str, str, bool]] = set()  # the running checks that have timed out
+        self._inspected: dict[tuple[str, str], ScheduledCheck] = {}  # the items whose inspection is running
         self._timers: list[tuple[float, int, ScheduledCheck]] = []
         self._count = 0
         self._startup_times: dict[tuple[str, str], float] = {}  # by resource: an upper bound of its last startup time
@@ -336,6 +342,15 @@ class CheckScheduler:
         self._running[key] = item, order
         self.orders.append(order)
 
+    def _begin_inspection(self, item: ScheduledCheck, now: float) -> None:
+        """Begin to look for evidence of a hang, unless the server may still be starting."""
+        key = (item.group, item.resource)
+        has_processes = item.spec.resource_zone or item.spec.resource_instance
+        if key in self._inspected or item.spec.is_monitor and not (item.has_been_good and has_processes):
+            return
+        self._inspected[key] = item
+        self.orders.append(CheckOrder(item.group, item.resource, item.spec, INSPECT, now, now, False, verified=True))
+
     def _schedule(self, item: ScheduledCheck, at: float) -> None:
         self._count += 1
         item.wake_at = at
@@ -359,6 +374,9 @@ class CheckScheduler:
 
         `newest` is the start time of the newest command whose output the check used.
         """
+        if order.kind == INSPECT:
+            self._record_inspection(now, order, probe_result)
+            return
         key = (order.group, order.resource, order.kind == SECONDARY)
         item, _ = self._running.pop(key)
         late = key in self._late
@@ -382,6 +400,17 @@ class CheckScheduler:
         ):
             item.slowest = update_slowest(item.slowest, now, now - order.at)
         self._evaluate(item, order, now, probe_result, newest)
+
+    def _record_inspection(self, now: float, order: CheckOrder, probe_result: ProbeResult) -> None:
+        """Count clear evidence of a hang as a failed secondary check, and ignore any other outcome."""
+        item = self._inspected.pop((order.group, order.resource))
+        is_outdated = not self._is_current(item) or item.good_at > order.at or item.health.state == BAD
+        if probe_result.state != BAD or probe_result.starved or is_outdated:
+            return
+        order = order._replace(kind=SECONDARY)
+        if item.spec.is_monitor:
+            self._record_sample(item, order, now, probe_result)
+        self._evaluate(item, order, now, probe_result, now)
 
     def _record_sample(self, item: ScheduledCheck, order: CheckOrder, now: float, probe_result: ProbeResult) -> None:
         took_s = now - order.at
@@ -469,6 +498,9 @@ class CheckScheduler:
             and (item.health.state == BAD or order.kind == SECONDARY)
         ):
             item.conclusive_at = order.at
+        is_undecided = item.health.state == UNKNOWN and item.health.unknown_count < UNKNOWN_LIMIT
+        if is_undecided and probe_result.may_hang and not probe_result.starved:
+            self._begin_inspection(item, now)
         if order.after < item.urgent_at:
             self._begin_check(item, PROBE, now, item.urgent_at)
         for one in self.groups[item.group].items.values():
@@ -570,4 +602,6 @@ def parse_spec(definition: Mapping[str, Any]) -> CheckSpec:
         separator,
         str(definition.get("question", "")),
         dict(definition.get("variables", {})),
+        str(definition.get("resource_zone", "")),
+        str(definition.get("resource_instance", "")),
     )

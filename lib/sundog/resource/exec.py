@@ -23,6 +23,7 @@ from sundog.resource.parts import exec_environment
 from sundog.scripts.shell_line import shell_line
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import (
+    STOPPED,
     describe_stopped,
     kill_all,
     list_members,
@@ -57,7 +58,7 @@ BACKGROUND_STARTUP_S = 0.1  # a background command that cannot work at all usual
 GRACE_S = 2.0  # from the end of the stop command to SIGTERM
 KILL_BEFORE_S = 2.0  # SIGKILL is sent this long before the stop times out
 #: `State.code` of a resource whose processes are stopped by a signal or a debugger.
-HALTED = "halted"
+HALTED = STOPPED
 MAX_PROBE_OUTPUT = 200  # characters kept of the probe command's first line
 
 

@@ -133,7 +133,7 @@ def probe(host: Host, params: Params) -> State:
         return State(conditions.get(instance.state, Condition.UNKNOWN), f"{params.fmri} is {instance.state}")
     pids = process_contracts.stopped_pids(host.run, params.fmri)
     if pids:
-        return State(Condition.UNKNOWN, process_contracts.describe_stopped(pids))
+        return State(Condition.UNKNOWN, process_contracts.describe_stopped(pids), code=process_contracts.STOPPED)
     degraded = f"{params.fmri} is degraded: svcs -x {params.fmri}" if instance.state == smf.DEGRADED else ""
     return State(Condition.ONLINE, instance.state, warning=degraded)
 

@@ -16,6 +16,8 @@ from sundog.system.run import CommandFailed, Run
 
 CTSTAT = "/usr/bin/ctstat"
 PS = "/usr/bin/ps"
+#: The code of a resource's State while a signal or a debugger has stopped its processes.
+STOPPED = "halted"
 QUERY_TIMEOUT_S = 20.0
 KILL_TIMEOUT_S = 5.0
 _POLL_INTERVAL_S = 0.05

@@ -1,4 +1,4 @@
-"""kstat(8) with -p: reports memory and process statistics from the machine's /proc.
+"""kstat(8) with -p: reports memory, process and disk statistics from the machine's /proc.
 
 zfs-fuse has no ARC in the kernel, and the lab's zones have no caps.
 """
@@ -19,9 +19,21 @@ def meminfo() -> dict[str, int]:
         return {fields[0].rstrip(":"): int(fields[1]) for fields in map(str.split, file)}
 
 
+def read_io_queues() -> dict[str, int]:
+    """Return the outstanding requests of each of the machine's disks. Linux does not count waiting ones apart."""
+    with open("/proc/diskstats") as file:
+        disks = [fields for fields in map(str.split, file) if int(fields[3]) > 0]
+    statistics = {}
+    for number, fields in enumerate(disks):
+        statistics[f"blkdev:{number}:blkdev{number}:rcnt"] = int(fields[11])
+        statistics[f"blkdev:{number}:blkdev{number}:wcnt"] = 0
+    return statistics
+
+
 def read_statistics() -> dict[str, int]:
     pages = {name: size * 1024 // mmap.PAGESIZE for name, size in meminfo().items()}
     return {
+        **read_io_queues(),
         "unix:0:system_misc:nproc": sum(name.isdigit() for name in os.listdir("/proc")),
         "unix:0:system_pages:freemem": pages["MemAvailable"],
         "unix:0:system_pages:lotsfree": pages["MemTotal"] // 64,

@@ -71,6 +71,8 @@ class MonitorCheckSpec(CheckSpec):
 
     tries: Annotated[int, "The number of failed checks that confirm a failure."]
     start_wait_s: Annotated[float, "The time that the service has to come up, in seconds."]
+    resource_zone: NotRequired[Annotated[str, "The zone that has the processes of the monitor's resource."]]
+    resource_instance: NotRequired[Annotated[str, "Without a zone: the SMF instance that has those processes."]]
     zone: NotRequired[Annotated[str, "The zone in which the check runs."]]
     question: NotRequired[Annotated[str, "A key for these settings, which `found` sends back."]]
 

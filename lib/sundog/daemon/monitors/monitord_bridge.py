@@ -302,6 +302,9 @@ class HealthTracker:
         for one in monitors if self.verified is not None else ():
             if one.name in specs:
                 specs[one.name]["question"] = monitor_key(group, one)
+        for one in monitors if group in self._online else ():
+            if one.name in specs:
+                specs[one.name].update(specs_and_status_rows.locate_processes(self._online[group].group, one))
         for one in monitors:
             if MONITORS.hook(one.type, "RUNS_COMMANDS"):
                 specs[one.name]["variables"] = self._execution.variables.for_monitor(group, one)

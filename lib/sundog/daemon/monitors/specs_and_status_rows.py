@@ -2,12 +2,14 @@
 
 from typing import Callable, Optional, Sequence
 
-from sundog.config.model import Monitor
+from sundog import fmris
+from sundog.config.model import Group, Monitor
 from sundog.core.ledger import maintenance
 from sundog.core.messages.check_result import BAD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
 from sundog.method_args import encode_value, format_param
 from sundog.monitor.parts.any_all_results import combine_results
+from sundog.resource import by_hook
 
 #: States that only the status shows, besides those of a CheckResult.
 OFF = "off"
@@ -40,6 +42,18 @@ def monitor_spec(monitor: Monitor) -> Plain:
         "start_wait_s": monitor.start_wait_s,
         **({"zone": monitor.zone} if monitor.zone else {}),
     }
+
+
+def locate_processes(group: Group, monitor: Monitor) -> Plain:
+    """Return the fields of a monitor's definition that say where the processes of its resource are."""
+    resource = next((one for one in group.resources if one.name == monitor.resource), None)
+    if resource is None:
+        return {}
+    zone = getattr(resource.params, "zone", None)
+    if zone:
+        return {"resource_zone": str(zone)}
+    own_instance = fmris.resource_fmri(resource.type, group.name, resource.name, resource.separator)
+    return {"resource_instance": str(by_hook(resource.type, "stands_for", resource.params) or own_instance)}
 
 
 def monitor_specs(monitors: Sequence[Monitor]) -> Plain:

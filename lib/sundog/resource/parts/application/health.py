@@ -11,6 +11,7 @@ from sundog.kinds import Condition, State
 from sundog.resource.parts.application import discovery
 from sundog.resource.parts.application.processes import ProcessTracker
 from sundog.resource.parts.application.server import Application, ReplyKind
+from sundog.solaris.process_contracts import STOPPED
 
 RETRY_PAUSE_S = 1.0
 SHORTEST_QUERY_S = 0.5
@@ -33,7 +34,8 @@ def check_server(server: Application, timeout_s: float, is_second_look: bool) ->
     if not stopped and all(process.is_stopped for process in workers):
         stopped = workers
     if stopped:
-        return State(hang, f"process {stopped[0].pid} of {server.title} is stopped, by a signal or a debugger")
+        detail = f"process {stopped[0].pid} of {server.title} is stopped, by a signal or a debugger"
+        return State(hang, detail, code=STOPPED)
     reply = server.ask(setup, max(deadline - time.monotonic(), SHORTEST_QUERY_S))
     while is_second_look and reply.kind in _NO_REPLY and time.monotonic() + 2 * RETRY_PAUSE_S < deadline:
         time.sleep(RETRY_PAUSE_S)

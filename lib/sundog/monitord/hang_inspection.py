@@ -1,0 +1,112 @@
+"""Looks for clear evidence of a hang, so that recovery need not wait for the secondary check.
+
+An inspection follows a check that found stopped processes, or that got no byte from the server. It reports a failure
+only if the server's processes cannot be answering: they stay stopped, or none of them runs at all on an idle host. A
+server under load runs, so an inspection never fails it. Every other outcome is inconclusive, and changes nothing.
+"""
+
+import time
+from typing import Callable, Mapping, NamedTuple
+
+from sundog.monitord.health_state import BAD, UNKNOWN, ProbeResult
+from sundog.solaris.process_activity import ProcessActivity
+
+Processes = Mapping[int, ProcessActivity]
+
+#: Processes must stay stopped for this fraction of the check's interval, or of a monitor's timeout. pstack(1) and
+#: pfiles(1) stop a process only for a moment.
+STOPPED_FRACTION = 0.8
+MIN_STOPPED_S = 2.0
+STOPPED_SAMPLES = 8
+#: Processes that are not stopped must do nothing for this many more timeouts.
+IDLE_TIMEOUTS = 3
+#: Processes that together use this fraction of a processor are working.
+BUSY_FRACTION = 0.05
+#: The conversion of CPU time from ticks may round differently from one reading to the next.
+_ROUNDING_S = 0.001
+
+INCONCLUSIVE = ProbeResult(UNKNOWN, "there is no clear evidence of a hang")
+
+
+class MonitoredServer(NamedTuple):
+    """The observations of a monitor's server. `check` takes a timeout in seconds."""
+
+    check: Callable[[float], ProbeResult]
+    read_processes: Callable[[], Processes]
+    is_host_idle: Callable[[], bool]
+
+
+def inspect_resource(
+    check: Callable[[], ProbeResult], every_s: float, sleep: Callable[[float], None] = time.sleep
+) -> ProbeResult:
+    """Return a bad result if the resource's own check finds its processes stopped many times in a row."""
+    duration_s = max(STOPPED_FRACTION * every_s, MIN_STOPPED_S)
+    result = INCONCLUSIVE
+    started_at = time.monotonic()
+    for sample in range(1, STOPPED_SAMPLES + 1):
+        sleep(max(started_at + duration_s * sample / STOPPED_SAMPLES - time.monotonic(), 0.0))
+        result = check()
+        if not result.may_hang:
+            return INCONCLUSIVE
+    return result._replace(state=BAD)
+
+
+def inspect_server(server: MonitoredServer, within_s: float) -> ProbeResult:
+    """Send the monitor's request again, and return a bad result if the server's processes show that it hangs.
+
+    The processes are read before the request is sent, so a server that merely accepts the connection has run.
+    """
+    before = server.read_processes()
+    if not any(process.is_stopped for process in before.values()) and not _is_quiet(before, server):
+        return INCONCLUSIVE
+    waited_s = max(STOPPED_FRACTION * within_s, MIN_STOPPED_S)
+    result = server.check(waited_s)
+    if not result.may_hang:
+        return INCONCLUSIVE
+    after = server.read_processes()
+    stopped = find_stopped_server(before, after, waited_s)
+    if stopped:
+        return ProbeResult(BAD, f"{result.text}, and process {stopped} is stopped, by a signal or a debugger")
+    if has_any_run(before, after) or not _is_quiet(after, server):
+        return INCONCLUSIVE
+    result = server.check(IDLE_TIMEOUTS * within_s)
+    if not result.may_hang:
+        return INCONCLUSIVE
+    after = server.read_processes()
+    if has_any_run(before, after) or not _is_quiet(after, server):
+        return INCONCLUSIVE
+    return ProbeResult(BAD, f"{result.text}, and none of its processes has run although the host is idle")
+
+
+def find_stopped_server(before: Processes, after: Processes, waited_s: float) -> int:
+    """Return the pid of a process that has been stopped all the time and keeps the server from answering, or 0.
+
+    A debugger on one worker, or a suspended job of an operator's shell, does not keep a server from answering.
+    """
+    lasting = [pid for pid in before if pid in after]
+    cpu_s = sum(after[pid].usage.cpu_s - before[pid].usage.cpu_s for pid in lasting)
+    if cpu_s >= BUSY_FRACTION * waited_s:
+        return 0
+    parents = {process.parent for process in after.values()}
+    is_frozen = not has_any_run(before, after)
+    for pid in sorted(lasting):
+        has_stayed_stopped = before[pid].is_stopped and after[pid].is_stopped and not _has_run(before[pid], after[pid])
+        if has_stayed_stopped and not after[pid].has_terminal and (is_frozen or pid in parents):
+            return pid
+    return 0
+
+
+def has_any_run(before: Processes, after: Processes) -> bool:
+    """Return whether a process has started, exited, used a processor, or is waiting for one or for a disk."""
+    return set(before) != set(after) or any(
+        _has_run(before[pid], process) or not (process.is_sleeping or process.is_stopped)
+        for pid, process in after.items()
+    )
+
+
+def _has_run(before: ProcessActivity, after: ProcessActivity) -> bool:
+    return before.usage.runs != after.usage.runs or abs(after.usage.cpu_s - before.usage.cpu_s) > _ROUNDING_S
+
+
+def _is_quiet(processes: Processes, server: MonitoredServer) -> bool:
+    return bool(processes) and all(process.is_sleeping for process in processes.values()) and server.is_host_idle()

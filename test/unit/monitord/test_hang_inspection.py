@@ -1,0 +1,181 @@
+"""Clear evidence of a hang: real servers that are stopped, blocked or only slow, and the schedule of inspections."""
+
+import os
+import signal
+import struct
+import subprocess
+import sys
+
+import pytest
+
+from sundog.monitord import hang_inspection, probe
+from sundog.monitord.command_cache import CommandCache
+from sundog.monitord.health_state import BAD, GOOD, INSPECT, PROBE, UNKNOWN, ProbeResult
+from sundog.monitord.scheduler import CheckOrder, CheckSpec
+from sundog.solaris import process_activity
+from sundog.solaris.process_activity import ProcessActivity, Usage
+from sundog.system.run import CommandResult
+from unit.monitord.test_scheduler import WELL, World, resource
+
+SILENT = ProbeResult(UNKNOWN, "no response", may_hang=True)
+SERVER = """
+import socket, sys, time
+listener = socket.create_server(("127.0.0.1", 0))
+print(listener.getsockname()[1], flush=True)
+held = []
+while True:
+    {}
+"""
+BEHAVIOURS = {
+    "blocked": "time.sleep(600)",
+    "computing": "pass",
+    "accepting": "held.append(listener.accept())",
+}
+
+
+@pytest.fixture
+def inspect(monkeypatch):
+    """Return a function that starts a silent server and inspects it as the resource of an `http` monitor."""
+    servers = []
+    monkeypatch.setattr(hang_inspection, "MIN_STOPPED_S", 0.1)
+    monkeypatch.setattr(process_activity, "list_pids", lambda *_: [servers[-1].pid])
+
+    def inspect_server(behaviour, is_stopped=False, is_host_idle=True):
+        command = [sys.executable, "-S", "-c", SERVER.format(BEHAVIOURS[behaviour])]
+        server = subprocess.Popen(command, stdout=subprocess.PIPE, start_new_session=True)
+        servers.append(server)
+        params = {"url": f"http://127.0.0.1:{int(server.stdout.readline())}/"}
+        if is_stopped:
+            server.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, server.pid, os.WSTOPPED)
+        monkeypatch.setattr(process_activity, "is_host_idle", lambda run: is_host_idle)
+        spec = CheckSpec("http", params, 10.0, 0.2, ("web",), start_wait_s=0.0, resource_instance="svc:/web:default")
+        order = CheckOrder("shop", "page", spec, PROBE, 0.0, 0.0, False)
+        while not is_stopped and behaviour != "computing" and not is_sleeping(server.pid):
+            pass
+        assert probe.run_check(CommandCache(), order).result.may_hang
+        return probe.run_check(CommandCache(), order._replace(kind=INSPECT)).result
+
+    yield inspect_server
+    for server in servers:
+        server.kill()
+        server.communicate()
+
+
+def is_sleeping(pid):
+    return process_activity.read_activity(probe.run, [pid])[pid].is_sleeping
+
+
+def test_a_stopped_server_is_hung_even_on_a_busy_host(inspect):
+    result = inspect("accepting", is_stopped=True, is_host_idle=False)
+    assert result.state == BAD and "is stopped, by a signal or a debugger" in result.text
+
+
+def test_a_server_that_never_runs_is_hung_only_on_an_idle_host(inspect):
+    result = inspect("blocked")
+    assert result.state == BAD and "none of its processes has run" in result.text
+    assert inspect("blocked", is_host_idle=False).state == UNKNOWN
+
+
+@pytest.mark.parametrize("behaviour", ["computing", "accepting"])
+def test_a_silent_server_that_runs_is_only_slow(inspect, behaviour):
+    assert inspect(behaviour).state == UNKNOWN
+
+
+def process(parent=1, state="S", cpu_s=1.0, runs=10, has_terminal=False):
+    return ProcessActivity(parent, state, has_terminal, Usage(cpu_s, runs))
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "found"),
+    [
+        pytest.param({5: process(state="T"), 6: process(5)}, {6: process(5, runs=12)}, 5, id="listener stopped"),
+        pytest.param({5: process(), 6: process(5, "T")}, {5: process(runs=12)}, 0, id="debugger on one worker"),
+        pytest.param({5: process(state="T"), 6: process(5)}, {6: process(5, cpu_s=3.0)}, 0, id="others are busy"),
+        pytest.param({5: process(state="T")}, {5: process(state="T", runs=900)}, 0, id="traced, but running"),
+        pytest.param({5: process(state="T", has_terminal=True), 6: process(5)}, {}, 0, id="job of a shell"),
+        pytest.param({5: process(), 6: process(5, "T")}, {}, 6, id="server below a waiting shell"),
+    ],
+)
+def test_which_stopped_process_keeps_a_server_from_answering(before, after, found):
+    assert hang_inspection.find_stopped_server(before, {**before, **after}, 4.0) == found
+
+
+@pytest.mark.parametrize("state", ["R", "O", "W", "D"])
+def test_a_process_that_waits_for_a_processor_or_a_disk_counts_as_running(state):
+    assert hang_inspection.has_any_run({5: process()}, {5: process(state=state)})
+
+
+@pytest.mark.parametrize("resumes_at", [0, hang_inspection.STOPPED_SAMPLES - 1, None])
+def test_a_resource_must_be_stopped_in_every_sample(resumes_at):
+    results = iter(WELL if sample == resumes_at else SILENT for sample in range(hang_inspection.STOPPED_SAMPLES))
+    result = hang_inspection.inspect_resource(lambda: next(results), 10.0, lambda seconds: None)
+    assert result.state == (BAD if resumes_at is None else UNKNOWN)
+
+
+def test_usage_is_read_in_the_layout_of_illumos(tmp_path):
+    times = [0] * 40
+    times[8:12] = [2, 500_000_000, 1, 250_000_000]  # pr_utime and pr_stime follow four other times
+    counters = [7] * 8 + [100, 20, 3] + [7] * 11  # pr_vctx, pr_ictx and pr_sysc follow eight other counters
+    (tmp_path / "5").mkdir()
+    (tmp_path / "5/usage").write_bytes(struct.pack("@2i40l22L", 0, 1, *times, *counters))
+    assert process_activity.read_usage(5, str(tmp_path)) == Usage(3.75, 123)
+    assert process_activity.read_usage(6, str(tmp_path)) is None
+    (tmp_path / "5/usage").unlink()
+    with pytest.raises(OSError):
+        process_activity.read_usage(5, str(tmp_path))
+
+
+@pytest.mark.parametrize(
+    ("load", "queues", "is_idle"),
+    [
+        (0.1, "sd:0:sd0:rcnt\t0\n", True),
+        (999.0, "sd:0:sd0:rcnt\t0\n", False),
+        (0.1, "nfs:1:nfs1:rcnt\t1\n", False),
+        (0.1, "", False),
+    ],
+)
+def test_a_host_is_idle_without_load_and_outstanding_requests(monkeypatch, load, queues, is_idle):
+    monkeypatch.setattr(os, "getloadavg", lambda: (load, load, load))
+    result = CommandResult((), 0 if queues else 1, queues, "", False, 0.0)
+    assert process_activity.is_host_idle(lambda argv, timeout_s: result) is is_idle
+
+
+def silent_world(has_been_good=True):
+    """Return a world whose monitor has just timed out, and the inspections that this has begun."""
+    world = World(sql=resource("postgresql", within_s=5.0, start_wait_s=30.0, resource_instance="svc:/db:default"))
+    if has_been_good:
+        world.pass_s(10)
+    world.answers["sql"] = SILENT
+    inspections = []
+    record = world.watch.record_result
+    world.watch.record_result = lambda now, order, *rest: (
+        inspections.append(order) if order.kind == INSPECT else record(now, order, *rest)
+    )
+    world.pass_s(10)
+    world.watch.record_result = record
+    return world, inspections
+
+
+@pytest.mark.parametrize(
+    ("result", "state"),
+    [(ProbeResult(BAD, "stopped"), BAD), (ProbeResult(BAD, "stopped", starved=True), UNKNOWN), (WELL, UNKNOWN)],
+)
+def test_only_clear_evidence_makes_the_first_timeout_a_failure(result, state):
+    world, (order,) = silent_world()
+    world.watch.record_result(world.now, order, result, world.now, None)
+    world.settle()
+    assert world.last("sql")[0] == state
+
+
+def test_an_inspection_is_ignored_if_the_server_has_answered_meanwhile():
+    world, (order,) = silent_world()
+    world.answers["sql"] = WELL
+    world.pass_s(10)
+    world.watch.record_result(world.now, order, ProbeResult(BAD, "stopped"), world.now, None)
+    world.settle()
+    assert world.last("sql")[0] == GOOD
+
+
+def test_a_server_that_is_still_starting_is_not_inspected():
+    assert silent_world(has_been_good=False)[1] == []
