@@ -1,6 +1,8 @@
 """The CPU time (seconds) and memory (MB) that a process uses, from proc(5)."""
 
 import os
+import re
+import time
 from pathlib import Path
 
 TICK = os.sysconf("SC_CLK_TCK")
@@ -9,6 +11,22 @@ PAGE = os.sysconf("SC_PAGE_SIZE")
 
 def cpu_s(pid: int) -> float:
     return sum(_times(pid)[:2])
+
+
+def exact_cpu_s(pid: int) -> float:
+    """Return the CPU time from the process's own clock (clock_getcpuclockid(3)). `cpu_s` counts in ticks of 10 ms."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
+def wakeups(pid: int) -> int:
+    """Return how often the present threads of the process have gone to sleep."""
+    total = 0
+    for thread in Path(f"/proc/{pid}/task").iterdir():
+        try:
+            total += int(re.findall(r"(?m)^voluntary_ctxt_switches:\s*(\d+)", (thread / "status").read_text())[0])
+        except OSError:
+            continue  # the thread has just ended
+    return total
 
 
 def children_cpu_s(pid: int) -> float:
