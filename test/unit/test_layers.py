@@ -19,7 +19,7 @@ LIB = TOP / "lib"
 SUNDOG = LIB / "sundog"
 
 #: The modules that every layer may import.
-SHARED = "directories errors fmris json_types kinds method_args text version"
+SHARED = "directories errors fmris json_types kinds method_args records text version"
 #: The layers that import no other layer, except those in SHARED.
 INDEPENDENT = "aliases bytecode codes config control dns_messages failfast language launch system"
 #: Each remaining layer, and the layers that it may import. An indented line continues the line above.

@@ -12,7 +12,7 @@ import contextlib
 import os
 import tempfile
 import time
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import partial
 from typing import Callable, Collection, Mapping, Optional
 
@@ -26,6 +26,7 @@ from sundog.quorum.disk import init_disk
 from sundog.quorum.disk.client import DiskUnusable
 from sundog.quorum.witness_client import WitnessClient
 from sundog.quorum.zookeeper import PathGone, ZooKeeperClient
+from sundog.records import dataclass
 
 _TIMEOUT_S = 10.0
 

@@ -2,11 +2,12 @@
 
 import base64
 import json
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, field
 from typing import Any, Mapping
 
 from sundog.backup.envelope import BadBackup
 from sundog.errors import SundogError
+from sundog.records import dataclass
 from sundog.secret.store import SecretUpdate, parse_updates
 
 #: The kinds of host files.

@@ -3,7 +3,7 @@
 import asyncio
 import contextlib
 import os
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Callable, Collection, Optional
 
 from sundog.backup import (
@@ -23,6 +23,7 @@ from sundog.config.model import Cluster
 from sundog.config.script_files import file_bytes
 from sundog.errors import SundogError
 from sundog.peer_requests import PeerClient
+from sundog.records import dataclass
 from sundog.resource import parameters
 from sundog.resource.parts import first_import_after_restore
 from sundog.secret.store import SecretStore

@@ -1,9 +1,10 @@
 """Compares two configurations, and classifies each difference by whether it can be applied while the cluster runs."""
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Mapping, Union
 
 from sundog.config.model import Cluster, DiskLink, Group, LanLink, Monitor, Resource, Rules, SerialLink, Steps, Watch
+from sundog.records import dataclass
 
 Link = Union[LanLink, Monitor, SerialLink, DiskLink]
 

@@ -4,11 +4,12 @@ Only config/load.py builds the model, and it guarantees that every name exists a
 """
 
 import math
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cached_property
 from typing import Any, ClassVar, Mapping, Optional, Union
 
 from sundog import fmris
+from sundog.records import dataclass
 
 #: The limits that keep the ledger within the slot of a quorum disk, and the reports on replicas within a few datagrams.
 MAX_REPLICATED_GROUPS = 64

@@ -4,7 +4,7 @@ A shape's `read` returns the values that it finds, with their positions. An inva
 omitted, so one run finds every error. Shapes do not validate the relations between values.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence, Union
 
 from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
@@ -12,6 +12,7 @@ from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from sundog.config.fields import Assignment, BadValue, Field, Name, quoted
 from sundog.config.validation_errors import ERROR, WARNING, Problem, SourcePosition
 from sundog.errors import SundogError
+from sundog.records import dataclass
 
 TOP = "the file"
 OFF = "off"

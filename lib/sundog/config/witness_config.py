@@ -8,7 +8,7 @@ An example:
       shop: {key_file: /etc/sundog/keys/shop}
 """
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from pathlib import Path
 from typing import Mapping, Optional
 
@@ -18,6 +18,7 @@ from sundog.config.schema_shapes import TOP, Key, Named, ParsedSection, ProblemC
 from sundog.config.sections.quorum_devices import Server
 from sundog.config.validation_errors import ERROR, ConfigError, Problem, SourcePosition
 from sundog.config.yaml_parser import compose
+from sundog.records import dataclass
 
 DIRECTORY = "/var/sundog/witness"
 MAX_CLUSTERS = 256

@@ -11,7 +11,6 @@ they were written.
 
 import json
 import re
-from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, NamedTuple, Optional, Sequence, Union
 
@@ -20,6 +19,7 @@ from yaml.nodes import CollectionNode, MappingNode, Node, ScalarNode, SequenceNo
 from sundog.config.validation_errors import ConfigError
 from sundog.config.yaml_parser import compose
 from sundog.errors import ConfigProblem
+from sundog.records import dataclass
 
 Step = Union[str, int]
 #: A path and its new value. None removes the entry.

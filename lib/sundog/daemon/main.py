@@ -13,7 +13,6 @@ import sys
 import threading
 import traceback
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
 from typing import Any, Mapping, Optional
 
 from sundog import resource
@@ -81,6 +80,7 @@ from sundog.monitord import check_fingerprints
 from sundog.net.heartbeat_links import HeartbeatLinks
 from sundog.net.tcp.connection_limits import is_accept_failure, raise_descriptor_limit
 from sundog.peer_requests import PeerClient
+from sundog.records import dataclass
 from sundog.resource.parts.smf_sync import SmfSyncFailed
 from sundog.scripts.variables import ScriptVariables
 from sundog.secret.store import SecretStore

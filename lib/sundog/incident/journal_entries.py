@@ -4,7 +4,7 @@ import heapq
 import os
 from collections import deque
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import datetime, timedelta, timezone
 from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
@@ -13,6 +13,7 @@ from sundog.incident import journal_order
 from sundog.incident.audit_files import merge_audit_files
 from sundog.incident.entry_parser import NoJournal as NoJournal
 from sundog.incident.entry_parser import SkippedData, stream_entries
+from sundog.records import dataclass
 from sundog.text import shorten_message
 
 #: The coordinator's journal. The previous file is journal.1.

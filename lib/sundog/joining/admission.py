@@ -4,12 +4,12 @@ The joining host describes itself, and the inviting host runs these pure checks.
 """
 
 import ipaddress
-from dataclasses import dataclass
 from typing import Any, Collection, Mapping, Optional, Sequence
 
 from sundog.config.fields import Address, BadValue, Name
 from sundog.config.model import Cluster, LanLink, WitnessHolder
 from sundog.errors import SundogError
+from sundog.records import dataclass
 
 #: The cluster does not depend on wall clocks, but an operator who compares two journals does.
 MAX_CLOCK_SKEW_S = 30.0

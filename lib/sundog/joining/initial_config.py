@@ -1,10 +1,10 @@
 """Generates the first cluster.yaml of a cluster, with comments that explain the next steps."""
 
-from dataclasses import dataclass
 from typing import Optional, Sequence
 
 from sundog.config.fields import Name
 from sundog.joining.host_discovery import HostAddress
+from sundog.records import dataclass
 
 KEY_FILE = "/etc/sundog/key"
 WITNESS_NAME = "w1"

@@ -1,7 +1,7 @@
 """The joining host's side of the join protocol. Nothing is written before the operator confirms."""
 
 import time
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, Callable
 
 from sundog.config.load import parse
@@ -12,6 +12,7 @@ from sundog.joining.admission import JoiningHost
 from sundog.joining.config_install import StagedInstall
 from sundog.joining.json_connection import JoinConnection, JoinConnectionLost, printable_field
 from sundog.joining.node_paths import NodePaths
+from sundog.records import dataclass
 from sundog.resource import parameters
 
 _REPLY_TIMEOUT_S = 300.0  # the other host reads the configuration, which may be large

@@ -1,13 +1,13 @@
 """The paths of a node's configuration and state, and the check that a host does not already belong to a cluster."""
 
 import os
-from dataclasses import dataclass
 from typing import Any, Optional, Protocol
 
 from sundog.config.install import DIRECTORY, FILE
 from sundog.config.load import validate_file
 from sundog.control.client import STOP_COMMAND
 from sundog.errors import SundogError
+from sundog.records import dataclass
 
 
 class LocalCoordinator(Protocol):

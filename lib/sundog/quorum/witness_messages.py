@@ -6,10 +6,10 @@ opaque bytes, so nodes of two versions can share a witness that knows neither fo
 """
 
 import struct
-from dataclasses import dataclass
 from typing import Mapping, Optional
 
 from sundog.net.tcp.witness_handshake import AuthenticationFailed
+from sundog.records import dataclass
 
 STORE_ID_LENGTH = 16  # characters
 #: A flag in the number of a request without a block: clear the store if it is at exactly that number. A witness of an

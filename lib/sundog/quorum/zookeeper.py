@@ -13,7 +13,7 @@ Calls block until the deadline of the exchange. kazoo is imported on first use.
 import hmac
 import json
 import time
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, Optional
 
 from sundog.config.model import ZooKeeperHolder
@@ -24,6 +24,7 @@ from sundog.net.codec import FrameError, pack, unpack
 from sundog.net.key_files import accepted_keys
 from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed, QuorumDeviceRefused
 from sundog.quorum.zookeeper_sessions import Ensemble, load_auth_data, load_tls_context
+from sundog.records import dataclass
 
 MAX_ZNODE_BYTES = 1000 * 1000  # ZooKeeper's jute.maxbuffer is 1 MiB
 FORMAT = 1

@@ -1,11 +1,12 @@
 """What the threads of the service share: its settings, and the state of each local copy."""
 
 import threading
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Callable, Optional
 
 from sundog.errors import NoThread
 from sundog.failfast.server import now
+from sundog.records import dataclass
 from sundog.replicad.faults import EXPECTED_ERRORS, FaultError, classify_error, log_line
 from sundog.replication import receive_guard
 from sundog.replication.duties import CopyReport, CopyState, Duty, DutyList, FaultCode, KeptDataset, ReplicationFault

@@ -9,10 +9,10 @@ Readers ignore unknown fields, because nodes are upgraded one at a time.
 """
 
 import enum
-from dataclasses import dataclass
 from typing import Optional
 
 from sundog.json_types import Plain
+from sundog.records import dataclass
 from sundog.replicad.faults import FaultError, classify_error
 from sundog.replication.duties import Duty, DutyList, ReplicationFault, decode_message, encode_message
 from sundog.replication.transport.channel import ChannelBroken, PeerChannel

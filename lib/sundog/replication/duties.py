@@ -9,10 +9,12 @@ one after the other.
 """
 
 import dataclasses
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import Enum
 from functools import lru_cache
 from typing import Any, Optional, TypeVar, Union, get_args, get_origin, get_type_hints
+
+from sundog.records import dataclass
 
 SERVICE_FMRI = "svc:/system/sundog/replication:default"
 

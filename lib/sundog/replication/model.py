@@ -7,11 +7,12 @@ planning/__init__.py lists the planning functions, and docs/developer/replicatio
 from __future__ import annotations
 
 import enum
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import cached_property
 from typing import Mapping, NamedTuple, Optional, Union
 
 from sundog.errors import SundogError
+from sundog.records import dataclass
 from sundog.replication.store import store_name as store_name
 
 MAX_DATASETS = 1000

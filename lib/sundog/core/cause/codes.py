@@ -5,8 +5,10 @@ stored in ledgers and journals and shown by `sundog status --json`, so they neve
 them.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, Mapping
+
+from sundog.records import dataclass
 
 
 @dataclass(frozen=True)

@@ -10,7 +10,7 @@ becomes unhealthy, the agent restarts it locally, and reports the failure to the
 (core/recovery/local.py).
 """
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Final, Literal, Mapping, Optional, Union
 
 from sundog.config.diff import resources_to_stop
@@ -47,6 +47,7 @@ from sundog.core.messages.frames import GroupReport, ReportedState
 from sundog.core.placement import state_transitions
 from sundog.core.recovery.local import LocalRecovery
 from sundog.kinds import RESET
+from sundog.records import dataclass
 
 #: The group was adopted, not started by this coordinator, and only part of it is running.
 PARTIAL: Final = "partial"

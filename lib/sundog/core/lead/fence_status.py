@@ -4,12 +4,13 @@ Proof is kept by node and boot ID, so it never applies to a later boot (rule 5).
 clock.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Optional
 
 from sundog.core.member.membership import NEVER
 from sundog.core.messages.effects import Fence
 from sundog.core.messages.events import FenceDone
+from sundog.records import dataclass
 
 BootKey = tuple[str, str]  # node, boot ID
 _LONGEST_PAUSE_S = 30.0

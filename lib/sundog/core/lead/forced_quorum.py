@@ -6,7 +6,7 @@ survivors elect a leader, which frees the groups of the lost nodes once their le
 vote of every voter that responds again.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
@@ -18,6 +18,7 @@ from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.core.ledger.timeouts import Timeouts
 from sundog.core.messages.frames import Block
 from sundog.core.vote import paxos, voters
+from sundog.records import dataclass
 
 #: Number of timeouts for which every survivor must have run without a leader.
 LISTEN_TIMEOUTS = 2

@@ -5,7 +5,7 @@ phrases must stay: "there is no group" at the start, "is no request", and "it is
 that begins with "group NAME".
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, Callable, Iterable, Mapping, Optional, Union
 
 from sundog.config.model import Group
@@ -45,6 +45,7 @@ from sundog.core.placement import (
 from sundog.core.placement.constraints import only_awaits_reports
 from sundog.core.recovery import failure_records
 from sundog.core.vote import voter_changes, voters
+from sundog.records import dataclass
 
 
 @dataclass(frozen=True)

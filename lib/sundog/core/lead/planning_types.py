@@ -1,6 +1,6 @@
 """The input (`LeaderView`) and the output (`PlanDraft`) of the leader's planning."""
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
@@ -16,6 +16,7 @@ from sundog.core.messages.effects import Effect, Fence
 from sundog.core.messages.frames import Told
 from sundog.core.placement.manual_start import ColdStart
 from sundog.core.placement.node_load import LoadIndex
+from sundog.records import dataclass
 
 
 @dataclass(frozen=True)

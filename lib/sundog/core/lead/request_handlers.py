@@ -4,7 +4,6 @@ A handler returns the reply together with the ledger after the request. It may a
 view, which later steps of the plan act on. QueryStandbys has no handler here, because it is answered without a plan.
 """
 
-from dataclasses import dataclass
 from typing import Any, Callable, Mapping, Optional, Union
 
 from sundog.core.lead import (
@@ -72,6 +71,7 @@ from sundog.core.messages.requests import (
 )
 from sundog.core.placement import group_placement
 from sundog.core.vote import voter_changes
+from sundog.records import dataclass
 
 
 @dataclass(frozen=True)

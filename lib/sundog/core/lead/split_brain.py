@@ -10,7 +10,7 @@ While a node is alone, it also holds back any group whose floating IP address st
 be running that group.
 """
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Iterable, Mapping, Sequence
 
 from sundog.config.model import Cluster
@@ -22,6 +22,7 @@ from sundog.core.messages.events import FrameReceived
 from sundog.core.messages.frames import GroupReport, Heartbeat
 from sundog.core.placement import state_transitions
 from sundog.core.vote.ping_tie_breaker import ALONE, DIVERGED, GAVE_WAY, LED_ALONE
+from sundog.records import dataclass
 
 STOP_BOTH = "stop-both"
 

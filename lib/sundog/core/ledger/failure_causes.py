@@ -4,7 +4,7 @@ The cause decides whether the failure counts against the group's recovery limits
 before `recovery.window` expires (core/lead/failure_clearing.py).
 """
 
-from dataclasses import dataclass
+from sundog.records import dataclass
 
 #: The node has not run a recheck since the failure.
 UNCHECKED = ""

@@ -5,8 +5,9 @@ ballots, including those in the slots of quorum disks and witnesses, therefore r
 history of an earlier one. Ledger versions are comparable only within one generation.
 """
 
-from dataclasses import dataclass
 from typing import Mapping
+
+from sundog.records import dataclass
 
 _BALLOTS_PER_GENERATION = 1 << 64
 _MICROSECONDS = 1_000_000

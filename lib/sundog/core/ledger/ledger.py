@@ -5,7 +5,7 @@ only as `LEGAL_TRANSITIONS` allows, and every start has a new epoch. This module
 changes.
 """
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Final, Literal, Mapping, Optional
 
 from sundog.config.model import Cluster, Timing
@@ -19,6 +19,7 @@ from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.pool_devices import PoolDevices, without_accepted
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier, Timeouts
+from sundog.records import dataclass
 
 #: States are plain strings, so that they are stored and sent unchanged, and a state from a later version passes
 #: through.

@@ -5,8 +5,9 @@ the wall clock of the leader's host, that host's coordinator requests its remova
 lease, and no proof that an owner is gone, depends on these records.
 """
 
-from dataclasses import dataclass
 from typing import Mapping, Optional
+
+from sundog.records import dataclass
 
 #: The keys of `Ledger.maintenance` are CLUSTER, or one of the prefixes below followed by a name.
 CLUSTER = ""

@@ -4,10 +4,11 @@ A device is identified by a tag, which is the last digits of its GUID. Paths dif
 500 pools would not fit into the slot of a quorum disk.
 """
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Iterable, Mapping
 
 from sundog.core.ledger import formats
+from sundog.records import dataclass
 
 TAG_DIGITS = 6
 

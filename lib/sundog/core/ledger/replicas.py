@@ -4,8 +4,10 @@ The record changes when a group starts or stops, and when a standby falls behind
 round is identified by the GUID of its snapshot, and 0 means none.
 """
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Final, Mapping
+
+from sundog.records import dataclass
 
 # The values of `ReplicaRecord.basis`: the evidence on which the group was last started on `source`.
 ON_SOURCE: Final = "source"  # the node had the newest data already

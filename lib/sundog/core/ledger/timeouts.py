@@ -4,8 +4,9 @@ At all other times the ledger has no such record, and every node uses its config
 values. docs/safety.md explains why the changes are safe.
 """
 
-from dataclasses import dataclass
 from typing import Mapping
+
+from sundog.records import dataclass
 
 MAX_MULTIPLIER = 100
 

@@ -3,7 +3,6 @@
 Times are seconds on this node's clock.
 """
 
-from dataclasses import dataclass
 from typing import Union
 
 from sundog.core.cause import codes
@@ -12,6 +11,7 @@ from sundog.core.messages.effects import AnswerRequest, Effect, JournalMessage
 from sundog.core.messages.frames import Ask, Told
 from sundog.core.messages.query_replies import decode_findings
 from sundog.core.messages.requests import LeaderRequest, OfflineGroup, OnlineGroup, RequestEnvelope
+from sundog.records import dataclass
 
 #: After this time the operator is told that no leader replied. A leader may still have carried out the request.
 GIVE_UP_AFTER_S = 15.0

@@ -4,10 +4,11 @@ monitord sends it as the control socket's `found` request. The two programs may 
 upgrade, so the keys of that request are fixed.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any, Mapping
 
 from sundog.kinds import RESTART, RecoveryAction
+from sundog.records import dataclass
 
 GOOD = "good"
 BAD = "bad"

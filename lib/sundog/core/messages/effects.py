@@ -3,7 +3,7 @@
 A Store must be durable before any later effect begins. A reply that is sent before its Store is durable breaks Paxos.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any, Mapping, NamedTuple, Optional, Union
 
 from sundog.core.cause.codes import NO_CAUSE, Cause
@@ -11,6 +11,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Ballot, Block, Body
 from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.replicas import ReplicaOrder, ReplicaPermit
+from sundog.records import dataclass
 
 
 @dataclass(frozen=True)

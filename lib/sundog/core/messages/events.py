@@ -1,6 +1,6 @@
 """Events: the inputs of a node's state machine. Times are seconds on this node's monotonic clock."""
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Mapping, NamedTuple, Optional, Union
 
 from sundog.config.model import Cluster
@@ -11,6 +11,7 @@ from sundog.core.messages.check_result import CheckResult
 from sundog.core.messages.frames import Block, Body, StrayReport
 from sundog.core.messages.replicas import ReplicaStatus
 from sundog.core.messages.requests import LeaderRequest
+from sundog.records import dataclass
 
 
 @dataclass(frozen=True)

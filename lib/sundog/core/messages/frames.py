@@ -4,7 +4,7 @@ Durations (`*_s`) are in seconds and are valid on every node. Times (`*_at`) are
 clock; a receiver only echoes them back. The names of the classes in `Body` are sent on the wire and never change.
 """
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Literal, Mapping, Optional, Union
 
 from sundog.core.cause import legacy, sentences
@@ -15,6 +15,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.query_replies import Findings
 from sundog.core.messages.replicas import ReplicaBeat
+from sundog.records import dataclass
 
 Ballot = tuple[int, str]  # (number, node and store ID); ballots are ordered, and no two nodes share one
 NO_BALLOT: Ballot = (0, "")

@@ -1,7 +1,9 @@
 """The leader's replies to queries, as data and as the lines of text that nodes of format 1 exchange."""
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Mapping, Optional
+
+from sundog.records import dataclass
 
 
 @dataclass(frozen=True)

@@ -4,8 +4,10 @@ A round is identified by the GUID of its snapshot, and 0 means none. Times (`*_a
 monotonic clock.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Final, Mapping, Optional
+
+from sundog.records import dataclass
 
 # The values of `ReplicaOrder.role`.
 SOURCE: Final = "source"

@@ -4,11 +4,12 @@ request_codec.py converts them to and from `frames.Ask`, their form on the wire.
 leader's handler for each class. An empty string or tuple means that the field is not set.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Mapping, Optional, Union
 
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.ledger.timeouts import TimeoutMultiplier
+from sundog.records import dataclass
 
 # ---- one group
 

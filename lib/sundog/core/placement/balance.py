@@ -4,7 +4,7 @@ Each move is possible once the previous ones are done, and no group moves twice.
 share of capacity in use, and the others by their number. A group with automatic failback is not moved for balance.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Optional
 
 from sundog.config.model import Cluster, Group
@@ -13,6 +13,7 @@ from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.placement import constraints, group_placement
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
+from sundog.records import dataclass
 
 
 @dataclass(frozen=True)

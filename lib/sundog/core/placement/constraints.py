@@ -4,7 +4,7 @@ The checks run in this order: the node is among the group's nodes; the group has
 ready, and has the group's replicated data; ordering, affinity and anti-affinity allow it; the node has enough capacity.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Group
@@ -16,6 +16,7 @@ from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
 from sundog.core.replica.copy_comparison import Copies
+from sundog.records import dataclass
 
 _NONE: Mapping[str, str] = {}
 

@@ -3,7 +3,7 @@
 core/placement/constraints.py has the constraints, and core/placement/ranking.py ranks the nodes that satisfy them.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster, Group
@@ -16,6 +16,7 @@ from sundog.core.placement.constraints import objection as objection
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
+from sundog.records import dataclass
 
 #: The verdicts on nodes that could run a group. Nodes exchange them and programs compare them, so they never change.
 CHOSEN = "chosen"

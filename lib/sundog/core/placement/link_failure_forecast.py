@@ -3,7 +3,7 @@
 As in core/lead/failover.py, such a group fails over if another node could run it now, and otherwise stays where it is.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from ipaddress import ip_address, ip_network
 from typing import Collection, Mapping
 
@@ -15,6 +15,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE, STARTING, GroupEntry, L
 from sundog.core.placement import group_placement, state_transitions
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
+from sundog.records import dataclass
 
 
 @dataclass(frozen=True)

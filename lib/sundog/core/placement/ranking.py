@@ -7,7 +7,7 @@ on the node where that costs least. If no node passes at all, the last resort is
 before it failed.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Optional, Sequence
 
 from sundog.config.model import Group
@@ -19,6 +19,7 @@ from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.recovery import failure_records
 from sundog.core.replica import data_placement
+from sundog.records import dataclass
 
 _POLICY_REASONS = {
     "order": "the first of its nodes that can take it",

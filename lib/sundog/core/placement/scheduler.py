@@ -5,7 +5,7 @@ then the largest first. A group that must wait for a dependency, a displaced gro
 the meantime.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Mapping, Optional
 
 from sundog.config.model import Cluster, Group
@@ -17,6 +17,7 @@ from sundog.core.placement import constraints, group_placement, ranking, state_t
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.replica import data_placement
+from sundog.records import dataclass
 
 
 @dataclass(frozen=True)

@@ -3,7 +3,6 @@
 A leader needs a majority of the votes. Every other node needs a network or a serial line to that leader.
 """
 
-from dataclasses import dataclass
 from typing import AbstractSet, Iterable, Mapping, Optional
 
 from sundog.config.fields import quoted
@@ -13,6 +12,7 @@ from sundog.config.sections import heartbeat_links
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.vote import voters
 from sundog.errors import ConfigProblem
+from sundog.records import dataclass
 
 UP = "up"
 FAILED = "failed"

@@ -14,7 +14,6 @@ are seconds on this host's monotonic clock.
 """
 
 from collections import defaultdict
-from dataclasses import dataclass
 from typing import Mapping, Optional, Union
 
 from sundog.config.model import Monitor
@@ -26,6 +25,7 @@ from sundog.core.messages.effects import JournalMessage
 from sundog.core.messages.events import Tick
 from sundog.core.recovery.actionable_monitors import HOST, actionable_monitors, unchanged_monitors
 from sundog.core.recovery.restart_limit import RestartBudget
+from sundog.records import dataclass
 
 _REMOVED = CheckResult(GOOD, "it was removed from the configuration")
 

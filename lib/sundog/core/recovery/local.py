@@ -10,7 +10,7 @@ docs/developer/architecture.md, Recovery.
 """
 
 from collections import defaultdict
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import AbstractSet, Callable, NamedTuple, Optional
 
 from sundog.config.model import Group, Resource
@@ -20,6 +20,7 @@ from sundog.core.messages.events import GroupFailed, ResourceHealthy, ResourceUn
 from sundog.core.recovery import failure_records
 from sundog.core.recovery.restart_limit import RestartBudget
 from sundog.kinds import MOVE, RESET, RESTART, RecoveryAction
+from sundog.records import dataclass
 
 WAIT = RecoveryAction.WAIT
 _NEVER = float("-inf")

@@ -13,12 +13,13 @@ its voter sets has accepted it under one ballot. From then on the writer is the 
 probe that renews its authority, is one more phase 2.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import NO_BALLOT, Ballot, Block
 from sundog.core.vote import voters
+from sundog.records import dataclass
 
 IDLE = "idle"
 PREPARING = "preparing"

@@ -8,13 +8,14 @@ Store IDs come from the voters' own replies. A voter that returns with a new sto
 same change.
 """
 
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Container, Mapping, Optional
 
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.query_replies import Findings
 from sundog.core.vote import voters
 from sundog.core.vote.voters import ARBITER, NO_STORE, VoterSet
+from sundog.records import dataclass
 
 
 @dataclass(frozen=True)

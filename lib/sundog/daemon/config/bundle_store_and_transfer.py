@@ -12,7 +12,7 @@ import errno
 import json
 import os
 import zlib
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import cached_property
 from typing import Awaitable, Callable, Collection, Mapping, Optional, Union
 
@@ -26,6 +26,7 @@ from sundog.net.tcp import node_tls
 from sundog.net.tcp.certificate import TemporaryCertificate, create_certificate
 from sundog.net.tcp.connection_limits import HandshakeLimiter, peer_address
 from sundog.peer_requests import REQUEST, await_next_request
+from sundog.records import dataclass
 
 _MAX_BUNDLE_BYTES = MAX_MESSAGE_BYTES
 _TIMEOUT_S = 5.0

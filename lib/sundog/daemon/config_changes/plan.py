@@ -10,7 +10,6 @@ Other nodes never get the plan. The leader judges the request by its own ledger 
 each node compares the new configuration with the one that it has, which may be an older one (daemon/config/rollout.py).
 """
 
-from dataclasses import dataclass
 from typing import Any, Collection, Mapping, Optional, Sequence
 
 from sundog.config.diff import ConfigDiff, resources_to_stop
@@ -24,6 +23,7 @@ from sundog.daemon.config_changes import impact
 from sundog.daemon.config_changes.node_removal import check_fenced
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident.start_stop_durations import GroupDurations
+from sundog.records import dataclass
 
 LinkStatesByNode = Mapping[str, Mapping[str, str]]
 

@@ -2,12 +2,12 @@
 helpers. Pure.
 """
 
-from dataclasses import dataclass
 from graphlib import TopologicalSorter
 from typing import Mapping, Union
 
 from sundog.config.model import Group
 from sundog.core.messages.events import Event
+from sundog.records import dataclass
 from sundog.solaris.smf import UNFINISHED
 
 DISABLED = "disabled"

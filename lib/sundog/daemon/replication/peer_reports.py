@@ -5,13 +5,14 @@ These reports are only displayed. Decisions rest on the heartbeats and the ledge
 
 import asyncio
 import json
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Callable, Iterable, Optional
 
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.replication.service_bridge import ReplicationBridge
 from sundog.peer_requests import PeerClient
+from sundog.records import dataclass
 from sundog.replication.duties import ReplicaReport, decode_message, encode_message
 
 OPERATION = "replica-exchange"

@@ -10,9 +10,9 @@ from __future__ import annotations
 import base64
 import json
 import zlib
-from dataclasses import dataclass
 from typing import Any, Mapping, NamedTuple, Optional
 
+from sundog.records import dataclass
 from sundog.replication.manifest_codec import decode_round
 from sundog.replication.model import (
     CreateStore,

@@ -1,8 +1,8 @@
 """Finds out what this host's zfs command can do, from its usage text. Release numbers say too little about that."""
 
 import re
-from dataclasses import dataclass
 
+from sundog.records import dataclass
 from sundog.replication.zfs.interface import ZfsCapabilities
 from sundog.solaris.os_release import is_solaris
 from sundog.solaris.storage.zfs import QUERY_TIMEOUT_S, ZFS

@@ -7,10 +7,10 @@ change is on disk when its call returns. No call mounts or shares a file system 
 from __future__ import annotations
 
 import enum
-from dataclasses import dataclass
 from typing import Callable, Mapping, Optional, Protocol, Sequence
 
 from sundog.errors import SundogError
+from sundog.records import dataclass
 from sundog.replication.model import Dataset, Tree
 from sundog.system.run import never_cancelled
 
