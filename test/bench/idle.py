@@ -8,7 +8,8 @@ the monitor and the alert. There are three phases:
 1. CPU, in percent of one core, and wake-ups are counted for `--seconds`. The commands that the daemons run are listed
    apart, because most of them are Python programs in the lab.
 2. strace(1) counts the processes that the daemons start, for the same time.
-3. The server is killed, and memory is measured again while the alert waits for a mail server that does not exist.
+3. With three or more nodes, a standby loses power. The others are measured again while the alert waits for a mail
+   server that does not exist.
 
 The memory of a host is the sum of RSS over all its daemons' processes, in MB. That sum counts the pages of Python and
 its libraries once for each process; PSS divides them among all processes of the machine that use them.
@@ -20,7 +21,6 @@ import json
 import os
 import re
 import secrets
-import signal
 import subprocess
 import sys
 import tempfile
@@ -174,10 +174,11 @@ def count_commands(lab: Lab, nodes: list[str], seconds: float, folder: Path) -> 
     return counts
 
 
-def cause_alert(lab: Lab, nodes: list[str]) -> None:
-    """Kill the server, and return when the first attempt to send the alert has failed."""
+def cause_alert(lab: Lab, nodes: list[str]) -> list[str]:
+    """Cut the power of a standby, wait until an attempt to send the alert has failed, and return the other nodes."""
     owner = status(lab, nodes[0])["groups"]["tcp"]["owner"]
-    os.kill(min(pid for pid, line in command_lines(lab, owner).items() if line.startswith(SERVER)), signal.SIGKILL)
+    victim = max(node for node in nodes if node != owner)
+    lab.kill(victim)
 
     def has_failed() -> bool:
         listed = lab.exec(owner, ["sundog", "alert", "list", "--json"], check=False)
@@ -187,6 +188,7 @@ def cause_alert(lab: Lab, nodes: list[str]) -> None:
         return False
 
     wait_for("an alert that cannot be sent", has_failed, 120)
+    return [node for node in nodes if node != victim]
 
 
 def print_rows(title: str, rows: list[Row], only_totals: bool = False) -> None:
@@ -228,7 +230,7 @@ def start_cluster(lab: Lab, nodes: list[str]) -> None:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
-    parser.add_argument("--nodes", type=int, default=2)
+    parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--timeout", default="2s")
     parser.add_argument("--seconds", type=float, default=30)
     parser.add_argument("--plain", action="store_true", help="configure no monitor and no alert")
@@ -247,9 +249,9 @@ def main() -> int:
         for node, counts in results["commands_per_minute"].items():
             programs = ", ".join(f"{program} {count:.0f}" for program, count in counts.items())
             print(f"{node} starts {sum(counts.values()):.0f} processes a minute: {programs or 'none'}")
-        if not options.plain:
-            cause_alert(lab, nodes)
-            results["alert_waits"] = measure(lab, nodes, min(options.seconds, 10))
+        if not options.plain and len(nodes) > 2:
+            survivors = cause_alert(lab, nodes)
+            results["alert_waits"] = measure(lab, survivors, min(options.seconds, 10))
             print_rows("while an alert waits", results["alert_waits"], only_totals=True)
     if options.json:
         Path(options.json).write_text(json.dumps(results, indent=2) + "\n", encoding="utf-8")
