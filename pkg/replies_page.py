@@ -30,6 +30,7 @@ HEADINGS = {
     "forecasts": "Forecasts and previews",
     "configuration": "Configuration",
     "history": "Journal and history",
+    "availability": "Availability",
     "monitors": "Monitors",
     "alerts": "Alerts and linked clusters",
     "access": "Rights and secrets",

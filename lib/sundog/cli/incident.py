@@ -6,7 +6,9 @@ from typing import Any
 
 import click
 
+from sundog.cli.parts.availability_table import render_availability
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
+from sundog.config.fields import quoted
 from sundog.control.client import Control
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import queries, render
@@ -103,6 +105,31 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
         f"{details['headline']}\n\n{render.render_report(details, localise)}".rstrip(),
         {"ok": True, "incident": details, "skipped": answer["skipped"]},
     )
+
+
+@command.command("availability", epilog=EXITS)
+@click.argument("groups", metavar="[GROUP]...", nargs=-1)
+@json_option
+@pass_session
+def show_availability(session: Session, groups: tuple[str, ...]) -> None:
+    """Show each group's downtime and failovers over 30 days.
+
+    STANDBYS counts the other nodes that could take the group over now. The time during which a group is offline on
+    request is not downtime.
+
+    \b
+    Examples:
+      sundog incident availability
+      sundog incident availability web --json
+    """
+    answer = session.control.ask(op="availability")
+    known = [row["group"] for row in answer["groups"]]
+    for name in groups:
+        if name not in known:
+            raise ConfigProblem(f"there is no group {quoted(name)}", "see 'sundog status'")
+    rows = [row for row in answer["groups"] if not groups or row["group"] in groups]
+    report_skipped(answer["skipped"])
+    session.print_result(render_availability(rows) if rows else "no groups are configured", {**answer, "groups": rows})
 
 
 def _load_incidents(

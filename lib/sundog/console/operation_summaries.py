@@ -13,6 +13,7 @@ SUMMARIES = {
     "secrets": "List the secrets",
     "secret-set": "Store a secret on all nodes",
     "secret-remove": "Remove a secret from all nodes",
+    "availability": "Show each group's availability over 30 days",
     "outages": "Total failovers and downtime by group",
     "status": "Show the cluster's status, health and problems",
     "explain": "Explain a group's placement",

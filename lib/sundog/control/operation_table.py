@@ -173,6 +173,18 @@ OPERATIONS: dict[str, Operation] = {
     "accept-restored": Operation(
         COMMAND, ROOT, {"group": TEXT}, "Between nodes: forwards `accept` for the pools of a restored group"
     ),
+    "availability": Operation(
+        COMMAND,
+        READ,
+        {},
+        "Shows each group's downtime and failovers over 30 days, and the readiness of its standbys",
+    ),
+    "standby-readiness": Operation(
+        COMMAND,
+        ROOT,
+        {},
+        "Between nodes: asks the leader which standbys could take over each group",
+    ),
     "outages": Operation(
         COMMAND,
         READ,

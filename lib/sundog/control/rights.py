@@ -278,6 +278,7 @@ _REPLY_FILTERS: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] 
     "node-statuses": _filter_node_statuses,
     "clusterpro-names": _filter_clusterpro_names,
     "standbys": _filter_standbys,
+    "availability": _make_row_filter("groups", "until", "skipped"),
     "journal": _make_row_filter("entries", "missing", "hosts", "truncated", "cursors"),
     "monitors": _make_row_filter("monitors", "unreached"),
     "replicas": _make_row_filter("replicas", "unreached"),

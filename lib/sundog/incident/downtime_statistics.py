@@ -15,7 +15,7 @@ def sum_outages(found: Iterable[Incident], now: float) -> dict[str, Answer]:
     """Return the figures by window and group. An outage counts in full in every window that it overlaps. Pure."""
     sums: dict[str, Answer] = {window: {} for window in WINDOWS_S}
     for incident in found:
-        failovers = Counter() if incident.asked else _count_failovers(incident)
+        failovers = Counter() if incident.asked else count_failovers(incident)
         for outcome in incident.groups:
             age_s = now - parse_timestamp(outcome.since) if outcome.state in (SERVES, OFF) else 0
             for window in (name for name, length_s in WINDOWS_S.items() if age_s <= length_s):
@@ -25,7 +25,8 @@ def sum_outages(found: Iterable[Incident], now: float) -> dict[str, Answer]:
     return sums
 
 
-def _count_failovers(incident: Incident) -> "Counter[str]":
+def count_failovers(incident: Incident) -> "Counter[str]":
+    """Return how often each group came online on another node during the incident."""
     hosts = {fared.group: fared.was for fared in incident.groups}
     changes: "Counter[str]" = Counter()
     for entry in incident.entries:

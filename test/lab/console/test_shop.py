@@ -26,6 +26,7 @@ VIEWS = [
             "groups/db",
             "hosts",
             "monitors",
+            "availability",
             "incidents",
             "events?severity=warning",
             "what-if?fail=n1",

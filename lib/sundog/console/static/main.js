@@ -8,6 +8,7 @@ import { FRESH_MS } from "./base/query.js";
 import { link, path } from "./base/route.js";
 import { banner, button, empty, loading, state } from "./base/widgets.js";
 import { builder } from "./builder/builder.js";
+import { availability } from "./views/availability.js";
 import { events } from "./views/events.js";
 import { fleet } from "./views/fleet.js";
 import { groups } from "./views/groups.js";
@@ -26,6 +27,7 @@ const views = () => [
   { name: "groups", label: t("Groups"), draw: groups },
   { name: "hosts", label: t("Nodes"), draw: hosts, right: "read" },
   { name: "monitors", label: t("Monitors"), draw: monitors },
+  { name: "availability", label: t("Availability"), draw: availability },
   { name: "incidents", label: t("Incidents"), draw: incidents, right: "read" },
   { name: "events", label: t("Events"), draw: events },
   { name: "what-if", label: t("What if"), draw: whatIf, right: "read" },

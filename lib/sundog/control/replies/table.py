@@ -3,6 +3,7 @@
 from sundog.control.replies import (
     access,
     alerts,
+    availability,
     clusterpro,
     common,
     configuration,
@@ -33,6 +34,8 @@ REPLY_TYPES: dict[str, type] = {
     "secret-store": common.Reply,
     "backup-written": common.Reply,
     "accept-restored": common.ChangedReply,
+    "availability": availability.AvailabilityReply,
+    "standby-readiness": availability.StandbyReadinessReply,
     "outages": history.OutagesReply,
     "status": status.StatusReply,
     "watch": status.StatusReply,

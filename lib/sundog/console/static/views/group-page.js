@@ -7,6 +7,7 @@ import { groupState, ownerOf } from "../base/health.js";
 import { formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { renderReply, banner, button, card, commandLine, empty, row, state, table, toneOf } from "../base/widgets.js";
+import { availabilityCard } from "./availability.js";
 import { monitorTable } from "./monitors.js";
 import { maintenanceBanners } from "./overview.js";
 import { problemCard } from "./problems.js";
@@ -57,6 +58,7 @@ export function groupPage(cluster, name) {
       card(t("Placement"), commandLine("explain", name), show("explain", (answer) => placement(cluster, name, answer)))),
     Object.keys(group.monitors ?? {}).length > 0
       && card(t("Monitors"), null, show("monitors", (answer) => monitorTable(cluster, answer.monitors))),
+    availabilityCard(cluster, name),
     timeline(cluster, name),
   ];
 }

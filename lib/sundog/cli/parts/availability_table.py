@@ -1,0 +1,43 @@
+"""Renders the availability of groups as a table."""
+
+import math
+import time
+from typing import Any, Mapping, Optional, Sequence
+
+from sundog.incident.render import format_duration
+from sundog.terminal import formatting
+
+COLUMNS = ("GROUP", "SINCE", "AVAILABILITY", "UNPLANNED", "PLANNED", "FAILOVERS", "STANDBYS")
+
+
+def render_availability(groups: Sequence[Mapping[str, Any]]) -> str:
+    """Return the table, and below it a line for each standby that is not ready."""
+    rows = [
+        (
+            group["group"],
+            time.strftime("%Y-%m-%d", time.localtime(group["since"])),
+            format_percent(group["percent"]),
+            (">" if group["unmeasured"] else "") + format_duration(group["unplanned_s"]),
+            format_duration(group["planned_s"]),
+            str(group["failovers"]),
+            _count_ready(group["standbys"]),
+        )
+        for group in groups
+    ]
+    reasons = [
+        formatting.sanitise(f"{group['group']} cannot run on {node}: {reason}")
+        for group in groups
+        for node, reason in (group["standbys"] or {}).get("not_ready", {}).items()
+    ]
+    return "\n\n".join(filter(None, [formatting.table(COLUMNS, rows), "\n".join(reasons)]))
+
+
+def format_percent(percent: Optional[float]) -> str:
+    """Round down, so that a group that had an outage never shows 100 %."""
+    return "unknown" if percent is None else f"{math.floor(percent * 1000) / 1000:.3f} %"
+
+
+def _count_ready(standbys: Optional[Mapping[str, Any]]) -> str:
+    if standbys is None:
+        return "unknown"
+    return f"{len(standbys['ready'])}/{len(standbys['ready']) + len(standbys['not_ready'])}"

@@ -1,0 +1,143 @@
+// The downtime and failovers of each group over 30 days, and the readiness of its standbys.
+import { h } from "../base/dom.js";
+import { formatDuration, formatTime, t, translate } from "../base/language.js";
+import { query } from "../base/query.js";
+import { link } from "../base/route.js";
+import { sortableTable } from "../base/sortable.js";
+import { banner, card, commandLine, empty, filterBySearch, renderReply, search, state } from "../base/widgets.js";
+
+const DAY_S = 86400;
+const PERIOD_DAYS = 30;
+const PAGE = 50;
+const LISTED_NODES = 4;
+
+/** Rounds down, so that a group that had an outage never shows 100 %. */
+function formatPercent({ percent }) {
+  return percent == null ? translate("unknown") : `${(Math.floor(percent * 1000) / 1000).toFixed(3)} %`;
+}
+
+const formatDowntime = (seconds) => seconds ? formatDuration(seconds) : t("{n} s", { n: 0 });
+const formatUnplanned = (figures) => (figures.unmeasured ? "> " : "") + formatDowntime(figures.unplanned_s);
+
+function kindOfDay(figures, isRecorded) {
+  if (figures?.unplanned_s || figures?.unmeasured || figures?.failovers) return "unplanned";
+  if (figures?.planned_s) return "planned";
+  return isRecorded ? "clear" : "unrecorded";
+}
+
+const dayLabels = () => ({
+  clear: t("No downtime"),
+  planned: t("Planned downtime"),
+  unplanned: t("Unplanned downtime"),
+  unrecorded: t("No records"),
+});
+
+function describeDay(date, figures, kind) {
+  if (!figures) return `${date}: ${dayLabels()[kind]}`;
+  const parts = [
+    `${t("Unplanned downtime")} ${formatUnplanned(figures)}`,
+    `${t("Planned downtime")} ${formatDowntime(figures.planned_s)}`,
+    `${t("Failovers")} ${figures.failovers}`,
+  ];
+  return `${date}: ${parts.join(", ")}`;
+}
+
+/** Returns one mark for each day in UTC. Marks differ in height as well as in colour. */
+function dayStrip(group, until) {
+  const byDate = new Map(group.days.map((figures) => [figures.day, figures]));
+  const today = Math.floor(until / DAY_S);
+  const marks = [];
+  for (let day = today - PERIOD_DAYS; day <= today; day++) {
+    const date = new Date(day * DAY_S * 1000).toISOString().slice(0, 10);
+    const kind = kindOfDay(byDate.get(date), (day + 1) * DAY_S > group.since && group.since < until - 1);
+    marks.push(h("span.day", { class: kind, title: describeDay(date, byDate.get(date), kind) }));
+  }
+  const label = t("Days with downtime: {n}", { n: group.days.length });
+  return h("div.days", { role: "img", "aria-label": label }, marks);
+}
+
+function legend() {
+  const entries = Object.entries(dayLabels());
+  return h("div.words.muted", entries.map(([kind, label]) => h("span.days", h("span.day", { class: kind }), label)));
+}
+
+function standbyList({ standbys }) {
+  if (!standbys) return state("unknown", "warn");
+  const notReady = Object.entries(standbys.not_ready);
+  const count = standbys.ready.length + notReady.length;
+  if (!count) return h("span.muted", t("No other node"));
+  const summary = t("{n} of {count} ready", { n: standbys.ready.length, count });
+  const partly = standbys.ready.length ? "warn" : "bad";
+  const reasons = notReady.map(([node, reason]) => h("p.muted", `${node}: `, translate(reason)));
+  return h("div",
+    h("span.state", { class: notReady.length ? partly : "good", title: standbys.ready.join(", ") }, summary),
+    reasons.length > LISTED_NODES ? h("details", h("summary", t("Reason")), reasons) : reasons);
+}
+
+function notes(groups, skipped) {
+  return [
+    groups.some((group) => group.unmeasured > 0)
+      && h("p.note", t("No node saw how long some outages lasted, so the real downtime is longer.")),
+    skipped.length > 0 && banner("warn", h("div", skipped.map((text) => h("p", translate(text))))),
+  ];
+}
+
+function groupTable(cluster, { groups, until, skipped }) {
+  if (!groups.length) return empty(t("Nothing matches."));
+  const figure = (name, label, cell, sort) => ({ name, label, cell: (group) => h("span.figure", cell(group)), sort });
+  const columns = [
+    {
+      name: "group",
+      label: t("Group"),
+      cell: ({ group }) => h("a", { href: link(cluster, "groups", group) }, group),
+      sort: ({ group }) => group,
+    },
+    figure("percent", t("Availability"), formatPercent, (group) => group.percent ?? -1),
+    { name: "days", label: t("Last 30 days"), cell: (group) => dayStrip(group, until) },
+    figure("unplanned", t("Unplanned downtime"), formatUnplanned, (group) => group.unplanned_s),
+    figure("planned", t("Planned downtime"), (group) => formatDowntime(group.planned_s), (group) => group.planned_s),
+    figure("failovers", t("Failovers"), (group) => group.failovers, (group) => group.failovers),
+    { name: "standbys", label: t("Standbys"), cell: standbyList, sort: (group) => group.standbys?.ready.length ?? -1 },
+  ];
+  const items = filterBySearch(groups, ({ group }) => group);
+  const keyOf = ({ group }) => group;
+  return [
+    sortableTable({ id: "availability", label: t("Availability"), columns, items, keyOf, pageSize: PAGE }),
+    legend(),
+    notes(groups, skipped),
+  ];
+}
+
+function groupFigures({ groups, until, skipped }, name) {
+  const group = groups.find((entry) => entry.group === name);
+  if (!group) return empty(t("No records"));
+  const fact = (label, value) => h("div", h("dt", label), h("dd", value));
+  return [
+    h("dl.facts",
+      fact(t("Availability"), formatPercent(group)),
+      fact(t("Unplanned downtime"), formatUnplanned(group)),
+      fact(t("Planned downtime"), formatDowntime(group.planned_s)),
+      fact(t("Failovers"), group.failovers),
+      fact(t("Recorded since"), formatTime(group.since)),
+      fact(t("Standbys"), standbyList(group))),
+    h("div.wide-days", dayStrip(group, until)),
+    legend(),
+    notes([group], skipped),
+  ];
+}
+
+/** A coordinator of an earlier version does not know the operation, and sends no `health` with its status. */
+function withFigures(cluster, show) {
+  if (!cluster.status.health) return empty(t("The cluster runs an earlier version, which has no such figures."));
+  return renderReply(query(cluster, "availability"), show);
+}
+
+export function availability(cluster) {
+  const tools = [search(t("Find a group")), commandLine("incident", "availability")];
+  return card(t("Availability"), tools, withFigures(cluster, (answer) => groupTable(cluster, answer)));
+}
+
+export function availabilityCard(cluster, name) {
+  const tools = commandLine("incident", "availability", name);
+  return card(t("Last 30 days"), tools, withFigures(cluster, (answer) => groupFigures(answer, name)));
+}

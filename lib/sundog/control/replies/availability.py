@@ -1,0 +1,51 @@
+"""Replies about the availability of groups."""
+
+from typing import Annotated, Optional, TypedDict
+
+from sundog.control.replies.common import Reply
+
+
+class GroupStandbys(TypedDict):
+    """The nodes of a group other than its owner, as the leader sees them."""
+
+    ready: Annotated[list[str], "The nodes that could take the group over now."]
+    not_ready: Annotated[dict[str, str], "The reason for each other node."]
+
+
+class StandbyReadinessReply(Reply):
+    """The leader's view of all standbys."""
+
+    standbys: Annotated[dict[str, GroupStandbys], "The standbys by group."]
+
+
+class DowntimeFigures(TypedDict):
+    """The outages of one group in some period."""
+
+    failovers: Annotated[int, "The number of failovers."]
+    planned_s: Annotated[float, "Planned downtime in seconds."]
+    unplanned_s: Annotated[float, "Unplanned downtime in seconds."]
+    unmeasured: Annotated[int, "The number of outages whose duration no node saw. They add no downtime."]
+
+
+class DailyDowntime(DowntimeFigures):
+    """The outages of one group on one day."""
+
+    day: Annotated[str, "The date in UTC, such as `2026-03-01`."]
+
+
+class GroupAvailability(DowntimeFigures):
+    """The availability of one group."""
+
+    group: Annotated[str, "The group."]
+    since: Annotated[float, "The start of the period, in seconds since 1970: 30 days ago, or its first record."]
+    percent: Annotated[Optional[float], "The share of the period without downtime; null if it is unknown."]
+    days: Annotated[list[DailyDowntime], "The days that had an outage."]
+    standbys: Annotated[Optional[GroupStandbys], "Null if no leader of this version has replied."]
+
+
+class AvailabilityReply(Reply):
+    """The availability of the groups over 30 days."""
+
+    until: Annotated[float, "The end of the period, in seconds since 1970."]
+    groups: Annotated[list[GroupAvailability], "The groups."]
+    skipped: Annotated[list[str], "A message for each damaged file."]

@@ -1,0 +1,82 @@
+"""Computes the availability of each group over the last 30 days, and its downtime on each day."""
+
+import time
+from typing import Iterable, Iterator, Optional, Sequence
+
+from sundog.incident import history_files
+from sundog.incident.correlate import build_incidents, parse_timestamp
+from sundog.incident.downtime_statistics import count_failovers
+from sundog.incident.model import OFF, SERVES, Entry, Incident
+from sundog.json_types import Plain
+
+DAY_S = 86400
+PERIOD_DAYS = 30
+_TOTALS = ("failovers", "planned_s", "unplanned_s")
+
+
+def read_availability(folder: str, groups: Sequence[str]) -> Plain:
+    """Return the figures of these groups from the history in a directory. Raises ConfigProblem."""
+    now = time.time()
+    history = history_files.read_history(folder)
+    figures = compute_availability(groups, history, build_incidents(history, now), now)
+    return {"groups": figures, "skipped": history.skipped}
+
+
+def compute_availability(
+    groups: Sequence[str], history: Iterable[Entry], incidents: Sequence[Incident], now: float
+) -> dict[str, Plain]:
+    """Return the figures of each group. Its period begins with its first record, if that is less than 30 days old."""
+    first_seen: dict[str, float] = {}
+    for entry in history:
+        if entry["group"] not in first_seen:
+            first_seen[entry["group"]] = parse_timestamp(entry["time"])
+    tallies = {name: _Tally(first_seen.get(name), now) for name in groups}
+    for incident in incidents:
+        failovers = count_failovers(incident)
+        for outcome in incident.groups:
+            if outcome.group in tallies:
+                ended_at = parse_timestamp(outcome.since) if outcome.state in (SERVES, OFF) else now
+                tallies[outcome.group].add_outage(ended_at, outcome.away_s, incident.asked, failovers[outcome.group])
+    return {name: tally.to_plain() for name, tally in tallies.items()}
+
+
+class _Tally:
+    """The outages of one group, by UTC day."""
+
+    def __init__(self, first_seen_at: Optional[float], now: float) -> None:
+        self._now = now
+        self._since = now if first_seen_at is None else min(max(first_seen_at, now - PERIOD_DAYS * DAY_S), now)
+        self._days: dict[int, Plain] = {}
+
+    def add_outage(self, ended_at: float, downtime_s: Optional[float], is_planned: bool, failovers: int) -> None:
+        if ended_at < self._since:
+            return
+        ended_at = min(ended_at, self._now)  # the clock may have been set back
+        last_day = self._day(int(ended_at // DAY_S))
+        last_day["failovers"] += 0 if is_planned else failovers
+        if downtime_s is None:
+            last_day["unmeasured"] += 1
+            return
+        for day, seconds in _split_by_day(max(ended_at - downtime_s, self._since), ended_at):
+            self._day(day)["planned_s" if is_planned else "unplanned_s"] += seconds
+
+    def _day(self, day: int) -> Plain:
+        blank = {"day": time.strftime("%Y-%m-%d", time.gmtime(day * DAY_S)), **dict.fromkeys(_TOTALS, 0)}
+        return self._days.setdefault(day, {**blank, "unmeasured": 0})
+
+    def to_plain(self) -> Plain:
+        days = [self._days[day] for day in sorted(self._days)]
+        for day in days:
+            day.update(planned_s=round(day["planned_s"], 3), unplanned_s=round(day["unplanned_s"], 3))
+        totals = {key: round(sum(day[key] for day in days), 3) for key in (*_TOTALS, "unmeasured")}
+        period_s = self._now - self._since
+        percent = None
+        if period_s > 0 and not totals["unmeasured"]:
+            percent = max(100 * (1 - (totals["planned_s"] + totals["unplanned_s"]) / period_s), 0.0)
+        return {"since": self._since, "percent": percent, **totals, "days": days}
+
+
+def _split_by_day(began_at: float, ended_at: float) -> Iterator[tuple[int, float]]:
+    """Yield each day that the interval touches, with the seconds that fall on it."""
+    for day in range(int(began_at // DAY_S), int(ended_at // DAY_S) + 1):
+        yield day, min(ended_at, (day + 1) * DAY_S) - max(began_at, day * DAY_S)
