@@ -36,7 +36,6 @@ HEADINGS = {
     "access": "Rights and secrets",
     "support": "Host check and support bundle",
     "clusterpro": "CLUSTERPRO's commands",
-    "clusterpro": "CLUSTERPRO's commands",
     "methods": "For SMF methods and monitord",
     "peers": "Between coordinators",
 }

@@ -13,9 +13,11 @@ from sundog.solaris.process_activity import ProcessActivity
 
 Processes = Mapping[int, ProcessActivity]
 
-#: Processes must stay stopped for this fraction of the check's interval, or of a monitor's timeout. pstack(1) and
-#: pfiles(1) stop a process only for a moment.
+#: Processes must stay stopped for this fraction of the check's interval, because pstack(1) and pfiles(1) also stop a
+#: process for a moment.
 STOPPED_FRACTION = 0.8
+#: The same as a fraction of a monitor's timeout. It is smaller, because the server has already been silent.
+SILENT_FRACTION = 0.5
 MIN_STOPPED_S = 2.0
 STOPPED_SAMPLES = 8
 #: Processes that are not stopped must do nothing for this many more timeouts.
@@ -59,7 +61,7 @@ def inspect_server(server: MonitoredServer, within_s: float) -> ProbeResult:
     before = server.read_processes()
     if not any(process.is_stopped for process in before.values()) and not _is_quiet(before, server):
         return INCONCLUSIVE
-    waited_s = max(STOPPED_FRACTION * within_s, MIN_STOPPED_S)
+    waited_s = max(SILENT_FRACTION * within_s, MIN_STOPPED_S)
     result = server.check(waited_s)
     if not result.may_hang:
         return INCONCLUSIVE
