@@ -31,7 +31,7 @@ MONITOR = """    monitors:
       sql: {type: postgresql, user: postgres, password_file: /etc/sundog/db-password, level: write}"""
 #: The resource's own health check detects the first hang. Only the monitor detects the second, because the other
 #: processes still run.
-HANGS = {"all": "kill -STOP {pid}; kill -STOP $(cat /proc/{pid}/task/{pid}/children)", "postmaster": "kill -STOP {pid}"}
+HANGS = {"all": "kill -STOP {pid}; kill -STOP $(pgrep -P {pid})", "postmaster": "kill -STOP {pid}"}
 
 
 def main():
