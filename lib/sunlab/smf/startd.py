@@ -2,6 +2,7 @@
 contracts and door.
 """
 
+import contextlib
 import heapq
 import os
 import select
@@ -46,6 +47,7 @@ if TYPE_CHECKING:
 
 #: Manifests of packages that only the global zone has. A lab zone shares its node's files, so it must skip these.
 GLOBAL_ONLY = ("/system/zones.xml", "/system/stmf.xml")
+NONPERSISTENT = "/etc/svc/volatile/svc_nonpersist.db"
 REAP_DELAY_S = 0.005  # from a contract becoming empty until its last member's death is reported
 
 
@@ -153,6 +155,16 @@ class Startd:
 
     def remove_instance(self, name: Fmri) -> None:
         self.queue.append(Removed(str(name)))
+        self.touch_nonpersistent()
+
+    def touch_nonpersistent(self) -> None:
+        """Modify the file of the non-persistent groups, as svc.configd does for each of their changes (backend.c).
+
+        The groups themselves stay in memory.
+        """
+        if self.paths.nonpersistent:
+            with contextlib.suppress(OSError), open(self.paths.nonpersistent, "ab") as file:
+                os.utime(file.fileno())
 
     # --- orders
 
@@ -260,6 +272,7 @@ class Startd:
             props["start_method_waitstatus"] = Prop("integer", (str(start.status),))
         group = instance.groups["restarter"]
         instance.groups["restarter"] = group._replace(props={**group.props, **props})
+        self.touch_nonpersistent()
 
     # --- the event loop
 
@@ -374,6 +387,7 @@ class Startd:
 
 def run(zone: str = "global", milestone: str = "") -> None:
     """Run svc.startd as pid 1 of a node or of `zone`; never return. `milestone` is the target of this boot."""
-    startd = Startd(StartdPaths(), zone, platform.here())
+    paths = StartdPaths(nonpersistent=NONPERSISTENT if zone == "global" else "")
+    startd = Startd(paths, zone, platform.here())
     startd.milestone = milestone
     startd.serve()

@@ -4,7 +4,8 @@ Orders go out through svcadm. A start is one svcadm call for the whole group, an
 (daemon/groups/layered_stop.py). The methods report their own outcomes, and polling reveals everything else.
 
 A poll is one svcs call for all of Sundog's instances. It runs every second, and sooner when a change is expected: after
-a method's outcome, and at short, bounded intervals while a group stops.
+a method's outcome, and at short, bounded intervals while a group stops. While no group starts or stops, and no state on
+the host changes, the last result is used again (solaris/smf_query_cache.py).
 """
 
 import asyncio
@@ -79,6 +80,10 @@ class ServiceManager(StopQueries):
     def states(self) -> Mapping[str, InstanceStatus]:
         raise NotImplementedError
 
+    def recall_states(self) -> Optional[Mapping[str, InstanceStatus]]:
+        """Return the last result of `states` if it is known to be still valid, or else None. Never blocks."""
+        return None
+
     def explanation(self, fmris: list[str]) -> str:
         """Return the output of `svcs -x` for these instances."""
         return ""
@@ -86,6 +91,10 @@ class ServiceManager(StopQueries):
     def restarter(self, fmris: Sequence[str]) -> Mapping[str, RestarterProperties]:
         """Return svc.startd's restarter properties of these instances, which may also be services of the host."""
         return {}
+
+    def recall_restarter(self, fmris: Sequence[str]) -> Optional[Mapping[str, RestarterProperties]]:
+        """Return the last result of `restarter` if it is known to be still valid, or else None. Never blocks."""
+        return None
 
     def refresh(self, fmri: str) -> None:
         raise NotImplementedError
@@ -507,8 +516,14 @@ class GroupExecutor:
 
     def _start_poll(self) -> None:
         self._poll_timer = None
-        self._is_polling = True
-        self._tasks.start_task(self._poll())
+        is_steady = self._after_poll is None and all(track.phase in (IDLE, ACTIVE) for track in self.tracks.values())
+        unchanged = self.smf.recall_states() if is_steady else None
+        if unchanged is None:
+            self._is_polling = True
+            self._tasks.start_task(self._poll())
+        else:
+            self._apply_states(self.loop.time(), unchanged)
+            self._schedule_poll(self._next_poll_delay_s())
 
     async def _poll(self) -> None:
         began_at = self.loop.time()

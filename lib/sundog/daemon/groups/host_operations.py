@@ -26,6 +26,7 @@ from sundog.resource.parts.config_change_checks import PlannedResource, Precheck
 from sundog.resource.parts.preflight import cache_commands, run_preflight, tidy_standby
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import continue_stopped, kill_all
+from sundog.solaris.smf_query_cache import SmfQueryCache
 from sundog.solaris.storage import zfs, zpool
 from sundog.system.run import CommandNotRun, CommandResult, Run, run
 
@@ -140,6 +141,8 @@ class LocalHostOperations(HostOperations):
         self._shared_until = float("-inf")
         self._command_variables: CommandVariables = lambda group, name, method: {}
         self._probe_variables: ProbeVariables = lambda one: {}
+        self._states_cache: SmfQueryCache[InstanceStatus] = SmfQueryCache()
+        self._restarter_cache: SmfQueryCache[smf.RestarterProperties] = SmfQueryCache()
 
     def use_variables(self, of_command: CommandVariables, of_probe: ProbeVariables) -> None:
         self._command_variables = of_command
@@ -158,6 +161,12 @@ class LocalHostOperations(HostOperations):
             return ""
 
     def states(self) -> Mapping[str, InstanceStatus]:
+        return self._states_cache.run(self._read_states)
+
+    def recall_states(self) -> Optional[Mapping[str, InstanceStatus]]:
+        return self._states_cache.recall()
+
+    def _read_states(self) -> Mapping[str, InstanceStatus]:
         # svc.startd has not loaded an unfinished instance, so none of its processes run.
         return {
             fmri: InstanceStatus(smf.DISABLED if seen.state in smf.UNFINISHED else seen.state, seen.moving)
@@ -169,7 +178,10 @@ class LocalHostOperations(HostOperations):
             return smf.explain_states(self.host.run, fmris)
 
     def restarter(self, fmris: Sequence[str]) -> Mapping[str, smf.RestarterProperties]:
-        return smf.read_restarter_properties(self.host.run, fmris)
+        return self._restarter_cache.run(partial(smf.read_restarter_properties, self.host.run, fmris), tuple(fmris))
+
+    def recall_restarter(self, fmris: Sequence[str]) -> Optional[Mapping[str, smf.RestarterProperties]]:
+        return self._restarter_cache.recall(tuple(fmris))
 
     def refresh(self, fmri: str) -> None:
         smf.run_svcadm(self.host.run, "refresh", [], [fmri])

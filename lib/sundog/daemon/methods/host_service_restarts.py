@@ -79,7 +79,9 @@ class HostServices:
 
     async def _read(self) -> None:
         fmris = [fmri for one, _ in self._active() for fmri in (one.fmri, one.instance)]
-        states = await self._gate.read_restarter(*fmris) if fmris else {}
+        states = self._daemon.execution.smf.recall_restarter(fmris) if fmris else {}
+        if states is None:
+            states = await self._gate.read_restarter(*fmris)
         for one, track in self._active():
             instance = states.get(one.instance)
             service = states.get(one.fmri)

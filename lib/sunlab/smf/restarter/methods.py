@@ -34,6 +34,7 @@ class StartdPaths(NamedTuple):
     shell: str = "/sbin/sh"
     syslog: str = "/dev/log"
     environment: str = "/etc/default/init"
+    nonpersistent: str = ""  # the file in which svc.configd would store the non-persistent groups
 
 
 class StartRecord(NamedTuple):

@@ -4,6 +4,7 @@ import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from functools import partial
 from typing import Any, Callable, Mapping, NamedTuple
 
 import pytest
@@ -17,6 +18,7 @@ from sundog.daemon.groups.state_machine import InstanceStatus
 from sundog.errors import SundogError
 from sundog.resource import exec as exec_type
 from sundog.resource.exec import CommandAbsent, CommandRefused, CommandStatus
+from sundog.solaris import smf_query_cache
 from sundog.system.run import CommandMissing, CommandNotRun
 
 
@@ -120,6 +122,38 @@ def test_start_is_one_enable_and_ends_with_the_outcome_of_the_group_instance():
     async def scene(stage: Stage) -> None:
         await stage.up()
         assert stage.ordered() == [("enable", (DATA, IP, GROUP))]
+
+    run_scenario(scene)
+
+
+def test_idle_polls_run_no_svcs_until_the_repository_changes(monkeypatch, tmp_path):
+    monkeypatch.setattr(execution, "POLL_INTERVAL_S", 0.001)
+    monkeypatch.setattr(smf_query_cache, "SETTLE_S", 0.0)
+    repository = tmp_path / "svc_nonpersist.db"
+    repository.write_text("")
+
+    async def scene(stage: Stage) -> None:
+        cache = smf_query_cache.SmfQueryCache(str(repository))
+        recalled = []
+
+        def recall_states():
+            recalled.append(cache.recall())
+            return recalled[-1]
+
+        async def wait_for_polls(count):
+            recalled.clear()
+            while sum(states is not None for states in recalled) < count:
+                await asyncio.sleep(0.001)
+
+        monkeypatch.setattr(stage.smf, "states", partial(cache.run, stage.smf.states))
+        monkeypatch.setattr(stage.smf, "recall_states", recall_states)
+        stage.smf.set("online")
+        assert list(await stage.execution.adopt({})) == ["web"]
+        await wait_for_polls(20)
+        assert stage.smf.calls == [("svcs", ())]
+        stage.smf.set("disabled", GROUP)
+        repository.write_text("changed")
+        assert await stage.next() == OperatorDisabled("web")
 
     run_scenario(scene)
 
