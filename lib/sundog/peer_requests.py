@@ -32,8 +32,9 @@ MAX_TIMEOUT_S = 25 * 3600.0
 _NEXT_LINK_S = 0.25
 #: Keeps a dead host from using up the whole timeout of a long operation.
 _CONNECT_TIMEOUT_S = 10.0
-#: How long a client keeps an unused connection, and how many it keeps for each node.
-IDLE_S = 5.0
+#: How long a client keeps an unused connection, and how many it keeps for each node. Health reports are sent every
+#: 10 s, and need no new TLS handshake.
+IDLE_S = 12.0
 _MAX_IDLE = 2
 
 T = TypeVar("T")

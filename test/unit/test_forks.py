@@ -90,4 +90,4 @@ def test_daemons_without_a_spawner_run_no_commands(part: str) -> None:
 
 @pytest.mark.parametrize("main", ["daemon/main.py", "monitord/loop.py", "alertd/main.py", "replicad/main.py"])
 def test_daemons_with_threads_and_commands_have_a_spawner(main: str) -> None:
-    assert "spawner.enable()" in (SUNDOG / main).read_text(encoding="utf-8")
+    assert "spawner.enable(" in (SUNDOG / main).read_text(encoding="utf-8")

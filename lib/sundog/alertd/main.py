@@ -91,5 +91,5 @@ def _send_keepalive() -> bool:
 
 
 if __name__ == "__main__":
-    spawner.enable()
+    spawner.enable(on_demand=True)  # most alerts run no command
     run_alertd(gives_signs=KEEPALIVE_OPTION in sys.argv[1:])

@@ -278,6 +278,8 @@ class Daemon:
         effects = self.node.step(now, event)
         if self.node.ledger is not before or self.node.cluster is not self.cluster:
             self._propagate_config()
+        elif not effects and isinstance(event, events.FrameReceived) and event.body is None:
+            return  # most frames are copies from another link, which concern no other component
         if self.node.ledger.generation != before.generation:
             self.quorum_devices.close()  # a ZooKeeper ensemble that has lost its data may be initialised again now
         if self._may_have_unknown_groups and not self.is_shutting_down:

@@ -42,6 +42,15 @@ class TaskSet:
         await asyncio.gather(*self._running, return_exceptions=True)
 
 
+async def sleep_aligned(interval_s: float) -> None:
+    """Sleep until the loop's clock is the next multiple of the interval.
+
+    Waking the process costs more than most periodic work, so tasks whose intervals divide each other wake together.
+    """
+    now = asyncio.get_running_loop().time()
+    await asyncio.sleep(interval_s - now % interval_s)
+
+
 def is_abandoned_error(context: Mapping[str, Any]) -> bool:
     """Return whether the event loop only reports an expected error of work that no caller waits for any more.
 

@@ -22,9 +22,8 @@ A type that runs an operator's command sets RUNS_COMMANDS, and finds the command
 NEWER_KEYS lists the settings that a node of an earlier version would refuse, as "key" or "key: value".
 """
 
-from typing import Any, Mapping, Optional
+from typing import TYPE_CHECKING, Any, Mapping, Optional
 
-from sundog.config.model import Monitor
 from sundog.config.monitor_fields import PasswordFile
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MONITORS, Condition, State
@@ -37,7 +36,9 @@ from sundog.monitor.parts.check_errors import (
 )
 from sundog.monitor.parts.connection import CheckContext
 from sundog.monitor.parts.connection_pool import ConnectionPool
-from sundog.net.key_files import read_password
+
+if TYPE_CHECKING:
+    from sundog.config.model import Monitor
 
 #: After three timeouts, one more check runs with the timeout multiplied by this factor. If that check also gets no
 #: answer, the result is bad.
@@ -97,8 +98,11 @@ def ask(
     return State(Condition.ONLINE, summary, warning=call.warning)
 
 
-def lacks(monitor: Monitor) -> list[str]:
+def lacks(monitor: "Monitor") -> list[str]:
     """Return the prerequisites of the monitor that this host is missing, such as a package or a password file."""
+    # The coordinator has loaded this module. monitord needs it, and with it OpenSSL, only for some types.
+    from sundog.net.key_files import read_password
+
     missing = list(map(str, MONITORS.lacking(monitor.type)))
     for value in monitor.params:
         if isinstance(value, PasswordFile):

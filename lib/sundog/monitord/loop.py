@@ -56,7 +56,7 @@ class CheckLoop:
         route: str = route_events.ROUTE,
         folder: str = result_history.DIRECTORY,
     ) -> None:
-        spawner.enable()
+        spawner.enable(on_demand=True)  # a standby runs no checks
         threading.stack_size(STACK_BYTES)
         self._keepalive_fd = keepalive_fd
         self._route = route
@@ -153,6 +153,7 @@ class CheckLoop:
     # ---- checks
 
     def _begin_check(self, order: CheckOrder) -> None:
+        spawner.prepare()  # before the first check, which may hang on a disk
         try:
             threading.Thread(target=self._run_check, args=(order,), daemon=True).start()
         except RuntimeError:

@@ -6,12 +6,13 @@ worker from ever exiting. The supervisor, which SMF watches, is not affected by 
 necessary.
 """
 
+from __future__ import annotations
+
 import os
 import select
 import signal
 import sys
 import time
-from typing import Optional
 
 from sundog.system.log import log
 
@@ -50,7 +51,7 @@ def log_line(text: str) -> None:
     log(f"sundog-monitord: {text}")
 
 
-def main(arguments: Optional[list[str]] = None) -> int:
+def main(arguments: list[str] | None = None) -> int:
     given = sys.argv[1:] if arguments is None else arguments
     if "-h" in given or "--help" in given:
         sys.stdout.write(HELP)

@@ -16,6 +16,7 @@ from sundog.net.fragments import FRAGMENT_MARK, Reassembler
 from sundog.net.frame import Frame
 
 WINDOW = 4096
+_WINDOW_MASK = (1 << WINDOW) - 1
 _RUN_EXPIRY_S = 5.0
 _MAX_RUNS = 4
 
@@ -35,7 +36,8 @@ class PeerRun:
     heard_at: float
     sources: dict[str, Any] = field(default_factory=dict)  # link -> source address
     highest_seq: int = 0
-    seen: dict[int, tuple[str, ...]] = field(default_factory=dict)  # sequence number -> links on which it arrived
+    #: For each link, a bitmap of the sequence numbers that have arrived on it. Bit N stands for `highest_seq` - N.
+    seen: dict[str, int] = field(default_factory=dict)
     parts: Reassembler = field(default_factory=Reassembler)
 
     def record_sequence(self, seq: int, link: str) -> bool:
@@ -43,14 +45,21 @@ class PeerRun:
 
         Raises FrameError if it has already arrived on this link, or is older than the window.
         """
-        links = self.seen.get(seq, ())
-        if seq <= self.highest_seq - WINDOW or link in links:
+        if seq > self.highest_seq:
+            advance = min(seq - self.highest_seq, WINDOW)
+            for name, bits in self.seen.items():
+                self.seen[name] = bits << advance & _WINDOW_MASK
+            self.seen[link] = self.seen.get(link, 0) | 1
+            self.highest_seq = seq
+            return True
+        age = self.highest_seq - seq
+        on_link = self.seen.get(link, 0)
+        if age >= WINDOW or on_link >> age & 1:
             raise FrameError("stale", f"sequence {seq} was already received")
-        self.seen[seq] = (*links, link)
-        self.highest_seq = max(self.highest_seq, seq)
-        if len(self.seen) > 2 * WINDOW:
-            self.seen = {number: at for number, at in self.seen.items() if number > self.highest_seq - WINDOW}
-        return not links
+        bit = 1 << age
+        is_new = not any(bits & bit for bits in self.seen.values())
+        self.seen[link] = on_link | bit
+        return is_new
 
 
 class ReplayFilter:

@@ -195,17 +195,28 @@ class Spawner:
                 os.kill(self.pid, number)
 
 
-def enable() -> None:
-    """Start all further commands of this process through a spawner. Call this before the first thread is created."""
+def enable(on_demand: bool = False) -> None:
+    """Start all further commands of this process through a spawner. Call this before the first thread is created.
+
+    With `on_demand`, the spawner process is started by `prepare` or by the first command. That suits a daemon that may
+    never run a command, and whose threads use no other disk than the root disk until then.
+    """
     if not hasattr(socket, "send_fds"):
         log(
             "sundog: warning: this Python cannot pass descriptors (socket.sendmsg), so on illumos a disk that pauses "
             "can stop this daemon; use the Python of the operating system's own packages"
         )
     elif process.spawner is None:
-        spawner = process.spawner = Spawner()
+        process.spawner = Spawner()
+        if not on_demand:
+            prepare()
+
+
+def prepare() -> None:
+    """Start the spawner process, if this process uses one and has not started it yet."""
+    if isinstance(process.spawner, Spawner) and not process.spawner.pid:
         with contextlib.suppress(OSError):  # the process table is full: the first command tries again
-            spawner.ensure_running()
+            process.spawner.ensure_running()
 
 
 def _is_readable(sock: socket.socket, within_s: float) -> bool:

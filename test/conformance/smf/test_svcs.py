@@ -426,3 +426,14 @@ def test_a_process_line_is_indented_by_15(host: Target, service: Make) -> None:
     host.reaches(name, "online")
     line = host.do(f"svcs -Hp {fmri(name)}").splitlines()[1]
     assert re.fullmatch(r" {15}[ \d]\S{7}(\S{11})?   [ \d]{6} \S+", line) and line.endswith(" sleep")
+
+
+@illumos
+@row("SVCS-REPOSITORY-01", "libscf_priv.h, SCF_PG_RESTARTER_FLAGS; configd/backend.c, NONPERSIST_DB")
+def test_a_change_of_state_modifies_the_nonpersistent_repository(host: Target, service: Make) -> None:
+    name = service(daemon())
+    host.reaches(name, "online")
+    mark = f"{folder(name)}/mark"
+    host.do(f"mkdir -p {folder(name)} && touch {mark} && sleep 1 && svcadm disable -t {fmri(name)}")
+    host.reaches(name, "disabled")
+    assert host.do(f"find /etc/svc/volatile/svc_nonpersist.db -newer {mark}").strip()

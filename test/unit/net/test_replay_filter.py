@@ -1,5 +1,7 @@
 """The replay filter drops repeated frames, and frames that were sent to another run of the receiver."""
 
+import random
+
 import pytest
 
 from sundog.net.codec import FrameError
@@ -79,4 +81,22 @@ def test_a_host_of_the_same_name_that_fell_silent_is_forgotten(gate):
 def test_stored_sequence_numbers_are_bounded(gate):
     for seq in range(1, 5 * WINDOW):
         gate.admit(0, "private", "a", frame(seq))
-    assert len(gate.live_runs("n2")[0].seen) <= 2 * WINDOW + 1
+    assert sum(bits.bit_length() for bits in gate.live_runs("n2")[0].seen.values()) == WINDOW
+
+
+def test_verdicts_match_a_complete_record_of_all_arrivals(gate):
+    choose = random.Random(1)
+    arrivals = set()
+    highest = 0
+    for _ in range(5000):
+        step = choose.choice([*range(-4, 3), -WINDOW - 1, -WINDOW, -WINDOW + 1, WINDOW - 1, WINDOW, 1 << 40])
+        seq = max(highest + step, 1)
+        link = choose.choice("abc")
+        if seq <= highest - WINDOW or (seq, link) in arrivals:
+            with pytest.raises(FrameError):
+                gate.admit(0, link, link, frame(seq))
+            continue
+        is_duplicate = any((seq, other) in arrivals for other in "abc")
+        assert (gate.admit(0, link, link, frame(seq)) == DUPLICATE) == is_duplicate
+        arrivals.add((seq, link))
+        highest = max(highest, seq)

@@ -35,6 +35,18 @@ def helper(monkeypatch: pytest.MonkeyPatch) -> Iterator[Spawner]:
     made._control.close()
 
 
+def test_spawner_on_demand_starts_with_the_first_command(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(process, "spawner", None)
+    spawner.enable(on_demand=True)
+    made = process.spawner
+    assert made.pid == 0
+    try:
+        assert int(sh("echo $PPID").out) == made.pid
+    finally:
+        made._control.close()
+        os.waitpid(made.pid, 0)
+
+
 def sh(line: str, timeout_s: float = LIMIT_S, **more):
     return run(["/bin/sh", "-c", line], timeout_s=timeout_s, **more)
 

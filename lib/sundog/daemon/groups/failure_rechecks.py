@@ -14,7 +14,7 @@ from sundog.core.group import failure_rechecks, pool_device_records
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.ledger.ledger import Failure, Ledger
 from sundog.core.messages.events import Event, Rechecked
-from sundog.daemon.tasks import in_thread
+from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 
 CHECK_INTERVAL_S = 10.0
@@ -75,7 +75,7 @@ class FailureRechecker:
                     await self._check(due)
                 now = self._loop.time()
                 self._next_at = min(self._next_at, now + max(CHECK_INTERVAL_S, _PAUSE_FACTOR * (now - began_at)))
-            await asyncio.sleep(_POLL_S)
+            await sleep_aligned(_POLL_S)
 
     async def _check(self, due: Mapping[str, Failure]) -> None:
         cluster = self._cluster()

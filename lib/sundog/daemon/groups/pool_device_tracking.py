@@ -15,7 +15,7 @@ from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.events import DevicesChecked, Event
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine_types import ONLINE
-from sundog.daemon.tasks import in_thread
+from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.resource.parts.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
 from sundog.system.run import Run
@@ -72,7 +72,7 @@ class PoolDeviceRecorder:
 
     async def watch(self) -> None:
         while self.run is not None:
-            await asyncio.sleep(CHECK_INTERVAL_S)
+            await sleep_aligned(CHECK_INTERVAL_S)
             await self._check()
 
     async def record_now(self, group: str, fmri: str) -> None:

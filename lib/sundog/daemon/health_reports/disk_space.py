@@ -4,6 +4,7 @@ import asyncio
 import os
 
 from sundog.daemon.protection.host_probes import ProbeThread
+from sundog.daemon.tasks import sleep_aligned
 
 FULL = "full"
 LOW = "low"
@@ -40,6 +41,6 @@ class DiskSpaceMonitor:
                 state = await self._prober.run_check(CHECK_INTERVAL_S)
                 if state is not None:
                     self.state = state
-                await asyncio.sleep(CHECK_INTERVAL_S)
+                await sleep_aligned(CHECK_INTERVAL_S)
         finally:
             self._prober.close()

@@ -13,13 +13,14 @@ from sundog.control.operation_table import BadRequest
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.health_reports.aggregator import REFRESH_S, HealthAggregator
 from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
+from sundog.daemon.tasks import sleep_aligned
 from sundog.health import evidence_codec
 from sundog.health.problem import Problem
 from sundog.peer_requests import PeerClient
 
 OPERATION = "health-exchange"
 #: The health is assessed at this interval, or less often if that would take more than `_CPU_SHARE` of the time.
-_ASSESS_INTERVAL_S = 0.4
+_ASSESS_INTERVAL_S = 0.5
 _MAX_ASSESS_INTERVAL_S = 2.0
 _CPU_SHARE = 0.01
 _RETRY_S = 2.0
@@ -66,7 +67,8 @@ class HealthExchange:
                 self._changed()
             with self._defects.suppress(HEALTH):
                 await self._begin_exchanges()
-            await asyncio.sleep(min(max(_ASSESS_INTERVAL_S, took_s / _CPU_SHARE), _MAX_ASSESS_INTERVAL_S))
+            pause_s = min(took_s / _CPU_SHARE, _MAX_ASSESS_INTERVAL_S)
+            await (asyncio.sleep(pause_s) if pause_s > _ASSESS_INTERVAL_S else sleep_aligned(_ASSESS_INTERVAL_S))
 
     async def _begin_exchanges(self) -> None:
         for peer in self._partners():

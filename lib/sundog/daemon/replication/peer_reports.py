@@ -3,7 +3,6 @@
 These reports are only displayed. Decisions rest on the heartbeats and the ledger.
 """
 
-import asyncio
 import json
 from dataclasses import replace
 from typing import Callable, Iterable, Optional
@@ -11,6 +10,7 @@ from typing import Callable, Iterable, Optional
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.replication.service_bridge import ReplicationBridge
+from sundog.daemon.tasks import sleep_aligned
 from sundog.peer_requests import PeerClient
 from sundog.records import dataclass
 from sundog.replication.duties import ReplicaReport, decode_message, encode_message
@@ -71,7 +71,7 @@ class ReplicaReportExchange:
         """Send this node's message when it changes, and at intervals. `on_change` is called at each such change."""
         previous: object = None
         while True:
-            await asyncio.sleep(_CHECK_INTERVAL_S)
+            await sleep_aligned(_CHECK_INTERVAL_S)
             if not self._bridge.configured_datasets():
                 continue
             summary = self._summary()

@@ -1,0 +1,53 @@
+"""Each daemon loads only what it uses, because every module costs memory on every node and time at every start."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+LIB = str(Path(__file__).parents[2] / "lib")
+PROGRAM = """
+import dataclasses, sys
+for name in sys.argv[1:]:
+    __import__(name)
+print(*(
+    kind.__name__
+    for name, module in list(sys.modules.items()) if name.startswith("sundog.")
+    for kind in vars(module).values()
+    if isinstance(kind, type) and kind.__module__ == name and dataclasses.is_dataclass(kind)
+    if kind.__dataclass_params__.frozen and kind.__repr__.__module__ != "sundog.records"
+))
+"""
+#: For the modules of each process, the large modules that it must not load.
+UNWANTED = {
+    "sundog.failfast.main": "typing re threading sundog.kinds",
+    "sundog.monitord.main": "typing re threading socket",
+    "sundog.monitord.loop sundog.resource.exec sundog.resource.floating_ip sundog.monitor.tcp": (
+        "_hashlib ssl yaml asyncio subprocess sundog.config.model"
+    ),
+    "sundog.alertd.main sundog.alert.mail": "ssl smtplib email asyncio subprocess sundog.core.node",
+    "sundog.daemon.main": "click email http.client sundog.resource.zone sundog.monitor.http sundog.fence.redfish",
+    "sundog.cli.main sundog.cli.status sundog.cli.group": "yaml ssl asyncio sundog.config.model",
+}
+
+
+def run_python(program, *arguments):
+    command = [sys.executable, "-I", "-c", f"import sys; sys.path.insert(0, {LIB!r})\n{program}", *arguments]
+    return subprocess.run(command, capture_output=True, text=True, check=True).stdout.split()
+
+
+@pytest.mark.parametrize("modules", UNWANTED, ids=lambda modules: modules.split()[0])
+def test_process_does_not_load_what_it_does_not_use(modules):
+    loaded = run_python(
+        f"before = set(sys.modules); import {', '.join(modules.split())}; print(*{{*sys.modules}} - before)"
+    )
+    assert set(modules.split()) <= set(loaded)
+    assert set(UNWANTED[modules].split()) & set(loaded) == set()
+
+
+def test_coordinator_defines_its_frozen_classes_through_records():
+    """The standard decorator takes half a millisecond for each class. A few subclasses need it."""
+    assert len(run_python(PROGRAM, "sundog.daemon.main")) <= 20
