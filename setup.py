@@ -14,7 +14,7 @@ CLUSTERPRO_COMMANDS = sorted(path.stem for path in (HERE / "lib/sundog/clusterpr
 
 
 class Build(build_py):
-    """Also copies the data files of the console and the lab, and the other parts of the IPS package."""
+    """Also copies the data files of the console and the lab, the manual, and the other parts of the IPS package."""
 
     def run(self) -> None:
         super().run()
@@ -30,6 +30,9 @@ class Build(build_py):
         shutil.copytree(HERE / "lib/sunlab", lab, ignore=shutil.ignore_patterns("__pycache__"), dirs_exist_ok=True)
         manifests = "".join((HERE / f"pkg/{name}.p5m").read_text(encoding="utf-8") for name in ("sundog", "clusterpro"))
         parts = re.findall(r"^file (?!lib/)(\S+)", manifests, re.MULTILINE)
+        for name, path in re.findall(r"^file (\S+) path=usr/lib/sundog/lib/(\S+/manual_pages/\S+)", manifests, re.M):
+            Path(self.build_lib, path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(HERE / name, Path(self.build_lib, path))
         # The lab lays the package out as pkg/build does.
         tools = [
             path.relative_to(HERE)
@@ -60,6 +63,7 @@ setup(
         "starlette>=0.49.1",
         "uvicorn>=0.39",
         "Jinja2>=3.1",
+        "Markdown>=3.4",
         "prometheus_client>=0.20",
         "asn1crypto>=1.5",
         "dnspython>=2.7",

@@ -56,7 +56,7 @@ daemon:        alert alertd config control core failfast fence health incident j
                peer_requests quorum replication resource scripts secret solaris system witness
 backup:        config control core daemon journal net peer_requests quorum resource secret solaris system
 cli:           alertd backup codes config control core health incident joining language monitor monitord net quorum
-               clusterpro rehearsal resource scripts secret solaris support system terminal trial
+               clusterpro console rehearsal resource scripts secret solaris support system terminal trial
 """
 LAYERS = {layer: [] for layer in f"{SHARED} {INDEPENDENT}".split()} | {
     layer: imported.split() for layer, imported in re.findall(r"(?m)^(\w+):(.*(?:\n .*)*)", DEPENDENCIES)

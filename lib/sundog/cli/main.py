@@ -36,7 +36,7 @@ HELP_SECTIONS: Mapping[str, str] = {
     "Status and diagnosis": "status health explain log incident timeline link alert collect",
     "Groups and resources": "group resource replica monitor balance cluster event",
     "Maintenance": "suspend resume timeouts upgrade",
-    "Configuration": "check diff apply rollback export schema secret key allow",
+    "Configuration": "builder check diff apply rollback export schema secret key allow",
     "Nodes, quorum and fencing": "node quorum fence",
     "Failover testing": "preflight simulate rehearse trial",
     "Setup and recovery": "init invite join import backup restore",

@@ -1,6 +1,6 @@
-"""Serves the console's page, static files and translation catalogues. None of them contains cluster data.
+"""Serves the console's page, static files, manual and translation catalogues. None of them contains cluster data.
 
-All files are read at startup, so that the page still matches the running server after a package upgrade.
+All files but the manual's are read at startup, so that the page still matches the running server after an upgrade.
 """
 
 import hashlib
@@ -12,6 +12,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
+from sundog.console import manual
 from sundog.language import LANGUAGES, load_catalogue
 from sundog.version import VERSION
 
@@ -19,13 +20,16 @@ HERE = Path(__file__).parent
 _MEDIA_TYPES = {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
 
-def routes() -> list[Route]:
+def routes(script: str = "main.js") -> list[Route]:
+    """Return the routes of a page whose frame is drawn by `script`."""
     files = {
         f"/{path.relative_to(HERE)}": path for path in sorted(HERE.glob("static/**/*")) if path.suffix in _MEDIA_TYPES
     }
     template = Environment(loader=FileSystemLoader(HERE / "templates"), autoescape=True).get_template("console.html")
+    page = template.render(version=VERSION, languages=LANGUAGES, files=files, script=script)
     return [
-        _static_route("/", template.render(version=VERSION, languages=LANGUAGES, files=files).encode(), "text/html"),
+        _static_route("/", page.encode(), "text/html"),
+        *manual.routes(),
         *(_static_route(url, path.read_bytes(), _MEDIA_TYPES[path.suffix]) for url, path in files.items()),
         *(
             _static_route(

@@ -271,12 +271,6 @@ def _build_settings(
         clusters.setdefault(name, []).extend(
             RemoteEndpoint(url.value, name, secret, trust) for url in item.value("consoles")
         )
-    if not clusters:
-        report.say(
-            top.mark,
-            "this host is not in a cluster, and the file names no cluster",
-            "add 'clusters:' (docs/reference/console.md), or run 'sundog init' first",
-        )
     tokens: list[ApiToken] = []
     for name, item in top.record("tokens").records():
         if ("user" in item) != (item.value("access") == USER):

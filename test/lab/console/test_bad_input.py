@@ -111,7 +111,8 @@ def test_files_are_imported_edited_and_exported_without_a_cluster(window):
     window.enter("cluster", "mall")
     window.unfold("groups.web", "groups.db")
     window.button("Remove groups.web.nodes.0").click()
-    window.enter("groups.web.nodes", "n1")
+    window.settle()
+    window.field("groups.web.nodes").select_option("n1")
     window.field("Short form of groups.db.nodes").select_option("any")
     with window.page.expect_download() as download:
         window.button("Export").click()

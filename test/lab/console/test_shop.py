@@ -172,7 +172,7 @@ def test_a_form_edit_is_applied_with_the_comments_and_another_persons_change(win
     window.button("Review and apply").click()
     expect(window.dialog).to_contain_text("Nothing stops.")
     window.confirm("Apply")
-    both = theirs.replace("alerts:", "      port: {type: tcp, port: 5432}\nalerts:")
+    both = theirs.replace("alerts:", "      port:\n        type: tcp\n        port: 5432\nalerts:")
     until(lambda: lab.path("n3", "/etc/sundog/cluster.yaml").read_text() == both)
 
     expect(window.button("Roll back")).to_have_count(before["version"] + 1)

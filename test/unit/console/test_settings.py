@@ -42,8 +42,10 @@ def test_file_with_only_comments_serves_the_local_cluster_on_localhost(load):
     given = load("# listen: 0.0.0.0:3123\n")
     assert (given.address, given.port, list(given.clusters), given.certificate) == ("127.0.0.1", 3123, ["shop"], None)
     assert load("tls: {certificate_file: /etc/sundog/shop.pem, key_file: /etc/sundog/key.pem}").certificate
-    with pytest.raises(ConfigError, match="this host is not in a cluster"):
-        load("", "absent")
+
+
+def test_a_host_in_no_cluster_has_a_console_for_the_builder(load):
+    assert load("", "absent").clusters == {}
 
 
 @pytest.mark.parametrize(

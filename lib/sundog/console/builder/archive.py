@@ -35,7 +35,7 @@ def unpack_upload(name: str, raw: bytes) -> dict[str, str]:
     Raise `ConfigProblem` if the upload cannot be used.
     """
     if not name.lower().endswith(".tar"):
-        return {FILE if name.lower().endswith((".yaml", ".yml")) else name: _decode_file(name, raw)}
+        return {FILE if name.lower().endswith((".yaml", ".yml")) else name: decode_file(name, raw)}
     try:
         with tarfile.open(fileobj=io.BytesIO(raw), mode="r:") as archive:
             members = {
@@ -50,13 +50,13 @@ def unpack_upload(name: str, raw: bytes) -> dict[str, str]:
         raise ConfigProblem(f"{quoted(name)} has no {FILE}", "check that you chose the right file")
     # macOS adds a ._NAME with the attributes of each file.
     return {
-        str(path.relative_to(roots[0])): _decode_file(str(path.relative_to(roots[0])), content)
+        str(path.relative_to(roots[0])): decode_file(str(path.relative_to(roots[0])), content)
         for path, content in members.items()
         if roots[0] in path.parents and not path.name.startswith("._")
     }
 
 
-def _decode_file(name: str, raw: bytes) -> str:
+def decode_file(name: str, raw: bytes) -> str:
     if len(raw) > MAX_FILE_BYTES:
         raise ConfigProblem(larger_than_limit(quoted(name)), "check that you chose the right file")
     if is_script(name):

@@ -8,15 +8,14 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from sundog.config import json_schema, references, schema, yaml_editor
+from sundog.config import references, yaml_editor
 from sundog.config.install import FILE
 from sundog.config.yaml_parser import MAX_DEPTH
-from sundog.console.builder import archive, drafts, membership_edits, merging
+from sundog.console.builder import archive, drafts, field_help, membership_edits, merging
 from sundog.console.request_context import read_json_body
 from sundog.control.operation_table import TEXT, TEXT_MAPPING, BadRequest, RequestField, parse_field
 from sundog.errors import SundogError
 from sundog.json_types import Answer
-from sundog.resource import parameters
 
 RequestBody = Mapping[str, Any]
 
@@ -53,7 +52,7 @@ def _make_route(name: str, handler: Callable[[RequestBody], Answer]) -> Route:
 
 
 def _get_schema(fields: RequestBody) -> Answer:
-    return {"schema": json_schema.schema_document(schema.cluster_shape(parameters()), FILE)}
+    return {"schema": field_help.build_form_schema()}
 
 
 def _check_draft(fields: RequestBody) -> Answer:

@@ -1,14 +1,15 @@
 // Applies a draft or rolls back to an earlier configuration. Both first show which groups will stop.
-import { callOperation } from "../base/api.js";
+import { call, callOperation } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { MAIN } from "../base/draft.js";
 import { formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
-import { renderReply, banner, button, card, row, state, table } from "../base/widgets.js";
+import { renderReply, banner, button, card, errorBanner, loading, row, state, table } from "../base/widgets.js";
 import { openDialog, flagField } from "./dialog.js";
 import { expectedDuration } from "./groups.js";
 
 const REMOVAL_TIMEOUT_MS = 120000;
+const MAX_WARNINGS = 20;
 
 export function differenceLines(lines) {
   const selector = (line) => /^(\+\+\+|---|@@) /.test(line) ? "span.muted" : { "+": "ins", "-": "del" }[line[0]] ?? "span";
@@ -29,7 +30,20 @@ function failure(answer) {
     remedy: causes(undone.failed) && t("Still failing after the rollback: {causes}", { causes: causes(undone.failed) }) };
 }
 
-function changePreview({ diff }) {
+/** Lists the warnings and risks that `sundog check` finds in the new configuration. */
+function checkWarnings(report) {
+  if (!report) return loading();
+  if (!report.ok) return errorBanner(report);
+  const found = report.problems.filter((problem) => problem.severity !== "error");
+  const item = ({ severity, text, remedy }) => h("li",
+    state(severity),
+    h("span", translate(text), h("br"), h("span.muted", translate(remedy))));
+  return found.length > 0 && h("ul.problems", { "aria-label": t("Warnings of the new configuration") },
+    found.slice(0, MAX_WARNINGS).map(item),
+    found.length > MAX_WARNINGS && h("li", t("and {n} more", { n: found.length - MAX_WARNINGS })));
+}
+
+function changePreview({ diff }, warnings) {
   const tone = (action) => ["stop", "restart", "move"].includes(action) ? "warn" : "good";
   return [
     diff.refusal ? banner("bad", translate(diff.refusal)) : banner(diff.interrupts ? "warn" : "good",
@@ -39,6 +53,7 @@ function changePreview({ diff }) {
         item.action === "keep" ? "–" : expectedDuration(item.seconds), h("div", translate(item.why), partialRestart(item))))),
     Object.entries(diff.hosts).map(([host, { errors, warnings }]) => [
       errors.map((text) => h("p.state.bad", `${host}: ${translate(text)}`)), warnings.map((text) => h("p.state.warn", `${host}: ${translate(text)}`))]),
+    warnings,
     differenceLines(diff.lines),
   ];
 }
@@ -57,10 +72,16 @@ async function applyChange(cluster, op, args) {
 
 /**
  * Opens the dialog for a configuration change. `command` gets "--yes" if the change interrupts service or removes a node.
- * If `undone` is given, a failed change is rolled back.
+ * If `undone` is given, a failed change is rolled back. Without `warnings`, a new text is checked for them.
  */
-export function change(cluster, op, args, base, { command, done, undone, warnings = [], ...action }) {
+export function change(cluster, op, args, base, { command, done, undone, warnings, ...action }) {
   let forecast;
+  let report = { ok: true, problems: [] };
+  if (args.source && !warnings) {
+    report = null;
+    const draft = { ...args.files, [MAIN]: args.source };
+    call("POST", "builder/check", { draft, base: draft }).then((answer) => { report = answer; });
+  }
   callOperation(cluster.name, "diff", args).then((answer) => { forecast = answer; });
   const isOutdated = () => forecast.diff.version !== base;
   openDialog(cluster, {
@@ -69,8 +90,8 @@ export function change(cluster, op, args, base, { command, done, undone, warning
       ...undone ? [flagField("keep", t("Keep the change even if a healthy group fails"))] : []],
     preview: () => renderReply(forecast, (answer) => isOutdated()
       ? banner("bad", t("Configuration {n} was applied while you were editing.", { n: answer.diff.version }))
-      : [warnings.map((text) => banner("warn", translate(text))), changePreview(answer)]),
-    ready: () => Boolean(forecast?.ok && !forecast.diff.refusal && !isOutdated()),
+      : [warnings?.map((text) => banner("warn", translate(text))), changePreview(answer, checkWarnings(report))]),
+    ready: () => Boolean(report && forecast?.ok && !forecast.diff.refusal && !isOutdated()),
     command: ({ comment, keep }) => [...command((forecast?.diff?.interrupts || forecast?.diff?.nodes_removed?.length > 0) && "--yes"),
       keep && "--no-rollback", comment && ["--comment", comment]],
     async run({ comment, keep }) {

@@ -2,6 +2,7 @@
 import { callOperation, call, session } from "./api.js";
 import { redraw } from "./dom.js";
 import { download, fromBase64, toBase64 } from "./files.js";
+import { t } from "./language.js";
 
 export const MAIN = "cluster.yaml";
 const TYPING_MS = 300;
@@ -18,8 +19,23 @@ links:
   private: {type: lan, network: 198.51.100.0/24}
 `;
 const drafts = new Map();
+let firstFiles = { [MAIN]: EXAMPLE }; // of a new cluster
+let hasConsole = true;
 
-const builder = (work, args = {}) => call("POST", `builder/${work}`, args);
+/** Prepares the drafts for `sundog builder`. `files` are those that the command has opened, if any. */
+export function runWithoutConsole(files) {
+  firstFiles = files ?? firstFiles;
+  hasConsole = false;
+}
+
+async function builder(work, args = {}) {
+  const answer = await call("POST", `builder/${work}`, args);
+  if (!answer.lost || hasConsole) return answer;
+  const error = t("'sundog builder' is not responding.");
+  return { ...answer, error, remedy: t("Copy the text of your draft, and start the command again.") };
+}
+
+const placeOf = ({ file, path }) => JSON.stringify([file, path]);
 const same = (a, b) => Object.keys({ ...a, ...b }).every((name) => a[name] === b[name]);
 
 /** Returns the draft of the cluster `name`. The name "" is the draft for a new cluster. */
@@ -39,6 +55,7 @@ class Draft {
   shown = MAIN;
   line = 0;
   opened = new Set(["groups"]); // the expanded sections of the form
+  conflicts = []; // of the last merge; the user's choice is in `keep`
   earlier = [];
   pending = 0;
   queue = Promise.resolve();
@@ -92,7 +109,7 @@ class Draft {
   }
 
   async fetchActive() {
-    if (!this.name) return { base: { [MAIN]: EXAMPLE }, version: 0 };
+    if (!this.name) return { base: firstFiles, version: 0 };
     const { source, files, version } = await this.callWithRetry(() => callOperation(this.name, "export"));
     // A textarea has no carriage returns.
     return { base: { [MAIN]: source.replaceAll("\r\n", "\n"), ...files }, version };
@@ -100,6 +117,7 @@ class Draft {
 
   set(files, { base, version } = this) {
     if (this.files && !this.typing) this.earlier = [...this.earlier.slice(-UNDO_STEPS), this.snapshot()];
+    if (base !== this.base) this.conflicts = [];
     Object.assign(this, { files: { ...files }, base, version, failure: null });
     this.store();
   }
@@ -162,11 +180,16 @@ class Draft {
     });
   }
 
+  /** Merges the active configuration into the draft. While a conflict is undecided, the draft stays as it is. */
   merge() {
     this.enqueue(async () => {
       const now = await this.fetchActive();
-      const { draft } = await this.transform("merge", (files) => ({ base: this.base, draft: files, theirs: now.base }));
-      this.set(draft, now);
+      const choices = this.conflicts.filter((conflict) => conflict.keep);
+      const fieldsOf = (files) => ({ base: this.base, draft: files, theirs: now.base, choices });
+      const { draft, undecided } = await this.transform("merge", fieldsOf);
+      if (!undecided.length) return this.set(draft, now);
+      const isOpen = (choice) => undecided.some((conflict) => placeOf(conflict) === placeOf(choice));
+      this.conflicts = [...undecided, ...choices.filter((choice) => !isOpen(choice))];
     });
   }
 

@@ -4,7 +4,8 @@ import { h } from "../base/dom.js";
 import { MAIN, draftOf } from "../base/draft.js";
 import { download } from "../base/files.js";
 import { translate, t } from "../base/language.js";
-import { renderReply, banner, button, card, commandLine, errorBanner, select, state } from "../base/widgets.js";
+import { renderReply, button, card, commandLine, errorBanner, select, state } from "../base/widgets.js";
+import { mergePrompt } from "./conflicts.js";
 import { form, reveal } from "./form.js";
 
 const LINE_PX = 20;
@@ -65,10 +66,7 @@ export function builder(cluster) {
   return [
     toolbar(cluster, draft),
     draft.failure && errorBanner(draft.failure),
-    draft.changed && version > draft.version && banner("warn",
-      h("div", h("strong", t("Configuration {n} was applied while you were editing.", { n: version })),
-        h("p", t("Your draft is kept. Merge the other changes into it before you apply it."))),
-      button(t("Merge"), () => draft.merge())),
+    mergePrompt(draft, version),
     h("div.pair", card(t("Form"),
       button(t("Save the schema"), () => download("cluster.schema.json", JSON.stringify(draft.schema)), { title: "sundog schema" }),
       h("div.form", form(draft))),

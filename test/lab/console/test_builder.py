@@ -1,0 +1,129 @@
+"""The builder's form, its merge and its apply dialog in a browser, and `sundog builder`."""
+
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
+from lab.console.window import PHONE, TIMEOUT_MS, Window
+from unit.console.builder.builder_process import running_builder
+from unit.console.console_server import serve
+
+STATUS = healthy_status("shop", ["n1", "n2"], ["web"])
+SOURCE = """\
+cluster: shop   # the name
+nodes:
+  n1: {addresses: [10.0.0.1]}
+  n2: {addresses: [10.0.0.2]}
+links:
+  public: {type: lan, network: 10.0.0.0/24}
+groups:
+  web:
+    nodes: [n1, n2]
+    resources:
+      ip: {type: floating-ip, address: 10.0.0.100/24, interface: net0}
+"""
+NO_EFFECT = {"refusal": "", "interrupts": False, "text": "", "groups": [], "hosts": {}, "lines": []}
+
+
+def activate(coordinator, source, version):
+    coordinator.answers.update(
+        export={"source": source, "files": {}, "version": version},
+        versions={"versions": [], "version": version},
+        diff={"diff": {**NO_EFFECT, "version": version}},
+    )
+    coordinator.show({**STATUS, "config_version": version})
+
+
+@pytest.fixture(scope="module")
+def coordinator(tmp_path_factory):
+    with fake_coordinator_at(tmp_path_factory.mktemp("builder") / "control", STATUS) as server:
+        activate(server, SOURCE, 1)
+        yield server
+
+
+@pytest.fixture(scope="module")
+def console(coordinator, tmp_path_factory):
+    with serve({"shop": [coordinator.server_address]}, tmp_path_factory.mktemp("console")) as served:
+        yield served
+
+
+def test_two_editors_choose_only_for_the_same_field_and_the_dialog_has_the_warnings(window, coordinator):
+    window.go("cluster/shop/configuration")
+    window.unfold("groups.web", "groups.web.resources", "groups.web.resources.ip")
+    window.enter("groups.web.resources.ip.interface", "net1")
+    window.enter("cluster", "mine")
+    activate(coordinator, SOURCE.replace("100/24", "101/24").replace("shop", "theirs"), 2)
+
+    window.button("Merge").click()
+    choice = window.main.get_by_role("group", name="cluster", exact=True)
+    expect(choice).to_be_visible()
+    expect(window.main.get_by_role("radio")).to_have_count(2)
+    expect(window.button("Merge")).to_be_disabled()
+    expect(window.field("cluster")).to_have_value("mine")
+    assert window.findings() == []
+    choice.get_by_label("Active configuration: theirs").check()
+    window.button("Merge").click()
+    merged = SOURCE.replace("100/24", "101/24").replace("shop", "theirs").replace("net0", "net1")
+    expect(window.field("cluster.yaml")).to_have_value(merged)
+
+    window.button("Review and apply").click()
+    warnings = window.dialog.get_by_role("list", name="Warnings of the new configuration")
+    expect(warnings.get_by_role("listitem")).to_have_count(window.main.locator(".problems li").count())
+    expect(warnings).to_contain_text("risk")
+    assert window.findings() == []
+    window.confirm("Cancel")
+    window.button("Discard changes").click()
+
+
+@pytest.fixture
+def alone(browser, tmp_path):
+    """A window of `sundog builder`, which has opened SOURCE."""
+    (tmp_path / "shop.yaml").write_text(SOURCE)
+    with running_builder(tmp_path / "shop.yaml") as url, browser.new_context(locale="en-GB") as context:
+        context.set_default_timeout(TIMEOUT_MS)
+        errors = []
+        context.on("weberror", lambda error: errors.append(error.error.stack))
+        context.on("console", lambda line: line.type == "error" and errors.append(line.text))
+        page = context.new_page()
+        page.goto(url)
+        yield Window(page)
+        assert errors == []
+
+
+def test_a_group_is_built_from_pick_lists_without_a_cluster_and_downloaded(alone):
+    window = alone
+    window.enter("New name in groups", "db")
+    window.field("groups.db.nodes").select_option("n2")
+    expect(window.field("groups.db.nodes").locator("option")).to_have_text(["Add…", "n1"])
+    window.unfold("groups.db.resources")
+    window.field("New type in groups.db.resources").select_option(label="zpool – ZFS pool")
+    window.enter("New name in groups.db.resources", "data")
+    pool = window.field("groups.db.resources.data.pool")
+    expect(pool).to_have_accessible_description(re.compile("^Pool pool.* The pool, on disks that all nodes"))
+    window.enter("groups.db.resources.data.pool", "tank")
+    window.button("More settings", window.page.locator("[data-path='groups.db']")).last.click()
+    expect(window.field("groups.db.failback")).to_have_attribute("placeholder", "manual")
+    window.unfold("nodes", "nodes.n2")
+    window.enter("Name of nodes.n2", "east")
+    expect(window.main.get_by_role("status")).to_have_text("Valid")
+
+    with window.page.expect_download() as download:
+        window.button("Export").click()
+    added = "  db:\n    nodes: [n2]\n    resources:\n      data:\n        type: zpool\n        pool: tank\n"
+    assert download.value.path().read_text() == (SOURCE + added).replace("n2", "east")
+    assert window.findings() == []
+
+    with window.page.expect_popup() as popup:
+        window.main.get_by_role("link", name="Manual: Pool", exact=True).click()
+    expect(popup.value.locator(":target")).to_have_text("zpool")
+    popup.value.goto(popup.value.url.replace("resources.html#zpool", "cluster-links.html"))
+    popup.value.set_viewport_size(PHONE)
+    assert Window(popup.value).findings() == []
+
+    window.prefer("ja")
+    window.prefer("dark")
+    window.page.set_viewport_size(PHONE)
+    expect(pool).to_have_accessible_description(re.compile("^プール pool.* グループのすべてのサーバ"))
+    assert window.findings() == []

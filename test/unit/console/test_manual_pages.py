@@ -1,0 +1,36 @@
+"""The console serves the manual, and the packages deliver it."""
+
+import posixpath
+import re
+from pathlib import Path
+
+from sundog.console.manual import Manual
+from unit.console.console_server import serve
+
+TOP = Path(__file__).parents[3]
+
+
+def test_a_console_without_a_cluster_serves_the_manual_and_nothing_else(tmp_path):
+    with serve({}, tmp_path) as console:
+        client = console.stranger()
+        page = client.get("/manual/reference/configuration.html")
+        assert 'href="../first-cluster.html"' in page.text and 'id="cluster-and-nodes"' in page.text
+        assert "default-src 'self'" in page.headers["Content-Security-Policy"]
+        assert client.get("/manual/").text == client.get("/manual/index.html").text
+        for name in ("none.html", "index.md", "../setup.py", "..%2fmkdocs.yml"):
+            assert client.get(f"/manual/{name}").status == 404
+
+
+def test_the_ips_package_has_every_page_and_their_links_work(tmp_path):
+    manifest = (TOP / "pkg/sundog.p5m").read_text()
+    for source, path in re.findall(r"file (\S+) path=usr/lib/sundog/lib/sundog/console/manual_pages/(\S+)", manifest):
+        (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / path).symlink_to(TOP / source)
+    manual = Manual(tmp_path)
+    assert manual.names == Manual().names
+    for name in ("index.html", "overview.html", "builder.html", "examples/index.html"):
+        page = manual.read(name).decode()
+        assert " style=" not in page, "the content security policy forbids it"
+        for link in re.findall(r'(?:href|src)="([^"#:]+)["#]', page):
+            target = posixpath.normpath(posixpath.join(posixpath.dirname(name), link))
+            assert target in manual.names.values() or target.startswith("../static/"), (name, link)
