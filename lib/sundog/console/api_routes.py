@@ -4,6 +4,7 @@ The coordinator that receives a request checks the rights.
 """
 
 import asyncio
+import json
 import time
 from contextlib import AsyncExitStack, suppress
 from typing import Any, AsyncIterator, Mapping
@@ -24,11 +25,13 @@ from sundog.console.request_context import (
     ConsoleState,
     HttpRefusal,
     client_address,
+    describe_origin,
     get_console,
     json_response,
     read_json_body,
 )
-from sundog.control.operation_table import OPERATIONS, READ, BadRequest, parse_request
+from sundog.control.operation_table import OPERATIONS, READ, BadRequest, parse_request, required_right
+from sundog.control.rights import LEVELS
 from sundog.json_types import Answer
 from sundog.text import clean
 from sundog.version import VERSION
@@ -40,6 +43,9 @@ MAX_STREAMS_PER_USER = 32
 _KEEP_ALIVE_S = 5.0
 #: The request fields that are written to the journal. Other fields may hold a configuration.
 _JOURNALLED_FIELDS = ("request", "group", "groups", "node", "name", "monitor", "user", "rights", "remove", "reason")
+_SINGLE_SIGN_ON_REMEDY = (
+    "your rights come from oidc.rights in console.yaml, which a node with an earlier version of Sundog ignores"
+)
 
 
 def routes() -> list[Route]:
@@ -59,8 +65,7 @@ async def get_openapi(request: Request) -> Response:
 async def list_clusters(request: Request) -> Response:
     console = get_console(request)
     summaries = [
-        console.feeds[name].to_json(rights)
-        for name, rights in (await console.rights(request.state.session.user)).items()
+        console.feeds[name].to_json(rights) for name, rights in (await console.rights(request.state.session)).items()
     ]
     return Response(b'{"ok":true,"clusters":[' + b",".join(summaries) + b"]}", media_type="application/json")
 
@@ -83,13 +88,11 @@ async def forward_request(request: Request, cluster: str, asked: Mapping[str, An
     Raise `HttpRefusal` if the request is invalid or the cluster is unreachable.
     """
     console = get_console(request)
-    user = request.state.session.user
-    token = request.state.token
+    session = request.state.session
     feed = console.feed(cluster)
     name = _validate_request(asked)
-    person = request.state.session.person
-    channel = f"token {token.name}" if token else "console"
-    origin = f"{client_address(request)} ({channel}, {person})" if person else f"{client_address(request)} ({channel})"
+    origin = describe_origin(request)
+    _check_token_limit(request, name, asked)
     if name in ("diff", "apply") and asked.get("source"):
         problem = await run_in_threadpool(find_tolerated_error, {**(asked.get("files") or {}), FILE: asked["source"]})
         if problem:
@@ -107,8 +110,11 @@ async def forward_request(request: Request, cluster: str, asked: Mapping[str, An
             is_refused = True
             raise HttpRefusal(409, too_large.what, too_large.remedy)
         reply = await feed.ask(
-            {**asked, "as_user": user, "origin": origin}, ACTION_TIMEOUT_S if is_action else READ_TIMEOUT_S
+            {**asked, **console.identify(session, cluster), "origin": origin},
+            ACTION_TIMEOUT_S if is_action else READ_TIMEOUT_S,
         )
+        if session.memberships and reply.get("denied"):
+            reply["remedy"] = _SINGLE_SIGN_ON_REMEDY
         is_refused = not reply["ok"]
         outcome = "accepted" if reply["ok"] else f"refused: {reply.get('error')}"
         return reply
@@ -125,10 +131,21 @@ async def forward_request(request: Request, cluster: str, asked: Mapping[str, An
                 "CONSOLE-ACTION",
                 "notice",
                 f"{cluster}: {name}{details}: {outcome}",
-                user,
+                session.name,
                 origin,
                 {"op": name, "refused": is_refused},
             )
+
+
+def _check_token_limit(request: Request, name: str, asked: Mapping[str, Any]) -> None:
+    """Raise `HttpRefusal` if the request comes with a token that was created for less than this operation."""
+    session = request.state.session
+    right = required_right(*parse_request(dict(asked)))
+    if LEVELS.index(right) > LEVELS.index(session.limit):
+        what = f"token {request.state.token.name} has access '{session.limit}', which does not allow '{name}'"
+        fields = {"op": name, "refused": True}
+        get_console(request).tell("CONSOLE-ACTION", "notice", what, session.name, describe_origin(request), fields)
+        raise HttpRefusal(403, what, f"create a token with access '{right}'")
 
 
 def _validate_request(payload: Mapping[str, Any]) -> str:
@@ -154,8 +171,8 @@ def _validate_request(payload: Mapping[str, Any]) -> str:
 async def stream_events(request: Request) -> Response:
     console = get_console(request)
     session = request.state.session
-    if len(console.streams.get(session.user, ())) >= MAX_STREAMS_PER_USER:
-        raise HttpRefusal(429, f"{session.user} has {MAX_STREAMS_PER_USER} pages open", "close some of them")
+    if len(console.streams.get(session.name, ())) >= MAX_STREAMS_PER_USER:
+        raise HttpRefusal(429, f"{session.name} has {MAX_STREAMS_PER_USER} pages open", "close some of them")
     return StreamingResponse(
         _generate_events(console, session), media_type="text/event-stream", headers={"X-Accel-Buffering": "no"}
     )
@@ -164,21 +181,24 @@ async def stream_events(request: Request) -> Response:
 async def _generate_events(console: ConsoleState, session: Session) -> AsyncIterator[bytes]:
     """Yield server-sent events. Nothing is queued: a slow client gets the latest state when it reads again."""
     changed = asyncio.Event()
-    sent: dict[str, tuple[int, Any]] = {}
-    console.streams.setdefault(session.user, set()).add(changed)
+    sent: dict[str, tuple[Any, ...]] = {}
+    console.streams.setdefault(session.name, set()).add(changed)
     try:
         yield b"retry: 1000\n\n"
-        await console.rights(session.user)
+        await console.rights(session)
         alive_at = time.monotonic()
         while True:
             changed.clear()
-            if not console.sessions.is_valid(session):
+            if not console.is_valid(session):
                 yield b"event: ended\ndata: {}\n\n"
                 return
+            for name in sent.keys() - console.feeds.keys():
+                del sent[name]
+                yield f"event: removed\ndata: {json.dumps({'name': name})}\n\n".encode()
             for name, feed in console.feeds.items():
-                rights = feed.cached_rights(session.user)
+                rights = console.cached_rights(session, feed)
                 has_no_rights = rights is not None and not rights.has_any
-                state = 0 if has_no_rights else feed.serial, rights
+                state = feed, 0 if has_no_rights else feed.serial, rights
                 if sent.get(name, state if has_no_rights else None) != state:
                     sent[name] = state
                     yield b"event: cluster\ndata: " + feed.to_json(rights) + b"\n\n"
@@ -189,7 +209,20 @@ async def _generate_events(console: ConsoleState, session: Session) -> AsyncIter
             with suppress(asyncio.TimeoutError):
                 await wait_with_timeout(changed.wait(), alive_at - time.monotonic())
     finally:
-        console.streams[session.user].discard(changed)
+        console.streams[session.name].discard(changed)
+
+
+async def _check_relay_token(request: Request, maker: Session) -> None:
+    """Raise `HttpRefusal` unless the maker of a token may still configure the cluster, as any user of the relay can."""
+    console = get_console(request)
+    feed = console.feed(request.path_params["cluster"])
+    rights = await console.rights_in(maker, feed)
+    if rights is None:
+        raise HttpRefusal(502, feed.error or "the coordinator does not report rights", feed.endpoints[0].remedy)
+    if not rights.configure:
+        raise HttpRefusal(
+            403, f"{maker.name}, who created the token, may no longer configure the cluster", "create another token"
+        )
 
 
 async def relay_request(request: Request) -> Response:
@@ -206,6 +239,9 @@ async def relay_request(request: Request) -> Response:
         )
     if name not in (*api_operations(), "watch") or "as_user" not in payload and OPERATIONS[name].right != READ:
         raise HttpRefusal(403, f"a console may not relay {name[:80]}")
+    maker = request.state.session
+    if maker is not None:
+        await _check_relay_token(request, maker)
     payload["origin"] = (
         f"{payload.get('origin', '')!s:.80} by way of {request.state.token.name} at {client_address(request)}"
     )
@@ -219,6 +255,8 @@ async def relay_request(request: Request) -> Response:
         async with stack:
             with suppress(OSError):
                 while part := await reader.read(1 << 18):
+                    if maker is not None and not console.is_valid(maker):
+                        return
                     yield part
 
     return StreamingResponse(lines(), media_type="application/x-ndjson", background=BackgroundTask(stack.aclose))

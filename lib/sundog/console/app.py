@@ -16,6 +16,7 @@ from uvicorn.protocols.http.h11_impl import H11Protocol
 from sundog.console import api_routes as api
 from sundog.console import login_routes as login
 from sundog.console import metrics, pages
+from sundog.console.administration import routes as administration
 from sundog.console.builder import routes as builder
 from sundog.console.middleware import SECURITY_HEADERS, SecurityMiddleware
 from sundog.console.request_context import ConsoleState, HttpRefusal
@@ -27,7 +28,14 @@ REQUEST_TIMEOUT_S = 30.0
 
 def create_application(console: ConsoleState) -> Starlette:
     app = Starlette(
-        routes=[*login.routes(), *api.routes(), *metrics.routes(), *builder.routes(), *pages.routes()],
+        routes=[
+            *login.routes(),
+            *api.routes(),
+            *administration.routes(),
+            *metrics.routes(),
+            *builder.routes(),
+            *pages.routes(),
+        ],
         middleware=[Middleware(SecurityMiddleware)],
         exception_handlers={HTTPException: _handle_http_error, Exception: _handle_internal_error},
     )
@@ -100,10 +108,7 @@ class ConsoleServer(uvicorn.Server):
 
     async def run_until_stopped(self, listener: socket.socket) -> None:
         """Serve until SIGTERM sets `should_exit`. If a cluster feed fails, the console exits and SMF restarts it."""
-        tasks = [
-            asyncio.ensure_future(work)
-            for work in (self.serve([listener]), *(feed.follow() for feed in self._console.feeds.values()))
-        ]
+        tasks = [asyncio.ensure_future(work) for work in (self.serve([listener]), self._console.follow_clusters())]
         try:
             await next(iter(asyncio.as_completed(tasks)))
         finally:

@@ -6,9 +6,16 @@ One subscription serves all browsers, and moves to another node if its node fail
 import asyncio
 import json
 import time
+from contextlib import suppress
 from typing import Any, Callable, Mapping, Optional
 
-from sundog.console.coordinator_connections import Endpoint, EndpointUnreachable, RequestNotSent, cancel_tasks
+from sundog.console.coordinator_connections import (
+    Endpoint,
+    EndpointUnreachable,
+    RequestNotSent,
+    cancel_tasks,
+    wait_with_timeout,
+)
 from sundog.console.legacy_replies import add_missing_fields
 from sundog.control.rights import Rights, filter_status
 from sundog.json_types import Answer
@@ -20,6 +27,7 @@ LIVENESS_TIMEOUT_S = 10.0
 REFRESH_INTERVAL_S = 5.0
 RIGHTS_CACHE_S = 5.0
 RIGHTS_TIMEOUT_S = 10.0
+_RECENT_RIGHTS_S = 60.0
 #: The coordinator accepts 32 connections for each uid. The subscription, probes and other consoles need some.
 MAX_CONCURRENT_REQUESTS = 16
 _RETRY_INTERVAL_S = 0.5
@@ -112,16 +120,38 @@ class ClusterFeed:
             await asyncio.shield(self._rights_requests[user][1])
         return self._rights.get(user)
 
-    async def _fetch_rights(self, user: str) -> None:
+    async def confirmed_rights(self, user: str) -> Optional[Rights]:
+        """Return the user's rights as the cluster reports them now, or None if it does not reply."""
         try:
-            answer = await self._current.ask({"op": "rights", "as_user": user}, RIGHTS_TIMEOUT_S)
-        except EndpointUnreachable:
-            return
-        if answer["ok"] and (rights := Rights.from_plain(answer["rights"])) != self._rights.get(user):
+            answer = await wait_with_timeout(
+                self.ask({"op": "rights", "as_user": user}, RIGHTS_TIMEOUT_S), RIGHTS_TIMEOUT_S
+            )
+        except (EndpointUnreachable, asyncio.TimeoutError):
+            return None
+        return self._store_rights(user, answer)
+
+    async def _fetch_rights(self, user: str) -> None:
+        with suppress(EndpointUnreachable):
+            self._store_rights(user, await self._current.ask({"op": "rights", "as_user": user}, RIGHTS_TIMEOUT_S))
+
+    def _store_rights(self, user: str, answer: Answer) -> Optional[Rights]:
+        if not answer["ok"]:
+            return None
+        rights = Rights.from_plain(answer["rights"])
+        if rights != self._rights.get(user):
             self._rights[user] = rights
             self._changed()
+        return rights
+
+    def _forget_old_rights(self) -> None:
+        """Forget the rights of users who have not used the console lately. They may have been revoked since."""
+        limit = time.monotonic() - _RECENT_RIGHTS_S
+        recent = {user for user, (requested_at, _) in self._rights_requests.items() if requested_at > limit}
+        self._rights = {user: rights for user, rights in self._rights.items() if user in recent}
 
     def _publish(self, status: Optional[Answer], error: Optional[str]) -> None:
+        if error is not None and self.error is None:
+            self._forget_old_rights()
         self.status = status
         self.error = error
         self._full_json = None

@@ -72,7 +72,7 @@ class Endpoint:
         try:
             reader, writer = await wait_with_timeout(self.connect(), CONNECT_TIMEOUT_S)
         except (OSError, asyncio.TimeoutError) as error:
-            raise RequestNotSent(f"{self.name} does not respond: {_describe_error(error)}", self.remedy) from None
+            raise RequestNotSent(f"{self.name} does not respond: {describe_error(error)}", self.remedy) from None
         try:
             await self.send(json.dumps(request).encode() + b"\n", reader, writer)
             yield reader
@@ -147,12 +147,12 @@ class RemoteEndpoint(Endpoint):
                 refusal = await wait_with_timeout(self.next(reader), CONNECT_TIMEOUT_S)
                 raise RequestNotSent(f"{self.name}: {refusal.get('error')}", str(refusal.get("remedy", "")))
         except (OSError, EOFError, asyncio.LimitOverrunError, asyncio.TimeoutError) as error:
-            raise EndpointUnreachable(f"{self.name} does not respond: {_describe_error(error)}", self.remedy) from None
+            raise EndpointUnreachable(f"{self.name} does not respond: {describe_error(error)}", self.remedy) from None
 
 
-def _describe_error(error: Exception) -> str:
+def describe_error(error: Exception) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"its certificate is not trusted by ca_file ({error.verify_message})"
+        return f"its certificate is not trusted ({error.verify_message})"
     if isinstance(error, socket.gaierror):
         return "its name cannot be resolved"
     if isinstance(error, (FileNotFoundError, ConnectionRefusedError)):

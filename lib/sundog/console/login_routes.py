@@ -3,14 +3,19 @@
 import asyncio
 import math
 import secrets
+from typing import Optional
 from urllib.parse import urlsplit
 
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response
 from starlette.routing import Route
 
+from sundog.console.coordinator_connections import cancel_tasks
 from sundog.console.login import oidc
+from sundog.console.login.oidc_account_mapping import PersonNotMapped
+from sundog.console.login.sessions import Session
 from sundog.console.request_context import (
+    ConsoleState,
     HttpRefusal,
     client_address,
     get_console,
@@ -19,8 +24,9 @@ from sundog.console.request_context import (
     secrets_match,
 )
 from sundog.console.settings import PASSWORD
-from sundog.control.rights import Rights
+from sundog.control.rights import LEVELS, Rights
 from sundog.errors import SundogError
+from sundog.json_types import Answer
 from sundog.solaris.rbac import is_user_name
 
 MAX_PASSWORD_BYTES = 511  # bytes: PAM_MAX_RESP_SIZE
@@ -39,16 +45,22 @@ def routes() -> list[Route]:
 
 
 async def show_session(request: Request) -> Response:
+    console = get_console(request)
     session = request.state.session
-    rights = await get_console(request).rights(session.user)
+    rights = await console.rights(session)
     return json_response(
         {
             "ok": True,
-            "user": session.user,
+            "user": session.name,
             "csrf": session.csrf,
-            "rights": {name: (granted or Rights()).plain() for name, granted in rights.items()},
+            "rights": {name: _within_limit(granted or Rights(), session.limit) for name, granted in rights.items()},
+            "administrator": request.state.token is None and await console.is_administrator(session),
         }
     )
+
+
+def _within_limit(rights: Rights, limit: str) -> Answer:
+    return Rights.from_level(min(rights.level, limit, key=LEVELS.index), rights.groups).plain()
 
 
 async def log_in(request: Request) -> Response:
@@ -84,7 +96,7 @@ async def log_in(request: Request) -> Response:
         console.tell("LOGIN-FAILED", "warning", reason, user, address)
         raise console.login_needed("wrong user name or password, or the account is locked", "try again")
     console.attempts.succeeded(user, address)
-    await _begin_session(request, user, "by password")
+    await _begin_session(request, Session(user), "by password")
     return _with_cookie(request, await show_session(request))
 
 
@@ -93,7 +105,7 @@ async def log_out(request: Request) -> Response:
     response = json_response({"ok": True})
     console.sessions.end(request.state.session)
     console.wake()
-    console.tell("LOGOUT", "notice", "logged out", request.state.session.user, client_address(request))
+    console.tell("LOGOUT", "notice", "logged out", request.state.session.name, client_address(request))
     response.delete_cookie(request.state.cookie, secure=True, httponly=True, samesite="strict")
     return response
 
@@ -131,9 +143,13 @@ async def handle_provider_callback(request: Request) -> Response:
             raise SundogError(f"the provider returned no code: {oidc.error_text(query) or 'no reason given'}")
         login = await asyncio.to_thread(client.user, seed, query["code"])
         console.attempts.succeeded(f"(oidc {address})", address)
-        await _begin_session(request, login.account, f"by OpenID Connect as {login.person}", login.person)
+        console.issued_tokens.follow_login(login)
+        candidate = Session(login.account, person=login.person, memberships=login.memberships)
+        await _begin_session(request, candidate, f"by OpenID Connect as {login.person}")
         response = _with_cookie(request, RedirectResponse("/", 303))
     except SundogError as error:
+        if isinstance(error, PersonNotMapped):
+            console.issued_tokens.expire_all_of(error.person)
         if not isinstance(error, HttpRefusal):
             console.tell("LOGIN-FAILED", "warning", error.what, "", address)
         response = PlainTextResponse(f"The login has failed: {error}\n".encode(errors="replace"), 403)
@@ -154,17 +170,60 @@ def _register_attempt(request: Request, user: str) -> None:
         raise HttpRefusal(429, "too many logins have failed", f"try again in {wait_s} s", wait_s=wait_s)
 
 
-async def _begin_session(request: Request, user: str, method: str, person: str = "") -> None:
+async def _begin_session(request: Request, candidate: Session, method: str) -> None:
     console = get_console(request)
-    if not await console.rights(user):
-        console.tell("LOGIN-FAILED", "warning", "no rights in any cluster", user, client_address(request))
-        raise HttpRefusal(
-            403, f"{user} has no rights in any cluster", f"to grant the right, run as root: sundog allow {user} --read"
-        )
+    name = candidate.name
+    has_rights = await _has_rights(console, candidate)
+    if not has_rights:
+        reason = "no rights in any cluster" if has_rights is False else "no cluster that responds gives rights"
+        console.tell("LOGIN-FAILED", "warning", reason, name, client_address(request))
+        raise _refuse_login(candidate, is_certain=has_rights is False)
     if request.state.session is not None:
         console.sessions.end(request.state.session)
-    request.state.session = console.sessions.begin(user, person)
-    console.tell("LOGIN", "notice", f"logged in {method}", user, client_address(request))
+    request.state.session = console.sessions.begin(candidate.user, candidate.person, candidate.memberships)
+    console.tell("LOGIN", "notice", f"logged in {method}", name, client_address(request))
+
+
+async def _has_rights(console: ConsoleState, candidate: Session) -> Optional[bool]:
+    """Return whether the user has rights now, or None if only a cluster that does not reply could give them.
+
+    Rights that a cluster reported earlier do not count, because they may have been revoked.
+    """
+    if await console.is_administrator(candidate):
+        return True
+    if candidate.memberships:
+        return any(console.granted_rights(candidate, name).has_any for name in console.feeds)
+    is_certain = True
+    tasks = [asyncio.ensure_future(feed.confirmed_rights(candidate.user)) for feed in console.feeds.values()]
+    try:
+        for task in asyncio.as_completed(tasks):
+            rights = await task
+            if rights is None:
+                is_certain = False
+            elif rights.has_any:
+                return True
+    finally:
+        cancel_tasks(tasks)
+    if is_certain:
+        return False
+    # Operators need the console most when a coordinator is down.
+    return await console.host_accounts.has_rights(candidate.user) or None
+
+
+def _refuse_login(candidate: Session, is_certain: bool) -> HttpRefusal:
+    name = candidate.name
+    if not is_certain:
+        return HttpRefusal(
+            403,
+            f"{name} has no rights in any cluster that responds",
+            "if you have rights in a cluster that is down, try again when it is back",
+        )
+    remedy = f"to grant the right, run as root: sundog allow {name} --read"
+    return HttpRefusal(
+        403,
+        f"{name} has no rights in any cluster",
+        "see oidc.rights in console.yaml" if candidate.memberships else remedy,
+    )
 
 
 def _with_cookie(request: Request, response: Response) -> Response:

@@ -147,8 +147,9 @@ def find_console_account() -> pwd.struct_passwd:
 
 
 def drop_privileges(user: pwd.struct_passwd) -> None:
-    make_directory(LOG_DIRECTORY, 0o700)
-    os.chown(LOG_DIRECTORY, user.pw_uid, user.pw_gid, follow_symlinks=False)
+    for directory in (LOG_DIRECTORY, settings.STATE_DIRECTORY):
+        make_directory(directory, 0o700)
+        os.chown(directory, user.pw_uid, user.pw_gid, follow_symlinks=False)
     os.chdir("/")
     os.setgroups([])
     os.setgid(user.pw_gid)
@@ -176,7 +177,7 @@ def serve(path: str, background: bool) -> int:
     for problem in certificate_problems(config):
         log_line(str(problem))
     drop_privileges(user)
-    log_line(f"HTTPS on {config.address} port {config.port}, for {', '.join(config.clusters)}")
+    log_line(f"HTTPS on {config.address} port {config.port}, for {', '.join(config.clusters) or 'added clusters'}")
     if background:
         if os.fork():
             os._exit(OK)

@@ -96,7 +96,7 @@ async def get_metrics(request: Request) -> Response:
     names = (
         list(console.feeds)
         if session is None
-        else [name for name, rights in (await console.rights(session.user)).items() if rights and rights.read]
+        else [name for name, rights in (await console.rights(session)).items() if rights and rights.read]
     )
     if not names:
         raise HttpRefusal(403, "metrics require solaris.sundog.read", "or use a token with access 'metrics'")

@@ -7,6 +7,7 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
+from sundog.console.login.oidc_account_mapping import is_mapped
 from sundog.console.login.sessions import Session, cookie_name
 from sundog.console.request_context import HttpRefusal, client_address, get_console, secrets_match
 from sundog.console.settings import CONSOLE, METRICS, USER, ApiToken
@@ -60,12 +61,10 @@ def _check_request(request: Request) -> None:
     reads = request.method in ("GET", "HEAD")
     guarded = path.startswith(("/api/", "/metrics")) and (request.method, path) not in _PUBLIC_ROUTES
     cookie = request.state.cookie = cookie_name(request.headers.get("host", ""))
-    token = request.state.token = _authenticate_token(request) if guarded else None
-    session: Optional[Session] = None
+    token, session = _authenticate_token(request) if guarded else (None, None)
     if token is None:
         session = console.sessions.find(request.cookies.get(cookie, ""))
-    elif token.access == USER:
-        session = Session(token.user)
+    request.state.token = token
     request.state.session = session
     if not reads and request.headers.get("sec-fetch-site", "none") not in ("same-origin", "none"):
         raise HttpRefusal(403, "the request comes from a page on another site")
@@ -109,15 +108,31 @@ def _max_body_bytes(path: str) -> int:
     return MAX_MESSAGE_BYTES if is_large else MAX_BODY_BYTES
 
 
-def _authenticate_token(request: Request) -> Optional[ApiToken]:
+def _authenticate_token(request: Request) -> tuple[Optional[ApiToken], Optional[Session]]:
+    """Return the request's bearer token if it has one, and the session of the user for whom that token acts."""
     scheme, _, given = request.headers.get("authorization", "").partition(" ")
     if scheme.lower() != "bearer":
-        return None
+        return None, None
     console = get_console(request)
     for token in console.settings.tokens:
         if secrets_match(given.strip(), token.secret):
-            return token
+            return token, Session(token.user) if token.access == USER else None
+    issued = console.issued_tokens.find(given.strip())
+    if issued is None:
+        raise _refuse_token(request, "the token is not known", "see 'tokens' in console.yaml, or create a new token")
+    if issued.has_expired():
+        raise _refuse_token(request, f"token {issued.name} has expired", "create a new token", issued.owner)
+    provider = console.settings.provider
+    if issued.person and not (provider and is_mapped(provider, issued.login())):
+        raise _refuse_token(request, f"{issued.person} may no longer log in", "create a new token", issued.owner)
+    console.issued_tokens.note_use(issued)
+    access = issued.access if issued.access in (METRICS, CONSOLE) else USER
+    return ApiToken(issued.name, "", access, issued.user), issued.session()
+
+
+def _refuse_token(request: Request, what: str, remedy: str, user: str = "") -> HttpRefusal:
+    console = get_console(request)
     # A token is too long to guess. The rate limit only protects the journal from flooding.
     if not console.attempts.begin("(token)", client_address(request)):
-        console.tell("LOGIN-FAILED", "warning", "unknown token", "", client_address(request))
-    raise console.login_needed("the token is not known", "see 'tokens' in console.yaml")
+        console.tell("LOGIN-FAILED", "warning", what if user else "unknown token", user, client_address(request))
+    return console.login_needed(what, remedy)

@@ -2,6 +2,7 @@
 
 from typing import Any, Mapping, Optional
 
+from sundog.console.administration.issued_tokens import ACCESS_LEVELS
 from sundog.console.coordinator_connections import PORT
 from sundog.console.login.sessions import COOKIE
 from sundog.console.operation_summaries import SUMMARIES
@@ -17,6 +18,8 @@ from sundog.version import VERSION
 
 _TEXT = {"type": "string"}
 _FLAG = {"type": "boolean"}
+_INTEGER = {"type": "integer"}
+_OPTIONAL_TEXT = {"type": ["string", "null"]}
 _FIELD_SCHEMAS: dict[str, Plain] = {
     "text": _TEXT,
     "number": {"type": "integer"},
@@ -83,6 +86,8 @@ def build_description() -> Plain:
         "security": [{"session": []}, {"token": []}],
         "paths": {
             **_console_paths(),
+            **_token_paths(),
+            **_connection_paths(),
             **{
                 f"/api/v1/clusters/{{cluster}}/{name}": {"post": _describe_operation(name, operation)}
                 for name, operation in api_operations().items()
@@ -107,7 +112,10 @@ def build_description() -> Plain:
                 "Answer": _object_schema(ok={"const": True}),
                 "Refusal": refusal,
                 "Session": _object_schema(
-                    user=_TEXT, csrf=_TEXT, rights={"type": "object", "additionalProperties": rights}
+                    user=_TEXT,
+                    csrf=_TEXT,
+                    rights={"type": "object", "additionalProperties": rights},
+                    administrator=_FLAG,
                 ),
                 "Cluster": _object_schema(
                     name=_TEXT, reachable=_FLAG, error={"type": ["string", "null"]}, health=health, status=status
@@ -154,8 +162,8 @@ def _console_paths() -> Plain:
         "/api/v1/events": {
             "get": _describe_method(
                 "follow-events",
-                "The event `cluster` with a Cluster, at once and at each change; `alive` every 5 s; `ended` when the "
-                "session ends",
+                "The event `cluster` with a Cluster, at once and at each change; `removed` with the `name` of a cluster that "
+                "was removed; `alive` every 5 s; `ended` when the session ends",
                 _content(_TEXT, "text/event-stream"),
                 401,
                 429,
@@ -181,6 +189,96 @@ def _console_paths() -> Plain:
             )
         },
     }
+
+
+def _token_paths() -> Plain:
+    access = {**_TEXT, "enum": list(ACCESS_LEVELS)}
+    token = _object_schema(
+        id=_TEXT,
+        name=_TEXT,
+        access=access,
+        owner=_TEXT,
+        created=_INTEGER,
+        expires=_INTEGER,
+        expired=_FLAG,
+        used={"type": ["integer", "null"]},
+    )
+    listing = _object_schema(
+        tokens=_array_schema(token),
+        configured=_array_schema(_object_schema(name=_TEXT, access=_TEXT, user=_TEXT)),
+        access=_array_schema(access),
+        longest_s=_INTEGER,
+    )
+    return {
+        "/api/v1/tokens": {
+            "get": _describe_administration(
+                "list-tokens",
+                "The user's tokens, or all for an administrator, and the access and lifetime that the user may choose",
+                listing,
+                security=[{"session": []}],
+            ),
+            "post": _describe_administration(
+                "create-token",
+                "The token, and its secret, which is never shown again",
+                _object_schema(token=token, secret=_TEXT),
+                requestBody=_request_body(_object_schema(name=_TEXT, access=access, lifetime_s=_INTEGER)),
+            ),
+        },
+        "/api/v1/tokens/{id}": {
+            "delete": _describe_administration(
+                "revoke-token",
+                "The token is revoked",
+                _object_schema(text=_TEXT),
+                parameters=[{"name": "id", "in": "path", "required": True, "schema": _TEXT}],
+            )
+        },
+    }
+
+
+def _connection_paths() -> Plain:
+    connection = _object_schema(cluster=_TEXT, url=_OPTIONAL_TEXT, fingerprint=_OPTIONAL_TEXT, added_by=_OPTIONAL_TEXT)
+    return {
+        "/api/v1/connections": {
+            "get": _describe_administration(
+                "list-connections",
+                "`url` is null for this host's coordinator, and `added_by` is null unless it was added in the page",
+                _object_schema(connections=_array_schema(connection)),
+                security=[{"session": []}],
+            ),
+            "post": _describe_administration(
+                "add-connection",
+                "The cluster has replied, and the console follows it",
+                _object_schema(text=_TEXT),
+                requestBody=_request_body(_object_schema(cluster=_TEXT, url=_TEXT, token=_TEXT, fingerprint=_TEXT)),
+            ),
+        },
+        "/api/v1/connections/certificate": {
+            "post": _describe_administration(
+                "fetch-certificate",
+                "The SHA-256 fingerprint of the certificate at that address",
+                _object_schema(url=_TEXT, fingerprint=_TEXT),
+                requestBody=_request_body(_object_schema(url=_TEXT)),
+            )
+        },
+        "/api/v1/connections/{cluster}": {
+            "delete": _describe_administration(
+                "remove-connection",
+                "The connection is removed",
+                _object_schema(text=_TEXT),
+                parameters=[*_CLUSTER_PARAMETER, {"name": "url", "in": "query", "schema": _TEXT}],
+            )
+        },
+    }
+
+
+def _describe_administration(name: str, answer: str, schema: Plain, **more: Any) -> Plain:
+    """Describe a method that requires a login, and refuses tokens."""
+    more.setdefault("security", [{"session": [], "csrf": []}])
+    return _describe_method(name, answer, _content(schema), 400, 401, 403, **more)
+
+
+def _array_schema(items: Plain) -> Plain:
+    return {"type": "array", "items": items}
 
 
 def _describe_operation(name: str, operation: Operation) -> Plain:

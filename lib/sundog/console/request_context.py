@@ -10,12 +10,17 @@ from typing import Any, Awaitable, Callable, Mapping, Optional
 from starlette.requests import Request
 from starlette.responses import Response
 
+from sundog.console.administration.added_clusters import AddedClusters
+from sundog.console.administration.issued_tokens import IssuedTokens
 from sundog.console.cluster_feed import ClusterFeed
+from sundog.console.coordinator_connections import cancel_tasks
+from sundog.console.login.host_accounts import HostAccounts
 from sundog.console.login.oidc import OidcClient
+from sundog.console.login.oidc_account_mapping import granted_rights
 from sundog.console.login.rate_limit import LoginRateLimiter
-from sundog.console.login.sessions import Sessions
+from sundog.console.login.sessions import Session, Sessions
 from sundog.console.settings import ConsoleSettings
-from sundog.control.rights import Rights
+from sundog.control.rights import CONSOLE_USER, Rights
 from sundog.errors import SundogError
 from sundog.journal.writer import JournalWriter
 from sundog.text import clean
@@ -63,11 +68,49 @@ class ConsoleState:
         self.settings = settings
         self.passwords = passwords
         self._journal = journal
+        #: Replaced at each change and never modified, because requests iterate over it while they wait.
         self.feeds = {name: ClusterFeed(name, endpoints, self.wake) for name, endpoints in settings.clusters.items()}
+        self._feeds_changed = asyncio.Event()
+        self.issued_tokens = IssuedTokens(settings.state_directory)
+        self.added_clusters = AddedClusters(settings.state_directory, settings.cluster_networks)
+        self.host_accounts = HostAccounts()
         self.sessions = Sessions(settings.idle_s, settings.longest_s)
         self.attempts = LoginRateLimiter()
         self.oidc = OidcClient(settings.provider) if settings.provider else None
-        self.streams: dict[str, set[asyncio.Event]] = {}  # by user
+        self.streams: dict[str, set[asyncio.Event]] = {}  # by the session's name
+        for name in self.added_clusters.names():
+            self.reconnect(name)
+
+    def reconnect(self, name: str) -> None:
+        """Follow a cluster through the consoles that were added for it, or drop it if it has none."""
+        if name in self.settings.clusters:
+            return
+        feeds = {other: feed for other, feed in self.feeds.items() if other != name}
+        endpoints = self.added_clusters.endpoints(name)
+        if endpoints:
+            feeds[name] = ClusterFeed(name, endpoints, self.wake)
+        self.feeds = feeds
+        self._feeds_changed.set()
+        self.wake()
+
+    async def follow_clusters(self) -> None:
+        """Follow the present clusters until cancelled. Raise the error of a feed that fails."""
+        tasks: dict[ClusterFeed, "asyncio.Future[Any]"] = {}
+        try:
+            while True:
+                self._feeds_changed.clear()
+                feeds = self.feeds.values()
+                cancel_tasks(task for feed, task in tasks.items() if feed not in feeds)
+                tasks = {feed: tasks.get(feed) or asyncio.ensure_future(feed.follow()) for feed in feeds}
+                changed = asyncio.ensure_future(self._feeds_changed.wait())
+                try:
+                    done, _ = await asyncio.wait({changed, *tasks.values()}, return_when=asyncio.FIRST_COMPLETED)
+                finally:
+                    changed.cancel()
+                for task in done:
+                    task.result()
+        finally:
+            cancel_tasks(tasks.values())
 
     def wake(self) -> None:
         """Wake every event stream, so that it checks for changes."""
@@ -80,13 +123,56 @@ class ConsoleState:
             raise HttpRefusal(404, f"there is no cluster {name[:80]}", "GET /api/v1/clusters lists them")
         return self.feeds[name]
 
-    async def rights(self, user: str) -> dict[str, Optional[Rights]]:
+    def granted_rights(self, session: Session, cluster: Optional[str]) -> Rights:
+        """Return the rights that `oidc.rights` gives a person in a cluster, or with None, in all clusters alike."""
+        provider = self.settings.provider
+        return granted_rights(provider, session.memberships, cluster) if provider else Rights()
+
+    def cached_rights(self, session: Session, feed: ClusterFeed) -> Optional[Rights]:
+        """Return the rights in one cluster without waiting, or None if the cluster has not reported them."""
+        return self.granted_rights(session, feed.name) if session.memberships else feed.cached_rights(session.user)
+
+    async def rights(self, session: Session) -> dict[str, Optional[Rights]]:
         """Return the user's rights by cluster, omitting clusters where the user has none.
 
         None means not yet reported.
         """
-        all_rights = await asyncio.gather(*(feed.rights(user) for feed in self.feeds.values()))
-        return {name: rights for name, rights in zip(self.feeds, all_rights) if rights is None or rights.has_any}
+        feeds = self.feeds
+        all_rights = await asyncio.gather(*(self.rights_in(session, feed) for feed in feeds.values()))
+        return {
+            name: rights
+            for name, rights in zip(feeds, all_rights)
+            if name in self.feeds and (rights is None or rights.has_any)
+        }
+
+    async def rights_in(self, session: Session, feed: ClusterFeed) -> Optional[Rights]:
+        """Return the rights in one cluster, or None if the cluster has not reported them."""
+        return self.granted_rights(session, feed.name) if session.memberships else await feed.rights(session.user)
+
+    async def is_administrator(self, session: Session) -> bool:
+        """Return whether the user may add clusters and revoke the tokens of others.
+
+        This never depends on a cluster's reply, or else any added cluster could appoint administrators.
+        """
+        if session.memberships:
+            return self.granted_rights(session, None).configure
+        return await self.host_accounts.can_configure(session.user)
+
+    def is_valid(self, session: Session) -> bool:
+        """Return whether the session, or the token that stands for one, is still in force."""
+        return self.issued_tokens.is_valid(session.token_id) if session.token_id else self.sessions.is_valid(session)
+
+    def identify(self, session: Session, cluster: str) -> dict[str, Any]:
+        """Return the fields that tell a coordinator for whom the console asks (daemon/caller_rights.py)."""
+        if not session.memberships:
+            return {"as_user": session.user}
+        rights = self.granted_rights(session, cluster)
+        return {
+            "as_user": CONSOLE_USER,
+            "as_person": session.person,
+            "person_right": rights.level,
+            "person_groups": sorted(rights.groups),
+        }
 
     def tell(self, code: str, severity: str, text: str, user: str, origin: str, fields: Mapping[str, Any] = {}) -> None:
         """Write an entry to the console's journal."""
@@ -111,6 +197,14 @@ def client_address(request: Request) -> str:
             last = ",".join(request.headers.getlist("x-forwarded-for")).rpartition(",")[2]
             return str(ip_address(_strip_ipv4_mapping(last.strip())))
     return host
+
+
+def describe_origin(request: Request) -> str:
+    """Return the client's address, with the token or the person behind the request, for the journals."""
+    token = request.state.token
+    person = request.state.session.person
+    channel = f"token {token.name}" if token else "console"
+    return f"{client_address(request)} ({channel}, {person})" if person else f"{client_address(request)} ({channel})"
 
 
 def _strip_ipv4_mapping(host: str) -> str:

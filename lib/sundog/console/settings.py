@@ -8,11 +8,12 @@ import re
 import ssl
 import time
 from dataclasses import dataclass, field, replace
+from ipaddress import ip_network
 from pathlib import Path
 from typing import Any, Callable, Mapping, NamedTuple, Optional
 from urllib.parse import urlsplit
 
-from sundog.config.fields import AbsPath, Address, BadValue, Duration, Field, Word
+from sundog.config.fields import AbsPath, Address, BadValue, Duration, Field, Name, Word
 from sundog.config.load import read_text_file
 from sundog.config.schema_shapes import (
     TOP,
@@ -31,11 +32,14 @@ from sundog.config.yaml_parser import compose
 from sundog.console import certificate_dates, tls
 from sundog.console.coordinator_connections import PORT, Endpoint, LocalEndpoint, RemoteEndpoint
 from sundog.control.client import CLUSTER_FILE, CONTROL
+from sundog.control.rights import LEVELS
 from sundog.errors import ConfigProblem
 from sundog.net.key_files import read_password
 from sundog.solaris.rbac import is_user_name
 
 FILE = "/etc/sundog/console.yaml"
+#: The console's own account keeps here the tokens and clusters that were added in the page.
+STATE_DIRECTORY = "/var/sundog-console"
 METRICS = "metrics"
 USER = "user"
 CONSOLE = "console"
@@ -87,6 +91,23 @@ class Lifetime(Duration):
     most_s = 30 * 86400.0
 
 
+class Network(Field):
+    kind = "a network"
+    example = "10.1.0.0/16"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        try:
+            ip_network(text)
+        except ValueError:
+            return "it is not a network's address with a prefix length"
+        return ""
+
+
+class ClusterRight(Word):
+    allowed = LEVELS[1:]
+
+
 class TokenAccess(Word):
     allowed = (METRICS, USER, CONSOLE)
 
@@ -98,10 +119,18 @@ class LoginMethod(Word):
 _PATH = Key(Scalar(AbsPath))
 _REQUIRED_PATH = Key(Scalar(AbsPath), required=True)
 _ACCOUNTS = Key(Named(Scalar(AccountName), least=1, names=Field))
+_GRANT = Section(
+    {
+        "right": Key(Scalar(ClusterRight)),
+        "groups": Key(ListOf(Scalar(Name), least=1)),
+        "clusters": Key(ListOf(Scalar(Name), least=1)),
+    }
+)
 SHAPE = Section(
     {
         "listen": Key(Scalar(Server)),
         "proxies": Key(ListOf(Scalar(Address))),
+        "cluster_networks": Key(ListOf(Scalar(Network))),
         "tls": Key(Section({"certificate_file": _REQUIRED_PATH, "key_file": _REQUIRED_PATH})),
         "logins": Key(ListOf(Scalar(LoginMethod))),
         "sessions": Key(Section({"idle": Key(Scalar(Lifetime)), "longest": Key(Scalar(Lifetime))})),
@@ -117,6 +146,7 @@ SHAPE = Section(
                     "users": _ACCOUNTS,
                     "groups_claim": Key(Scalar(Field)),
                     "groups": _ACCOUNTS,
+                    "rights": Key(Named(_GRANT, least=1, names=Field)),
                     "scopes": Key(ListOf(Scalar(OauthScope))),
                 }
             )
@@ -155,8 +185,20 @@ class ApiToken(NamedTuple):
     user: str = ""
 
 
+class Grant(NamedTuple):
+    """The rights of a provider's group: `right` to a whole cluster, or to single `groups`. No `clusters` means all."""
+
+    right: str = ""
+    groups: tuple[str, ...] = ()
+    clusters: tuple[str, ...] = ()
+
+
 class OidcProvider(NamedTuple):
-    """An OpenID Connect provider. `users` and `groups` map claim values to accounts on the clusters' hosts."""
+    """An OpenID Connect provider.
+
+    `users` and `groups` map claim values to accounts on the clusters' hosts. `rights` maps the provider's groups to
+    rights, for people without an account.
+    """
 
     issuer: str
     console_url: str
@@ -168,6 +210,7 @@ class OidcProvider(NamedTuple):
     groups_claim: str = "groups"
     groups: Mapping[str, str] = {}
     scopes: tuple[str, ...] = ()
+    rights: Mapping[str, Grant] = {}
 
 
 @dataclass(frozen=True)
@@ -184,6 +227,9 @@ class ConsoleSettings:
     proxies: tuple[str, ...] = ()
     #: Certificates that are invalid or expire soon. They fail `--check`, but do not keep the console from starting.
     certificate_problems: tuple[Problem, ...] = ()
+    #: The networks in which a cluster may be added in the page. None: any ordinary address of another host.
+    cluster_networks: Optional[tuple[str, ...]] = None
+    state_directory: str = STATE_DIRECTORY
 
 
 def load(path: str = FILE, cluster_file: str = CLUSTER_FILE, control: str = CONTROL) -> ConsoleSettings:
@@ -242,9 +288,13 @@ def _local_cluster_names(path: str) -> list[str]:
     return [str(node.value) for key, _, node in pairs or () if key == "cluster"]
 
 
+def is_token(text: str) -> bool:
+    return re.fullmatch("[!-~]{32,512}", text) is not None
+
+
 def _read_token(path: str) -> str:
     secret = read_password(path).strip()
-    if not re.fullmatch("[!-~]{32,512}", secret):
+    if not is_token(secret):
         raise ConfigProblem(
             f"{path}: a token has 32 to 512 ASCII characters and no space",
             f"(umask 077; openssl rand -hex 32 > {path})",
@@ -254,6 +304,17 @@ def _read_token(path: str) -> str:
 
 def _read_accounts(mapped: ParsedSection) -> dict[str, str]:
     return {name: str(account.value) for name, account in mapped.items()}
+
+
+def _read_grants(section: ParsedSection, report: ProblemCollector) -> dict[str, Grant]:
+    grants = {}
+    for name, item in section.records():
+        if "right" not in item and "groups" not in item:
+            report.say(item.mark, f"oidc.rights.{name} grants nothing", "add 'right' or 'groups'")
+        groups = tuple(str(one.value) for one in item.value("groups", ()))
+        clusters = tuple(str(one.value) for one in item.value("clusters", ()))
+        grants[name] = Grant(str(item.value("right", "")), groups, clusters)
+    return grants
 
 
 def _build_settings(
@@ -297,18 +358,22 @@ def _build_settings(
             oidc.value("groups_claim", "groups"),
             _read_accounts(oidc.record("groups")),
             tuple(str(item.value) for item in oidc.value("scopes", ())),
+            _read_grants(oidc.record("rights"), report),
         )
         if oidc
         else None
     )
-    if provider and not provider.users and not provider.groups:
-        report.say(oidc.mark, "oidc has neither 'users' nor 'groups', so no user could log in", "add one of them")
+    if provider and not (provider.users or provider.groups or provider.rights):
+        report.say(
+            oidc.mark, "oidc has neither 'users' nor 'groups' nor 'rights', so no user could log in", "add one of them"
+        )
     logins: tuple[str, ...] = (PASSWORD, OIDC) if oidc else (PASSWORD,)
     if "logins" in top:
         logins = tuple(str(method.value) for method in top.value("logins"))
     if OIDC in logins and not oidc:
         report.say(top["logins"].mark, "logins includes oidc, but the section 'oidc' is missing", "add 'oidc:'")
     listen = top.value("listen", Server(f"{ConsoleSettings.address}:{PORT}"))
+    networks = tuple(str(item.value) for item in top.value("cluster_networks", ()))
     return ConsoleSettings(
         clusters,
         listen.address,
@@ -322,4 +387,5 @@ def _build_settings(
         provider if OIDC in logins else None,
         tuple(tokens),
         tuple(str(item.value) for item in top.value("proxies", ())),
+        cluster_networks=networks if "cluster_networks" in top else None,
     )

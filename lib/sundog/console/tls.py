@@ -71,6 +71,16 @@ def client_context(ca_file: str, by_name: bool = False) -> ssl.SSLContext:
     return context
 
 
+def pinned_context(certificate: str) -> ssl.SSLContext:
+    """Return a client context that trusts only this PEM certificate, at any name. Raise `ssl.SSLError` if it is bad."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.minimum_version = ssl.TLSVersion.TLSv1_2
+    context.check_hostname = False
+    context.verify_flags |= _PARTIAL_CHAIN
+    context.load_verify_locations(cadata=certificate)
+    return context
+
+
 def listening_addresses(listen: str, run: Run = run) -> list[str]:
     """Return the addresses at which clients reach a console that listens on `listen`, which may be a wildcard."""
     if not ip_address(listen).is_unspecified:
@@ -116,4 +126,9 @@ def self_signed_context(folder: str, addresses: Sequence[str] = ()) -> ssl.SSLCo
 def fingerprint(folder: str) -> str:
     """Return the certificate's SHA-256 fingerprint, as a browser shows it."""
     with open(os.path.join(folder, CERTIFICATE), encoding="ascii") as file:
-        return hashlib.sha256(ssl.PEM_cert_to_DER_cert(file.read())).digest().hex(":").upper()
+        return fingerprint_of(file.read())
+
+
+def fingerprint_of(certificate: str) -> str:
+    """Return the SHA-256 fingerprint of a PEM certificate."""
+    return hashlib.sha256(ssl.PEM_cert_to_DER_cert(certificate)).digest().hex(":").upper()

@@ -505,6 +505,7 @@ OPERATIONS: dict[str, Operation] = {
             "fail_over": RequestField("flag", False),
         },
         "Begins or ends maintenance of the node (a drain), the group, or the cluster. `for_s` 0: until it is resumed",
+        by_group=True,
     ),
     "stretch": Operation(
         COMMAND,

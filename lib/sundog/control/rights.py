@@ -25,6 +25,8 @@ AUTHORISATIONS = {
     MANAGE: "solaris.smf.manage.sundog",
     CONFIGURE: "solaris.sundog.configure",
 }
+#: The rights to a whole cluster. Each includes those before it.
+LEVELS = ("", READ, MANAGE, CONFIGURE)
 ZONE_ADMINISTRATION = "solaris.zone.manage"
 #: The console's account. Besides root, only this account may send requests on behalf of another user.
 CONSOLE_USER = "sundogui"
@@ -60,6 +62,17 @@ class Rights(NamedTuple):
     @classmethod
     def from_plain(cls, data: Mapping[str, Any]) -> "Rights":
         return cls(data[READ], data[MANAGE], data[CONFIGURE], False, frozenset(data["groups"]))
+
+    @classmethod
+    def from_level(cls, level: str, groups: Iterable[str] = ()) -> "Rights":
+        """Return the rights of one of `LEVELS`, together with the rights to these groups."""
+        rank = LEVELS.index(level)
+        return cls(rank >= 1, rank >= 2, rank >= 3, False, frozenset(groups))
+
+    @property
+    def level(self) -> str:
+        """The highest right to the whole cluster, or "" if there is none."""
+        return LEVELS[self.read + self.manage + self.configure]
 
 
 ALL_RIGHTS = Rights(True, True, True, True)
@@ -123,7 +136,8 @@ def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, 
     group = fields.get("group", "") if OPERATIONS[name].by_group else ""
     if name == "request" and fields["request"] in CLUSTER_REQUESTS:
         group = ""
-    if right not in (READ, MANAGE):
+    # With a node, `maintain` drains that node, whatever group it names.
+    if right not in (READ, MANAGE) or name == "maintain" and fields["node"]:
         group = ""
     if getattr(rights, right) or name == "rights" or group in rights.groups or rights.groups and name in _REPLY_FILTERS:
         return
@@ -142,21 +156,42 @@ def check_permission(user: str, rights: Rights, name: str, fields: Mapping[str, 
 
 
 def check_affected_groups(user: str, rights: Rights, fields: Mapping[str, Any], groups: Mapping[str, Any]) -> None:
-    """Raise `Denied` if the request would also stop or move groups that the user may not manage."""
+    """Raise `Denied` if the request would also stop, move or hold back groups that the user may not manage."""
     request = fields["request"]
-    stops = request in ("offline", "restart")
-    moves = request == "move" or request == "online" and fields["node"]
-    affected = [fields["group"]] if (stops or moves) and fields["group"] in groups else []
+    if request in ("offline", "restart"):
+        effect, rules = "stops", ["before"]
+    elif request == "move" or request == "online" and fields["node"]:
+        effect, rules = "moves", ["together"]
+    elif request == "suspend":
+        effect, rules = "holds back", ["before", "together"]
+    else:
+        return
+    affected = [fields["group"]] if fields["group"] in groups else []
     for name in affected:
-        rules = groups[name].rules
-        affected += [other for other in (rules.before if stops else rules.together) if other not in affected]
+        for rule in rules:
+            affected += [other for other in getattr(groups[name].rules, rule) if other not in affected]
     others = sorted(set(affected) - rights.groups)
     if others:
         raise Denied(
-            f"{user} may not ask for '{request} {fields['group']}', which also {'stops' if stops else 'moves'} "
-            + ", ".join(others),
+            f"{user} may not ask for '{request} {fields['group']}', which also {effect} {', '.join(others)}",
             f"to grant the right, run as root: sundog allow {user} {' '.join(others)}",
         )
+
+
+def check_group_suspension(user: str, fields: Mapping[str, Any], author: Optional[str]) -> None:
+    """Raise `Denied` unless the administrator of a single group may begin or end its suspension.
+
+    `author` is the `by` of the group's present suspension, if it has one. An operator's suspension may protect work on
+    the hosts, and a suspension without an end could block a drain for ever.
+    """
+    action = f"{fields['request']} {fields['group']}"
+    if author is not None and author.partition(" from ")[0] != user:
+        raise Denied(
+            f"{user} may not ask for '{action}', because another user has suspended the group: {author}",
+            "ask that user or an operator to resume the group",
+        )
+    if fields["request"] == "suspend" and not fields["for_s"]:
+        raise Denied(f"{user} may not ask for '{action}' without an end", "give the period of the suspension")
 
 
 def check_bounds(rights: Rights, fields: Mapping[str, Any]) -> None:
@@ -262,6 +297,16 @@ def _filter_clusterpro_names(reply: Answer, groups: frozenset[str]) -> Answer:
     }
 
 
+def _filter_incidents(reply: Answer, groups: frozenset[str]) -> Answer:
+    """Return the incidents that name only these groups. The handler cuts other groups out before it renders them."""
+
+    def is_visible(incident: Answer) -> bool:
+        named = {row["group"] for row in (*incident["groups"], incident["finding"]) if row}
+        return bool(named) and named <= groups
+
+    return {"ok": True, "incidents": list(filter(is_visible, reply["incidents"])), "skipped": []}
+
+
 def _make_row_filter(key: str, *kept: str) -> Callable[[Answer, frozenset[str]], Answer]:
     return lambda reply, groups: {
         "ok": True,
@@ -279,6 +324,7 @@ _REPLY_FILTERS: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] 
     "clusterpro-names": _filter_clusterpro_names,
     "standbys": _filter_standbys,
     "availability": _make_row_filter("groups", "until", "skipped"),
+    "incidents": _filter_incidents,
     "journal": _make_row_filter("entries", "missing", "hosts", "truncated", "cursors"),
     "monitors": _make_row_filter("monitors", "unreached"),
     "replicas": _make_row_filter("replicas", "unreached"),

@@ -8,8 +8,8 @@ import os
 import pwd
 from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence, Union
 
-from sundog.control.operation_table import OPTIONAL_TEXT, BadRequest, parse_field
-from sundog.control.rights import ALL_RIGHTS, CONSOLE_USER, Denied, Rights, derive_rights
+from sundog.control.operation_table import OPTIONAL_TEXT, TEXT, BadRequest, RequestField, parse_field
+from sundog.control.rights import ALL_RIGHTS, AUTHORISATIONS, CONSOLE_USER, Denied, Rights, derive_rights
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.solaris import rbac
@@ -61,7 +61,9 @@ class CallerDirectory:
     async def identify(self, uid: int, request: Mapping[str, Any]) -> Caller:
         """Return the caller of a request. Raises SundogError.
 
-        Root and the console may act for another user, with the fields `as_user` and `origin`.
+        Root and the console may act for another user, with the fields `as_user` and `origin`. A person from single
+        sign-on may have no account. The request then names the person and the rights, and `as_user` is the console's
+        own account, to which an earlier coordinator gives no rights.
         """
         client = Caller("root", ALL_RIGHTS) if is_root(uid) else await self._look_up(uid)
         is_trusted = is_root(uid) or client.user == CONSOLE_USER
@@ -73,7 +75,12 @@ class CallerDirectory:
         origin = parse_field("origin", OPTIONAL_TEXT, request)
         if not rbac.is_user_name(user):
             raise BadRequest("as_user is not a valid user name")
-        return (await self._look_up(user))._replace(by=f"{user} from {clean(origin, 200)}" if origin else user)
+        if user == CONSOLE_USER and "as_person" in request:
+            caller = _read_person(request)
+            user = caller.user
+        else:
+            caller = await self._look_up(user)
+        return caller._replace(by=f"{user} from {clean(origin, 200)}" if origin else user)
 
     def clear_cache(self) -> None:
         """Drop the cached lookups after rights have changed."""
@@ -103,6 +110,15 @@ class CallerDirectory:
         if isinstance(caller, SundogError):
             raise caller
         return caller
+
+
+def _read_person(request: Mapping[str, Any]) -> Caller:
+    """Return the caller that the fields `as_person`, `person_right` and `person_groups` describe. Raises BadRequest."""
+    person = clean(parse_field("as_person", TEXT, request), 100).replace(" ", "_")
+    right = parse_field("person_right", RequestField(default="", allowed=("", *AUTHORISATIONS)), request)
+    groups = parse_field("person_groups", RequestField("list", ()), request)
+    # No account's name has a colon, so the journal cannot confuse the person with an account.
+    return Caller(f"sso:{person}", Rights.from_level(right, groups))
 
 
 def _load_caller(user_id: Union[int, str], zones: Mapping[str, Sequence[str]]) -> Union[Caller, SundogError]:

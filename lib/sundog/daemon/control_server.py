@@ -22,9 +22,11 @@ from sundog.control.rights import (
     Denied,
     check_affected_groups,
     check_bounds,
+    check_group_suspension,
     check_permission,
     restrict_request,
 )
+from sundog.core.ledger.maintenance import record_key
 from sundog.daemon.caller_rights import CallerDirectory, is_root
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.health_reports.exception_guard import InternalError
@@ -285,8 +287,11 @@ class ControlServer:
         call.caller = await self.callers.identify(call.uid, call.request)
         try:
             check_permission(call.caller.user, call.caller.rights, call.name, call.params)
-            if call.name == "request" and not call.caller.rights.manage:
+            if call.name in ("request", "maintain") and not call.caller.rights.manage:
                 check_affected_groups(call.caller.user, call.caller.rights, call.params, self.daemon.cluster.groups)
+            if call.name == "maintain" and not call.caller.rights.manage:
+                record = self.daemon.node.ledger.maintenance.get(record_key(call.params["group"]))
+                check_group_suspension(call.caller.user, call.params, record.by if record else None)
         except Denied as error:
             if required_right(call.name, call.params) != READ:
                 self._log_refusal(call, error)

@@ -6,13 +6,14 @@ Commands and the coordinator use the results as plain values.
 import os
 import time
 from collections import deque
-from typing import Any, Iterable, Mapping, Sequence
+from typing import Any, Iterable, Mapping, Optional, Sequence
 
 from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
 from sundog.incident import correlate, history_files, id_lookup, journal_entries, render
 from sundog.incident.entry_parser import NoJournal
 from sundog.incident.failover_timeline import OWNER_CODES, find_moves, with_first_checks, with_handover, with_steps
+from sundog.incident.group_view import restrict_to_groups
 from sundog.incident.journal_entries import Entry, EntryFilter
 from sundog.incident.model import Incident
 from sundog.json_types import Answer
@@ -25,17 +26,25 @@ def journal(path: str, lines: int, choice: Mapping[str, Any]) -> Answer:
     return {"entries": EntryFilter(**choice).last(journal_entries.iter_journal_with_audit(path), lines)}
 
 
-def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planned: bool = False) -> Answer:
+def incidents(
+    folder: str,
+    lines: int,
+    wanted: str = "",
+    group: str = "",
+    planned: bool = False,
+    visible: Optional[Sequence[str]] = None,
+) -> Answer:
     """Return the latest incidents, or the one with the ID `wanted`.
 
-    `skipped` describes damaged data. Raises ConfigProblem.
+    With `visible`, the result tells only of these groups. `skipped` describes damaged data. Raises ConfigProblem.
     """
     history = history_files.read_history(folder)
     now = time.time()
     every = correlate.build_incidents(history, now, warnings=bool(wanted))
     every = [*_incidents_of_earlier_ledger(history, now, {one.id for one in every}), *every]
+    every = restrict_to_groups(every, visible)
     listed = [one for one in every if planned or not _is_hidden(one)]
-    found = [_find_by_id(wanted, every, listed, history, now)] if wanted else listed
+    found = [_find_by_id(wanted, every, listed, history, now, visible)] if wanted else listed
     found = [one for one in found if not group or any(fared.group == group for fared in one.groups)]
     if wanted and not found:
         raise ConfigProblem(
@@ -64,13 +73,18 @@ def _is_hidden(incident: Incident) -> bool:
 
 
 def _find_by_id(
-    wanted: str, every: list[Incident], listed: list[Incident], history: history_files.History, now: float
+    wanted: str,
+    every: list[Incident],
+    listed: list[Incident],
+    history: history_files.History,
+    now: float,
+    visible: Optional[Sequence[str]],
 ) -> Incident:
     """Return the incident with this ID. An ID that has left the cluster history may still be in this node's own
     history.
     """
     found = id_lookup.find_incident(every, wanted) or id_lookup.find_incident(
-        correlate.build_incidents(history.local, now, warnings=True), wanted
+        restrict_to_groups(correlate.build_incidents(history.local, now, warnings=True), visible), wanted
     )
     if found is None:
         latest = f"the latest is {listed[-1].id}; " if listed else ""

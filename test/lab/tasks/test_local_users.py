@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 PATIENCE_S = 120
 RUN = "/var/run/sundog"
 MONITOR = "svc:/system/sundog/monitor:default"
-FOLDERS = f"{RUN} /var/sundog /etc/sundog /var/log/sundog-console"
+FOLDERS = f"{RUN} /var/sundog /etc/sundog /var/log/sundog-console /var/sundog-console"
 AS_ANN = ["setpriv", "--reuid", "ann", "--regid", "60002", "--clear-groups"]  # the console's group, noaccess
 #: The only paths that users may access. The control socket identifies its caller, and a certificate is public.
 PUBLIC = {f"{RUN}/control": ["connect"], "/etc/sundog/console/certificate.pem": ["read"]}

@@ -139,7 +139,7 @@ def serve(clusters, folder, listener=None, **settings):
                 name: [one if isinstance(one, Endpoint) else LocalEndpoint(str(one)) for one in ways]
                 for name, ways in clusters.items()
             },
-            **settings,
+            **{"state_directory": str(served.folder), **settings},
         )
 
         async def live():

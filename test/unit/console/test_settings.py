@@ -12,6 +12,10 @@ from sundog.console import settings, tls
 from sundog.console.coordinator_connections import LocalEndpoint, RemoteEndpoint
 
 MANUAL = (Path(__file__).parents[3] / "docs/reference/console.md").read_text(encoding="utf-8")
+OIDC = (
+    "oidc: {issuer: 'https://a', console_url: 'https://b', client_id: c, secret_file: /etc/sundog/oidc.secret, "
+    "rights: %s}"
+)
 
 
 @pytest.fixture(scope="module")
@@ -36,6 +40,8 @@ def test_manual_examples_are_accepted_with_bom_and_crlf(load):
     assert [type(endpoint) for endpoint in given.clusters["shop"]] == [LocalEndpoint, RemoteEndpoint, RemoteEndpoint]
     assert (given.address, given.logins) == ("0.0.0.0", ("password", "oidc"))
     assert given.tokens[1] == ("deploy", "deploy.token" * 4, "user", "ann")
+    assert given.provider.rights["web-team"] == ("", ("web",), ("shop",))
+    assert given.cluster_networks == ("10.1.0.0/16",)
 
 
 def test_file_with_only_comments_serves_the_local_cluster_on_localhost(load):
@@ -44,7 +50,7 @@ def test_file_with_only_comments_serves_the_local_cluster_on_localhost(load):
     assert load("tls: {certificate_file: /etc/sundog/shop.pem, key_file: /etc/sundog/key.pem}").certificate
 
 
-def test_a_host_in_no_cluster_has_a_console_for_the_builder(load):
+def test_a_host_in_no_cluster_starts_with_none_so_that_one_can_be_added_in_the_page(load):
     assert load("", "absent").clusters == {}
 
 
@@ -54,6 +60,9 @@ def test_a_host_in_no_cluster_has_a_console_for_the_builder(load):
         ("lisen: 3123", "did you mean 'listen'"),
         ("sessions: {idle: 1s}", "from 1m to 30d"),
         ("logins: [oidc]", "add 'oidc"),
+        ("cluster_networks: [10.1.2.3/16]", "not a network"),
+        (OIDC % "{web: {clusters: [shop]}}", "grants nothing"),
+        (OIDC % "{web: {right: root}}", "read"),
         (
             "oidc: {issuer: 'https://a', console_url: 'https://b', client_id: c, secret_file: /etc/sundog/oidc.secret}",
             "neither 'users' nor 'groups'",

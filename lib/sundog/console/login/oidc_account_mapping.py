@@ -1,8 +1,9 @@
-"""Maps the claims of an OpenID Connect provider to an account on the clusters' hosts."""
+"""Maps the claims of an OpenID Connect provider to an account on the clusters' hosts, or to rights."""
 
-from typing import Any, Mapping, NamedTuple, Optional
+from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
 from sundog.console.settings import OidcProvider
+from sundog.control.rights import CONSOLE_USER, LEVELS, Rights
 from sundog.errors import SundogError
 from sundog.text import clean
 
@@ -13,32 +14,62 @@ _MAX_PERSON_LENGTH = 100
 class MappedLogin(NamedTuple):
     """An account and the provider's name for the `person`.
 
-    The journal needs both, because people may share an account.
+    The journal needs both, because people may share an account. A person without an account has `memberships`, which
+    are keys of `oidc.rights`, and the console's own account, which has no rights.
     """
 
     account: str
     person: str
+    memberships: tuple[str, ...] = ()
+
+
+class PersonNotMapped(SundogError):
+    """The provider has authenticated `person`, but console.yaml gives that person neither an account nor rights."""
+
+    def __init__(self, person: str, reason: SundogError) -> None:
+        super().__init__(reason.what, reason.remedy)
+        self.person = person
 
 
 def choose_account(provider: OidcProvider, claims: Claims) -> MappedLogin:
-    """Return the account for these claims, or raise `SundogError` if there is none.
+    """Return the account for these claims, or raise `PersonNotMapped` if there is none.
 
-    An entry of `users` takes precedence over the first entry of `groups` of which the user is a member.
+    An entry of `users` takes precedence over the first entry of `groups` of which the user is a member, and that entry
+    takes precedence over `rights`.
     """
     name = _trusted_name(provider, claims)
+    person = clean(name or f"subject {claims['sub']}", _MAX_PERSON_LENGTH)
+    memberships = _memberships(provider, claims) or []
     account = _own_account(provider, name)
     if account is None:
-        memberships = _memberships(provider, claims) or []
         account = next((provider.groups[group] for group in provider.groups if group in memberships), None)
-    if account is None:
-        raise _explain_refusal(provider, claims)
-    return MappedLogin(account, clean(name or f"subject {claims['sub']}", _MAX_PERSON_LENGTH))
+    if account is not None:
+        return MappedLogin(account, person)
+    granted = tuple(group for group in provider.rights if group in memberships)
+    if not granted:
+        raise PersonNotMapped(person, _explain_refusal(provider, claims))
+    return MappedLogin(CONSOLE_USER, person, granted)
+
+
+def granted_rights(provider: OidcProvider, memberships: Iterable[str], cluster: Optional[str]) -> Rights:
+    """Return the sum of the rights that these groups have in a cluster, or with None, in all clusters alike."""
+    grants = [provider.rights[group] for group in memberships if group in provider.rights]
+    grants = [grant for grant in grants if not grant.clusters or cluster in grant.clusters]
+    level = max((grant.right for grant in grants), key=LEVELS.index, default="")
+    return Rights.from_level(level, (group for grant in grants for group in grant.groups))
+
+
+def is_mapped(provider: OidcProvider, login: MappedLogin) -> bool:
+    """Return whether the settings can still give the result of an earlier login."""
+    if login.memberships:
+        return any(group in provider.rights for group in login.memberships)
+    return login.account in (_own_account(provider, login.person), *provider.groups.values())
 
 
 def needs_groups(provider: OidcProvider, claims: Claims) -> bool:
     """Return whether the account depends on the user's groups, and these claims do not list them."""
     has_own_account = _own_account(provider, _trusted_name(provider, claims)) is not None
-    return bool(provider.groups) and not has_own_account and _memberships(provider, claims) is None
+    return bool(provider.groups or provider.rights) and not has_own_account and _memberships(provider, claims) is None
 
 
 def _trusted_name(provider: OidcProvider, claims: Claims) -> str:
@@ -74,14 +105,15 @@ def _memberships(provider: OidcProvider, claims: Claims) -> Optional[list[Any]]:
 
 def _explain_refusal(provider: OidcProvider, claims: Claims) -> SundogError:
     name = claims.get(provider.claim)
-    if provider.groups and _memberships(provider, claims) is None:
+    uses_groups = provider.groups or provider.rights
+    if uses_groups and _memberships(provider, claims) is None:
         return SundogError(
             f"the provider sends no claim '{provider.groups_claim}' for {name or claims['sub']}",
             "have the provider send the groups, and check oidc.groups_claim and oidc.scopes",
         )
-    if provider.groups:
+    if uses_groups:
         return SundogError(
-            f"{name or claims['sub']} has no account here, and is in none of oidc.groups",
+            f"{name or claims['sub']} has no account here, and is in none of oidc.groups and oidc.rights",
             "join such a group at the provider, or have root add an entry to console.yaml",
         )
     if not isinstance(name, str):

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Callable, Optional
 
 from sundog.console.coordinator_connections import PORT
+from sundog.control.operation_table import CONFIGURE
 
 #: A browser accepts a cookie with this prefix only over HTTPS, and only for this host.
 COOKIE = "__Host-sundog"
@@ -34,6 +35,16 @@ class Session:
     used_at: float = 0.0
     #: The person who logged in with OpenID Connect. Several people may share the account `user`.
     person: str = ""
+    #: The person's groups in `oidc.rights`, if the person has no account.
+    memberships: tuple[str, ...] = ()
+    #: The ID of a token that was created in the page, and the highest right that the token may use.
+    token_id: str = ""
+    limit: str = CONFIGURE
+
+    @property
+    def name(self) -> str:
+        """The name that the page and the journal show. It need not be an account, so never look rights up by it."""
+        return self.person if self.memberships else self.user
 
 
 class Sessions:
@@ -43,13 +54,19 @@ class Sessions:
         self._clock = clock
         self.open: dict[str, Session] = {}
 
-    def begin(self, user: str, person: str = "") -> Session:
+    def begin(self, user: str, person: str = "", memberships: tuple[str, ...] = ()) -> Session:
         self.open = {key: other for key, other in self.open.items() if self.is_valid(other)}
         own = [other for other in self.open.values() if (other.user, other.person) == (user, person)]
         if len(own) >= MAX_SESSIONS_PER_USER:
             self.end(min(own, key=lambda other: other.used_at))
         session = Session(
-            user, secrets.token_urlsafe(32), secrets.token_urlsafe(32), self._clock(), self._clock(), person
+            user,
+            secrets.token_urlsafe(32),
+            secrets.token_urlsafe(32),
+            self._clock(),
+            self._clock(),
+            person,
+            memberships,
         )
         self.open[session.key] = session
         return session

@@ -79,6 +79,7 @@ async def list_incidents(call: ClientCall, lines: int, id: str, group: str, plan
             wanted=id,
             group=group,
             planned=planned,
+            visible=None if call.caller.rights.read else sorted(call.caller.rights.groups),
         ),
     }
 

@@ -20,7 +20,7 @@ let running = 0;
  * functions of the field values: `command` (the arguments), `run` (a promise of the reply), `preview` and `ready`.
  * With `result(answer)` the dialog stays open and shows the result. `follow(cluster)` shows the progress afterwards.
  * With `next(answer, values)` the action only prepares another action. With `once`, it cannot be repeated from its result.
- * `cluster` is null for an action on the console itself.
+ * `consent` is a `flagField` below the preview that must be ticked. `cluster` is null for an action on the console itself.
  */
 export function openDialog(cluster, action) {
   const values = Object.fromEntries((action.fields ?? []).map((field) => [field.name, field.value ?? ""]));
@@ -55,10 +55,11 @@ async function submit(event, current) {
   Object.assign(current, { busy: false, answer });
   if (action.next) return answer.ok && open === current && action.next(answer, values);
   if (answer.lost) answer.remedy = t("The request may have been carried out. Check the events before you repeat it.");
-  history.unshift({ name: current.name, action, command, answer, time: Date.now() / 1000 });
+  const done = { name: current.name, action, command, answer, time: Date.now() / 1000 };
+  if (command) history.unshift(done);
   invalidateQueries();
   if (open !== current || (answer.ok && !action.result)) {
-    announced = history[0];
+    announced = done;
     event.target.closest("dialog").close();
   }
   redraw();
@@ -73,16 +74,19 @@ function outcome(action, answer) {
 }
 
 function failureTitle(action, answer) {
-  return answer.lost ? t("No reply") : t("Failed: {text}", { text: action.title });
+  return answer.lost ? t("No reply") : t("Failed: {text}", { text: action.confirm });
 }
 
 function dialogBody({ name, action, values, busy, answer }, cluster) {
   const isUnknown = name && !(isCurrent() && cluster?.reachable);
   return h("div.dialog-body",
     isUnknown && banner("warn", t("The current state of this cluster is unknown.")),
-    action.text && h("p", action.text),
-    !(action.once && answer?.ok) && (action.fields ?? []).map((field) => control(values, field)),
+    !(action.once && answer?.ok) && [
+      action.text && h("p", action.text),
+      (action.fields ?? []).map((field) => control(values, field)),
+    ],
     h("div.stack", { "aria-live": "polite" }, action.preview?.(values, cluster)),
+    action.consent && control(values, action.consent),
     action.command && h("div.field", h("span", t("Equivalent command")), commandLine(action.command(values))),
     h("div.stack", { "aria-live": "polite" },
       busy && h("p.state.busy", t("Working… The action continues if you close the dialog.")),
@@ -90,12 +94,14 @@ function dialogBody({ name, action, values, busy, answer }, cluster) {
 }
 
 export function actionDialog() {
+  if (open?.name && !live.clusters.has(open.name)) open = null;
   if (!open) return null;
   const current = open;
   const { action, values, busy, answer } = current;
   const cluster = live.clusters.get(current.name);
   const isSpent = action.once && answer?.ok;
-  const blocked = Boolean(busy || isSpent) || action.ready?.(values, cluster) === false;
+  const lacksConsent = action.consent && !values[action.consent.name];
+  const blocked = Boolean(busy || isSpent || lacksConsent) || action.ready?.(values, cluster) === false;
   const props = {
     key: current.key,
     "aria-labelledby": "action",
@@ -116,7 +122,8 @@ export function actionDialog() {
 }
 
 function toast({ name, action, answer, command }) {
-  const success = () => action.follow?.(live.clusters.get(name), answer) ?? action.result?.(answer);
+  const cluster = live.clusters.get(name);
+  const success = () => (cluster && action.follow?.(cluster, answer)) ?? action.result?.(answer);
   return h("div.card",
     h("div.card-head", h("strong", action.title), name && h("span.tag", name),
       button(t("Close"), () => { announced = null; })),

@@ -59,7 +59,7 @@ function resumeRequest(status, { factor, scope: { node, group, name } }) {
 
 export function resumeButton(cluster, held) {
   const [command, op, args] = resumeRequest(cluster.status, held);
-  return hasRight(cluster, "manage", op === "freeze" && args.group) && button(t("Resume"), () => openDialog(cluster, {
+  return hasRight(cluster, "manage", op !== "stretch" && args.group) && button(t("Resume"), () => openDialog(cluster, {
     title: `${t("Resume")}: ${translate(held.what)}`, text: t("Normal operation resumes. Recovery of anything that is down or unhealthy starts at once."),
     confirm: t("Resume"), command: () => command, run: () => callOperation(cluster.name, op, args),
   }));

@@ -8,7 +8,7 @@ const RECONNECT_MS = 2000;
 const SILENCE_TIMEOUT_MS = 15000;
 
 /** `user` is kept after a session has `ended`, so that the page and its forms are kept too. */
-export const session = { user: null, csrf: "", rights: {}, ended: false, logins: ["password"] };
+export const session = { user: null, csrf: "", rights: {}, administrator: false, ended: false, logins: ["password"] };
 export const live = { clusters: new Map(), loaded: false, connected: true, lastContactAt: 0, version: "" };
 export const isCurrent = () => live.connected && !session.ended;
 let retry;
@@ -81,10 +81,12 @@ function onDisconnect() {
   redraw();
 }
 
-function begin({ user, csrf, rights }) {
+function begin({ user, csrf, rights, administrator }) {
   // Another user must not see what was fetched for the last one.
   if (session.user && session.user !== user) return location.reload();
-  Object.assign(session, { user, csrf, rights, ended: false });
+  Object.assign(session, { user, csrf, rights, administrator, ended: false });
+  // A cluster may have been removed while this page had no stream.
+  for (const name of live.clusters.keys()) if (!Object.hasOwn(rights, name)) live.clusters.delete(name);
   dueAt = Date.now() + SILENCE_TIMEOUT_MS;
   listen(csrf, onMessage);
 }
@@ -97,7 +99,14 @@ function onMessage({ type, data, csrf }) {
   Object.assign(live, { connected: true, lastContactAt: Date.now() / 1000 });
   dueAt = Date.now() + SILENCE_TIMEOUT_MS;
   if (type === "cluster") return updateCluster(JSON.parse(data));
+  if (type === "removed") return removeCluster(JSON.parse(data).name);
   Object.assign(live, { loaded: true, version: JSON.parse(data).version });
+  redraw();
+}
+
+function removeCluster(name) {
+  live.clusters.delete(name);
+  delete session.rights[name];
   redraw();
 }
 

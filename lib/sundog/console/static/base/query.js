@@ -1,5 +1,5 @@
 // A cache of replies for the views. A reply is fetched at first use, and again when it is old or the cluster changes.
-import { callOperation, session } from "./api.js";
+import { call, callOperation, session } from "./api.js";
 import { redraw } from "./dom.js";
 
 export const FRESH_MS = 5000;
@@ -9,7 +9,14 @@ const queries = new Map();
 
 /** Returns the last reply, or undefined before the first. With `once`, the reply is kept while a view shows it. */
 export function query(cluster, op, args = {}, { once = false } = {}) {
-  const key = JSON.stringify([cluster.name, op, args, once]);
+  return cached([cluster.name, op, args, once], cluster, once, () => callOperation(cluster.name, op, args));
+}
+
+/** Like `query`, for a GET request to the console itself. */
+export const consoleQuery = (path) => cached([path], null, false, () => call("GET", path));
+
+function cached(identity, cluster, once, ask) {
+  const key = JSON.stringify(identity);
   const now = performance.now();
   for (const [other, { used }] of queries) if (now - used > FORGET_MS && !document.hidden) queries.delete(other);
   if (!queries.has(key)) queries.set(key, { at: -Infinity });
@@ -17,14 +24,14 @@ export function query(cluster, op, args = {}, { once = false } = {}) {
   entry.used = now;
   const old = entry.cluster !== cluster || now - entry.at > FRESH_MS;
   if (old && !(once && entry.answer?.ok) && !entry.busy && !session.ended && !document.hidden) {
-    refresh(entry, cluster, op, args);
+    refresh(entry, cluster, ask);
   }
   return entry.answer;
 }
 
-async function refresh(entry, cluster, op, args) {
+async function refresh(entry, cluster, ask) {
   Object.assign(entry, { busy: true, cluster, at: performance.now() });
-  const answer = await callOperation(cluster.name, op, args);
+  const answer = await ask();
   if (!session.ended) entry.answer = answer;
   // The pause bounds the load on a coordinator while many groups move.
   setTimeout(() => { entry.busy = false; redraw(); }, PAUSE_MS);

@@ -71,12 +71,13 @@ function selectionBar(id, chosen, actions) {
 /**
  * Returns a table of `items`, in their given order until the user sorts it.
  *
- * `id` is a word that is unique on the page, `label` names the table, and `keyOf(item)` returns a row's name.
+ * `id` is a word that is unique on the page, `label` names the table, and `keyOf(item)` identifies a row.
+ * `nameOf(item)` names a row for screen readers, if its key does not.
  * A column is {name, label, cell(item), sort(item)}: `sort` returns a text or number, and may be left out. The first
  * column heads the rows, and a column that is `false` is skipped. With `actions(items)`, which returns buttons, the
  * rows have check boxes. With `pageSize`, the rows come in pages.
  */
-export function sortableTable({ id, label, columns, items, keyOf, actions, pageSize }) {
+export function sortableTable({ id, label, columns, items, keyOf, nameOf = keyOf, actions, pageSize }) {
   const [first, ...others] = columns.filter(Boolean);
   const ordered = sorted(items, [first, ...others], orderOf(id));
   const keys = ordered.map(keyOf);
@@ -88,7 +89,7 @@ export function sortableTable({ id, label, columns, items, keyOf, actions, pageS
   const line = (item) => {
     const key = keyOf(item);
     return h("tr", { key, class: selection.has(key) ? "selected" : null },
-      actions && h("td.select", selector(id, t("Select {name}", { name: key }), [key])),
+      actions && h("td.select", selector(id, t("Select {name}", { name: nameOf(item) }), [key])),
       h("th", { scope: "row" }, first.cell(item)),
       others.map((column) => h("td", { "data-label": column.label }, column.cell(item))));
   };

@@ -15,7 +15,7 @@ export function listen(csrf, onMessage, steal = true) {
   const pass = ({ type, data }) => { tabs.postMessage({ type, data, csrf }); onMessage({ type, data, csrf }); };
   navigator.locks.request(NAME, steal ? { steal } : { signal }, () => signal.aborted || new Promise((release) => {
     const source = new EventSource("api/v1/events");
-    for (const type of ["cluster", "alive", "ended", "error"]) source.addEventListener(type, pass);
+    for (const type of ["cluster", "removed", "alive", "ended", "error"]) source.addEventListener(type, pass);
     signal.onabort = () => { source.close(); release(); };
   })).catch((error) => {
     if (error.name !== "AbortError") throw error;

@@ -119,6 +119,11 @@ export function commandLine(...words) {
   return h("div.command", h("code", line), button(t("Copy"), () => navigator.clipboard.writeText(line)));
 }
 
+/** Shows a text that the user has to copy exactly, such as a secret. */
+export function copyable(text) {
+  return h("div.command.copyable", h("code", text), button(t("Copy"), () => navigator.clipboard.writeText(text)));
+}
+
 /** Renders text in which `backticks` mark code. */
 export function prose(text) {
   return translate(text).replace(/\[([^\]]+)\]\([^)]+\)/g, "$1").split("`").map((part, index) => index % 2 ? h("code", part) : part);

@@ -1,10 +1,11 @@
 // All clusters and single hosts on one page, the least healthy first.
-import { live } from "../base/api.js";
+import { live, session } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { health, nodeState, worstFirst } from "../base/health.js";
 import { translate, t } from "../base/language.js";
 import { link } from "../base/route.js";
 import { empty, loading, state, toneOf } from "../base/widgets.js";
+import { addClusterButton } from "./connections.js";
 import { problemList } from "./problems.js";
 
 const nodesUp = (status) => Object.values(status.nodes ?? {}).map((node) => node.state === "up");
@@ -33,7 +34,9 @@ function summary(cluster) {
 
 export function fleet() {
   const clusters = worstFirst();
-  if (!clusters.length) return live.loaded ? empty(t("There is no cluster that you may see.")) : loading();
+  const tools = session.administrator && h("div.tools.end", addClusterButton());
+  if (!clusters.length && !live.loaded) return loading();
+  if (!clusters.length) return [empty(t("There is no cluster that you may see.")), tools];
   const statuses = clusters.filter((item) => item.reachable && item.status).map((item) => item.status);
   return [
     clusters.length > 1 && h("div.figures",
@@ -41,5 +44,6 @@ export function fleet() {
       h("div.card", figure(t("Nodes up"), statuses.flatMap(nodesUp))),
       h("div.card", figure(t("Groups online"), statuses.flatMap(groupsOnline)))),
     clusters.map(summary),
+    tools,
   ];
 }

@@ -38,6 +38,14 @@ export function preferencesMenu() {
 
 export function userMenu() {
   const face = [h("span.avatar", { "aria-hidden": true, "data-letter": session.user[0] }), h("span.name", session.user)];
-  const items = [preferences(), separator(), button(t("Log out"), confirmLogOut)];
+  const items = [
+    h("a", { href: "#/tokens" }, t("API tokens")),
+    session.administrator && h("a", { href: "#/connections" }, t("Cluster connections")),
+    h("a", { href: "manual/index.html", target: "_blank" }, t("Manual")),
+    separator(),
+    preferences(),
+    separator(),
+    button(t("Log out"), confirmLogOut),
+  ];
   return h("div.user-menu", menu(t("User menu of {user}", { user: session.user }), items, face));
 }

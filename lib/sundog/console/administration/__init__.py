@@ -1,0 +1,1 @@
+"""Administration in the page: API tokens and clusters that are added without a restart."""

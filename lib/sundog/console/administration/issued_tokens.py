@@ -1,0 +1,165 @@
+"""The API tokens that users create in the page. Only a hash of each secret is stored.
+
+A token holds no rights. It acts for its maker, whose rights are looked up at each request, and `access` can only narrow
+them. A secret has 256 random bits, so a fast hash without salt is enough.
+"""
+
+import hashlib
+import os
+import secrets
+import time
+from contextlib import suppress
+from typing import Any, Callable, NamedTuple, Optional
+
+from sundog.console.administration.state_file import StateFile, StateUnavailable
+from sundog.console.login.oidc_account_mapping import MappedLogin
+from sundog.console.login.sessions import Session
+from sundog.console.settings import CONSOLE, METRICS
+from sundog.control.operation_table import CONFIGURE, MANAGE, READ
+from sundog.errors import SundogError
+from sundog.json_types import Answer
+
+ACCESS_LEVELS = (METRICS, READ, MANAGE, CONFIGURE, CONSOLE)
+DAY_S = 86400
+MAX_LIFETIME_S = 365 * DAY_S
+#: The console learns only at a login that a person has left a group at the provider.
+MAX_SINGLE_SIGN_ON_LIFETIME_S = 30 * DAY_S
+MAX_TOKENS_PER_USER = 50
+#: Lets a scanner for leaked secrets recognise a token.
+PREFIX = "sundog_"
+_KEEP_EXPIRED_S = 30 * DAY_S
+_USE_RESOLUTION_S = 3600
+
+
+class IssuedToken(NamedTuple):
+    """Times are in seconds since 1970. `user`, `person` and `memberships` are those of the maker's session."""
+
+    id: str
+    name: str
+    digest: str
+    access: str
+    user: str
+    person: str
+    memberships: tuple[str, ...]
+    created: int
+    expires: int
+    used: int = 0
+
+    @property
+    def owner(self) -> str:
+        return self.person or self.user
+
+    def belongs_to(self, session: Session) -> bool:
+        """Return whether the session is the maker's. People who share an account do not share tokens."""
+        return self.person == session.person and (bool(self.person) or self.user == session.user)
+
+    def has_expired(self) -> bool:
+        return time.time() >= self.expires
+
+    def login(self) -> MappedLogin:
+        return MappedLogin(self.user, self.person, self.memberships)
+
+    def session(self) -> Session:
+        limit = self.access if self.access in (MANAGE, CONFIGURE) else READ
+        return Session(self.user, person=self.person, memberships=self.memberships, token_id=self.id, limit=limit)
+
+    def plain(self) -> Answer:
+        return {
+            "id": self.id,
+            "name": self.name,
+            "access": self.access,
+            "owner": self.owner,
+            "created": self.created,
+            "expires": self.expires,
+            "expired": self.has_expired(),
+            "used": self.used or None,
+        }
+
+
+def _parse(record: Any) -> IssuedToken:
+    texts = (str(record[key]) for key in ("id", "name", "digest", "access", "user", "person"))
+    times = {key: int(record[key]) for key in ("created", "expires", "used")}
+    return IssuedToken._make((*texts, tuple(map(str, record["memberships"])), *times.values()))
+
+
+def _hash(secret: str) -> str:
+    return hashlib.sha256(secret.encode(errors="replace")).hexdigest()
+
+
+class IssuedTokens:
+    def __init__(self, directory: str) -> None:
+        self._file = StateFile(os.path.join(directory, "tokens.json"), _parse)
+
+    def all(self) -> list[IssuedToken]:
+        """Return the tokens, with those that expired lately. Raise `StateUnavailable` if their file is damaged."""
+        self._file.check()
+        return [token for token in self._file.records if time.time() < token.expires + _KEEP_EXPIRED_S]
+
+    def find(self, secret: str) -> Optional[IssuedToken]:
+        digest = _hash(secret)
+        return next((token for token in self._file.records if token.digest == digest), None)
+
+    def is_valid(self, token_id: str) -> bool:
+        return any(token.id == token_id and not token.has_expired() for token in self._file.records)
+
+    def create(self, maker: Session, name: str, access: str, lifetime_s: int) -> tuple[IssuedToken, str]:
+        """Store a new token, and return it with its secret. Raise `SundogError` if it cannot be created."""
+        own = [token for token in self.all() if token.belongs_to(maker)]
+        if any(token.name == name for token in own):
+            raise SundogError(f"you have a token named {name}", "choose another name, or revoke that token")
+        if len(own) >= MAX_TOKENS_PER_USER:
+            raise SundogError(f"you have {len(own)} tokens, which is the limit", "revoke one of them")
+        secret = PREFIX + secrets.token_urlsafe(32)
+        now = int(time.time())
+        token = IssuedToken(
+            id=secrets.token_hex(8),
+            name=name,
+            digest=_hash(secret),
+            access=access,
+            user=maker.user,
+            person=maker.person,
+            memberships=maker.memberships,
+            created=now,
+            expires=now + lifetime_s,
+        )
+        self._file.write([*self.all(), token], IssuedToken._asdict)
+        return token, secret
+
+    def revoke(self, token: IssuedToken) -> None:
+        """Remove a token. If that cannot be stored, refuse it until the next start, and raise `StateUnavailable`."""
+        try:
+            self._file.write([other for other in self.all() if other.id != token.id], IssuedToken._asdict)
+        except StateUnavailable as error:
+            self._update(lambda other: _expired(other) if other.id == token.id else other)
+            raise StateUnavailable(
+                f"{error.what}; the token is refused now, but would work again after a restart", error.remedy
+            ) from None
+
+    def note_use(self, token: IssuedToken) -> None:
+        now = int(time.time())
+        if now >= token.used + _USE_RESOLUTION_S:
+            self._update(lambda other: other._replace(used=now) if other.id == token.id else other)
+
+    def follow_login(self, login: MappedLogin) -> None:
+        """Give a person's tokens the account and the groups that the person has now."""
+
+        def renew(token: IssuedToken) -> IssuedToken:
+            is_own = token.person == login.person
+            return token._replace(user=login.account, memberships=login.memberships) if is_own else token
+
+        self._update(renew)
+
+    def expire_all_of(self, person: str) -> None:
+        self._update(lambda token: _expired(token) if token.person == person else token)
+
+    def _update(self, change: Callable[[IssuedToken], IssuedToken]) -> None:
+        """Change the tokens in memory, and on disk if possible."""
+        changed = [change(token) for token in self._file.records]
+        if changed != self._file.records:
+            self._file.records = changed
+            with suppress(StateUnavailable):
+                self._file.write(changed, IssuedToken._asdict)
+
+
+def _expired(token: IssuedToken) -> IssuedToken:
+    return token._replace(expires=min(token.expires, int(time.time())))

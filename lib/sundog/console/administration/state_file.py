@@ -1,0 +1,47 @@
+"""A private JSON file with a list of records, which only the console writes."""
+
+import json
+import os
+from typing import Any, Callable, Generic, Iterable, Mapping, Optional, TypeVar
+
+from sundog.config.install import write_atomically, write_failure_hint
+from sundog.errors import SundogError
+
+T = TypeVar("T")
+
+
+class StateUnavailable(SundogError):
+    """The file cannot be read or written."""
+
+
+class StateFile(Generic[T]):
+    """`records` are the file's contents. A damaged file counts as empty, and is never overwritten."""
+
+    def __init__(self, path: str, parse: Callable[[Any], T]) -> None:
+        self._path = path
+        self._damage: Optional[str] = None
+        self.records: list[T] = []
+        try:
+            with open(path, "rb") as file:
+                self.records = [parse(record) for record in json.load(file)["records"]]
+        except FileNotFoundError:
+            pass
+        except (OSError, ValueError, TypeError, KeyError) as error:
+            self._damage = f"{path} cannot be read: {error}"
+
+    def check(self) -> None:
+        """Raise `StateUnavailable` if the file was damaged when the console started."""
+        if self._damage:
+            raise StateUnavailable(self._damage, "repair or remove the file, and run 'svcadm restart sundog/console'")
+
+    def write(self, records: Iterable[T], encode: Callable[[T], Mapping[str, Any]]) -> None:
+        """Replace the records. Raise `StateUnavailable`, and change nothing, if they cannot be stored."""
+        self.check()
+        records = list(records)
+        text = json.dumps({"records": [encode(record) for record in records]}, indent=1)
+        try:
+            write_atomically(self._path, text.encode())
+        except OSError as error:
+            hint = write_failure_hint(os.path.dirname(self._path))
+            raise StateUnavailable(f"{self._path} cannot be written: {error.strerror}", hint) from None
+        self.records = records

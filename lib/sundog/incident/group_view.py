@@ -1,0 +1,33 @@
+"""Cuts incidents down to what the administrator of single groups may see. Pure."""
+
+from typing import Optional, Sequence
+
+from sundog.incident import entry_fields
+from sundog.incident.model import Incident
+
+#: These entries tell only the states of nodes, which the status shows to every user with a right.
+_NODE_CODES = ("NODE-DOWN", "JOINED", "NODE-REMOVED", "NO-LEADER", "LEADER-BACK")
+
+
+def restrict_to_groups(incidents: list[Incident], groups: Optional[Sequence[str]]) -> list[Incident]:
+    """Return the incidents that concern these groups, without the parts about other groups. None means all groups."""
+    if groups is None:
+        return incidents
+    return [
+        _restrict(incident, groups)
+        for incident in incidents
+        if any(part.group in groups for part in (*incident.groups, incident.finding) if part)
+    ]
+
+
+def _restrict(incident: Incident, groups: Sequence[str]) -> Incident:
+    if incident.finding:
+        return incident
+    outcomes = tuple(outcome for outcome in incident.groups if outcome.group in groups)
+    entries = tuple(entry for entry in incident.entries if entry.get("group") in groups or entry["code"] in _NODE_CODES)
+    if len(entries) == len(incident.entries) and not incident.nodes:
+        return incident
+    # The cause may be another group's failure, or may quote a node's last log line.
+    first = entries[0]
+    reason = entry_fields.entry_reason(first) if first.get("group") else ""
+    return incident._replace(groups=outcomes, entries=entries, cause=reason or str(first["text"]))
