@@ -31,8 +31,8 @@ ACCESS: dict[str, JournalCode] = {
         315,
         NOTICE,
         "console",
-        "a user requested an action; the entry names the user, the cluster, the action, the client's address and "
-        "the result",
+        "a user requested an action on a cluster, a token or a connection; the entry names the user, the action, the "
+        "client's address and the result",
     ),
     "SECRET-CHANGED": JournalCode(
         316, NOTICE, "the node", "the node stored or removed a secret that another node sent; the value is never logged"

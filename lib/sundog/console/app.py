@@ -13,10 +13,10 @@ from starlette.requests import Request
 from starlette.responses import Response
 from uvicorn.protocols.http.h11_impl import H11Protocol
 
+from sundog.console import administration_routes as administration
 from sundog.console import api_routes as api
 from sundog.console import login_routes as login
 from sundog.console import metrics, pages
-from sundog.console.administration import routes as administration
 from sundog.console.builder import routes as builder
 from sundog.console.middleware import SECURITY_HEADERS, SecurityMiddleware
 from sundog.console.request_context import ConsoleState, HttpRefusal

@@ -162,8 +162,8 @@ def _console_paths() -> Plain:
         "/api/v1/events": {
             "get": _describe_method(
                 "follow-events",
-                "The event `cluster` with a Cluster, at once and at each change; `removed` with the `name` of a cluster that "
-                "was removed; `alive` every 5 s; `ended` when the session ends",
+                "The event `cluster` with a Cluster, at once and at each change; `removed` with the `name` of a "
+                "cluster that was removed; `alive` every 5 s; `ended` when the session ends",
                 _content(_TEXT, "text/event-stream"),
                 401,
                 429,

@@ -132,7 +132,10 @@ def test_group_administrator_is_offered_only_that_group(browser, console, annex)
         window.go("cluster/annex/groups")
         expect(window.main.get_by_role("rowheader")).to_have_text(["constructor"])
         expect(window.button("Move")).to_be_visible()
-        expect(window.field("Views").get_by_role("link")).to_have_text(["Overview", "Groups", "Monitors", "Events"])
+        views = window.field("Views").get_by_role("link")
+        expect(views).to_have_text(["Overview", "Groups", "Monitors", "Incidents", "Events"])
+        window.choose("Suspend")
+        expect(window.dialog).to_contain_text("sundog group suspend constructor")
 
 
 def test_unreachable_cluster_comes_first_and_keeps_its_last_state(window, annex):

@@ -93,6 +93,9 @@ def test_a_user_operates_her_group_by_the_command_and_by_svcadm(site):
     assert "ann asks: online web n2" in log and "tcp" not in log
     for line in ("sundog group clear tcp", "sundog allow ann tcp", "sundog suspend --for 1h --reason x"):
         assert "ann may not" in as_ann(site, "n2", line).stderr
+    assert "is suspended" in as_ann(site, "n2", "sundog group suspend web --for 1h --reason patch").stdout
+    assert as_ann(site, "n2", "sundog group resume web").returncode == 0
+    assert "incidents" in json.loads(as_ann(site, "n2", "sundog incident list --json").stdout)
     assert "ann may not ask for 'rehearse'" in as_ann(site, "n2", "sundog rehearse").stderr
     assert "web.alive: good" in as_ann(site, "n2", "sundog monitor test web.alive").stdout
     for service in ("group:tcp", "resource/exec:tcp,server", "coordinator"):
@@ -167,6 +170,8 @@ def test_console_outside_the_cluster_authenticates_by_pam_and_shows_a_failover(s
     assert bob.post("/api/v1/session", {"user": "bob", "password": PASSWORD}).status == 401
     noted = ann.ask("note", "site", group="web", text="hello").text
     assert "ann from 10.131.0.200 (console) by way of office at 10.131.0.9: hello" in noted, noted
+    created = ann.post("/api/v1/tokens", {"name": "deploy", "access": "read", "lifetime_s": 3600}).json
+    assert created["token"]["id"] in site.sh("office", "cat /var/sundog-console/tokens.json")
     with ann.events() as events:
         lab.kill("n1")
         groups = (event["status"]["groups"] for _, event in events if event["status"])

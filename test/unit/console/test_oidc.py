@@ -5,6 +5,7 @@ import hashlib
 import json
 import threading
 import time
+from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from urllib.parse import parse_qsl, urlsplit
 
@@ -14,7 +15,7 @@ from sundog.console import tls
 from sundog.console.login.oidc import OidcClient
 from sundog.console.login.rate_limit import LoginRateLimiter
 from sundog.console.main import listen
-from sundog.console.settings import OidcProvider
+from sundog.console.settings import Grant, OidcProvider
 from unit.console.console_server import serve
 from unit.control.fake_daemon import coordinator, install_users
 
@@ -158,8 +159,9 @@ def test_the_providers_description_of_an_error_is_shown_and_journalled_as_plain_
 @pytest.fixture
 def map_groups(console, monkeypatch):
     def configure(**changes):
-        groups = {"admins": "operator", "helpdesk": "reader"}
-        provider = console.console.settings.provider._replace(groups=groups, **changes)
+        changes.setdefault("groups", {"admins": "operator", "helpdesk": "reader"})
+        provider = console.console.settings.provider._replace(**changes)
+        monkeypatch.setattr(console.console, "settings", replace(console.console.settings, provider=provider))
         monkeypatch.setattr(console.console, "oidc", OidcClient(provider))
 
     return configure
@@ -208,3 +210,73 @@ def test_the_journal_names_the_person_behind_a_shared_account(console, map_group
     login, action = console.journal()[-2:]
     assert "as bob@example.com" in login["text"]
     assert (action["user"], action["from"]) == ("operator", "127.0.0.1 (console, bob@example.com)")
+
+
+GRANTS = {
+    "admins": Grant("configure"),
+    "helpdesk": Grant("read"),
+    "web-team": Grant(groups=("web",), clusters=("shop",)),
+    "annex-admins": Grant("configure", clusters=("annex",)),
+}
+
+
+def log_in_as_member(console, *groups, email="bob@example.com"):
+    browser, back = log_in_at_provider(console, email=email, groups=list(groups))
+    browser.get(back)
+    browser.headers["X-CSRF-Token"] = browser.get("/api/v1/session").json.get("csrf", "")
+    return browser
+
+
+@pytest.mark.parametrize(
+    ("groups", "visible", "movable", "is_administrator"),
+    [
+        (["helpdesk"], ["web", "payroll"], [], False),
+        (["web-team", "annex-admins"], ["web"], ["web"], False),
+        (["web-team", "helpdesk"], ["web", "payroll"], ["web"], False),
+        (["helpdesk", "admins"], ["web", "payroll"], ["web", "payroll"], True),
+    ],
+)
+def test_groups_of_the_provider_give_rights_without_an_account(
+    console, map_groups, groups, visible, movable, is_administrator
+):
+    map_groups(groups={}, rights=GRANTS)
+    # The person's name must not select the account of that name.
+    browser = log_in_as_member(console, *groups, email="root")
+    assert browser.get("/api/v1/session").json["administrator"] == is_administrator
+    assert list(browser.get("/api/v1/clusters").json["clusters"][0]["status"]["groups"]) == visible
+    assert list(browser.ask("status").json["status"]["groups"]) == visible
+    assert [
+        name for name in ("web", "payroll") if browser.ask("request", request="move", group=name).json["ok"]
+    ] == movable
+
+
+def test_rights_in_another_cluster_open_no_session(console, map_groups):
+    map_groups(groups={}, rights=GRANTS)
+    assert log_in_as_member(console, "annex-admins").get("/api/v1/session").status == 401
+
+
+def test_a_coordinator_that_ignores_the_stated_rights_grants_none(console, map_groups, monkeypatch):
+    async def as_earlier_release(request, within_s, ask=console.console.feeds["shop"].ask):
+        return await ask({key: value for key, value in request.items() if "person" not in key}, within_s)
+
+    map_groups(groups={}, rights=GRANTS)
+    browser = log_in_as_member(console, "admins", email="root")
+    monkeypatch.setattr(console.console.feeds["shop"], "ask", as_earlier_release)
+    refused = browser.ask("request", request="move", group="web")
+    assert refused.status == 403 and "earlier version" in refused.json["remedy"]
+
+
+def test_a_persons_token_is_short_lived_and_follows_the_groups_of_the_last_login(console, map_groups):
+    map_groups(groups={}, rights=GRANTS)
+    browser = log_in_as_member(console, "web-team")
+    asked = {"name": "deploy", "access": "manage"}
+    assert browser.post("/api/v1/tokens", {**asked, "lifetime_s": 31 * 86400}).status == 400
+    program = console.stranger(browser.post("/api/v1/tokens", {**asked, "lifetime_s": 3600}).json["secret"])
+    assert log_in_as_member(console, "web-team", email="eve@example.com").get("/api/v1/tokens").json["tokens"] == []
+    assert program.ask("request", request="move", group="web").status == 200
+    map_groups(groups={}, rights={"helpdesk": GRANTS["helpdesk"]})
+    assert program.ask("status").status == 401
+    log_in_as_member(console, "helpdesk")
+    assert (program.ask("status").status, program.ask("request", request="move", group="web").status) == (200, 403)
+    log_in_as_member(console, "staff")
+    assert program.ask("status").status == 401

@@ -44,6 +44,7 @@ class FakeDaemon:
         self.cluster = SimpleNamespace(
             groups={one: SimpleNamespace(resources=(), rules=Rules()) for one in self.now["groups"]}
         )
+        self.node = SimpleNamespace(ledger=SimpleNamespace(maintenance={}))
         self.requests = []
         self.loop = asyncio.new_event_loop()
 

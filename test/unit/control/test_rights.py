@@ -14,7 +14,9 @@ from sundog.config.model import Rules
 from sundog.control import client
 from sundog.control.operation_table import COMMAND, MANAGE, OPERATIONS, READ, ROOT, TEXT, Operation
 from sundog.control.rights import Denied, Rights, check_permission, derive_rights
+from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.daemon import control_server
+from sundog.daemon.operations import operator_actions
 from sundog.solaris import rbac
 from sundog.system.run import CommandResult
 from unit.control.fake_daemon import UIDS, coordinator, install_users
@@ -152,6 +154,64 @@ def test_request_that_affects_other_groups_requires_rights_to_them(shop, rules, 
     shop.held["ann"] = [*shop.held["ann"], "solaris.smf.manage.sundog/payroll"]
     ann.request(refused, "web", "n2")
     assert shop.requests == [(accepted, "web"), (refused, "web")]
+
+
+@pytest.fixture
+def suspend(shop, monkeypatch):
+    async def no_wait(daemon, group):
+        pass
+
+    monkeypatch.setattr(operator_actions, "await_owners", no_wait)
+    request = {"op": "maintain", "request": "suspend", "group": "web", "reason": "patch", "for_s": 60}
+    return lambda user, **changes: shop.called_by(user).ask(**{**request, **changes})
+
+
+def test_group_administrator_suspends_and_resumes_that_group(shop, suspend):
+    suspend("ann")
+    shop.node.ledger.maintenance["group web"] = MaintenanceRecord("patch", "ann from 10.0.0.7 (console)", 1, 61)
+    suspend("ann", request="resume", for_s=0)
+    assert shop.requests == [("suspend", "web"), ("resume", "web")]
+
+
+@pytest.mark.parametrize(
+    "changes", [{"group": "payroll"}, {"group": ""}, {"node": "n1"}, {"node": "n1", "request": "resume"}, {"for_s": 0}]
+)
+def test_group_administrator_suspends_nothing_else_and_not_without_an_end(shop, suspend, changes):
+    with pytest.raises(client.Refused, match="ann may not"):
+        suspend("ann", **changes)
+    assert shop.requests == []
+
+
+@pytest.mark.parametrize("author", ["operator", "ann as root", "anna from 10.0.0.7"])
+@pytest.mark.parametrize("request_", ["suspend", "resume"])
+def test_group_administrator_neither_ends_nor_replaces_the_suspension_of_another(shop, suspend, author, request_):
+    shop.node.ledger.maintenance["group web"] = MaintenanceRecord("new switches", author, 1, 61)
+    with pytest.raises(client.Refused, match="another user has suspended"):
+        suspend("ann", request=request_)
+    suspend("operator", request=request_)
+    assert shop.requests == [(request_, "web")]
+
+
+@pytest.mark.parametrize("rules", [Rules(together=("payroll",)), Rules(before=("payroll",))])
+def test_suspension_that_holds_other_groups_back_requires_rights_to_them(shop, suspend, rules):
+    shop.cluster.groups["web"].rules = rules
+    with pytest.raises(client.Refused, match="sundog allow ann payroll"):
+        suspend("ann")
+
+
+def test_only_the_console_may_state_the_rights_of_a_person(shop):
+    move = {"op": "request", "request": "move", "group": "web", "as_user": "sundogui", "as_person": "root"}
+    shop.called_by("sundogui").ask(**move, person_groups=["web"])
+    for user, request in (
+        ("sundogui", move),
+        ("sundogui", {**move, "person_right": "read", "person_groups": ["payroll"]}),
+        ("sundogui", {**move, "person_right": "root"}),
+        ("sundogui", {**move, "as_user": "guest", "person_right": "manage"}),
+        ("reader", {**move, "person_right": "manage"}),
+    ):
+        with pytest.raises(client.Refused, match="may not|must be one of"):
+            shop.called_by(user).ask(**request)
+    assert (len(shop.requests), shop.said()[0]) == (1, "sso:root asks: move web")
 
 
 def test_watch_ends_when_the_right_is_revoked(shop):

@@ -6,9 +6,10 @@ import { health } from "./base/health.js";
 import { formatTime, preferredLanguage, translate, setLanguage, t } from "./base/language.js";
 import { FRESH_MS } from "./base/query.js";
 import { link, path } from "./base/route.js";
-import { banner, button, empty, loading, state } from "./base/widgets.js";
+import { banner, button, empty, errorBanner, loading, state } from "./base/widgets.js";
 import { builder } from "./builder/builder.js";
 import { availability } from "./views/availability.js";
+import { connections } from "./views/connections.js";
 import { events } from "./views/events.js";
 import { fleet } from "./views/fleet.js";
 import { groups } from "./views/groups.js";
@@ -18,6 +19,7 @@ import { loginDialog, loginPage } from "./views/login.js";
 import { monitors } from "./views/monitors.js";
 import { operations } from "./views/operations.js";
 import { overview } from "./views/overview.js";
+import { tokens } from "./views/tokens.js";
 import { preferencesMenu, setTheme, userMenu } from "./views/user-menu.js";
 import { whatIf } from "./views/what-if.js";
 
@@ -28,11 +30,19 @@ const views = () => [
   { name: "hosts", label: t("Nodes"), draw: hosts, right: "read" },
   { name: "monitors", label: t("Monitors"), draw: monitors },
   { name: "availability", label: t("Availability"), draw: availability },
-  { name: "incidents", label: t("Incidents"), draw: incidents, right: "read" },
+  { name: "incidents", label: t("Incidents"), draw: incidents },
   { name: "events", label: t("Events"), draw: events },
   { name: "what-if", label: t("What if"), draw: whatIf, right: "read" },
   { name: "operations", label: t("Operations"), draw: operations, right: "read" },
   { name: "configuration", label: t("Configuration"), draw: builder, right: "configure" },
+];
+
+/** The pages that belong to no cluster. */
+const pages = () => [
+  { name: "", label: t("All clusters"), draw: fleet },
+  { name: "builder", label: t("New cluster"), draw: builder },
+  { name: "tokens", label: t("API tokens"), draw: tokens },
+  { name: "connections", label: t("Cluster connections"), draw: connections },
 ];
 
 const current = (is) => ({ "aria-current": is ? "page" : null });
@@ -65,7 +75,7 @@ function clusterPage(name, viewName, item) {
 function content() {
   const [place, name, view, ...item] = path();
   if (place === "cluster") return clusterPage(name, view, item);
-  const [label, draw] = place === "builder" ? [t("New cluster"), builder] : [t("All clusters"), fleet];
+  const { label, draw } = pages().find((entry) => entry.name === place) ?? pages()[0];
   title(label);
   return [h("div.page-head", h("h1", label)), h("div.stack", { key: place, class: draw === fleet && !isCurrent() ? "stale" : "" }, draw())];
 }
@@ -76,7 +86,11 @@ function guarded(draw) {
     return draw();
   } catch (error) {
     reportError(error);
-    return banner("bad", t("This cannot be shown. The cluster may run another version of Sundog."), ` (${error.message})`);
+    return errorBanner({
+      title: t("This cannot be shown. The cluster may run another version of Sundog."),
+      error: error.message,
+      remedy: t("Reload the page. If that does not help, upgrade the console and the cluster to the same version."),
+    });
   }
 }
 

@@ -3,6 +3,7 @@ import { h } from "../base/dom.js";
 import { formatTime, formatDuration, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { filter, link } from "../base/route.js";
+import { sortableTable } from "../base/sortable.js";
 import { renderReply, banner, card, commandLine, empty, paged, row, state, table } from "../base/widgets.js";
 import { eventTable } from "./events.js";
 import { timeline } from "./timeline.js";
@@ -11,14 +12,31 @@ const MAX_ENTRIES = 100;
 const seconds = (instant) => Date.parse(instant) / 1000;
 // A node that was down knows only when it learned of an incident.
 const began = (item) => h("time", item.late ? t("Before {text}", { text: formatTime(item.began) }) : formatTime(item.began));
-const stateOf = (item) => state(!item.ended ? "open" : item.asked ? "planned" : "over");
+const downtime = (item) => Math.max(0, ...item.groups.map((group) => group.away_s));
+
+function stateLabel(item) {
+  if (!item.ended) return "open";
+  return item.asked ? "planned" : "over";
+}
+
+const stateOf = (item) => state(stateLabel(item));
 
 export function incidentTable(cluster, oldestFirst) {
   if (!oldestFirst.length) return empty(t("There has been no incident."));
-  const away = (item) => formatDuration(Math.max(0, ...item.groups.map((group) => group.away_s)) || null);
-  return table(t("Incidents"), [t("Incident"), t("State"), t("Start time"), t("Downtime"), t("Cause")],
-    [...oldestFirst].reverse().map((item) => row(item.id, h("a.long", { href: link(cluster, "incidents", item.id) }, translate(item.headline)),
-      stateOf(item), began(item), away(item), translate(item.cause))));
+  const headline = (item) => h("a.long", { href: link(cluster, "incidents", item.id) }, translate(item.headline));
+  return sortableTable({
+    id: "incidents",
+    label: t("Incidents"),
+    items: [...oldestFirst].reverse(),
+    keyOf: (item) => item.id,
+    columns: [
+      { name: "headline", label: t("Incident"), cell: headline },
+      { name: "state", label: t("State"), cell: stateOf, sort: stateLabel },
+      { name: "began", label: t("Start time"), cell: began, sort: (item) => seconds(item.began) },
+      { name: "downtime", label: t("Downtime"), cell: (item) => formatDuration(downtime(item) || null), sort: downtime },
+      { name: "cause", label: t("Cause"), cell: (item) => translate(item.cause) },
+    ],
+  });
 }
 
 function detail(cluster, item) {
