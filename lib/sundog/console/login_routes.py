@@ -193,7 +193,7 @@ async def _has_rights(console: ConsoleState, candidate: Session) -> Optional[boo
         return True
     if candidate.memberships:
         return any(console.granted_rights(candidate, name).has_any for name in console.feeds)
-    is_certain = True
+    is_certain = bool(console.feeds)
     tasks = [asyncio.ensure_future(feed.confirmed_rights(candidate.user)) for feed in console.feeds.values()]
     try:
         for task in asyncio.as_completed(tasks):
@@ -206,7 +206,7 @@ async def _has_rights(console: ConsoleState, candidate: Session) -> Optional[boo
         cancel_tasks(tasks)
     if is_certain:
         return False
-    # Operators need the console most when a coordinator is down.
+    # Operators need the console most when a coordinator is down, or when there is no cluster yet.
     return await console.host_accounts.has_rights(candidate.user) or None
 
 

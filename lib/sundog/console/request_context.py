@@ -4,6 +4,7 @@ import asyncio
 import hmac
 import json
 from contextlib import suppress
+from dataclasses import replace
 from ipaddress import ip_address
 from typing import Any, Awaitable, Callable, Mapping, Optional
 
@@ -12,8 +13,8 @@ from starlette.responses import Response
 
 from sundog.console.administration.added_clusters import AddedClusters
 from sundog.console.administration.issued_tokens import IssuedTokens
-from sundog.console.cluster_feed import ClusterFeed
-from sundog.console.coordinator_connections import cancel_tasks
+from sundog.console.cluster_feed import PROBE_TIMEOUT_S, ClusterFeed, extract_status
+from sundog.console.coordinator_connections import Endpoint, EndpointUnreachable, LocalEndpoint, cancel_tasks
 from sundog.console.login.host_accounts import HostAccounts
 from sundog.console.login.oidc import OidcClient
 from sundog.console.login.oidc_account_mapping import granted_rights
@@ -25,6 +26,7 @@ from sundog.errors import SundogError
 from sundog.journal.writer import JournalWriter
 from sundog.text import clean
 
+DISCOVERY_INTERVAL_S = 5.0
 #: Takes a user, password and address. Returns the reason for refusing the login, or "".
 PasswordCheck = Callable[[str, str, str], Awaitable[str]]
 #: The `code` of an error that the console itself returns with this HTTP status.
@@ -83,10 +85,11 @@ class ConsoleState:
 
     def reconnect(self, name: str) -> None:
         """Follow a cluster through the consoles that were added for it, or drop it if it has none."""
-        if name in self.settings.clusters:
-            return
+        if name not in self.settings.clusters:
+            self._set_feed(name, self.added_clusters.endpoints(name))
+
+    def _set_feed(self, name: str, endpoints: list[Endpoint]) -> None:
         feeds = {other: feed for other, feed in self.feeds.items() if other != name}
-        endpoints = self.added_clusters.endpoints(name)
         if endpoints:
             feeds[name] = ClusterFeed(name, endpoints, self.wake)
         self.feeds = feeds
@@ -96,6 +99,7 @@ class ConsoleState:
     async def follow_clusters(self) -> None:
         """Follow the present clusters until cancelled. Raise the error of a feed that fails."""
         tasks: dict[ClusterFeed, "asyncio.Future[Any]"] = {}
+        discovery = asyncio.ensure_future(self._await_own_cluster())
         try:
             while True:
                 self._feeds_changed.clear()
@@ -110,7 +114,21 @@ class ConsoleState:
                 for task in done:
                     task.result()
         finally:
-            cancel_tasks(tasks.values())
+            cancel_tasks([discovery, *tasks.values()])
+
+    async def _await_own_cluster(self) -> None:
+        """Show this host's cluster as soon as the host has joined one."""
+        endpoint = LocalEndpoint(self.settings.awaited_control)
+        while self.settings.awaited_control:
+            try:
+                name = extract_status(await endpoint.ask({"op": "status"}, PROBE_TIMEOUT_S))["cluster"]
+            except EndpointUnreachable:
+                await asyncio.sleep(DISCOVERY_INTERVAL_S)
+                continue
+            endpoints = [endpoint, *self.settings.clusters.get(name, ())]
+            clusters = {**self.settings.clusters, name: endpoints}
+            self.settings = replace(self.settings, clusters=clusters, awaited_control="")
+            self._set_feed(name, endpoints)
 
     def wake(self) -> None:
         """Wake every event stream, so that it checks for changes."""

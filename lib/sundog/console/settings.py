@@ -230,6 +230,8 @@ class ConsoleSettings:
     #: The networks in which a cluster may be added in the page. None: any ordinary address of another host.
     cluster_networks: Optional[tuple[str, ...]] = None
     state_directory: str = STATE_DIRECTORY
+    #: On a host that is in no cluster yet: the control socket at which its coordinator will appear.
+    awaited_control: str = ""
 
 
 def load(path: str = FILE, cluster_file: str = CLUSTER_FILE, control: str = CONTROL) -> ConsoleSettings:
@@ -242,11 +244,11 @@ def load(path: str = FILE, cluster_file: str = CLUSTER_FILE, control: str = CONT
         else ParsedSection(SourcePosition(1, 1))
     )
     if top is not None and not report.failed:
-        settings = _build_settings(
-            top, report, {name: [LocalEndpoint(control)] for name in _local_cluster_names(cluster_file)}
-        )
+        local = _local_cluster_names(cluster_file)
+        settings = _build_settings(top, report, {name: [LocalEndpoint(control)] for name in local})
         if not report.failed:
-            return replace(settings, certificate_problems=_check_certificates(top, path))
+            problems = _check_certificates(top, path)
+            return replace(settings, certificate_problems=problems, awaited_control="" if local else control)
     raise ConfigError(tuple(sorted(report.problems, key=lambda problem: problem.mark)))
 
 

@@ -133,7 +133,7 @@ def test_group_administrator_is_offered_only_that_group(browser, console, annex)
         expect(window.main.get_by_role("rowheader")).to_have_text(["constructor"])
         expect(window.button("Move")).to_be_visible()
         views = window.field("Views").get_by_role("link")
-        expect(views).to_have_text(["Overview", "Groups", "Monitors", "Incidents", "Events"])
+        expect(views).to_have_text(["Overview", "Groups", "Monitors", "Availability", "Incidents", "Events"])
         window.choose("Suspend")
         expect(window.dialog).to_contain_text("sundog group suspend constructor")
 

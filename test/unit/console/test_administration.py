@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import jsonschema
 import pytest
 
-from sundog.console import cluster_feed, tls
+from sundog.console import cluster_feed, request_context, tls
 from sundog.console.administration import issued_tokens, state_file
 from sundog.console.administration.added_clusters import is_allowed_address
 from sundog.console.login import host_accounts
@@ -204,6 +204,19 @@ def test_a_cluster_is_added_and_removed_without_a_restart(office, console, shop,
     assert connection["token"] not in (office.folder / "clusters.json").read_text()
     assert ("root", f"cluster-add cluster=shop url={console.url}: accepted") in actions(office)
     until(lambda: shop.control._followers == 1)
+
+
+def test_a_console_in_no_cluster_admits_the_hosts_operators_and_finds_its_cluster_later(
+    shop, tmp_path, on_host, monkeypatch
+):
+    monkeypatch.setattr(request_context, "DISCOVERY_INTERVAL_S", 0.02)
+    on_host["reader"] = ["solaris.sundog.read"]
+    shop.stop()
+    with serve({}, tmp_path, awaited_control=shop.path) as console:
+        assert console.stranger().log_in("guest").status == 403
+        with console.browser("reader").events() as events:
+            shop.start()
+            assert next(data for _, data in events if data["status"])["name"] == shop.now["cluster"]
 
 
 def test_a_connection_that_does_not_work_is_not_stored(office, console):
