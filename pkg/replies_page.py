@@ -25,6 +25,7 @@ HEADINGS = {
     "common": "Shared types",
     "status": "Status",
     "groups": "Groups and resources",
+    "nodes": "Drains and silent nodes",
     "replicas": "Replicated datasets",
     "quorum": "Quorum, heartbeat links and fencing",
     "forecasts": "Forecasts and previews",

@@ -131,6 +131,12 @@ class RequestHandler(socketserver.StreamRequestHandler):
     def on_explain(self, request: Entry) -> None:
         self.say({"ok": True, "explain": self.server.explained})
 
+    def on_method_logs(self, request: Entry) -> None:
+        # Like a coordinator of an earlier release, unless a test has put a reply into `answers`.
+        self.say({"ok": False, "error": f"unknown op {request['op']!r}"})
+
+    on_drain_status = on_method_logs
+
     def on_standbys(self, request: Entry) -> None:
         self.say({"ok": True, "alone": self.server.alone})
 

@@ -1,10 +1,19 @@
 """`sundog explain`: shows the reason for a group's placement, and why each other node was not chosen."""
 
+from typing import Any, Mapping
+
 import click
 
 from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
+from sundog.control.client import Refused
 from sundog.terminal import formatting, replicas
+
+_LOG_TITLES = {
+    "start": "{resource} failed to start on {node}",
+    "stop": "{resource} failed to stop on {node}",
+    "process": "{resource} ended unexpectedly on {node}",
+}
 
 
 @click.command(epilog=EXITS)
@@ -14,7 +23,8 @@ from sundog.terminal import formatting, replicas
 def command(session: Session, group: str) -> None:
     """Explain why GROUP runs where it does, or why it is offline.
 
-    For each node, the command shows the leader's view of whether that node can run the group.
+    For each node, the command shows the leader's view of whether that node can run the group. It also shows the
+    last log lines of a start or stop that has failed, from the node where it failed.
 
     \b
     Examples:
@@ -42,4 +52,26 @@ def command(session: Session, group: str) -> None:
     sections = [text, formatting.table(("NODE", "VERDICT"), rows)]
     if "replica" in explanation:
         sections += [replicas.format_table([explanation["replica"]]), *replicas.remedy_lines([explanation["replica"]])]
-    session.print_result("\n\n".join(sections), explanation)
+    logs = fetch_method_logs(session, group)
+    sections += [format_method_log(log) for log in logs.get("method_logs", ())]
+    sections += [
+        f"the log on {node} is not available: {formatting.printable(error)}"
+        for node, error in logs.get("method_logs_missing", {}).items()
+    ]
+    session.print_result("\n\n".join(sections), {**explanation, **logs})
+
+
+def fetch_method_logs(session: Session, group: str) -> dict[str, Any]:
+    """Return the JSON fields with the logs of failed methods, or nothing if the coordinator is of an earlier version."""
+    try:
+        reply = session.control.ask(op="method-logs", group=group)
+    except Refused:
+        return {}
+    return {"method_logs": reply["logs"], "method_logs_missing": reply["missing"]}
+
+
+def format_method_log(log: Mapping[str, Any]) -> str:
+    title = _LOG_TITLES.get(log["method"], _LOG_TITLES["process"]).format(**log)
+    return "\n".join(
+        (title, f"{log['file']}, {log['logged']}:", *(f"  | {line}" for line in log["lines"]), f"  | {log['result']}")
+    )

@@ -222,6 +222,9 @@ def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, w
     The groups switch over one at a time. The group with the most resources moves last. A group stays on the node if it
     is in use, or if no other node can run it. The command reports such groups.
 
+    At the end, the command says whether the node is safe to switch off. It is not if quorum needs its vote, or if no
+    other node has the newest data of a replica. Repeat the command to check again.
+
     \b
     Examples:
       sundog node drain n1 --dry-run

@@ -196,6 +196,7 @@ async def _generate_events(console: ConsoleState, session: Session) -> AsyncIter
                 del sent[name]
                 yield f"event: removed\ndata: {json.dumps({'name': name})}\n\n".encode()
             for name, feed in console.feeds.items():
+                feed.note_viewer()
                 rights = console.cached_rights(session, feed)
                 has_no_rights = rights is not None and not rights.has_any
                 state = feed, 0 if has_no_rights else feed.serial, rights

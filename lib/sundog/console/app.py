@@ -16,7 +16,7 @@ from uvicorn.protocols.http.h11_impl import H11Protocol
 from sundog.console import administration_routes as administration
 from sundog.console import api_routes as api
 from sundog.console import login_routes as login
-from sundog.console import metrics, pages
+from sundog.console import metrics, other_consoles, pages
 from sundog.console.builder import routes as builder
 from sundog.console.middleware import SECURITY_HEADERS, SecurityMiddleware
 from sundog.console.request_context import ConsoleState, HttpRefusal
@@ -33,6 +33,7 @@ def create_application(console: ConsoleState) -> Starlette:
             *api.routes(),
             *administration.routes(),
             *metrics.routes(),
+            *other_consoles.routes(),
             *builder.routes(),
             *pages.routes(),
         ],

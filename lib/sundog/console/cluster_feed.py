@@ -7,7 +7,7 @@ import asyncio
 import json
 import time
 from contextlib import suppress
-from typing import Any, Callable, Mapping, Optional
+from typing import Any, Callable, Mapping, Optional, Sequence
 
 from sundog.console.coordinator_connections import (
     Endpoint,
@@ -17,6 +17,7 @@ from sundog.console.coordinator_connections import (
     wait_with_timeout,
 )
 from sundog.console.legacy_replies import add_missing_fields
+from sundog.control.operation_table import UNKNOWN_OP
 from sundog.control.rights import Rights, filter_status
 from sundog.json_types import Answer
 
@@ -31,6 +32,10 @@ _RECENT_RIGHTS_S = 60.0
 #: The coordinator accepts 32 connections for each uid. The subscription, probes and other consoles need some.
 MAX_CONCURRENT_REQUESTS = 16
 _RETRY_INTERVAL_S = 0.5
+#: Silent nodes are followed for this long after a browser's stream was last active, and one request waits as long.
+_VIEWER_S = 20
+#: The pause after a coordinator has refused to list silent nodes, as one of an earlier version does.
+_SILENCE_RETRY_S = 10.0
 #: The health of a cluster that is unreachable, or whose coordinator is too old to report it.
 UNKNOWN = "unknown"
 
@@ -50,6 +55,13 @@ class ClusterFeed:
         self._rights: dict[str, Rights] = {}
         self._rights_requests: dict[str, tuple[float, "asyncio.Future[None]"]] = {}
         self._request_slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
+        self._silent: list[Answer] = []
+        self._silent_at = 0.0
+        self._viewed_at = float("-inf")
+
+    def note_viewer(self) -> None:
+        """Record that a browser follows this cluster."""
+        self._viewed_at = time.monotonic()
 
     def to_json(self, rights: Optional[Rights]) -> bytes:
         """Return the cluster's state as JSON, filtered for these rights. `rights` is None if they are unknown."""
@@ -58,14 +70,28 @@ class ClusterFeed:
         if not rights.has_any:
             return self._json(None, "you have no rights in this cluster")
         if not rights.read:
-            return self._json(filter_status(rights, self.status) if self.status else None, self.error)
+            status = filter_status(rights, self.status) if self.status else None
+            return self._json(status, self.error, self._silent_nodes(rights))
+        if self._silent:
+            return self._json(self.status, self.error, self._silent_nodes(rights))
         self._full_json = self._full_json or self._json(self.status, self.error)
         return self._full_json
 
-    def _json(self, status: Optional[Answer], error: Optional[str]) -> bytes:
+    def _silent_nodes(self, rights: Rights) -> list[Answer]:
+        """Return the silent nodes with their times as of now, and with only the groups that these rights may see."""
+        age_s = time.monotonic() - self._silent_at
+        rows = []
+        for row in self._silent:
+            groups = {name: outlook for name, outlook in row["groups"].items() if rights.read or name in rights.groups}
+            silent_s = None if row["silent_s"] is None else round(row["silent_s"] + age_s, 2)
+            expires_in_s = None if row["expires_in_s"] is None else round(max(row["expires_in_s"] - age_s, 0), 2)
+            rows.append({"node": row["node"], "silent_s": silent_s, "expires_in_s": expires_in_s, "groups": groups})
+        return rows
+
+    def _json(self, status: Optional[Answer], error: Optional[str], silent: Sequence[Answer] = ()) -> bytes:
         health = status.get("health", UNKNOWN) if status and error is None else UNKNOWN
         cluster = {"name": self.name, "reachable": error is None, "error": error, "health": health, "status": status}
-        return json.dumps(cluster, separators=(",", ":")).encode()
+        return json.dumps({**cluster, "silent": silent}, separators=(",", ":")).encode()
 
     async def ask(self, request: Mapping[str, Any], within_s: float) -> Answer:
         """Send a request at most once, trying the current endpoint first. Raise `EndpointUnreachable` if no reply
@@ -175,7 +201,8 @@ class ClusterFeed:
         replied.
         """
         serial = self.serial
-        tasks = [asyncio.ensure_future(work(self._current)) for work in (self._watch, self._probe)]
+        works = (self._watch, self._probe, self._follow_silent_nodes)
+        tasks = [asyncio.ensure_future(work(self._current)) for work in works]
         try:
             await next(iter(asyncio.as_completed(tasks)))
         except EndpointUnreachable:
@@ -183,6 +210,7 @@ class ClusterFeed:
                 raise
         finally:
             cancel_tasks(tasks)
+            self._silent = []
 
     async def _choose_endpoint(self) -> tuple[Endpoint, bool]:
         """Return the first endpoint that replies and has a leader, or else any that replies, and whether it has a
@@ -224,6 +252,27 @@ class ClusterFeed:
         async with endpoint.open({"op": "watch"}) as reader:
             while True:
                 self._publish(extract_status(await endpoint.next(reader)), None)
+
+    async def _follow_silent_nodes(self, endpoint: Endpoint) -> None:
+        """Follow the leader's list of silent nodes while a browser is open. The status shows a node only as down."""
+        digest = ""
+        while True:
+            reply: Answer = {}
+            pause_s = _RETRY_INTERVAL_S
+            if time.monotonic() < self._viewed_at + _VIEWER_S:
+                with suppress(EndpointUnreachable):
+                    request = {"op": "silent-nodes", "digest": digest, "wait_s": _VIEWER_S}
+                    reply = await endpoint.ask(request, 2 * _VIEWER_S)
+                if reply.get("ok"):
+                    pause_s = 0.1
+                elif reply.get("code") in (None, UNKNOWN_OP):
+                    pause_s = _SILENCE_RETRY_S
+            if reply.get("digest", "") != digest and (self._silent or reply.get("silent")):
+                self._silent = reply.get("silent", [])
+                self._silent_at = time.monotonic()
+                self._publish(self.status, self.error)
+            digest = reply.get("digest", "")
+            await asyncio.sleep(pause_s)
 
     async def _probe(self, endpoint: Endpoint) -> None:
         """Probe the node, and return when another is better.

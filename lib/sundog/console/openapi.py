@@ -9,6 +9,7 @@ from sundog.console.operation_summaries import SUMMARIES
 from sundog.control.operation_table import COMMAND, OPERATIONS, REQUIRED, ROOT, Operation, RequestField
 from sundog.control.replies.access import UserRights
 from sundog.control.replies.common import ErrorReply, Reply
+from sundog.control.replies.nodes import SilentNode
 from sundog.control.replies.schema import build_components, build_schema
 from sundog.control.replies.status import ClusterStatus
 from sundog.control.replies.table import REPLY_TYPES
@@ -118,7 +119,12 @@ def build_description() -> Plain:
                     administrator=_FLAG,
                 ),
                 "Cluster": _object_schema(
-                    name=_TEXT, reachable=_FLAG, error={"type": ["string", "null"]}, health=health, status=status
+                    name=_TEXT,
+                    reachable=_FLAG,
+                    error={"type": ["string", "null"]},
+                    health=health,
+                    status=status,
+                    silent=build_schema(list[SilentNode]),
                 ),
                 **build_components(replies),
             },
@@ -156,6 +162,21 @@ def _console_paths() -> Plain:
                 "list-clusters",
                 "The clusters that the user may see",
                 _content(_object_schema(clusters={"type": "array", "items": _schema_reference("Cluster")})),
+                401,
+            )
+        },
+        "/api/v1/consoles": {
+            "get": _describe_method(
+                "list-consoles",
+                "The other consoles of the clusters that the user may see",
+                _content(
+                    _object_schema(
+                        consoles={
+                            "type": "array",
+                            "items": _object_schema(cluster=_TEXT, node={"type": ["string", "null"]}, url=_TEXT),
+                        }
+                    )
+                ),
                 401,
             )
         },

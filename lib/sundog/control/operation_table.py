@@ -27,6 +27,7 @@ CLUSTER_REQUESTS = ("offline-anyway", "move-anyway", "accept", "stop-cluster", "
 EXPLAIN_REQUEST = "explain"
 #: The limit for a request that one node forwards to another is slightly higher (`peer_requests.MAX_TIMEOUT_S`).
 MAX_RESTART_WAIT_S = 24 * 3600
+MAX_SILENCE_WAIT_S = 60
 #: The code of the error for an operation that this version does not have.
 UNKNOWN_OP = "unknown-op"
 
@@ -212,6 +213,13 @@ OPERATIONS: dict[str, Operation] = {
         "Shows a group's SMF instances on each node",
         by_group=True,
     ),
+    "method-logs": Operation(
+        COMMAND,
+        READ,
+        {"group": TEXT, "here": RequestField("flag", False)},
+        "Returns the last log lines of a group's failed methods, from its owner and the nodes where it has failed",
+        by_group=True,
+    ),
     "resources": Operation(
         COMMAND,
         READ,
@@ -288,6 +296,14 @@ OPERATIONS: dict[str, Operation] = {
         {},
         "Shows the state of each heartbeat link between each pair of nodes",
     ),
+    "silent-nodes": Operation(
+        COMMAND,
+        READ,
+        {"digest": OPTIONAL_TEXT, "wait_s": RequestField("number", 0), "here": RequestField("flag", False)},
+        "Lists the nodes whose heartbeats are missing, as the leader sees them. With the `digest` of the last reply, "
+        "it waits up to `wait_s` (a minute at most) for a change",
+    ),
+    "node-addresses": Operation(COMMAND, READ, {}, "Lists the configured addresses of the nodes"),
     "standbys": Operation(
         COMMAND,
         READ,
@@ -625,6 +641,9 @@ OPERATIONS: dict[str, Operation] = {
         by_group=True,
     ),
     "preview-drain": Operation(COMMAND, READ, {"node": TEXT}, "Previews the drain of a node, group by group"),
+    "drain-status": Operation(
+        COMMAND, READ, {"node": TEXT}, "Shows the progress of a drain, and whether the node is safe to switch off"
+    ),
     "check-strays": Operation(
         COMMAND,
         ROOT,

@@ -152,6 +152,7 @@ def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
         node = next((name for name in evidence.cluster.nodes if key == maintenance.record_key(node=name)), None)
         name = key.partition(" ")[2]
         group = None if node else name.partition(".")[0] or None
+        owners = evidence.ledger.active_owners() if node else ()
         if node:
             command = f"sundog node resume {node}"
         elif "." in name:
@@ -163,7 +164,7 @@ def _maintenance_problems(evidence: Evidence) -> Iterator[Problem]:
             "maintenance",
             subject,
             node,
-            f"{subject} is {maintenance.describe_state(key)}: {entry}",
+            f"{subject} is {maintenance.describe_state(key, owners)}: {entry}",
             f"to end it, run '{command}'",
             group,
             planned=True,

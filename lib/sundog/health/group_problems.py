@@ -134,7 +134,7 @@ def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, loa
             "group-on-drained-node",
             name,
             owner,
-            f"group {name} is still on {owner}, which is drained",
+            f"group {name} is still on {owner}, which is being drained",
             f"see 'sundog explain {name}' before you shut {owner} down",
             name,
             planned=True,

@@ -14,7 +14,7 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Any, Callable, Mapping
 
 from sundog.errors import SundogError
-from sundog.support import redaction
+from sundog.secret import redaction
 from sundog.support.coordinator_client import DiagnosticClient, SilentClient
 from sundog.system.run import run as run_command
 from sundog.terminal import formatting

@@ -121,7 +121,7 @@ def render_section(head: str, items: Sequence[str], page: TerminalSize, colour: 
 def _describe_maintenance(entry: Mapping[str, Any]) -> str:
     if "factor" in entry:
         return f"is multiplied by {entry['factor']:g}"
-    return f"is {entry['done']}"
+    return "is being drained" if entry.get("groups_left") else f"is {entry['done']}"
 
 
 def maintenance_lines(status: Status) -> list[str]:
@@ -292,7 +292,7 @@ def incomplete_drain_lines(status: Status) -> list[str]:
     """List the groups that still run on a drained node, so that an operator does not reboot it under them."""
     drained = {entry["what"] for entry in status.get("maintenance") or () if entry["done"] == "drained"}
     return merge_by_text(
-        (name, f"still on {group['owner']}, which is drained")
+        (name, f"still on {group['owner']}, which is being drained")
         for name, group in status["groups"].items()
         if group["state"] == "online" and f"node {group['owner']}" in drained
     )

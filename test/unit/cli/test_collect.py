@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from sundog.support import bundle, redaction
+from sundog.secret import redaction
+from sundog.support import bundle
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.two_nodes import TWO
 

@@ -77,7 +77,7 @@ def site() -> Site:
 
 def test_a_drained_node_is_emptied_the_largest_group_last_and_stays_so_until_it_is_resumed() -> None:
     cell = site()
-    assert cell.ask(BeginMaintenance(PATCHING, node="n1")) == (True, "node n1 is drained: patching (ann on n1)")
+    assert cell.ask(BeginMaintenance(PATCHING, node="n1")) == (True, "node n1 is being drained: patching (ann on n1)")
     cell.run(5.0)
     assert cell.owners == ["big online n2", "mid online n2", "web online n2"]
     assert cell.stopped == ["web", "mid", "big"]

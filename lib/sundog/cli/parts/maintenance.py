@@ -12,6 +12,7 @@ from sundog.cli.parts.durations import parse_seconds, timeout_extension_s
 from sundog.cli.parts.group_request_outcome import is_in_use, is_online, with_owner
 from sundog.cli.parts.progress import Progress
 from sundog.control.client import Refused
+from sundog.errors import SundogError
 from sundog.terminal.formatting import describe_progress, format_age
 
 QUIET_S = 3.0  # after this long without a move, check whether the remaining groups can move at all
@@ -145,7 +146,7 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
                 stuck = explain_stuck_groups(session, node, remaining)
                 if stuck:
                     raise Failed(
-                        f"{node} is drained, but these groups cannot move: {'; '.join(stuck)}",
+                        f"{node} is not empty, because these groups cannot move: {'; '.join(stuck)}",
                         drain_remedy(session.control.status(), node, remaining),
                     )
                 quiet_since = now
@@ -158,10 +159,21 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
                 quiet_since = time.monotonic()
     took = time.monotonic() - begin
     end = f"for {format_age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
+    lines_on_power, verdict = check_switch_off(session, node)
     session.print_result(
-        f"{node} is empty, after {took:.1f} s, and stays so {end}",
-        {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3)},
+        "\n".join((f"{node} is empty, after {took:.1f} s, and stays so {end}", *lines_on_power)),
+        {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3), **verdict},
     )
+
+
+def check_switch_off(session: Session, node: str) -> tuple[list[str], dict[str, Any]]:
+    """Return the lines and the JSON fields that say whether the node is safe to switch off."""
+    try:
+        reply = session.control.ask(op="drain-status", node=node)
+    except SundogError as error:
+        return [f"it is not known whether {node} is safe to switch off: {error.what}"], {"safe_to_switch_off": None}
+    lines = [f"do not switch {node} off: {hazard['message']}; {hazard['remedy']}" for hazard in reply["hazards"]]
+    return lines or [f"{node} is safe to switch off"], {key: reply[key] for key in ("safe_to_switch_off", "hazards")}
 
 
 def drain_remedy(status: Mapping[str, Any], node: str, remaining: Mapping[str, RemainingGroup]) -> str:

@@ -137,12 +137,35 @@ class InstancesReply(Reply):
     missing: Annotated[dict[str, str], "The error for each node that did not reply."]
 
 
+class MethodLog(TypedDict):
+    """The last failed run of a resource's method on one node, unless a later run there has succeeded."""
+
+    node: Annotated[str, "The node."]
+    resource: Annotated[str, "The resource."]
+    method: Annotated[str, "`start`, `stop`, or `process` if the processes ended after a successful start."]
+    logged: Annotated[str, "The time of the failure, as SMF wrote it in the node's time zone."]
+    result: Annotated[str, "SMF's message on how the run ended."]
+    lines: Annotated[list[str], "The last 20 lines of its output, without control characters and known secrets."]
+    file: Annotated[str, "The complete log on that node."]
+
+
+class MethodLogsReply(Reply):
+    """The log lines of a group's failed methods."""
+
+    logs: Annotated[list[MethodLog], "The failed runs."]
+    missing: Annotated[dict[str, str], "The error for each node that did not reply."]
+
+
 class ResourceRow(TypedDict):
     """A resource, as the owner of its group sees it."""
 
     group: Annotated[str, "The group."]
     resource: Annotated[str, "The resource."]
     type: Annotated[str, "The resource type."]
+    settings: Annotated[
+        dict[str, str],
+        "The keys that identify it, such as `address`, `pool` or `zone`; of a command only the `program`.",
+    ]
     needs: Annotated[list[str], "The resources that it depends on."]
     node: Annotated[Optional[str], "The owner; null if the group is offline."]
     state: Annotated[str, "The SMF state, or `unknown`."]

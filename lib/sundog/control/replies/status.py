@@ -48,6 +48,7 @@ class MaintenanceEntry(TypedDict):
     until: Annotated[Optional[float], "The expiry, in seconds since 1970; null if it lasts until it is resumed."]
     fail_over: Annotated[bool, "True if groups still fail over when their node is lost."]
     scope: Annotated[MaintenanceScope, "The object, for programs."]
+    groups_left: NotRequired[Annotated[int, "Only for a drain that is not complete: the groups still on the node."]]
     factor: NotRequired[Annotated[float, "Only for a timeout multiplier: its value."]]
     group: NotRequired[Annotated[str, "Only for a timeout multiplier: its group; empty for the cluster."]]
 

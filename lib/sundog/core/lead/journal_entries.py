@@ -165,8 +165,11 @@ def _voter_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
 def _maintenance_entries(old: Ledger, new: Ledger) -> list[JournalMessage]:
     if new.maintenance == old.maintenance:
         return []
+    owners = new.active_owners()
     return [
-        JournalMessage("MAINTENANCE", "warning", f"{describe_subject(name)} is {describe_state(name)}: {record}")
+        JournalMessage(
+            "MAINTENANCE", "warning", f"{describe_subject(name)} is {describe_state(name, owners)}: {record}"
+        )
         for name, record in new.maintenance.items()
         if old.maintenance.get(name) != record
     ] + [

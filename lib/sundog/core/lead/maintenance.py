@@ -67,7 +67,7 @@ def begin_or_end(
     return RequestOutcome(
         replace(ledger, maintenance={**ledger.maintenance, name: new}),
         True,
-        f"{describe_subject(name)} is {describe_state(name)}: {new}{replaced}",
+        f"{describe_subject(name)} is {describe_state(name, ledger.active_owners())}: {new}{replaced}",
     )
 
 

@@ -273,6 +273,10 @@ class Ledger:
         """Return how long a node must be silent before all its leases have expired."""
         return timing.timeout_s if self.timeouts is None else self.timeouts.wait_s
 
+    def active_owners(self) -> set[Optional[str]]:
+        """Return the nodes that have a group which is not offline."""
+        return {entry.owner for entry in self.groups.values() if entry.state != OFFLINE}
+
     def is_detached(self, node: str, boot_id: str) -> bool:
         return node in self.detached and self.detached[node].boot_id == boot_id
 

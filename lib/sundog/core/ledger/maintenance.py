@@ -5,7 +5,7 @@ the wall clock of the leader's host, that host's coordinator requests its remova
 lease, and no proof that an owner is gone, depends on these records.
 """
 
-from typing import Mapping, Optional
+from typing import Container, Mapping, Optional
 
 from sundog.records import dataclass
 
@@ -58,9 +58,11 @@ def parse_key(name: str) -> dict[str, str]:
     return {"node": "", "group": group, "name": part}
 
 
-def describe_state(name: str) -> str:
-    """Return "drained" for the key of a node, and "suspended" for any other key."""
-    return "drained" if name.startswith(_NODE) else "suspended"
+def describe_state(name: str, owners: Container[Optional[str]] = ()) -> str:
+    """Return "drained" for the key of a node, or "being drained" if it is among `owners`, and else "suspended"."""
+    if not name.startswith(_NODE):
+        return "suspended"
+    return "being drained" if name.removeprefix(_NODE) in owners else "drained"
 
 
 def find_drain(entries: MaintenanceRecords, node: str) -> Optional[MaintenanceRecord]:

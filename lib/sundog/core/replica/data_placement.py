@@ -172,6 +172,8 @@ def _describe_unknown_source(group: Group, entry: GroupEntry, record: ReplicaRec
         if entry.owner and entry.owner not in group.nodes:
             return f"no node has the dataset {record.dataset}; add the last owner, {entry.owner}, to the group's nodes"
         return f"no node has the dataset {record.dataset}; create it on one node"
+    if node in silent and node in copies:
+        return f"it could not read {record.dataset}, or its pool; see 'sundog replica list'"
     if node in silent:
         return f"its replication service has not reported on {record.dataset}"
     if node not in holders:
@@ -185,8 +187,11 @@ def _describe_unknown_source(group: Group, entry: GroupEntry, record: ReplicaRec
     if newest is not None:
         return f"{newest} has the newest data of {record.dataset}"
     problem = "no copy is known to have every write"
-    if silent:
-        problem = f"the group waits for a report from {', '.join(silent)}, which may have newer data"
+    unreported = [name for name in silent if name not in copies]
+    if unreported:
+        problem = f"the group waits for a report from {', '.join(unreported)}, which may have newer data"
+    elif silent:
+        problem = f"{', '.join(silent)} could not read {record.dataset}, and may have newer data"
     return f"{problem}; {_consent_remedy(group.name, node)}"
 
 

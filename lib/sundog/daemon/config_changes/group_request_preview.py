@@ -102,11 +102,10 @@ def simulate_drain(
     for _ in range(len(local_groups) + 1):
         ledger = run_forecast(cluster, nodes, ledger)[0]
         targets.update((name, owner(ledger, name)) for name in local_groups if owner(ledger, name) != node)
-        ledger = propagate_stops(
-            cluster.groups,
-            ledger,
-            maintenance.move_next_group(cluster, nodes, ledger, node, Cause(codes.DRAINED, node), lambda name: False),
-        )
+        moved = maintenance.move_next_group(cluster, nodes, ledger, node, Cause(codes.DRAINED, node), lambda _: False)
+        if moved is ledger:
+            break
+        ledger = propagate_stops(cluster.groups, ledger, moved)
     return targets, {
         name: "it is suspended"
         if find_suspension(ledger.maintenance, name)

@@ -7,13 +7,15 @@ import asyncio
 
 from sundog.core.lead import maintenance
 from sundog.core.ledger import formats
+from sundog.core.ledger.maintenance import find_drain
 from sundog.core.messages.requests import QueryFitness, QueryLinks, QueryQuorum
 from sundog.core.placement import survivor_forecast, what_if
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.vote import voters
 from sundog.daemon.config_changes import group_request_preview
 from sundog.daemon.operations import Answer, ClientCall
-from sundog.errors import NotPermitted
+from sundog.daemon.status import drain_progress
+from sundog.errors import NotPermitted, SundogError
 
 
 async def simulate_failure(call: ClientCall, fail: str) -> Answer:
@@ -45,6 +47,25 @@ async def preview_drain(call: ClientCall, node: str) -> Answer:
         "ok": True,
         "previews": await group_request_preview.preview_drain(call.daemon, node, await _query_node_readiness(call)),
     }
+
+
+async def get_drain_status(call: ClientCall, node: str) -> Answer:
+    daemon = call.daemon
+    if node not in daemon.cluster.nodes:
+        raise SundogError(f"there is no node {node}", "sundog node list")
+    nodes = await _query_node_readiness(call)
+    present = await _query_current_faults(call)
+    cluster = daemon.rollout.cluster
+    ledger = daemon.node.ledger
+    groups = drain_progress.list_groups(cluster, ledger, nodes, node, {})
+    steps = {row["step"] for row in groups}
+    # A full forecast is costly. It is needed only to explain why a drain has come to rest.
+    if drain_progress.WAITING in steps and drain_progress.MOVING not in steps and find_drain(ledger.maintenance, node):
+        async with daemon.forecast_lock:
+            _, stays = await asyncio.to_thread(group_request_preview.simulate_drain, cluster, nodes, ledger, node)
+        groups = drain_progress.list_groups(cluster, ledger, nodes, node, stays)
+    hazards = drain_progress.find_hazards(cluster, ledger, present, node, groups)
+    return {"ok": True, "groups": groups, "safe_to_switch_off": not hazards, "hazards": hazards}
 
 
 async def _query_node_readiness(call: ClientCall) -> NodeConditions:
@@ -86,4 +107,9 @@ async def _query_current_faults(call: ClientCall) -> survivor_forecast.ClusterCo
     )
 
 
-HANDLERS = {"simulate": simulate_failure, "balance": plan_balance, "preview-drain": preview_drain}
+HANDLERS = {
+    "simulate": simulate_failure,
+    "balance": plan_balance,
+    "preview-drain": preview_drain,
+    "drain-status": get_drain_status,
+}

@@ -20,6 +20,7 @@ from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
+from sundog.daemon.status.resource_settings import public_settings
 from sundog.errors import NotPermitted
 
 #: The time that the owner's reply may take in addition to the requested wait.
@@ -70,6 +71,7 @@ def _resource_rows(daemon: Daemon, group: Group, owner: Optional[str], group_sta
                 "group": group.name,
                 "resource": resource.name,
                 "type": resource.type,
+                "settings": public_settings(resource),
                 "needs": list(resource.needs),
                 "node": owner,
                 "state": state,

@@ -5,7 +5,7 @@ from typing import cast
 from sundog.config.model import Timing
 from sundog.control.replies.status import ActiveTimeouts, MaintenanceEntry, MaintenanceScope, NodeSoftware
 from sundog.core.ledger import maintenance as ledger_maintenance
-from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.ledger import OFFLINE, Ledger
 from sundog.core.ledger.timeouts import describe_subject
 from sundog.version import VERSION
 
@@ -16,7 +16,7 @@ def active_timeouts(ledger: Ledger, timing: Timing) -> ActiveTimeouts:
 
 def maintenance_rows(ledger: Ledger) -> list[MaintenanceEntry]:
     """Return the suspensions and drains, as rows of `maintenance`."""
-    return [
+    rows: list[MaintenanceEntry] = [
         {
             "what": ledger_maintenance.describe_subject(name),
             "done": ledger_maintenance.describe_state(name),
@@ -29,6 +29,11 @@ def maintenance_rows(ledger: Ledger) -> list[MaintenanceEntry]:
         }
         for name, maintenance in sorted(ledger.maintenance.items())
     ]
+    for row in rows:
+        node = row["scope"]["node"]
+        if node and (left := sum(one.owner == node and one.state != OFFLINE for one in ledger.groups.values())):
+            row["groups_left"] = left
+    return rows
 
 
 def multiplier_rows(ledger: Ledger) -> list[MaintenanceEntry]:

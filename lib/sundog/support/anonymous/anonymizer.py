@@ -4,8 +4,8 @@ import json
 import re
 from typing import Match, Optional
 
+from sundog.secret.redaction import REMOVED
 from sundog.support.anonymous.safe_words import is_common
-from sundog.support.redaction import REMOVED
 from sundog.trial.anonymise import COMMON_NAMES, PUBLIC_SERVERS, Anonymiser
 
 #: `Anonymiser` replaces names of these kinds on its own.

@@ -33,7 +33,8 @@ async def drain_nodes(cluster, ann):
         *previews, drain, resume = task_commands(heading)
         for preview in previews:
             assert "web would move from n1 to n2" in await run_and_sync(ann, *preview)
-        assert "n1 is empty" in await run_and_sync(ann, *drain) and cluster.owner() == "n2"
+        text = await run_and_sync(ann, *drain)
+        assert "n1 is empty" in text and "n1 is safe to switch off" in text and cluster.owner() == "n2"
         assert "'sundog node resume n1'" in await run_and_sync(ann, "group", "move", "web", "--node", "n1", status=1)
         assert "note: node n1 is drained" in await run_and_sync(ann, "preflight")
         assert "in service again" in await run_and_sync(ann, *resume)
@@ -58,7 +59,9 @@ async def suspend_groups(cluster, ann):
         for refused in ("group move web", "group restart web", "node drain n2 --reason early"):
             text = await run_and_sync(ann, *refused.split(), status=1)
             assert f"'sundog {' '.join(resume)}'" in text and "--force" not in text and "--force" not in text
-        assert "still on n2, which is drained" in await run_and_sync(ann, "status")
+        text = await run_and_sync(ann, "status")
+        assert "still on n2, which is being drained" in text and "node n2 is being drained" in text
+        assert "is drained" not in text
         assert suspend[-1] in await run_and_sync(ann, "balance")
         await run_and_sync(ann, "node", "resume", "n2")
         await run_and_sync(ann, *resume)

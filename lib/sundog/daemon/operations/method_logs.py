@@ -1,0 +1,110 @@
+"""The operation that returns the last log lines of a group's failed methods, from the nodes where they failed."""
+
+import glob
+from functools import partial
+from typing import Iterator, Sequence
+
+from sundog.config.fields import Command
+from sundog.config.install import DIRECTORY
+from sundog.config.model import Group
+from sundog.control.replies.groups import MethodLog
+from sundog.core.ledger.ledger import OFFLINE, GroupEntry
+from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.status.cluster_status import UnknownGroup
+from sundog.daemon.tasks import in_thread
+from sundog.secret import redaction
+from sundog.solaris import smf_log
+from sundog.text import printable, shorten
+
+MAX_LINES = 20
+MAX_LINE_LENGTH = 400
+#: Secrets are removed from this much of the end of the output. It is several times the size of a private key.
+_MAX_OUTPUT_LENGTH = 32 << 10
+_PEER_TIMEOUT_S = 5.0
+
+
+async def get_method_logs(call: ClientCall, group: str, here: bool) -> Answer:
+    daemon = call.daemon
+    configured = daemon.rollout.cluster.groups.get(group)
+    if configured is None:
+        raise UnknownGroup(f"there is no group {group}", "see 'sundog group list'")
+    nodes = [daemon.name] if here else _nodes_to_ask(daemon.node.ledger.groups.get(group, GroupEntry()))
+    replies = await daemon.peers.ask_all(
+        {"op": "method-logs", "group": group, "here": True},
+        [node for node in daemon.peers.up() if node in nodes],
+        _PEER_TIMEOUT_S,
+    )
+    if daemon.name in nodes:
+        try:
+            replies[daemon.name] = {"logs": await in_thread(daemon.loop, partial(read_logs, configured, daemon.name))}
+        except OSError as error:
+            replies[daemon.name] = {"error": f"{error.filename} cannot be read: {error.strerror}"}
+    return {
+        "ok": True,
+        "logs": [log for node in nodes for log in replies.get(node, {}).get("logs", ())],
+        "missing": {
+            node: replies.get(node, {}).get("error", "it is not in the cluster now")
+            for node in nodes
+            if "logs" not in replies.get(node, {})
+        },
+    }
+
+
+def _nodes_to_ask(entry: GroupEntry) -> list[str]:
+    """Return the nodes with a recorded failure, and the owner if the group has a problem there."""
+    nodes = [failure.node for failure in entry.failures]
+    if entry.owner and entry.state != OFFLINE:
+        nodes.append(entry.owner)
+    return list(dict.fromkeys(nodes))
+
+
+def read_logs(group: Group, node: str) -> list[MethodLog]:
+    """Return the failed runs of the group's resources on this host. Blocks, and raises OSError."""
+    found = []
+    for resource in group.resources:
+        path = smf_log.log_path(resource.instance(group.name))
+        found += [(resource.name, path, run) for run in smf_log.find_failed_runs(smf_log.read_tail(path))]
+    secrets = _find_secrets(group) if found else []
+    return [
+        {
+            "node": node,
+            "resource": name,
+            "method": run.method,
+            "logged": run.time,
+            "result": shorten(printable(run.result), MAX_LINE_LENGTH),
+            "lines": _last_lines(run.output, secrets),
+            "file": path,
+        }
+        for name, path, run in found
+    ]
+
+
+def _last_lines(output: str, secrets: Sequence[str]) -> list[str]:
+    if len(output) > _MAX_OUTPUT_LENGTH:
+        # The rest of a line that was cut could be a secret without its keyword.
+        output = output[-_MAX_OUTPUT_LENGTH:].partition("\n")[2]
+    lines = redaction.redact(printable(output, keep="\n"), secrets).splitlines()
+    return [shorten(line.rstrip(), MAX_LINE_LENGTH) for line in lines if line.strip()][-MAX_LINES:]
+
+
+def _find_secrets(group: Group) -> list[str]:
+    """Return the stored passwords, and the group's command lines with arguments, which a shell may echo."""
+    commands = [
+        str(value)
+        for resource in group.resources
+        for value in resource.param_values
+        if isinstance(value, Command) and len(value.split()) > 1
+    ]
+    return [*commands, *redaction.read_secrets([*glob.glob(f"{DIRECTORY}/*"), *_password_files(group)])]
+
+
+def _password_files(group: Group) -> Iterator[str]:
+    """Yield the files that the group names as passwords. Other paths may be on storage that hangs."""
+    for params in (*(one.params for one in group.resources), *(one.params for one in group.monitors)):
+        for key in ("password_file", "key_file", "secrets"):
+            value = getattr(params, key, None) or ()
+            for item in value if isinstance(value, tuple) else (value,):
+                yield str(item).rpartition("=")[2]
+
+
+HANDLERS = {"method-logs": get_method_logs}
