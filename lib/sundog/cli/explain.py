@@ -62,7 +62,7 @@ def command(session: Session, group: str) -> None:
 
 
 def fetch_method_logs(session: Session, group: str) -> dict[str, Any]:
-    """Return the JSON fields with the logs of failed methods, or nothing if the coordinator is of an earlier version."""
+    """Return the JSON fields with the logs of failed methods, or nothing from an earlier coordinator."""
     try:
         reply = session.control.ask(op="method-logs", group=group)
     except Refused:

@@ -11,6 +11,7 @@ import { builder } from "./builder/builder.js";
 import { availability } from "./views/availability.js";
 import { connections } from "./views/connections.js";
 import { events } from "./views/events.js";
+import { failoverBanners } from "./views/failover.js";
 import { fleet } from "./views/fleet.js";
 import { groups } from "./views/groups.js";
 import { hosts } from "./views/hosts.js";
@@ -18,6 +19,7 @@ import { incidents } from "./views/incidents.js";
 import { loginDialog, loginPage } from "./views/login.js";
 import { monitors } from "./views/monitors.js";
 import { operations } from "./views/operations.js";
+import { otherConsoles } from "./views/other-consoles.js";
 import { overview } from "./views/overview.js";
 import { tokens } from "./views/tokens.js";
 import { preferencesMenu, setTheme, userMenu } from "./views/user-menu.js";
@@ -67,6 +69,7 @@ function clusterPage(name, viewName, item) {
       h("a", { key: entry.name, href: link(cluster, entry.name), ...current(entry.name === view.name) }, entry.label))),
     !cluster.reachable && banner("bad", h("div", h("strong", t("This cluster is unreachable.")), " ",
       status && t("This is the last state that it reported."), h("p", translate(cluster.error)))),
+    status && cluster.reachable && isCurrent() && failoverBanners(cluster),
     status && h("div.stack", { key: path().join("/"), class: cluster.reachable && isCurrent() ? "" : "stale" },
       view.draw(cluster, ...item)),
   ];
@@ -112,8 +115,9 @@ function sidebar() {
 }
 
 function page() {
+  const elsewhere = otherConsoles();
   const cutOff = !live.connected && banner("bad", t("The console is not responding. This page may be out of date. Retrying…"),
-    live.lastContactAt > 0 && h("span", t("Last contact: {text}", { text: formatTime(live.lastContactAt) })));
+    live.lastContactAt > 0 && h("span", t("Last contact: {text}", { text: formatTime(live.lastContactAt) })), elsewhere);
   const upgraded = live.version && live.version !== document.documentElement.dataset.version
     && banner("warn", h("div", t("The console runs another version now.")), button(t("Reload"), () => location.reload()));
   if (!session.user) return session.ended ? loginPage(preferencesMenu()) : cutOff;

@@ -164,7 +164,7 @@ class ResourceRow(TypedDict):
     type: Annotated[str, "The resource type."]
     settings: Annotated[
         dict[str, str],
-        "The keys that identify it, such as `address`, `pool` or `zone`; of a command only the `program`.",
+        "Its main keys, such as `address`, `pool` or `zone`; of a command only the `program`.",
     ]
     needs: Annotated[list[str], "The resources that it depends on."]
     node: Annotated[Optional[str], "The owner; null if the group is offline."]

@@ -5,7 +5,10 @@ from sundog.config.model import Resource
 from sundog.text import clean
 
 #: The keys that say what a resource is. Any other key, such as `options` or `params`, may hold a password.
-_PUBLIC_KEYS = [
+_PUBLIC_KEYS = """
+address pool zone dataset fmri agent sid listener target volumes vnic name source device path data home mountpoint
+interface over vlan server port user
+"""
     "address",
     "pool",
     "zone",
@@ -43,7 +46,7 @@ def public_settings(resource: Resource) -> dict[str, str]:
         # A command line may also begin with an assignment, such as that of a password.
         if not AbsPath.objection(program) and "=" not in program:
             settings["program"] = clean(program, _MAX_LENGTH)
-    for key in _PUBLIC_KEYS:
+    for key in _PUBLIC_KEYS.split():
         value = getattr(resource.params, key, None)
         values = value if isinstance(value, tuple) else (value,)
         if values and all(isinstance(item, str) and not isinstance(item, Command) for item in values):

@@ -4,25 +4,55 @@ import { h } from "../base/dom.js";
 import { outcome } from "../base/forecast.js";
 import { ownerOf, maintenanceOf } from "../base/health.js";
 import { formatTime, translate, t } from "../base/language.js";
+import { actionMenu } from "../base/menu.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
-import { renderReply, button, state } from "../base/widgets.js";
+import { banner, button, loading, renderReply, row, state, table } from "../base/widgets.js";
 import { openDialog, flagField } from "./dialog.js";
-import { forecasts, progress } from "./groups.js";
+import { expectedDuration } from "./groups.js";
 import { maintenancePeriod } from "./maintenance.js";
 import { removeMember } from "./members.js";
 
+/** Lists every group of the node, those that cannot move first. A coordinator of an earlier release has no preview. */
+function drainPreview(cluster, node) {
+  const { groups } = cluster.status;
+  const names = Object.keys(groups).filter((name) => ownerOf(groups[name]) === node);
+  if (!names.length) return h("p", t("No groups"));
+  const answer = query(cluster, "preview-drain", { node }, { revision: names.join() });
+  if (!answer) return loading();
+  if (!answer.ok) return [h("p", names.join(", ")), h("p.note", translate(answer.error))];
+  const obstacles = (item) => [item.refusal, ...item.obstacles].filter(Boolean);
+  const blocked = answer.previews.filter((item) => obstacles(item).length);
+  const free = answer.previews.filter((item) => !obstacles(item).length);
+  const counts = { n: blocked.length, all: answer.previews.length };
+  return [
+    blocked.length > 0 && banner("warn", t("{n} of {all} groups would stay on {node}.", { ...counts, node })),
+    table(t("Groups"), [t("Group"), t("To"), t("Downtime")], [
+      blocked.map((item) => row(item.group, item.group,
+        [state(t("cannot move"), "bad"), obstacles(item).map((text) => h("p", translate(text)))], "–")),
+      free.map((item) => row(item.group, item.group, item.to ?? state("nowhere"), expectedDuration(item.away_s)))]),
+  ];
+}
+
 function drain(cluster, node) {
-  const there = Object.keys(cluster.status.groups).filter((name) => ownerOf(cluster.status.groups[name]) === node);
   openDialog(cluster, {
-    title: `${t("Drain")}: ${node}`, confirm: t("Drain"), text: t("Switches the node's groups over to other nodes, and keeps groups off it until it is resumed."),
+    title: `${t("Drain")}: ${node}`,
+    confirm: t("Drain"),
+    text: t("Switches the node's groups over to other nodes, and keeps groups off it until it is resumed."),
     fields: maintenancePeriod.fields(""),
-    preview: (_, now) => forecasts(now, there, "move"),
+    preview: (_, now) => drainPreview(now, node),
     command: (values) => ["node", "drain", node, maintenancePeriod.options(values)],
-    run: (values) => callOperation(cluster.name, "maintain", { request: "suspend", node, ...maintenancePeriod.args(values) }),
-    follow: (now, answer) => [h("p", translate(answer.text)), progress(now, there)],
+    async run(values) {
+      const request = { request: "suspend", node, ...maintenancePeriod.args(values) };
+      const answer = await callOperation(cluster.name, "maintain", request);
+      if (answer.ok) location.hash = link(cluster, "hosts", node);
+      return answer;
+    },
   });
 }
+
+export const drainButton = (cluster, node) =>
+  hasRight(cluster, "manage") && button(t("Drain"), () => drain(cluster, node));
 
 /** Guards an irreversible action: the button works only after the user has typed the name. */
 export function confirmByName(name, ...fields) {
@@ -64,15 +94,21 @@ export function fenceDevices(levels) {
   return levels?.map((level) => h("div", level.device, " ", state(level.error || level.state || "unknown", level.error ? "bad" : "idle"))) ?? "–";
 }
 
-export function nodeButtons(cluster, node) {
+/** Returns a node's main action, and a menu of the others. */
+export function nodeActions(cluster, node) {
   const { status } = cluster;
-  return status.mode !== "single" && [
-    hasRight(cluster, "manage") && !maintenanceOf(status, { node }) && button(t("Drain"), () => drain(cluster, node)),
-    hasRight(cluster, "configure") && [
-      status.fence?.[node]?.some((level) => level.type !== "manual")
-        && [button(t("Test fence devices"), () => testFence(cluster, node)), button(t("Fence"), () => fence(cluster, node))],
-      status.nodes[node].state !== "up" && button(t("Confirm power-off"), () => confirmOff(cluster, node)),
-      button(t("Remove"), () => removeMember(cluster, "node", node))],
-    h("a", { href: `${link(cluster, "what-if")}?fail=${encodeURIComponent(node)}` }, t("What if it fails?")),
-  ];
+  if (status.mode === "single") return null;
+  const open = (label, href) => button(label, () => { location.hash = href; });
+  const isDrained = maintenanceOf(status, { node });
+  const canConfigure = hasRight(cluster, "configure");
+  const hasDevice = status.fence?.[node]?.some((level) => level.type !== "manual");
+  const isUp = status.nodes[node].state === "up";
+  return actionMenu(node, [
+    canConfigure && !isUp && button(t("Confirm power-off"), () => confirmOff(cluster, node)),
+    isDrained ? open(t("Show progress"), link(cluster, "hosts", node)) : drainButton(cluster, node),
+    open(t("What if it fails?"), `${link(cluster, "what-if")}?fail=${encodeURIComponent(node)}`),
+    canConfigure && hasDevice && button(t("Test fence devices"), () => testFence(cluster, node)),
+    canConfigure && hasDevice && button(t("Fence"), () => fence(cluster, node)),
+    canConfigure && button(t("Remove"), () => removeMember(cluster, "node", node)),
+  ]);
 }

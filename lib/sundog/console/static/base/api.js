@@ -112,6 +112,7 @@ function removeCluster(name) {
 
 async function updateCluster(cluster) {
   const before = live.clusters.get(cluster.name);
+  cluster.receivedAt = performance.now();
   live.clusters.set(cluster.name, cluster);
   redraw();
   // Rights come from the cluster, so they are unknown while it is unreachable.

@@ -42,7 +42,39 @@ export function groupState(status, name) {
 export function nodeState(status, name) {
   const { state, detached } = status.nodes[name];
   if (detached) return "detached";
-  return state === "up" && maintenanceOf(status, { node: name }) ? "drained" : state;
+  const drain = state === "up" && maintenanceOf(status, { node: name });
+  if (!drain) return state;
+  return isDrainComplete(status, drain) ? "drained" : "draining";
+}
+
+/** `groups_left` also counts the groups that this user cannot see. Earlier versions do not report it. */
+export function isDrainComplete(status, drain) {
+  return !drain.groups_left && !Object.values(status.groups).some((group) => ownerOf(group) === drain.scope.node);
+}
+
+/** Returns the nodes whose heartbeats are missing, with their times as of now. */
+export function silentNodes(cluster) {
+  if (!cluster.reachable || !isCurrent()) return [];
+  const age = (performance.now() - cluster.receivedAt) / 1000;
+  return (cluster.silent ?? []).map((item) => ({
+    ...item,
+    silent_s: item.silent_s === null ? null : item.silent_s + age,
+    expires_in_s: item.expires_in_s === null ? null : item.expires_in_s - age,
+  }));
+}
+
+const isSilent = (cluster, name) => Boolean(cluster.silent?.some(({ node }) => node === name));
+
+/** Returns a node's label like `nodeState`, but "silent" from its first missing heartbeats until it is down. */
+export function liveNodeState(cluster, name) {
+  const label = nodeState(cluster.status, name);
+  return isSilent(cluster, name) && ["up", "drained", "draining"].includes(label) ? "silent" : label;
+}
+
+/** Returns a group's label like `groupState`, but never "online" on a silent node. */
+export function liveGroupState(cluster, name) {
+  const label = groupState(cluster.status, name);
+  return label === "online" && isSilent(cluster, cluster.status.groups[name].owner) ? "unknown" : label;
 }
 
 /** Returns {stateLabel, tone, problems}, the worst problem first. The label is "unknown" while the page's data is stale. */

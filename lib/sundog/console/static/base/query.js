@@ -6,32 +6,42 @@ export const FRESH_MS = 5000;
 const PAUSE_MS = 700;
 const FORGET_MS = 3 * FRESH_MS;
 const queries = new Map();
+const receivedAt = new WeakMap();
 
-/** Returns the last reply, or undefined before the first. With `once`, the reply is kept while a view shows it. */
-export function query(cluster, op, args = {}, { once = false } = {}) {
-  return cached([cluster.name, op, args, once], cluster, once, () => callOperation(cluster.name, op, args));
+/** Returns whether a reply should have been replaced by now, as after the page was hidden. */
+export const isStale = (answer) => Date.now() - receivedAt.get(answer) > FORGET_MS;
+
+/**
+ * Returns the last reply, or undefined before the first. With `once`, the reply is kept while a view shows it.
+ * With a `revision`, it is fetched less often, and at once only when that value changes.
+ */
+export function query(cluster, op, args = {}, { once = false, revision } = {}) {
+  const ask = () => callOperation(cluster.name, op, args);
+  return cached([cluster.name, op, args, once], cluster, once, ask, revision);
 }
 
 /** Like `query`, for a GET request to the console itself. */
 export const consoleQuery = (path) => cached([path], null, false, () => call("GET", path));
 
-function cached(identity, cluster, once, ask) {
+function cached(identity, cluster, once, ask, revision) {
   const key = JSON.stringify(identity);
   const now = performance.now();
   for (const [other, { used }] of queries) if (now - used > FORGET_MS && !document.hidden) queries.delete(other);
   if (!queries.has(key)) queries.set(key, { at: -Infinity });
   const entry = queries.get(key);
   entry.used = now;
-  const old = entry.cluster !== cluster || now - entry.at > FRESH_MS;
+  const source = revision ?? cluster;
+  const old = entry.source !== source || now - entry.at > (revision ? FORGET_MS : FRESH_MS);
   if (old && !(once && entry.answer?.ok) && !entry.busy && !session.ended && !document.hidden) {
-    refresh(entry, cluster, ask);
+    refresh(entry, source, ask);
   }
   return entry.answer;
 }
 
-async function refresh(entry, cluster, ask) {
-  Object.assign(entry, { busy: true, cluster, at: performance.now() });
+async function refresh(entry, source, ask) {
+  Object.assign(entry, { busy: true, source, at: performance.now() });
   const answer = await ask();
+  receivedAt.set(answer, Date.now());
   if (!session.ended) entry.answer = answer;
   // The pause bounds the load on a coordinator while many groups move.
   setTimeout(() => { entry.busy = false; redraw(); }, PAUSE_MS);

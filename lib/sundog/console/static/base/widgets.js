@@ -8,7 +8,7 @@ const TONES = {
   bad: ["down", "out", "lost", "bad", "stop-failed", "maintenance", "error", "silent", "ill", "unhealthy","critical",
     "nowhere", "blocked", "open", "unfit", "failed"],
   warn: ["warning", "risk", "degraded", "unheard", "waits"],
-  busy: ["starting", "stopping", "restarting", "starting again", "online*", "offline*"],
+  busy: ["starting", "stopping", "restarting", "draining", "starting again", "online*", "offline*"],
   held: ["drained", "detached", "suspended", "frozen", "stopped"],
 };
 const TONE = new Map(Object.entries(TONES).flatMap(([tone, words]) => words.map((word) => [word, tone])));

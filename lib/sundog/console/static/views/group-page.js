@@ -3,11 +3,13 @@ import { groupActions, moveGroup } from "../actions/groups.js";
 import { freezeButton } from "../actions/maintenance.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { groupState, ownerOf } from "../base/health.js";
+import { liveGroupState, ownerOf } from "../base/health.js";
 import { formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
-import { renderReply, banner, button, card, commandLine, empty, row, state, table, toneOf } from "../base/widgets.js";
+import { renderReply, button, card, commandLine, empty, row, state, table, toneOf } from "../base/widgets.js";
 import { availabilityCard } from "./availability.js";
+import { failureCard, historyCards, methodLogs } from "./group-failures.js";
+import { resourceCard } from "./group-resources.js";
 import { monitorTable } from "./monitors.js";
 import { maintenanceBanners } from "./overview.js";
 import { problemCard } from "./problems.js";
@@ -43,15 +45,17 @@ export function groupPage(cluster, name) {
   }
   const group = cluster.status.groups[name];
   const fact = (label, value) => value?.length !== 0 && value != null && h("div", h("dt", label), h("dd", value));
+  const failed = methodLogs(cluster, name);
   const show = (op, draw) => renderReply(query(cluster, op, { group: name }), draw);
   return [
     card(name, groupActions(cluster, name),
-      h("dl.facts", fact(t("State"), state(groupState(cluster.status, name))), fact(t("Node"), ownerOf(group) ?? "–"),
+      h("dl.facts", fact(t("State"), state(liveGroupState(cluster, name))), fact(t("Node"), ownerOf(group) ?? "–"),
         fact(t("Since"), `${group.earlier ? "< " : ""}${formatTime(group.since)}`), fact(t("Reason"), translate(group.why)),
-        fact(t("Waits for"), translate(String(group.waits_for ?? ""))), fact(t("Placement"), translate(group.misplaced))),
-      group.failures.map(({ node, reason }) => banner("warn", t("failed on {node}: {why}", { node, why: translate(reason) })))),
+        fact(t("Waits for"), translate(String(group.waits_for ?? ""))), fact(t("Placement"), translate(group.misplaced)))),
+    failureCard(cluster, name, failed),
     problemCard(cluster, name),
     h("div.stack", maintenanceBanners(cluster, ({ scope }) => scope.group === name || !(scope.group || scope.node || scope.name))),
+    resourceCard(cluster, name, failed.logs.map((log) => log.resource)),
     replicaCard(cluster, name),
     h("div.pair",
       card(t("Resources by node"), null, show("instances", (answer) => resourcesByNode(cluster, name, answer))),
@@ -60,5 +64,6 @@ export function groupPage(cluster, name) {
       && card(t("Monitors"), null, show("monitors", (answer) => monitorTable(cluster, answer.monitors))),
     availabilityCard(cluster, name),
     timeline(cluster, name),
+    historyCards(cluster, name),
   ];
 }

@@ -1,13 +1,14 @@
 // The nodes with their actions, the state of the heartbeat links, and the voters.
-import { fenceDevices, nodeButtons } from "../actions/hosts.js";
+import { fenceDevices, nodeActions } from "../actions/hosts.js";
 import { addDisk, addNode, addWitness, removeMember } from "../actions/members.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { byTone, ownerOf, nodeState } from "../base/health.js";
+import { byTone, liveNodeState, ownerOf } from "../base/health.js";
 import { formatDuration, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { renderReply, banner, button, card, commandLine, row, state, table, toneOf } from "../base/widgets.js";
+import { drainPage } from "./drain.js";
 import { maintenanceBanners } from "./overview.js";
 
 const DENSE_FROM = 7;
@@ -36,7 +37,9 @@ function votes(cluster, { quorum }) {
         removable(item) && button(t("Remove"), () => removeMember(cluster, "quorum", name)))))];
 }
 
-export function hosts(cluster) {
+/** With `node`, shows that node's drain. */
+export function hosts(cluster, node) {
+  if (node) return drainPage(cluster, node);
   const { status } = cluster;
   const names = Object.keys(status.nodes);
   const owners = Object.values(status.groups).map(ownerOf);
@@ -46,9 +49,9 @@ export function hosts(cluster) {
     h("div.stack", maintenanceBanners(cluster, ({ scope }) => scope.node)),
     card(t("Nodes"), [commandLine("node", "list"), adding(t("Add a node"), addNode)],
       table(t("Nodes"), [t("Node"), t("State"), t("Groups"), t("Version"), t("Fence devices"), t("Actions")], names.map((name) =>
-        row(name, [name, " ", name === status.leader && h("span.tag", t("leader"))], state(nodeState(status, name)),
+        row(name, [name, " ", name === status.leader && h("span.tag", t("leader"))], state(liveNodeState(cluster, name)),
           h("a", { href: `${link(cluster, "groups")}?host=${encodeURIComponent(name)}` }, owners.filter((item) => item === name).length),
-          status.nodes[name].version || "–", fenceDevices(status.fence?.[name]), h("div.tools", nodeButtons(cluster, name)))))),
+          status.nodes[name].version || "–", fenceDevices(status.fence?.[name]), nodeActions(cluster, name))))),
     names.length > 1 && card(t("Heartbeats between nodes"), commandLine("link", "list"),
       renderReply(query(cluster, "links"), (answer) => linkMatrix(names, answer.links.links))),
     !single && card(t("Votes"), [commandLine("quorum", "status"), adding(t("Add a quorum disk"), addDisk), adding(t("Add a witness"), addWitness)],

@@ -2,7 +2,7 @@
 import { moveGroup } from "../actions/groups.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { groupState, ownerOf, nodeState } from "../base/health.js";
+import { liveGroupState, liveNodeState, ownerOf } from "../base/health.js";
 import { translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
@@ -44,7 +44,7 @@ function glide(element, from) {
 
 function chip(cluster, name, dense, from) {
   const group = cluster.status.groups[name];
-  const stateLabel = groupState(cluster.status, name);
+  const stateLabel = liveGroupState(cluster, name);
   return h("a.chip", { key: name, class: toneOf(stateLabel), href: link(cluster, "groups", name), "data-group": name,
     title: translate(stateLabel), created: from && ((element) => glide(element, from)) },
   h("strong.state", { class: toneOf(stateLabel) }, name), (!dense || stateLabel !== "online") && h("span", translate(stateLabel)),
@@ -102,10 +102,10 @@ export function picture(cluster) {
   const rails = linkNames(states);
   const takes = (name) => dragged && hasRight(cluster, "manage", dragged) && ![null, name].includes(ownerOf(status.groups[dragged]));
   const host = (name) => h("div.slot", { key: name },
-    h("div.host", { class: `${toneOf(nodeState(status, name))} ${takes(name) ? "target" : ""}`, "data-host": name,
+    h("div.host", { class: `${toneOf(liveNodeState(cluster, name))} ${takes(name) ? "target" : ""}`, "data-host": name,
       ondragover: (event) => takes(name) && event.preventDefault(),
       ondrop: (event) => { event.preventDefault(); moveGroup(cluster, dragged, name); } },
-    h("div.host-head", icon("node"), h("h3", name), name === status.leader && h("span.tag", t("leader")), state(nodeState(status, name))),
+    h("div.host-head", icon("node"), h("h3", name), name === status.leader && h("span.tag", t("leader")), state(liveNodeState(cluster, name))),
     h("div.chips", chips.get(name).length ? chips.get(name) : h("p.muted", hasRight(cluster, "read") ? t("No groups") : t("None of your groups")))),
     wiring(rails, states.get(name), status.nodes[name].state === "up"));
   return h("div.picture", { class: dense ? "dense" : "", ondragstart: (event) => { dragged = event.target.dataset?.group; },

@@ -1,0 +1,102 @@
+// The drain of one node as a task: every group with its progress, and whether the node is safe to switch off.
+import { moveGroup } from "../actions/groups.js";
+import { drainButton } from "../actions/hosts.js";
+import { resumeButton } from "../actions/maintenance.js";
+import { hasRight, isCurrent } from "../base/api.js";
+import { h } from "../base/dom.js";
+import { groupState, maintenanceOf, ownerOf } from "../base/health.js";
+import { formatTime, translate, t } from "../base/language.js";
+import { isStale, query } from "../base/query.js";
+import { link } from "../base/route.js";
+import { banner, button, card, commandLine, empty, loading, row, state, table } from "../base/widgets.js";
+
+const STEPS = ["blocked", "moving", "waiting", "done"];
+
+function stepLabel(step) {
+  if (step === "blocked") return state(t("cannot move"), "bad");
+  if (step === "moving") return state(t("moving"), "busy");
+  return step === "waiting" ? state(t("waiting"), "idle") : state(t("moved"), "good");
+}
+
+/** Derives a group's step from the status alone, for groups that the coordinator does not list. */
+function rowFromStatus(status, node, name) {
+  const group = status.groups[name];
+  const isSettled = group.state === "online" || (group.state === "offline" && group.wanted !== "online");
+  const to = ownerOf(group) === node ? null : ownerOf(group);
+  if (!isSettled) return { group: name, to, step: "moving" };
+  return { group: name, to, step: ownerOf(group) === node ? "waiting" : "done" };
+}
+
+/**
+ * Returns the coordinator's rows, and a row for each other group that this tab has seen in the drain.
+ * The cluster does not record that a group was on the node if it has left for another cause, such as a forced move.
+ */
+function allRows(cluster, node, drain, reported) {
+  const { status } = cluster;
+  const key = `drain ${cluster.name} ${node}`;
+  const stored = JSON.parse(sessionStorage.getItem(key) ?? "{}");
+  const listed = new Map(reported.map((item) => [item.group, item]));
+  const here = Object.keys(status.groups).filter((name) => ownerOf(status.groups[name]) === node);
+  const earlier = drain && stored.since === drain.since ? stored.names : [];
+  const names = [...new Set([...listed.keys(), ...here, ...earlier])];
+  if (drain && names.length > earlier.length) sessionStorage.setItem(key, JSON.stringify({ since: drain.since, names }));
+  return names.filter((name) => Object.hasOwn(status.groups, name))
+    .map((name) => listed.get(name) ?? rowFromStatus(status, node, name))
+    .sort((a, b) => STEPS.indexOf(a.step) - STEPS.indexOf(b.step) || a.group.localeCompare(b.group));
+}
+
+function groupTable(cluster, rows) {
+  const heads = [t("Group"), t("Progress"), t("State"), t("To"), t("Reason"), t("Actions")];
+  return table(t("Groups"), heads, rows.map(({ group, step, to, code, reason }) => {
+    const name = h("a", { href: link(cluster, "groups", group) }, group);
+    const canMove = code === "in-use" && hasRight(cluster, "manage", group);
+    const label = groupState(cluster.status, group);
+    const progress = step === "done" && label === "offline" ? state("stopped", "idle") : stepLabel(step);
+    return row(group, name, progress, state(label), to ?? "–", translate(reason),
+      canMove && button(t("Move"), () => moveGroup(cluster, group)));
+  }));
+}
+
+/** Only a current reply of the coordinator can say that the node is safe to switch off. */
+function verdict(cluster, node, answer, rows) {
+  const note = (tone, title, ...lines) => banner(tone, h("div.verdict", h("strong.state", { class: tone }, title), lines));
+  const unknown = t("It is not known whether {node} is safe to switch off.", { node });
+  if (!cluster.reachable || !isCurrent()) return note("warn", unknown);
+  if (!answer) return loading();
+  if (!answer.ok) {
+    const isOlder = answer.code === "unknown-op" || !cluster.status.health;
+    const why = isOlder ? t("This coordinator runs an earlier version of Sundog.") : translate(answer.error);
+    return note("warn", unknown, h("p", why));
+  }
+  const left = rows.filter(({ step }) => step !== "done");
+  if (answer.safe_to_switch_off && !left.length) {
+    if (isStale(answer)) return note("warn", unknown);
+    return note("good", t("{node} is safe to switch off", { node }),
+      h("p", t("It runs no group and is the source of no replica, and the cluster keeps quorum without it.")));
+  }
+  const hazards = answer.hazards.filter(({ code }) => code !== "groups-left");
+  const blocked = left.filter(({ step }) => step === "blocked").length;
+  return note(hazards.length || blocked ? "warn" : "busy", t("Do not switch {node} off yet", { node }),
+    left.length > 0 && h("p", t("Groups still to move: {n}", { n: left.length })),
+    blocked > 0 && h("p", t("Groups that cannot move: {n}. Remove the obstacle, or take them offline.", { n: blocked })),
+    hazards.map(({ message, remedy }) => h("p", translate(`${message}; ${remedy}`))));
+}
+
+export function drainPage(cluster, node) {
+  const { status } = cluster;
+  if (!Object.hasOwn(status.nodes, node)) return empty(t("there is no node {node}", { node }));
+  const drain = maintenanceOf(status, { node });
+  const answer = query(cluster, "drain-status", { node });
+  const rows = allRows(cluster, node, drain, answer?.groups ?? []);
+  const count = { n: rows.filter(({ step }) => step === "done").length, all: rows.length };
+  const summary = t("{n} of {all} groups have left", count);
+  const until = drain?.until ? t("until {text}", { text: formatTime(drain.until) }) : t("until it is resumed");
+  const tools = [commandLine("node", "drain", node, "--reason", drain?.reason ?? "TEXT"),
+    drain ? resumeButton(cluster, drain) : drainButton(cluster, node)];
+  return card(`${t("Drain")}: ${node}`, tools,
+    drain && h("p.muted", [drain.reason, drain.by, until].join(" · ")),
+    verdict(cluster, node, answer, rows),
+    rows.length > 0 && [
+      h("div.drain-progress", h("progress", { max: count.all, value: count.n, "aria-label": summary }), summary),
+      groupTable(cluster, rows)]);
+}

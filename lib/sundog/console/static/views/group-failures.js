@@ -1,0 +1,64 @@
+// Why a group has failed: the last log lines of its failed methods, and its own incidents and events.
+import { hasRight } from "../base/api.js";
+import { h } from "../base/dom.js";
+import { groupState, ownerOf } from "../base/health.js";
+import { translate, t } from "../base/language.js";
+import { query } from "../base/query.js";
+import { link } from "../base/route.js";
+import { banner, card, commandLine, empty, renderReply } from "../base/widgets.js";
+import { eventTable } from "./events.js";
+import { incidentTable } from "./incidents.js";
+
+const MAX_EVENTS = 8;
+const MAX_INCIDENTS = 3;
+
+/** Returns {logs, missing}, which are empty while the group is well, and with a coordinator of an earlier release. */
+export function methodLogs(cluster, name) {
+  const group = cluster.status.groups[name];
+  const isTroubled = group.failures.length > 0 || (ownerOf(group) && groupState(cluster.status, name) !== "online");
+  const answer = isTroubled && query(cluster, "method-logs", { group: name });
+  return answer?.ok ? answer : { logs: [], missing: {} };
+}
+
+function logTitle(log) {
+  if (log.method === "start") return t("{resource} failed to start on {node}", log);
+  if (log.method === "stop") return t("{resource} failed to stop on {node}", log);
+  return t("{resource} ended unexpectedly on {node}", log);
+}
+
+function logExcerpt(log) {
+  const line = (text) => h("span", { class: /^sundog: /.test(text) ? "muted" : "" }, text, "\n");
+  return h("div.method-log", { key: `${log.node} ${log.resource} ${log.method}` },
+    h("div.card-head", h("h3.state.bad", logTitle(log)), h("span.muted", { lang: "en" }, log.logged)),
+    h("pre", { lang: "en" }, log.lines.map(line), h("span.muted", log.result)),
+    h("p.muted", t("Complete log on {node}:", log), " ", h("code", log.file)));
+}
+
+export function failureCard(cluster, name, { logs, missing }) {
+  const { failures } = cluster.status.groups[name];
+  if (!failures.length && !logs.length) return null;
+  const isShownByLog = ({ node, cause }) => logs.some((log) => log.node === node && log.resource === cause?.resource);
+  return card(t("Why it failed"), commandLine("explain", name),
+    logs.map(logExcerpt),
+    failures.filter((failure) => !isShownByLog(failure)).map(({ node, reason }) =>
+      banner("warn", t("failed on {node}: {why}", { node, why: translate(reason) }))),
+    Object.entries(missing).map(([node, error]) =>
+      h("p.note", t("The log on {node} is not available: {why}", { node, why: translate(error) }))));
+}
+
+/** These replies cost the nodes a process each, so they are fetched at once only when the group changes. */
+export function historyCards(cluster, name) {
+  const group = cluster.status.groups[name];
+  const options = { revision: `${group.epoch} ${group.state} ${group.why} ${group.ill}` };
+  const incidents = query(cluster, "incidents", { group: name, lines: MAX_INCIDENTS }, options);
+  const events = query(cluster, "journal", { groups: name, lines: MAX_EVENTS, advice: true }, options);
+  const allEvents = h("a", { href: `${link(cluster, "events")}?groups=${encodeURIComponent(name)}` }, t("All events"));
+  // A coordinator of an earlier release shows no incidents to the administrator of single groups.
+  const showsIncidents = hasRight(cluster, "read") || incidents?.ok;
+  return [
+    showsIncidents && card(t("Latest incidents"), null,
+      renderReply(incidents, (answer) => incidentTable(cluster, answer.incidents))),
+    card(t("Latest events"), allEvents, renderReply(events, ({ entries }) =>
+      entries.length ? eventTable([...entries].reverse()) : empty(t("Nothing matches.")))),
+  ];
+}
