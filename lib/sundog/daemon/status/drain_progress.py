@@ -96,9 +96,7 @@ def find_hazards(
     left = [row["group"] for row in groups if row["step"] != DONE]
     if left:
         text = f"not yet online on another node: {', '.join(left)}"
-        hazards.append(
-            _hazard("groups-left", text, "wait, or stop a group that cannot move with 'sundog group offline'")
-        )
+        hazards.append(_hazard("groups-left", text, "see 'sundog status'"))
     for name, group in cluster.groups.items():
         entry = ledger.groups.get(name, NEW_ENTRY)
         if any(stray.node == node for stray in entry.strays):

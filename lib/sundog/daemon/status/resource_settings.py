@@ -9,31 +9,6 @@ _PUBLIC_KEYS = """
 address pool zone dataset fmri agent sid listener target volumes vnic name source device path data home mountpoint
 interface over vlan server port user
 """
-    "address",
-    "pool",
-    "zone",
-    "dataset",
-    "fmri",
-    "agent",
-    "sid",
-    "listener",
-    "target",
-    "volumes",
-    "vnic",
-    "name",
-    "source",
-    "device",
-    "path",
-    "data",
-    "home",
-    "mountpoint",
-    "interface",
-    "over",
-    "vlan",
-    "server",
-    "port",
-    "user",
-]
 _MAX_LENGTH = 200
 
 

@@ -1,0 +1,80 @@
+"""The log lines of failed methods, and the settings of a resource: what is shown, and what never is."""
+
+import pytest
+
+from sundog.config.fields import Command
+from sundog.config.model import Group, Resource
+from sundog.daemon.operations import method_logs
+from sundog.daemon.status.resource_settings import public_settings
+from sundog.resource import exec as exec_type
+from sundog.resource import ocf
+from sundog.solaris import smf_log
+
+ILLUMOS = "Mar  3 12:00:00"
+SOLARIS = "2026 Mar 13 12:00:00"
+COMMAND = "/opt/start --licence K3Y"
+
+
+def startd(message, time=ILLUMOS):
+    return f"[ {time} {message} ]\n"
+
+
+def run(method, output, status, time=ILLUMOS):
+    begin = startd(f'Executing {method} method ("method exec {method} start={COMMAND}\nline2").', time)
+    return begin + output + startd(f'Method "{method}" exited with status {status}.', time)
+
+
+def failures(log):
+    return [(one.method, one.output) for one in smf_log.find_failed_runs(log)]
+
+
+@pytest.mark.parametrize("time", [ILLUMOS, SOLARIS])
+def test_only_the_last_failed_run_is_found_even_without_a_final_newline(time):
+    log = run("start", "first\n", 1, time) + run("start", "second", 1, time) + run("stop", "cleaned\n", 0, time)
+    assert failures(log) == [("start", "second")]
+    assert smf_log.find_failed_runs(log)[0].time == time
+
+
+def test_a_later_success_makes_up_for_a_failure():
+    assert failures(run("stop", "busy\n", 1) + run("start", "a\n", 1) + run("start", "b\n", 0)) == []
+    assert failures(run("stop", "busy\n", 1) + run("stop", "", 0)) == []
+
+
+@pytest.mark.parametrize("status", [95, 101])
+def test_a_refused_retry_does_not_hide_the_error(status):
+    assert failures(run("start", "no disk\n", 1) + run("start", "no permit\n", status)) == [("start", "no disk\n")]
+
+
+def test_a_method_that_smf_has_killed_and_a_server_that_has_died_are_found():
+    killed = startd("Executing stop method (x).") + "waiting\n"
+    killed += startd("Method or service exit timed out.  Killing contract 7.")
+    (found,) = smf_log.find_failed_runs(killed + startd('Method "stop" failed due to signal KILL.'))
+    assert (found.method, found.output, "timed out" in found.result) == ("stop", "waiting\n", True)
+    died = run("start", "", 0) + "cannot bind\n" + startd("Stopping because all processes in service exited.")
+    assert failures(died + run("stop", "", 0) + run("start", "denied\n", 101)) == [("process", "cannot bind\n")]
+
+
+def test_lines_are_bounded_and_have_no_secret_and_no_control_character(tmp_path, monkeypatch):
+    monkeypatch.setattr(smf_log, "DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(method_logs, "DIRECTORY", str(tmp_path))
+    (tmp_path / "db").write_text("stored-value\n")
+    (tmp_path / "db").chmod(0o600)
+    output = "noise\n" * 100_000 + f"+ {COMMAND}\ntoken=abc123 stored-\x1b[1mvalue\n{'x' * 5000}\n\x1b[31mfailed\x07\n"
+    (tmp_path / "system-sundog-resource-exec:web,app.log").write_text(run("start", output, 1))
+    resources = tuple(Resource(name, "exec", (), exec_type.Params(Command(COMMAND))) for name in ("app", "never-run"))
+    (log,) = method_logs.read_logs(Group("web", ("n1",), resources), "n1")
+    assert len(log["lines"]) == method_logs.MAX_LINES
+    assert max(map(len, log["lines"])) == method_logs.MAX_LINE_LENGTH
+    assert log["lines"][-4:-2] + log["lines"][-1:] == ["+ (removed)", "token=(removed) (removed)", "failed"]
+
+
+@pytest.mark.parametrize(
+    "params, shown",
+    [
+        (exec_type.Params(Command(COMMAND), user="app"), {"program": "/opt/start", "user": "app"}),
+        (exec_type.Params(Command("PGPASSWORD=x /opt/start")), {}),
+        (ocf.Params("heartbeat:Dummy", ("passwd=x",)), {"agent": "heartbeat:Dummy"}),
+    ],
+)
+def test_settings_have_no_arguments_and_no_parameters(params, shown):
+    assert public_settings(Resource("app", "any", (), params)) == shown
