@@ -137,6 +137,8 @@ def test_a_silent_node_has_a_countdown_only_if_a_failover_will_come(window, anne
     expect(timer).to_have_text(re.compile(r"^n2 silent for \d+ s, failover in 8\d\d s$"))
     expect(window.page.locator("[data-host=n2] .host-head")).to_contain_text("silent")
     expect(window.chip("n2", "app01")).to_contain_text("unknown")
+    expect(window.main.locator(".pill")).to_have_text("unknown")
+    expect(window.page.locator(".slot:has([data-host=n2]) .good")).to_have_count(0)
     assert_accessible(window)
     fall_silent("fencing")
     expect(timer).to_have_text(re.compile(r"^n2 silent for \d+ s$"))
@@ -145,7 +147,7 @@ def test_a_silent_node_has_a_countdown_only_if_a_failover_will_come(window, anne
     annex.show(
         with_groups({"app01": {"state": "starting", "owner": "n1", "cause": {"code": "node-off", "node": "n2"}}})
     )
-    expect(window.main.locator(".failover")).to_have_text("Failover from n2 in progressStarts on n1: app01")
+    expect(window.main.locator(".failover")).to_have_text(["Failover from n2 in progressStarts on n1: app01"])
 
 
 def test_the_page_offers_a_listening_console_when_its_own_is_gone(browser, annex, tmp_path):

@@ -63,6 +63,21 @@ def test_draining_waits_until_the_node_is_empty(coordinator: Coordinator, sundog
     assert (sent_requests(coordinator)["node"], sent_requests(coordinator)["for_s"]) == ("n1", 0)
 
 
+@pytest.mark.parametrize("is_known", [True, False])
+def test_an_empty_node_is_not_called_safe_without_the_coordinator_saying_so(
+    coordinator: Coordinator,  # noqa: F811
+    sundog: Sundog,  # noqa: F811
+    is_known: bool,
+) -> None:
+    hazard = {"code": "vote-needed", "message": "quorum needs n2", "remedy": "wait"}
+    if is_known:
+        coordinator.answers["drain-status"] = {"safe_to_switch_off": False, "hazards": [hazard]}
+    code, out, _ = sundog("node", "drain", "n2", "--reason", "patching")
+    assert code == 0 and ("do not switch n2 off: quorum needs n2" if is_known else "it is not known whether") in out
+    reply = json.loads(sundog("node", "drain", "n2", "--reason", "patching", "--json")[1])
+    assert reply["safe_to_switch_off"] is (False if is_known else None)
+
+
 def test_drain_reports_the_groups_that_stay_and_why(
     coordinator: Coordinator,  # noqa: F811
     sundog: Sundog,  # noqa: F811

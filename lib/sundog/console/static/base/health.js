@@ -63,7 +63,7 @@ export function silentNodes(cluster) {
   }));
 }
 
-const isSilent = (cluster, name) => Boolean(cluster.silent?.some(({ node }) => node === name));
+export const isSilent = (cluster, name) => Boolean(cluster.silent?.some(({ node }) => node === name));
 
 /** Returns a node's label like `nodeState`, but "silent" from its first missing heartbeats until it is down. */
 export function liveNodeState(cluster, name) {
@@ -77,9 +77,10 @@ export function liveGroupState(cluster, name) {
   return label === "online" && isSilent(cluster, cluster.status.groups[name].owner) ? "unknown" : label;
 }
 
-/** Returns {stateLabel, tone, problems}, the worst problem first. The label is "unknown" while the page's data is stale. */
+/** Returns {stateLabel, tone, problems}, the worst problem first. Stale data or a silent node is never "healthy". */
 export function health(cluster) {
-  const reported = isCurrent() ? cluster.health : "unknown";
+  const isInDoubt = !isCurrent() || (cluster.health === "ok" && cluster.silent?.length > 0);
+  const reported = isInDoubt ? "unknown" : cluster.health;
   const stateLabel = reported === "ok" ? "healthy" : reported;
   return { stateLabel, tone: cluster.reachable || !isCurrent() ? toneOf(stateLabel) : "bad", problems: cluster.status?.problems ?? [] };
 }

@@ -70,14 +70,16 @@ function verdict(cluster, node, answer, rows) {
   }
   const left = rows.filter(({ step }) => step !== "done");
   if (answer.safe_to_switch_off && !left.length) {
-    if (isStale(answer)) return note("warn", unknown);
+    // The reply counts the vote of a silent node until the timeout has passed.
+    const isInDoubt = cluster.silent?.some((item) => item.node !== node) || !maintenanceOf(cluster.status, { node });
+    if (isInDoubt || isStale(answer)) return note("warn", unknown);
     return note("good", t("{node} is safe to switch off", { node }),
       h("p", t("It runs no group and is the source of no replica, and the cluster keeps quorum without it.")));
   }
   const hazards = answer.hazards.filter(({ code }) => code !== "groups-left");
   const blocked = left.filter(({ step }) => step === "blocked").length;
   return note(hazards.length || blocked ? "warn" : "busy", t("Do not switch {node} off yet", { node }),
-    left.length > 0 && h("p", t("Groups still to move: {n}", { n: left.length })),
+    left.length > blocked && h("p", t("Groups still to move: {n}", { n: left.length - blocked })),
     blocked > 0 && h("p", t("Groups that cannot move: {n}. Remove the obstacle, or take them offline.", { n: blocked })),
     hazards.map(({ message, remedy }) => h("p", translate(`${message}; ${remedy}`))));
 }

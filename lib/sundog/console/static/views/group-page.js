@@ -41,7 +41,8 @@ function placement(cluster, name, { explain }) {
 
 export function groupPage(cluster, name) {
   if (!Object.hasOwn(cluster.status.groups, name)) {
-    return empty(hasRight(cluster, "read") ? t("there is no group {group}", { group: name }) : t("You have no rights to group {group}.", { group: name }));
+    if (!hasRight(cluster, "read")) return empty(t("You have no rights to group {group}.", { group: name }));
+    return empty(t("there is no group {group}", { group: name }));
   }
   const group = cluster.status.groups[name];
   const fact = (label, value) => value?.length !== 0 && value != null && h("div", h("dt", label), h("dd", value));

@@ -1,5 +1,5 @@
 // What a group consists of: a drawing of the dependencies, and each resource's type and settings.
-import { h } from "../base/dom.js";
+import { h, redraw } from "../base/dom.js";
 import { translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { card, commandLine, row, table, toneOf } from "../base/widgets.js";
@@ -8,6 +8,8 @@ const BOX = { width: 184, height: 66 };
 const NARROW_BOX = { width: 148, height: 66 };
 const GAP = { along: 44, across: 14 };
 const CHARACTER_WIDTH = 7;
+const narrowScreen = matchMedia("(max-width: 760px)");
+narrowScreen.addEventListener("change", redraw);
 
 /** Returns each resource's needs, without those that already follow from another need. */
 function directNeeds(resources) {
@@ -67,7 +69,7 @@ function box(item, [x, y], size, hasFailed) {
 
 function drawing(resources, failed) {
   const { steps, arrows } = arrange(resources);
-  const downwards = matchMedia("(max-width: 760px)").matches;
+  const downwards = narrowScreen.matches;
   const size = downwards ? NARROW_BOX : BOX;
   const [length, breadth] = downwards ? [size.height, size.width] : [size.width, size.height];
   const point = (along, across) => downwards ? [across, along] : [along, across];

@@ -2,7 +2,7 @@
 import { groupActions, manyGroupButtons } from "../actions/groups.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { groupState, ownerOf, toneRank } from "../base/health.js";
+import { liveGroupState, ownerOf, toneRank } from "../base/health.js";
 import { translate, t } from "../base/language.js";
 import { filter, link } from "../base/route.js";
 import { sortableTable } from "../base/sortable.js";
@@ -45,7 +45,7 @@ function columns(cluster, hasReplicas) {
 function list(cluster) {
   const { status } = cluster;
   const all = Object.entries(status.groups)
-    .map(([name, group]) => ({ name, group, stateLabel: groupState(status, name) }));
+    .map(([name, group]) => ({ name, group, stateLabel: liveGroupState(cluster, name) }));
   const isFailed = ({ stateLabel }) => toneOf(stateLabel) === "bad";
   const found = filterBySearch(all, ({ name, stateLabel }) => `${name} ${translate(stateLabel)}`)
     .filter(({ group }) => !filter("host") || ownerOf(group) === filter("host"))

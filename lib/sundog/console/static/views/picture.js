@@ -2,7 +2,7 @@
 import { moveGroup } from "../actions/groups.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { liveGroupState, liveNodeState, ownerOf } from "../base/health.js";
+import { isSilent, liveGroupState, liveNodeState, ownerOf } from "../base/health.js";
 import { translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
@@ -59,7 +59,7 @@ export function linkStates(cluster) {
     for (const [host, peer] of [[from, to], [to, from]]) {
       const links = found.get(host) ?? new Map();
       if (!links.has(name)) links.set(name, new Set());
-      if (nodes[peer]?.state === "up") links.get(name).add(stateLabel);
+      if (nodes[peer]?.state === "up" && !isSilent(cluster, host)) links.get(name).add(stateLabel);
     }
   }
   return found;
@@ -81,7 +81,8 @@ function wiring(names, links, up) {
 function votes(cluster) {
   const quorum = cluster.status.mode !== "single" && hasRight(cluster, "read") && query(cluster, "quorum")?.quorum;
   if (!quorum) return null;
-  const voters = Object.entries(quorum.holders);
+  const asHeard = (name, item) => isSilent(cluster, name) ? { ...item, answers: false, state: "silent" } : item;
+  const voters = Object.entries(quorum.holders).map(([name, item]) => [name, asHeard(name, item)]);
   const answers = ([, item]) => item.answers;
   const drawn = voters.length > 7 ? voters.filter((item) => item[1].kind !== "node" || !answers(item)) : voters;
   return h("div.votes", h("div", h("h3", t("Votes")), h("span.muted", t("{n} of {all} votes present, {needed} needed for quorum",
