@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("console-failures")]
 
 NODES = ("n1", "n2", "n3")
 WITHIN_S = 120
-ERROR = "FATAL: cannot open /data/<b>orders.db: Permission denied"
+ERROR = "FATAL: cannot open /data/orders.db: Permission denied"
 SCRIPT = f"""if [ -e /tmp/broken ]; then
     echo "connecting with password=hunter22"
     echo "{ERROR}" >&2

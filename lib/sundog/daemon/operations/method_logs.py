@@ -8,7 +8,7 @@ from sundog.config.fields import Command
 from sundog.config.install import DIRECTORY
 from sundog.config.model import Group
 from sundog.control.replies.groups import MethodLog
-from sundog.core.ledger.ledger import OFFLINE, GroupEntry
+from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, GroupEntry
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
@@ -28,12 +28,21 @@ async def get_method_logs(call: ClientCall, group: str, here: bool) -> Answer:
     configured = daemon.rollout.cluster.groups.get(group)
     if configured is None:
         raise UnknownGroup(f"there is no group {group}", "see 'sundog group list'")
-    nodes = [daemon.name] if here else _nodes_to_ask(daemon.node.ledger.groups.get(group, GroupEntry()))
+    entry = daemon.node.ledger.groups.get(group, GroupEntry())
+    failed_on = [failure.node for failure in entry.failures]
+    # The owner may have a failure that it is still recovering from, or a failed stop.
+    owners = [entry.owner] if entry.owner and entry.state != OFFLINE else []
+    nodes = [daemon.name] if here else list(dict.fromkeys((*failed_on, *owners)))
+    expected = nodes if here or entry.state == STOP_FAILED else failed_on
     replies = await daemon.peers.ask_all(
         {"op": "method-logs", "group": group, "here": True},
         [node for node in daemon.peers.up() if node in nodes],
         _PEER_TIMEOUT_S,
     )
+    # A node that cannot read its own log replies with the reason under `missing`.
+    replies = {
+        node: {"error": reply["missing"][node]} if reply.get("missing") else reply for node, reply in replies.items()
+    }
     if daemon.name in nodes:
         try:
             replies[daemon.name] = {"logs": await in_thread(daemon.loop, partial(read_logs, configured, daemon.name))}
@@ -44,18 +53,10 @@ async def get_method_logs(call: ClientCall, group: str, here: bool) -> Answer:
         "logs": [log for node in nodes for log in replies.get(node, {}).get("logs", ())],
         "missing": {
             node: replies.get(node, {}).get("error", "it is not in the cluster now")
-            for node in nodes
+            for node in expected
             if "logs" not in replies.get(node, {})
         },
     }
-
-
-def _nodes_to_ask(entry: GroupEntry) -> list[str]:
-    """Return the nodes with a recorded failure, and the owner if the group has a problem there."""
-    nodes = [failure.node for failure in entry.failures]
-    if entry.owner and entry.state != OFFLINE:
-        nodes.append(entry.owner)
-    return list(dict.fromkeys(nodes))
 
 
 def read_logs(group: Group, node: str) -> list[MethodLog]:
