@@ -155,7 +155,7 @@ def test_explain_shows_a_reason_for_every_node(coordinator: Coordinator, sundog:
     assert out.splitlines()[0] == "web is online on n1; last event: n2 was switched off"
     assert "n2    down since 12:03:10" in out
     assert json.loads(sundog("explain", "web", "--json")[1]) == coordinator.explained
-    assert coordinator.asked[-1] == {"op": "explain", "group": "web"}
+    assert coordinator.asked[-2:] == [{"op": op, "group": "web"} for op in ("explain", "method-logs")]
 
 
 def test_log_shows_the_last_entries(coordinator: Coordinator, sundog: Sundog) -> None:

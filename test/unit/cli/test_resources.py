@@ -143,7 +143,7 @@ def test_impossible_restart_is_refused_and_a_failed_one_is_reported(shop):
 )
 def test_a_stopped_resource_is_not_listed_with_its_last_good_check(state, checked, shown):
     daemon = SimpleNamespace(node=SimpleNamespace(ledger=Ledger()))
-    web = SimpleNamespace(name="web", resources=[SimpleNamespace(name="app", type="exec", needs=())])
+    web = SimpleNamespace(name="web", resources=[SimpleNamespace(name="app", type="exec", params=(), needs=())])
     seen = {"resources": {"app": state}, "watch": {"app": {"state": checked, "said": "696"}}}
     (row,) = resource_list_and_restart._resource_rows(daemon, web, "n1", seen)
     assert (row["state"], row["health"], row["said"]) == (state, shown, "696" if shown else "")
