@@ -5,7 +5,7 @@ import { query } from "../base/query.js";
 import { card, commandLine, row, table, toneOf } from "../base/widgets.js";
 
 const BOX = { width: 184, height: 66 };
-const NARROW_BOX = { width: 148, height: 66 };
+const NARROW_BOX = { width: 142, height: 66 };
 const GAP = { along: 44, across: 14 };
 const CHARACTER_WIDTH = 7;
 const narrowScreen = matchMedia("(max-width: 760px)");
