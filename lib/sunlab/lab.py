@@ -17,6 +17,7 @@ from typing import Any, Mapping, Optional, Sequence, Union
 import yaml
 
 from sunlab import bmc, cgroups, image, init, linux, network, power, serial
+from sunlab.bmc import driver as bmc_driver
 from sunlab.disks import array, driver_control
 from sunlab.disks.fault import parse_fault
 from sunlab.fileserver import installation as file_server_installation
@@ -433,6 +434,7 @@ def _build(spec: Spec, places: LabPaths) -> None:
         (directory / "upper/etc/ipadm").mkdir()
         (directory / "upper/etc/ipadm/ipadm.conf").write_text(init.initial_ipadm_conf(node.addresses))
         image.add_platform(node.platform, directory / "upper")
+        bmc_driver.install(node, directory / "upper")
         for file in spec.files:
             target = directory / "upper" / image.to_merged_usr(file.target.lstrip("/"))
             target.parent.mkdir(parents=True, exist_ok=True)

@@ -40,6 +40,7 @@ class BmcSpec:
     addresses: Mapping[str, str]  # network -> address/prefix; exactly one entry
     user: str
     password: str
+    driver: bool = False  # the node can ask this controller for its address, as through /dev/bmc
 
 
 @dataclass(frozen=True)
@@ -401,7 +402,7 @@ def _parse_node(
 
 
 def _parse_bmc(reader: YamlReader, node: Any, networks: Mapping[str, str]) -> BmcSpec:
-    fields = reader.mapping(node, ("address", "user", "password"))
+    fields = reader.mapping(node, ("address", "user", "password", "driver"))
     addresses = _parse_addresses(reader, fields.get("address"), networks)
     if len(addresses) != 1:
         reader.add_error(
@@ -415,7 +416,10 @@ def _parse_bmc(reader: YamlReader, node: Any, networks: Mapping[str, str]) -> Bm
             reader.add_error(
                 fields[key], f"a bmc {key} must have at most 16 characters from letters, digits and . _ @ % + = : , / -"
             )
-    return BmcSpec(addresses, credentials["user"], credentials["password"])
+    driver = reader.text(fields["driver"]) if "driver" in fields else "false"
+    if driver not in ("true", "false"):
+        reader.add_error(fields["driver"], "a bmc's driver must be true or false")
+    return BmcSpec(addresses, credentials["user"], credentials["password"], driver == "true")
 
 
 def _parse_client(

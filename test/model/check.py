@@ -2,7 +2,9 @@
 
     python test/model/check.py [--deep] [--record] [--jobs N] [GUARD ...]
 
-sundog.pml models the ledger, authority and leases; forced.pml models forced quorum. Debian's spin and gcc are needed.
+sundog.pml models the ledger, authority and leases; forced.pml models forced quorum; proof.pml models power readings and
+announced resets. Debian's spin and gcc are needed.
+
 With all guards, no assertion may fail. With any one guard left out, an assertion must fail. Otherwise the exit status
 is 1, and the trail of an unexpected failure is printed. --deep explores larger instances, which takes minutes and
 several GB of memory. --record writes the results to explored.txt, so that the tests can skip an unchanged model.
@@ -24,6 +26,8 @@ from typing import Optional
 MODEL = Path(__file__).with_name("sundog.pml")
 #: Instances that define FORCES use this model.
 FORCED_MODEL = Path(__file__).with_name("forced.pml")
+#: Instances that define BOOTS use this model.
+PROOF_MODEL = Path(__file__).with_name("proof.pml")
 SMALL = {"L": 3, "A": 1, "DELAY": 1}
 LARGE = {"L": 4, "A": 2, "DELAY": 2}
 #: One line for each explored instance: its digest, "holds" or "fails", its number of states, and its description.
@@ -39,6 +43,7 @@ WHOLE: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 2, "CRASHES": 0, "BALLOTS": 2},
     {"FORCES": 1, "BALLOTS": 2, "CHANGES": 3},
     {"FORCES": 2, "BALLOTS": 1, "CHANGES": 1},
+    {"BOOTS": 3},
 ]
 DEEP: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 2, "CRASHES": 1, "BALLOTS": 2},
@@ -49,6 +54,7 @@ _MOVE = {**SMALL, "VERSIONS": 2, "CRASHES": 0, "BALLOTS": 2}
 _CRASH = {**SMALL, "VERSIONS": 1, "CRASHES": 1, "BALLOTS": 2}
 _SLOW = {**LARGE, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 2}
 _FORCED = {"FORCES": 1, "BALLOTS": 2, "CHANGES": 3}
+_PROOF = {"BOOTS": 2}
 
 #: For each guard: its rule, and an instance that is large enough to fail without it.
 GUARDS: dict[str, tuple[str, dict[str, int]]] = {
@@ -74,6 +80,13 @@ GUARDS: dict[str, tuple[str, dict[str, int]]] = {
     "DURABLE": ("rule 16: knowledge of a later generation survives a reboot", _FORCED),
     "RESET": ("rule 16: groups of an earlier generation end at once", _FORCED),
     "DROP": ("rule 16: blocks of an earlier generation are dropped", _FORCED),
+    "OWN_CONTROLLER": ("rule 22: the host reports the device as its own controller", _PROOF),
+    "READ_ON": ("rule 22: the device has read 'on' during this boot", _PROOF),
+    "READING_BOOT": ("rule 22: a reading counts only for the boot for which it was requested", _PROOF),
+    "ARMED_FIRST": ("rule 23: failfast has the deadline before the announcement is sent", _PROOF),
+    "FINAL_DEADLINE": ("rule 23: no lease extends that deadline", _PROOF),
+    "RESET_GUARD": ("rule 23: the others wait for the deadline and the guard", _PROOF),
+    "ANNOUNCED_BOOT": ("rule 23: an announcement counts only for the boot that sent it", _PROOF),
 }
 
 
@@ -90,6 +103,8 @@ class Exploration:
 
 
 def model_of(defines: dict[str, int]) -> Path:
+    if "BOOTS" in defines:
+        return PROOF_MODEL
     return FORCED_MODEL if "FORCES" in defines else MODEL
 
 

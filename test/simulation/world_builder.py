@@ -143,13 +143,23 @@ class WorldBuilder:
         self.cluster = replace(self.cluster, recovery=Recovery(window_s, on_stop_failed, fencing))
         return self
 
-    def fence(self: Builder, *nodes: str, after: str = "start", by: str = "ipmi", delay_s: float = 0.0) -> Builder:
+    def fence(
+        self: Builder,
+        *nodes: str,
+        after: str = "start",
+        by: str = "ipmi",
+        delay_s: float = 0.0,
+        identified: bool = False,
+    ) -> Builder:
         """Add fence devices for these nodes (default: all).
 
-        With `by="scsi"` they block disk access instead of power.
+        With `by="scsi"` they block disk access instead of power. With `identified`, each is the controller of one host,
+        which can read its address.
         """
-        level = FenceLevel(by, None, delay_s=delay_s, after=after)
-        levels = dict.fromkeys(nodes or tuple(self.cluster.nodes), (level,))
+        levels = {
+            node: (FenceLevel(by, None, delay_s=delay_s, after=after, controller=f"bmc-{node}" if identified else ""),)
+            for node in nodes or self.cluster.nodes
+        }
         self.cluster = replace(self.cluster, fence={**self.cluster.fence, **levels})
         return self
 

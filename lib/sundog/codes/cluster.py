@@ -34,7 +34,8 @@ CLUSTER: dict[str, JournalCode] = {
         WARNING,
         "leader",
         "a node is down and its lease has expired: it sent no heartbeat on any link for `timing.timeout`, or it sends "
-        "heartbeats but does not receive the leader's. The entry gives the age of its last heartbeat",
+        "heartbeats but does not receive the leader's. A node that is read as powered off, or has announced its "
+        "reset, is down at once. The entry gives the age of its last heartbeat",
         "check the console of the lost host; the node rejoins automatically when it is back",
     ),
     "REFUSED": JournalCode(

@@ -85,4 +85,19 @@ FENCING: dict[str, JournalCode] = {
         "test NODE`",
     ),
     "FENCE-REACHABLE": JournalCode(62, NOTICE, "the node", "a fence device that had failed its test works again"),
+    "FENCE-VERIFIED": JournalCode(
+        643,
+        NOTICE,
+        "the node",
+        "a fence device is the own controller of another node, and reads its power as on. If that node loses power, "
+        "its groups fail over without waiting for its lease",
+    ),
+    "FENCE-UNVERIFIED": JournalCode(
+        644,
+        NOTICE,
+        "the node",
+        "a fence device could not be verified as the own controller of another node; the entry gives the reason. "
+        "If that node loses power, its groups fail over after `timing.timeout`",
+        "compare the device's address with the output of `ipmitool lan print` on that node",
+    ),
 }

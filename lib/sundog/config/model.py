@@ -185,6 +185,7 @@ class FenceLevel:
     timeout_s: float = 20.0  # for the whole operation, until the device reports "off"
     delay_s: float = 0.0  # the delay before this level is tried
     after: str = "start"  # or "stay-off": whether a fenced node is powered on again
+    controller: str = field(default="", compare=False)  # the device's address, if it is the controller of a single host
 
 
 @dataclass(frozen=True)

@@ -107,4 +107,13 @@ Rule 21, unknown source:
 
 * `forgotten_copies.after_forced_quorum`: a new generation of the ledger knows no source.
 * `copy_comparison.newest_copy`: a source is chosen only if it provably has every write.
+
+Rule 22, power readings:
+
+* `power_readings.is_own_controller`: only the controller that a host reports as its own can replace its lease.
+* `power_readings.is_verified`: that controller must have read "on" during this boot.
+
+Rule 23, announced resets:
+
+* `reset_announcements.reset_complete_at`: the others wait for the announced deadline and the guard.
 """

@@ -22,6 +22,7 @@ from sundog.core.messages.frames import (
     Write,
 )
 from sundog.core.node_state import NodeState
+from sundog.core.proof_handlers import ProofHandlers
 from sundog.core.vote import ping_tie_breaker
 
 
@@ -29,7 +30,12 @@ class FrameHandlers:
     """Records that the sender is alive, filters the frame, and dispatches it by its class."""
 
     def __init__(
-        self, state: NodeState, heartbeats: HeartbeatSender, leading: LeaderHandlers, generation: GenerationFilter
+        self,
+        state: NodeState,
+        heartbeats: HeartbeatSender,
+        leading: LeaderHandlers,
+        generation: GenerationFilter,
+        proofs: ProofHandlers,
     ) -> None:
         self._state = state
         self.name = state.name
@@ -45,7 +51,7 @@ class FrameHandlers:
         self._leading = leading
         self._generation = generation
         self.counters: dict[str, int] = {}  # dropped frames, by reason
-        self._frame_handlers = build_dispatch_table(Body, "_", self)
+        self._frame_handlers = build_dispatch_table(Body, "_", self, proofs)
 
     def on_frame_received(self, now: float, event: events.FrameReceived) -> None:
         if event.sender not in self._peers.peers or event.sender == self.name:

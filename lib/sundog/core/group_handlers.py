@@ -9,13 +9,16 @@ from sundog.core.group.failfast_deadline import FailfastDeadline
 from sundog.core.member import join
 from sundog.core.messages import events
 from sundog.core.node_state import NodeState
+from sundog.core.proof_handlers import ProofHandlers
 from sundog.core.replica_handlers import ReplicaHandlers
 
 
 class GroupHandlers:
     """Passes group and resource events to the node's `Agent`, and decides whether it may start groups."""
 
-    def __init__(self, state: NodeState, replicas: ReplicaHandlers) -> None:
+    def __init__(self, state: NodeState, replicas: ReplicaHandlers, proofs: ProofHandlers) -> None:
+        self._proofs = proofs
+        self._is_reset_begun = False
         self._state = state
         self._replicas = replicas
         self.name = state.name
@@ -43,6 +46,10 @@ class GroupHandlers:
         if self._agent.needs_recovery:
             orders += self._agent.recover(now, self._state.ledger, may_start)
         self._replicas.give_orders(now)  # first, so that a standby stops receiving before it starts the group
+        if self._agent.fenced and not self._is_reset_begun:
+            self._is_reset_begun = True
+            announcement = self._proofs.build_announcement()
+            self._out += [] if announcement is None else [announcement]
         self._out += self._standing.update(now, self._agent, self._following.lease_until, self.detached)
         self._out += orders
 

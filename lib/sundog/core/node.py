@@ -23,13 +23,14 @@ from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger_generation_filter import GenerationFilter
 from sundog.core.member import clock_jumps
 from sundog.core.messages import events
-from sundog.core.messages.effects import DiscardVoteFile, Effect, Send, Store, VoteState
+from sundog.core.messages.effects import AnnounceReset, DiscardVoteFile, Effect, Send, Store, VoteState
 from sundog.core.messages.frames import Ask, Heartbeat
 from sundog.core.messages.replicas import ReplicaBeat
 from sundog.core.messages.requests import OfflineGroup, OnlineGroup, RequestEnvelope
 from sundog.core.node_state import NodeState
 from sundog.core.placement import group_placement
 from sundog.core.placement.group_placement import Placement
+from sundog.core.proof_handlers import ProofHandlers
 from sundog.core.replica_handlers import ReplicaHandlers
 
 _DISK_LINK_PREFIX = "disk:"  # a disk heartbeat is recorded as traffic on the link with this prefix
@@ -55,15 +56,16 @@ class Node:
         self._fork = state.fork
         self._replicas = ReplicaHandlers(state)
         self._heartbeats = HeartbeatSender(state, self._replicas)
-        self._tending = GroupHandlers(state, self._replicas)
+        self._proofs = ProofHandlers(state)
+        self._tending = GroupHandlers(state, self._replicas, self._proofs)
         self._leading = LeaderHandlers(state, self._heartbeats)
         self._generation = GenerationFilter(state, self._heartbeats)
-        self._hearing = FrameHandlers(state, self._heartbeats, self._leading, self._generation)
+        self._hearing = FrameHandlers(state, self._heartbeats, self._leading, self._generation, self._proofs)
         self.counters = self._hearing.counters
         self._stored = stored
         self._reported: tuple[object, ...] = ()
         self._handlers = build_dispatch_table(
-            events.Event, "on_", self, self._hearing, self._tending, self._generation, self._replicas
+            events.Event, "on_", self, self._hearing, self._tending, self._generation, self._replicas, self._proofs
         )
 
     # ---- read-only state
@@ -165,6 +167,10 @@ class Node:
             self._state.leadership.proofs, node, boot_id, self.ledger, self.cluster
         )
 
+    def build_reset_announcement(self) -> Optional[AnnounceReset]:
+        """Return the effect that should precede a reset of this host which the core has not ordered, if any."""
+        return self._proofs.build_announcement()
+
     def wake_at(self, now: float) -> float:
         """Return the earliest time at which a Tick can have an effect, at most one heartbeat interval from now."""
         voting = self.voting
@@ -203,6 +209,7 @@ class Node:
         if not self._is_routine_heartbeat(now, event):
             if now >= self._heartbeats.next_at:
                 self._heartbeats.run_interval(now)
+                self._proofs.run_interval(now)
             self._finish_step(now)
         if self._state.timing is not timing:
             self._heartbeats.next_at = now
@@ -241,6 +248,7 @@ class Node:
     def _finish_step(self, now: float) -> None:
         if self._fork.yield_reason:
             self._discard_ledger_if_stopped()
+        self._proofs.hand_to_leader(now)
         self._leading.lead(now)
         self._leading.renew_leases(now)
         self._tending.reconcile(now)

@@ -6,6 +6,7 @@ from sundog.core.messages import effects, events
 from sundog.core.messages.frames import Body
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.methods.permits import Permits
+from sundog.daemon.protection.reset_announcement import announce_reset
 from sundog.daemon.rpc.leader_requests import LeaderClient
 from sundog.errors import NotPermitted, SundogError
 from sundog.net.fragments import FrameTooLarge
@@ -31,6 +32,9 @@ class EffectRunner:
             effects.Restart: self._restart,
             effects.Deactivate: self._deactivate,
             effects.Fence: self._fence,
+            effects.ReadPower: lambda order: daemon.fencer.read_power(order),
+            effects.FindOwnController: lambda _: daemon.fencer.find_own_controller(),
+            effects.AnnounceReset: lambda effect: announce_reset(daemon, effect),
             effects.SetDeadline: self._set_deadline,
             effects.AnswerPermit: permits.handle_answer,
             effects.AnswerRestart: lambda answer: permits.restart_gate.handle_answer(answer),

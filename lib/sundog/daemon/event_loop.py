@@ -297,7 +297,7 @@ class Daemon:
                     self.node.ledger,
                     leads,
                     leaving,
-                    lambda node: self.node_timestamps.since_s(node, False, now) if leads else wait_s,
+                    lambda node: self.node_timestamps.lost_for_s(node, now, self.node.ledger, leads, wait_s),
                 )
         self.history.check_for_changes()
         for effect in effects:

@@ -1,4 +1,4 @@
-"""Carries out the `Fence` effect, and tests the fence devices.
+"""Carries out the effects that use fence devices, and tests those devices.
 
 A node's devices are tried in the order of their levels. Each call runs in its own thread with a timeout, so a device
 that hangs blocks only that thread. Soon after the start, and then every hour, the power state of the other nodes is
@@ -15,14 +15,16 @@ from typing import Any, Callable, Coroutine, Mapping, NamedTuple, Optional
 from sundog.config.model import Cluster, FenceLevel
 from sundog.config.sections.fencing import level_label
 from sundog.control.replies.common import FenceDeviceStatus
-from sundog.core.messages.effects import Fence
-from sundog.core.messages.events import Event, FenceDone
+from sundog.core.messages.effects import Fence, ReadPower
+from sundog.core.messages.events import Event, FenceDone, OwnControllerFound, PowerRead
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.fence.parts.device import OFF, Device, FenceFailed, NoAnswer
 from sundog.fence.parts.power_control import PowerOffResult, create_device, read_power_state, switch_off, switch_on
 from sundog.json_types import Plain
 from sundog.kinds import FENCES
+from sundog.solaris.bmc_address import find_bmc_address
+from sundog.system.run import run
 
 TEST_INTERVAL_S = 3600.0
 #: The delay of the first test is chosen at random from this range, so that nodes do not query all devices at once.
@@ -165,6 +167,43 @@ class Fencer:
             raise FenceFailed(
                 f"{level_label(level)} cannot be used: {error!r} in {frame.filename}, line {frame.lineno}", remedy
             ) from error
+
+    # ---- power readings (core/member/power_readings.py)
+
+    def read_power(self, order: ReadPower) -> None:
+        self.start_task(self._read_power(order))
+
+    async def _read_power(self, order: ReadPower) -> None:
+        """Read the device once, and switch nothing. Submit exactly one `PowerRead`."""
+        name = level_label(order.level)
+        is_on: Optional[bool] = None
+        try:
+            state, resumes = await self._call_device(
+                order.level, order.node, lambda device: (read_power_state(device), device.resumes)
+            )
+        except FenceFailed as error:
+            reason = str(error)
+        else:
+            reason = f"{name} reports that the power is {state}"
+            if state != OFF:
+                is_on = True
+            elif resumes:
+                reason += ", which it also does for a suspended host"
+            elif (order.node, order.level) in self._distrusted:
+                reason += ", which it also did while the node was sending heartbeats"
+            else:
+                is_on = False
+        self.submit(PowerRead(order.request, order.node, is_on, reason))
+
+    def find_own_controller(self) -> None:
+        self.start_task(self._find_own_controller())
+
+    async def _find_own_controller(self) -> None:
+        try:
+            address = await in_thread(self.loop, lambda: find_bmc_address(run))
+        except (SundogError, OSError, MemoryError):
+            address = ""
+        self.submit(OwnControllerFound(address))
 
     # ---- tests
 

@@ -7,6 +7,7 @@ other status, SMF starts the coordinator again.
 
 import asyncio
 import contextlib
+import functools
 import os
 import signal
 import sys
@@ -56,6 +57,7 @@ from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.protection.log_transfer_before_reset import FinalLog
+from sundog.daemon.protection.reset_announcement import announce_and_reset
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.daemon.quorum.pinger import Pinger
@@ -362,9 +364,10 @@ class DaemonRun:
         deadline.on_other_reply = failfast_settings.handle_reply
         final_log = daemon.final_log = FinalLog(lan, self.journal, lambda: self.node.ledger.format >= formats.SECOND)
         daemon.start_task(final_log.watch(lambda: deadline.at))
-        reset_if_unhealthy = final_log.with_announcement(deadline.condemn, lambda: daemon.host_health.unready_reason)
+        reset = functools.partial(announce_and_reset, daemon)
+        reset_if_unhealthy = final_log.with_announcement(reset, lambda: daemon.host_health.unready_reason)
         reset_if_fenced = final_log.with_announcement(
-            deadline.condemn, lambda: "its reservation key was removed from a shared disk"
+            reset, lambda: "its reservation key was removed from a shared disk"
         )
         host_health = HostHealth(
             loop,
@@ -484,9 +487,7 @@ class DaemonRun:
             loop, self.name, daemon.peers.ask_all, daemon.health_tracker.is_verified
         )
         daemon.health_tracker.attach_verified(cluster, os.path.join(paths.var, check_fingerprints.FILE), daemon.peers)
-        daemon.health_tracker.attach(
-            cluster, daemon.monitor_queries.test_on_nodes, deadline.condemn, self.journal.last(1000)
-        )
+        daemon.health_tracker.attach(cluster, daemon.monitor_queries.test_on_nodes, reset, self.journal.last(1000))
         self._attach_strays(daemon)
         self._attach_reports(daemon)
         return daemon

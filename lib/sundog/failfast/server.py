@@ -32,9 +32,10 @@ DEADLINE_FILE = "/var/run/sundog/deadline"
 FMRI = "svc:/system/sundog/failfast:default"
 #: This file exists while reboot(8) or halt(8) shuts the host down.
 RESETTING = "/etc/svc/volatile/resetting"
-#: The positions of the deadlines in the mapped file: that of the lease, and that of the host's orderly shutdown.
+#: The positions of the deadlines in the mapped file: of the lease, the host's orderly shutdown, and an announced reset.
 LEASE = 0
 STOP = 1
+FINAL = 2
 LOCK_ALL_MEMORY = 3  # MCL_CURRENT | MCL_FUTURE
 
 _RECORD = struct.Struct(">dI")  # deadline (0: none), CRC-32 of it
@@ -232,11 +233,12 @@ def _exec_command(command: list[str]) -> None:
 
 
 class FailfastState:
-    """The state of failfast: two deadlines, the expiry action and the watchdog."""
+    """The state of failfast: three deadlines, the expiry action and the watchdog."""
 
     def __init__(self, path: str = DEADLINE_FILE) -> None:
         self.lease = MappedDeadline(path, LEASE)
         self.stop = MappedDeadline(path, STOP)
+        self.final = MappedDeadline(path, FINAL)  # other nodes rely on it, so it is never extended or disarmed
         self.expiry = DEFAULT_EXPIRY
         self.watchdog = BmcWatchdog()
         # True once SMF has asked failfast to stop
@@ -245,7 +247,7 @@ class FailfastState:
     @property
     def at(self) -> float | None:
         """The earliest armed deadline, or None."""
-        armed = [deadline.at for deadline in (self.lease, self.stop) if deadline.at is not None]
+        armed = [deadline.at for deadline in (self.lease, self.stop, self.final) if deadline.at is not None]
         return min(armed) if armed else None
 
     @property
@@ -272,6 +274,8 @@ class FailfastState:
             self.stop.set(None)
         elif verb in ("arm", "stop") and _parse_positive(value):
             (self.lease if verb == "arm" else self.stop).set(_parse_positive(value))
+        elif verb == "final" and _parse_positive(value):
+            self.final.set(min(float(str(value)), self.final.at or float("inf")))
         elif verb == "expiry" and value in EXPIRY_ACTIONS:
             self.expiry = str(value)
         elif verb == "watchdog" and value == "off":

@@ -10,15 +10,15 @@ from typing import NamedTuple
 from sundog.config.fields import BadValue, Name
 from sundog.errors import SundogError
 from sundog.quorum.disk import signatures
-from sundog.solaris import ipmitool, smf
+from sundog.solaris import smf
+from sundog.solaris.bmc_address import find_bmc_address as find_bmc_address
 from sundog.solaris.net import ipadm
-from sundog.system.run import CommandNotRun, Run
+from sundog.system.run import Run
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 RAW_DISKS = "/dev/rdsk"
 QUORUM_DISK_BYTES = 4096 + 8 * 65536  # the size of a quorum disk for eight nodes
 _DISK_SCAN_TIMEOUT_S = 10.0
-_BMC_TIMEOUT_S = 10.0
 _MAX_CANDIDATES = 8
 #: Slice 2 is the whole disk, and slices 8 and 9 belong to the disk label.
 _SLICE = re.compile(r"(c\d+(?:t\w+)?d\d+)s(\d+)")
@@ -150,17 +150,3 @@ def is_coordinator_in_maintenance(run: Run) -> bool:
         return any(instance.state == "maintenance" for instance in smf.read_states(run, COORDINATOR).values())
     except SundogError:
         return False  # SMF does not respond; starting the coordinator will show the error
-
-
-def find_bmc_address(run: Run) -> str:
-    """Return the address of this host's BMC, read through the local driver, or "" if it is unknown."""
-    tool = ipmitool.find_ipmitool()
-    for interface in ("bmc", "open") if tool else ():
-        try:
-            result = run([tool, "-I", interface, "lan", "print"], timeout_s=_BMC_TIMEOUT_S)
-        except CommandNotRun:
-            return ""
-        match = re.search(r"^IP Address\s*:\s*([0-9a-fA-F.:]+)\s*$", result.out, re.MULTILINE)
-        if result.ok and match and match[1] != "0.0.0.0":
-            return match[1]
-    return ""

@@ -200,6 +200,7 @@ class Profile:
     honest: Optional[bool] = None
     mirrored: float = 0.0  # the share of worlds whose pools are mirrors
     replicated: bool = False  # the first group, and most others, have replicated data
+    identified: bool = False  # every node has a fence device that can be verified as its own controller
 
 
 def _boost(*kinds: str, by: float = 6.0) -> dict[str, float]:
@@ -237,6 +238,14 @@ PROFILES = {
         Profile("clocks", "clocks that stop with their hosts, or are set", (2, 3, 4), (4.0,), _boost(*CLOCKS)),
         Profile("votes", "voter changes, and voters that lose their storage", (2, 3, 4, 5), (3.0,), _boost(*VOTES)),
         Profile("fences", "fence devices that are slow, dead, or unreachable", (2, 3, 4), (4.0,), _boost(*FENCES)),
+        Profile(
+            "power",
+            "power cuts and failed stops, with fence devices that are the hosts' own controllers",
+            (2, 3, 3, 4, 5),
+            (4.0, 8.0),
+            {**_boost("power cut", "power cut in a step", "method fails", by=4.0), **_boost(*FENCES, by=2.0)},
+            identified=True,
+        ),
         Profile(
             "operators",
             "operator commands, failing methods and configuration changes",
@@ -374,6 +383,7 @@ _NIGHTLY = (
     "forced-pings",
     "replicas",
     "replicas-upkeep",
+    "power",
 )
 
 
@@ -413,6 +423,8 @@ def random_world(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> W
         on_stop_failed=draw.choice(("fence", "fence", "block")),
         fencing=draw.choice(("required", "required", "tried")),
     )
+    if kind.identified:
+        return world.fence(identified=True)
     # In a split brain, two nodes with fence devices would fence each other.
     with_device = draw.choice((0, 0, count, count - 1)) if kind.honest is not False else 0
     if not with_device:

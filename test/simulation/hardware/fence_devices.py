@@ -1,10 +1,10 @@
 """Simulated fence devices, which can be slow, fail, hang, report late, or be unreachable from some nodes."""
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Optional
 
 from sundog.config.model import FenceLevel
 from sundog.core.messages import effects
-from sundog.core.messages.events import FenceDone
+from sundog.core.messages.events import FenceDone, PowerRead
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -24,6 +24,9 @@ class PowerSwitch:
         self.world = world
         self.node = node
         self.orders = 0
+        self.readings = 0
+        self.reads_host = node  # the machine whose power it reports
+        self.stale_state: Optional[bool] = None  # a state that it reports whatever the power is
         self.last_ended_boot = -1  # the last boot of the host that is known to have ended
         self.unreachable: set[str] = set()  # machines that cannot reach the device
         self.repair()
@@ -50,6 +53,23 @@ class PowerSwitch:
         """Return whether this boot is confirmed to have ended. That is never so for another host with the same name."""
         key, _, number = boot_id.rpartition(".")
         return key == self.node and int(number) <= self.last_ended_boot
+
+    def read_power(self, requester: "Machine", order: effects.ReadPower) -> None:
+        """Read the power state at some time between the request and the reply."""
+        self.readings += 1
+        if self.failing or self.hanging or requester.key in self.unreachable or self.reads_s >= FENCE_TIMEOUT_S:
+            failed = PowerRead(order.request, order.node, None, "no answer")
+            requester.daemon_later(FENCE_TIMEOUT_S if self.hanging else 0.2, requester.handle_event, failed)
+            return
+        before_s = self.reads_s * self.world.random.random()
+        requester.daemon_later(before_s, self._sample, requester, order, self.reads_s - before_s)
+
+    def _sample(self, requester: "Machine", order: effects.ReadPower, reply_s: float) -> None:
+        if not self.machine.power:
+            self.last_ended_boot = max(self.last_ended_boot, self.machine.boot)
+        is_on = self.world.machines[self.reads_host].power if self.stale_state is None else self.stale_state
+        result = PowerRead(order.request, order.node, is_on, "it reads on" if is_on else "it reads off")
+        requester.daemon_later(reply_s, requester.handle_event, result)
 
     def order(self, requester: "Machine", order: effects.Fence) -> None:
         """Power the host off, verify that, and report.

@@ -48,6 +48,8 @@ class SimulatedHost:
         self.holders: dict[str, DiskHolder] = {}  # on disk: quorum devices of this and earlier configurations
         self.left = ""  # why the coordinator has exited permanently
         self.deadline: Optional[float] = None
+        self.final_deadline: Optional[float] = None  # of an announced reset; `deadline` is never later
+        self.controller = f"bmc-{key}"  # the address that its own controller reports
         self.deadline_by = world.cluster.timing  # the timing of the lease behind the deadline
         self.smf: Optional[SimulatedSmf] = None
         self.monitor: SimulatedMonitord  # set at the first power-on
@@ -151,7 +153,7 @@ class SimulatedHost:
         self.woke_at = float("-inf")
         self._total_pause_s = 0.0
         self._next_boot()
-        self.deadline = None
+        self.deadline = self.final_deadline = None
         self.smf = None
         self._deferred.clear()
         self.world.record_power_loss(self, groups)

@@ -59,6 +59,9 @@ class Machine(SimulatedHost):
             effects.Restart: self._restart,
             effects.Deactivate: self._deactivate,
             effects.Fence: self._fence,
+            effects.ReadPower: self._read_power,
+            effects.FindOwnController: self._find_own_controller,
+            effects.AnnounceReset: self._announce_reset,
             effects.SetDeadline: self._set_deadline,
             effects.AnswerPermit: self._answer_permit,
             effects.AnswerRestart: self._answer_restart,
@@ -331,7 +334,26 @@ class Machine(SimulatedHost):
         if not self._stale_step and effect.at is not None:
             self.record_lease(effect.at)
         self.world.invariants.check_deadline(self)
+        self._apply_final_deadline()
+
+    def _apply_final_deadline(self) -> None:
+        if self.final_deadline is not None and (self.deadline is None or self.deadline > self.final_deadline):
+            self.deadline = self.final_deadline
         self._arm_failfast()
+
+    def _announce_reset(self, effect: effects.AnnounceReset) -> None:
+        """Set the final deadline. The frames are further effects, so that a fault can strike before or between them."""
+        if self.final_deadline is None:
+            self.final_deadline = self.clock.read() + effect.within_s
+        self._apply_final_deadline()
+        self._effects.extendleft(reversed(effect.frames))
+
+    def _read_power(self, effect: effects.ReadPower) -> None:
+        self.world.note(self.key, f"reads the power of {effect.node}")
+        self.world.devices[effect.node].read_power(self, effect)
+
+    def _find_own_controller(self, effect: effects.FindOwnController) -> None:
+        self.daemon_later(0.1, self.handle_event, events.OwnControllerFound(self.controller))
 
     def _send(self, effect: effects.Send) -> None:
         if self._stores:

@@ -19,6 +19,7 @@ from simulation.groups import test_configurations as configurations
 from simulation.groups import test_mirrors as mirrors
 from simulation.groups import test_partial_restart as partial_restart
 from simulation.groups import test_pauses as pauses
+from simulation.groups import test_proofs as proofs
 from simulation.groups import test_repaired_hosts
 from simulation.groups import test_replicas as replicas
 from simulation.groups import test_strays as strays
@@ -249,6 +250,24 @@ MUTANTS = [
         "copy_comparison.newest_copy",
         lambda _, copies: min(copies, default=None),
         (replicas.test_a_source_that_is_older_than_a_standby_is_not_chosen,),
+    ),
+    Mutant(
+        22,
+        "power_readings.is_own_controller",
+        lambda *_: True,
+        (proofs.test_the_controller_of_another_host_is_not_believed,),
+    ),
+    Mutant(
+        22,
+        "power_readings.is_verified",
+        lambda record: record.own_level is not None,
+        (proofs.test_a_controller_that_has_not_read_on_during_this_boot_is_not_believed,),
+    ),
+    Mutant(
+        23,
+        "reset_announcements.reset_complete_at",
+        lambda received_at, *_: received_at,
+        (proofs.test_a_coordinator_that_starts_after_the_announcement_cannot_prevent_the_reset,),
     ),
 ]
 

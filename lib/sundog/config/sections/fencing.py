@@ -142,7 +142,14 @@ def _build_level(spec: ParsedSection, cluster: str) -> FenceLevel:
         spec.value("timeout").seconds if "timeout" in spec else timeout_s,
         spec.value("delay").seconds if "delay" in spec else FenceLevel.delay_s,
         str(spec.value("after", FenceLevel.after)),
+        _controller_address(spec),
     )
+
+
+def _controller_address(spec: ParsedSection) -> str:
+    """Return the device's address, or "" if it has none or may serve several hosts."""
+    identity = _device_identity(spec)
+    return identity[0] if identity[1:] == ("",) else ""
 
 
 def _type_params(spec: ParsedSection) -> dict[str, Any]:

@@ -7,6 +7,7 @@ clock.
 from dataclasses import replace
 from typing import Optional
 
+from sundog.core.member.lease_expiry import BootEnd
 from sundog.core.member.membership import NEVER
 from sundog.core.messages.effects import Fence
 from sundog.core.messages.events import FenceDone
@@ -54,6 +55,28 @@ class FenceTracker:
     def __init__(self) -> None:
         self.statuses: dict[BootKey, FenceStatus] = {}
         self.ordered: set[BootKey] = set()  # boots that an operator wants fenced; each is tried once
+        self.ends: dict[BootKey, BootEnd] = {}  # boots that are proven to end before their leases
+
+    def record_end(self, now: float, end: BootEnd) -> None:
+        """Record proof that a boot ends before its lease. Only a device's reading also counts as fencing."""
+        boot = boot_key(end.node, end.boot_id)
+        self.ends[boot] = end
+        if end.is_off:
+            before = self.status_of(end.node, end.boot_id)
+            self.statuses[boot] = replace(before, is_fenced=True, at=now, reason=end.reason, barred=False)
+
+    def end_of(self, node: str, boot_id: str) -> Optional[BootEnd]:
+        return self.ends.get(boot_key(node, boot_id))
+
+    def has_ended(self, now: float, node: str, boot_id: str) -> bool:
+        """Return whether this boot is proven to have ended, so that none of its leases matters."""
+        end = self.end_of(node, boot_id)
+        return end is not None and now >= end.at
+
+    def is_read_off(self, node: str, boot_id: str) -> bool:
+        """Return whether a verified device has read this boot's host as off."""
+        end = self.end_of(node, boot_id)
+        return end is not None and end.is_off
 
     def status_of(self, node: str, boot_id: str) -> FenceStatus:
         return self.statuses.get(boot_key(node, boot_id), _NOT_STARTED)
@@ -82,6 +105,7 @@ class FenceTracker:
             self.statuses[boot] = FenceStatus(is_fenced=True, at=now, reason=reason)
         for boot, reason in refuted.items():
             self.statuses[boot] = replace(self.statuses[boot], is_fenced=False, reason=reason)
+            self.ends.pop(boot, None)
         self.ordered |= ordered
 
     def record_result(self, now: float, event: FenceDone, timeout_s: float) -> None:

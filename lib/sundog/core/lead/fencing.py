@@ -11,6 +11,9 @@ frees them, and neither does barring it.
 
 If a node keeps sending frames after a device has reported it off, the device belongs to another host, and its
 confirmation is discarded.
+
+A boot that is proven to have ended before its lease (core/proof_handlers.py) is evicted at once, and the leases of
+earlier leaders do not delay its groups. An announced reset only ends the lease, and does not replace required fencing.
 """
 
 from typing import Optional
@@ -109,6 +112,13 @@ def decide_join(view: LeaderView, ledger: Ledger, node: str, beat: LastHeartbeat
             False,
             beat.boot_id,
         )
+    if view.proofs.end_of(node, beat.boot_id) is not None:
+        return Refused(
+            f"this boot of {node} has announced its reset",
+            "reboot it: it joins with its next boot",
+            False,
+            beat.boot_id,
+        )
     member = ledger.members.get(node)
     unfenced = (
         member is not None
@@ -197,6 +207,7 @@ def _plan_for_evicted(
     if (
         confirmation is None
         and status.is_fenced
+        and not view.proofs.is_read_off(node, member.boot_id)
         and not status.barred
         and view.now < view.peers.last_frame_at(node, member.boot_id) + timing.timeout_s / 2
     ):
@@ -206,20 +217,20 @@ def _plan_for_evicted(
     if confirmation is None and runs_detached(node, member.boot_id, draft.ledger, view.proofs):
         owned = {}  # its silence frees no group, and is no reason to fence it
     waits, ended = _judge_boot_end(view, draft.ledger, node, member, confirmation, bool(stopping))
+    has_ended = view.proofs.has_ended(view.now, node, member.boot_id)
     for group, entry in owned.items():
         if group in stopping:
             continue  # a later boot reports the group as active
         if waits is not None:
             draft.put(group, entry.with_causes(waits))
-        elif view.have_earlier_leases_expired(
-            draft.ledger
-        ):  # until then, a later boot may have reported it to another leader
+        elif has_ended or view.have_earlier_leases_expired(draft.ledger):
+            # Until then, a later boot may have reported it to another leader.
             draft.put(group, state_transitions.release_from_owner(entry, ended))
     ordered = fence_status.boot_key(node, member.boot_id) in view.proofs.ordered
     if not stopping and (
         ordered or (owned and node in view.cluster.fence and confirmation is None and not status.is_fenced)
     ):
-        _request_fence(view, draft, node, member, sentences.render_cause(_silence_cause(view, draft.ledger, node)))
+        _request_fence(view, draft, node, member, sentences.render_cause(_loss_cause(view, draft.ledger, node)))
 
 
 def _judge_boot_end(
@@ -236,10 +247,13 @@ def _judge_boot_end(
     if waits is not None and beat is not None and _is_same_or_later_boot(node, member, beat, ledger):
         return None, Cause(ended, node, detail="it has booted again")
     proof = confirmation or (status.reason if status.is_fenced else "")
-    return waits, Cause(ended, node, detail=proof) if proof else _silence_cause(view, ledger, node)
+    return waits, Cause(ended, node, detail=proof) if proof else _loss_cause(view, ledger, node)
 
 
-def _silence_cause(view: LeaderView, ledger: Ledger, node: str) -> Cause:
+def _loss_cause(view: LeaderView, ledger: Ledger, node: str) -> Cause:
+    """Return why a node that no device has confirmed as off counts as lost."""
+    if view.proofs.end_of(node, ledger.members[node].boot_id) is not None:
+        return Cause(codes.NODE_RESET, node)
     return Cause(codes.NODE_SILENT, node, detail=f"{ledger.wait_s(view.cluster.timing):g} s")
 
 

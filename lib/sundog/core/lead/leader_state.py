@@ -18,6 +18,7 @@ from sundog.core.lead.planning_types import Departure, LeaderView, PlanDraft
 from sundog.core.lead.split_brain import SplitBrainView
 from sundog.core.ledger import lease
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.member.lease_expiry import BootEnd
 from sundog.core.member.membership import Membership
 from sundog.core.member.pending_operator_requests import OpenRequests
 from sundog.core.messages import request_codec
@@ -123,6 +124,16 @@ class Leadership:
         if event.ok or event.reason != self.proofs.status_of(event.node, event.boot_id).reason:
             self._out.append(fencing.journal_entry(event))
         self.proofs.record_result(now, event, timeout_s)
+        self.dirty = True
+
+    def record_boot_end(self, now: float, end: BootEnd) -> None:
+        """Record proof that a boot ends before its lease, unless this term has as much already."""
+        known = self.proofs.end_of(end.node, end.boot_id)
+        if known is not None and (known.is_off or not end.is_off):
+            return
+        if end.is_off:
+            self._out.append(fencing.journal_entry(FenceDone(end.node, end.boot_id, True, end.reason)))
+        self.proofs.record_end(now, end)
         self.dirty = True
 
     def repeat_announcement(self, now: float, others: Iterable[str], beat_s: float, version: int) -> None:

@@ -152,7 +152,9 @@ def _placement_allowed_at(view: LeaderView, ledger: Ledger) -> float:
     """Return when a new leader may place groups: once it has heard the live nodes, and no earlier leader's changes can
     be unknown.
     """
-    settled_at = view.elected_at + _SETTLE_BEATS * view.cluster.timing.beat_s
+    settled_at = view.elected_at
+    if not _has_heard_all_survivors(view, ledger):
+        settled_at += _SETTLE_BEATS * view.cluster.timing.beat_s
     if view.cluster.arbiter is not None or any(
         voters.ARBITER in voter_set for voter_set in voters.active_sets(ledger, {})
     ):
@@ -168,6 +170,15 @@ def _placement_allowed_at(view: LeaderView, ledger: Ledger) -> float:
         started_at = view.peers.heard_since(view.me, own.boot_id)
         settled_at = max(settled_at, forced_quorum.listens_until(started_at, view.cluster.timing.timeout_s))
     return settled_at
+
+
+def _has_heard_all_survivors(view: LeaderView, ledger: Ledger) -> bool:
+    """Return whether some boot is proven to have ended, and every other node has reported to this leader."""
+    return bool(view.proofs.ends) and all(
+        peer.beat is not None
+        or (node in ledger.members and view.proofs.end_of(node, ledger.members[node].boot_id) is not None)
+        for node, peer in view.peers.peers.items()
+    )
 
 
 def _next_plan_delay_s(view: LeaderView, draft: PlanDraft) -> float:
@@ -247,6 +258,7 @@ def _groups_active_elsewhere(view: LeaderView, ledger: Ledger) -> dict[str, str]
         if (
             beat is not None
             and not view.proofs.is_fenced(node, beat.boot_id)
+            and not view.proofs.has_ended(view.now, node, beat.boot_id)
             and view.now < view.peers.last_frame_at(node, beat.boot_id) + view.cluster.timing.timeout_s
         ):
             waits.update(
@@ -351,7 +363,7 @@ def _record_releases(view: LeaderView, draft: PlanDraft) -> None:
 
 
 def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
-    """Evict the members whose leases have expired (rule 5)."""
+    """Evict the members whose leases have expired (rule 5), or whose boots have ended (rules 22 and 23)."""
     timeout_s = draft.ledger.wait_s(view.cluster.timing)
     for node, member in draft.ledger.members.items():
         if not member.joined or fencing.is_own_boot(view, node, member):
@@ -362,10 +374,15 @@ def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
         if barred_at is not None or view.now >= deaf_at:
             # None of its heartbeats since that time has earned a lease.
             heard_at = min(heard_at, deaf_at, float("inf") if barred_at is None else barred_at)
-        if lease_expiry.check_leases_expired(view.now, heard_at, view.led_at, timeout_s) is not None:
-            draft.wake_at = min(draft.wake_at, lease_expiry.leases_expire_at(heard_at, view.led_at, timeout_s))
+        end = view.proofs.end_of(node, member.boot_id)
+        if end is not None and view.now >= end.at:
+            proof = f"is off ({end.reason})" if end.is_off else "announced that it resets itself"
+            reason = f"{node} {proof}, so the cluster does not wait for its lease"
+        elif lease_expiry.check_leases_expired(view.now, heard_at, view.led_at, timeout_s) is not None:
+            expires_at = lease_expiry.leases_expire_at(heard_at, view.led_at, timeout_s)
+            draft.wake_at = min(draft.wake_at, expires_at, expires_at if end is None else end.at)
             continue
-        if barred_at is not None:
+        elif barred_at is not None:
             reason = f"{node} is fenced from its disks, and its lease has expired"
         elif view.now >= deaf_at:
             reason = f"{node} no longer receives the leader's heartbeats, and its lease has expired"

@@ -3,7 +3,17 @@
 Times are seconds on the leader's clock.
 """
 
-from typing import Optional
+from typing import NamedTuple, Optional
+
+
+class BootEnd(NamedTuple):
+    """Proof that a boot cannot write from `at` on, even if its lease lasts longer (rules 22 and 23)."""
+
+    node: str
+    boot_id: str
+    at: float
+    is_off: bool  # a fence device has read "off"; otherwise the boot has announced its reset
+    reason: str  # what the device has reported
 
 
 def leases_expire_at(heard_at: float, others_leases_from: float, timeout_s: float) -> float:

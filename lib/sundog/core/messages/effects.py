@@ -6,6 +6,7 @@ A Store must be durable before any later effect begins. A reply that is sent bef
 from dataclasses import field
 from typing import Any, Mapping, NamedTuple, Optional, Union
 
+from sundog.config.model import FenceLevel
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.frames import Ballot, Block, Body
@@ -120,6 +121,28 @@ class Fence:
 
 
 @dataclass(frozen=True)
+class ReadPower:
+    """Read the node's power state through this device, and switch nothing. One PowerRead reports the result."""
+
+    request: int
+    node: str
+    level: FenceLevel
+
+
+@dataclass(frozen=True)
+class FindOwnController:
+    """Ask this host's management controller for its address, through the local driver. OwnControllerFound follows."""
+
+
+@dataclass(frozen=True)
+class AnnounceReset:
+    """Give failfast a final deadline, `within_s` from now. Send the frames only if failfast has acknowledged it."""
+
+    within_s: float
+    frames: tuple[Send, ...]
+
+
+@dataclass(frozen=True)
 class SetDeadline:
     """Set the time at which failfast resets the host unless the deadline is extended. None disarms failfast."""
 
@@ -227,6 +250,9 @@ Effect = Union[
     Restart,
     Deactivate,
     Fence,
+    ReadPower,
+    FindOwnController,
+    AnnounceReset,
     SetDeadline,
     AnswerPermit,
     AnswerRestart,

@@ -210,6 +210,23 @@ class FenceDone:
 
 
 @dataclass(frozen=True)
+class PowerRead:
+    """The result of a ReadPower. `is_on` is None if the device failed, or if its "off" may mean suspended."""
+
+    request: int
+    node: str
+    is_on: Optional[bool]
+    reason: str  # what the device has reported, as a sentence that names it
+
+
+@dataclass(frozen=True)
+class OwnControllerFound:
+    """The result of a FindOwnController. `address` is empty if it cannot be read."""
+
+    address: str
+
+
+@dataclass(frozen=True)
 class PreflightChecked:
     """The groups that this node is not ready to run, each with the reason. The node is ready for all other groups."""
 
@@ -286,6 +303,8 @@ Event = Union[
     Configured,
     RestartRequested,
     FenceDone,
+    PowerRead,
+    OwnControllerFound,
     PreflightChecked,
     Rechecked,
     StraysFound,

@@ -225,4 +225,25 @@ class Told:
     code: str = field(default="", metadata=formats.IN_THIRD)  # of a refusal
 
 
-Body = Union[Heartbeat, Grant, Refused, Elected, LedgerIs, Write, Blocks, Ask, Told]
+@dataclass(frozen=True)
+class AskController:
+    """Asks the receiver for the address of its own management controller. Sent only from format 3 on."""
+
+
+@dataclass(frozen=True)
+class ControllerIs:
+    """The reply to AskController."""
+
+    address: str  # as the host's local driver reports it; empty if that cannot be read
+
+
+@dataclass(frozen=True)
+class Resetting:
+    """Failfast resets the sender's host within this time, and nothing can prevent that. Sent only from format 3 on."""
+
+    within_s: float
+
+
+Body = Union[
+    Heartbeat, Grant, Refused, Elected, LedgerIs, Write, Blocks, Ask, Told, AskController, ControllerIs, Resetting
+]

@@ -52,9 +52,8 @@ class VoterView:
         self.disks.set_devices(sorted({*cluster.holders, *cluster.heartbeat_disks, *earlier}))
         # The nodes that have a vote in the ledger or in the configuration.
         self._voting_nodes = named.union(voters.configured_names(cluster)).intersection(nodes)
-        watches = (
-            self.name in election_staggering.candidate_order(nodes, self._voting_nodes)[: election_staggering.WATCHERS]
-        )
+        self.candidate_place = election_staggering.candidate_order(nodes, self._voting_nodes).index(self.name)
+        watches = self.candidate_place < election_staggering.WATCHERS
         self.idle = {
             name: device_polling.WATCH if watches and device.idle == device_polling.WAIT else device.idle
             for name, device in {**cluster.retired, **cluster.holders}.items()

@@ -1,6 +1,7 @@
 """Sends the lease deadline to failfast, and tracks whether failfast has acknowledged the current one."""
 
 import asyncio
+import select
 from typing import Callable, Optional
 
 from sundog.failfast import sockets
@@ -39,6 +40,7 @@ class DeadlineKeeper:
         self.acknowledged = False
         self.on_other_reply: Callable[[list[bytes]], None] = lambda words: None
         self._condemned = False
+        self._is_final: Optional[bool] = None  # failfast's reply to a final deadline
         self._id = first_id
         self._silent = False
         self._retry: Optional[asyncio.TimerHandle] = None
@@ -65,6 +67,21 @@ class DeadlineKeeper:
         if not self._condemned:
             self.set(self.loop.time())
             self._condemned = True
+
+    def set_final(self, within_s: float) -> bool:
+        """Have failfast reset this host within `within_s`, whatever this or a later coordinator asks of it.
+
+        Block for at most that time, and return whether failfast has acknowledged. That of an earlier release refuses.
+        """
+        at = self.loop.time() + within_s
+        self._read_replies()
+        if not self.send(f"final final {at:.6f}".encode()):
+            return False
+        poller = select.poll()
+        poller.register(self._sock, select.POLLIN)
+        while self._is_final is None and poller.poll(max(0.0, at - self.loop.time()) * 1000):
+            self._read_replies()
+        return bool(self._is_final)
 
     def send(self, datagram: bytes) -> bool:
         """Send a datagram to failfast. Return False if failfast is not listening."""
@@ -145,6 +162,8 @@ class DeadlineKeeper:
                 return
             if fields == [b"ok", str(self._id).encode()]:
                 self._handle_acknowledgement()
+            elif fields[1:2] == [b"final"]:
+                self._is_final = fields[0] == b"ok"
             else:
                 self.on_other_reply(fields)
 

@@ -1,5 +1,8 @@
 """Tracks since when each node has been reachable or silent, for display only."""
 
+from sundog.core.cause import codes
+from sundog.core.ledger.ledger import Ledger
+
 
 class NodeTimestamps:
     """All times and durations are seconds of one monotonic clock."""
@@ -22,3 +25,17 @@ class NodeTimestamps:
         """Return how long the node has been reachable (if `up`) or silent."""
         times = self._up_since if up else self._last_seen
         return round(now - times.get(name, self.began_at), 1)
+
+    def lost_for_s(self, name: str, now: float, ledger: Ledger, leads: bool, wait_s: float) -> float:
+        """Return how long a node that the ledger has just lost has been silent.
+
+        Only the leader gets every heartbeat. Any other node assumes the wait for the lease, unless that was cut short.
+        """
+        silent_s = self.since_s(name, False, now)
+        if leads:
+            return silent_s
+        is_proven = any(
+            entry.cause.node == name and entry.cause.code in (codes.NODE_OFF, codes.NODE_RESET)
+            for entry in ledger.groups.values()
+        )
+        return min(silent_s, wait_s) if is_proven else wait_s

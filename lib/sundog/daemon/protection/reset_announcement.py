@@ -1,0 +1,21 @@
+"""Announces a reset of this host, so that the other nodes need not wait for its lease (rule 23)."""
+
+from sundog.core.messages.effects import AnnounceReset
+from sundog.daemon.coordinator_interface import Coordinator
+
+
+def announce_reset(daemon: Coordinator, effect: AnnounceReset) -> None:
+    """Send the announcement, but only once nothing can prevent the reset any more."""
+    if daemon.deadline.set_final(effect.within_s):
+        for frame in effect.frames:
+            daemon.lan.send(frame.to, frame.body)
+
+
+def announce_and_reset(daemon: Coordinator) -> None:
+    """Announce a reset that the core has not ordered, and have failfast carry it out now."""
+    try:
+        effect = daemon.node.build_reset_announcement()
+        if effect is not None:
+            announce_reset(daemon, effect)
+    finally:
+        daemon.deadline.condemn()
