@@ -1,6 +1,6 @@
-"""The three products that are compared, each with three hosts, one floating address and one small TCP service.
+"""The clusters that are compared, each with three hosts, one floating address and one small TCP service.
 
-All settings that differ from the packages' defaults are in this file. `TIMEOUT_S` is how long each product waits,
+All settings that differ from the packages' defaults are in this file. `timeout_s` is how long each product waits,
 according to its documentation, before it declares a silent host dead.
 """
 
@@ -10,18 +10,20 @@ import time
 from pathlib import Path
 from typing import Any, Callable
 
+import yaml
 from peers import Host
 
-from lab.chaos_site import pids
+from lab.chaos_site import journal, pids
 from sunlab.demo import shop
 from sunlab.lab import Lab
 
 PORT = 7000
 STORE = "store.py"  # in the run's directory, which the peers' hosts see at the same path
-TIMEOUT_S = 1.0
-#: Three advertisements plus the skew of (256 - priority) / 256 of an interval make 1.01 s for priority 100 (RFC 5798,
-#: 6.1).
-ADVERT_S = 0.28
+PLAIN = Path(__file__).parents[1] / "plain"
+#: VRRP's interval, as a fraction of the timeout. Three advertisements plus the skew of (256 - priority) / 256 of an
+#: interval make 1.01 timeouts for priority 100 (RFC 5798, 6.1).
+ADVERT_FRACTION = 0.28
+BMC_PASSWORD = "sunlab"
 
 
 def wait_for(what: str, claim: Callable[[], bool], within_s: float = 60.0) -> None:
@@ -30,25 +32,42 @@ def wait_for(what: str, claim: Callable[[], bool], within_s: float = 60.0) -> No
 
 class Sundog:
     name = "Sundog"
+    service = "sundog"
     address = "10.78.0.100"
     hosts = ("n1", "n2", "n3")
-    settings = {
-        "timing.timeout": "1s",
-        "links": "two LANs, HMAC-SHA256",
-        "fencing": "none; failfast on every host",
-        "service": "exec and floating-ip, side by side",
-    }
+    fencing = "none; failfast on every host"
 
-    def __init__(self, lab: Lab) -> None:
+    def __init__(self, lab: Lab, timeout_s: float) -> None:
         self.lab = lab
+        self.timeout_s = timeout_s
+        self.settings = {
+            "timing.timeout": f"{timeout_s:g}s",
+            "links": "two LANs, HMAC-SHA256",
+            "fencing": self.fencing,
+            "service": "exec and floating-ip, side by side",
+        }
+
+    def configuration(self) -> dict[str, Any]:
+        """Return the configuration of the plain benchmark, for these hosts and this timeout."""
+        cluster = dict(yaml.safe_load((PLAIN / "cluster.yaml").read_text()))
+        cluster["cluster"] = self.service
+        cluster["timing"] = {"timeout": f"{round(1000 * self.timeout_s)}ms"}
+        cluster["nodes"] = {
+            host: {"addresses": [address.partition("/")[0] for address in self.lab.spec.nodes[host].addresses.values()]}
+            for host in self.hosts
+        }
+        cluster["groups"]["tcp"]["nodes"] = list(self.hosts)
+        cluster["groups"]["tcp"]["resources"]["ip"]["address"] = f"{self.address}/24"
+        return cluster
 
     def start(self) -> None:
         for node in self.hosts:
+            self.lab.path(node, "/etc/sundog/cluster.yaml").write_text(yaml.safe_dump(self.configuration()))
             self.lab.exec(
                 node,
                 ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"],
             )
-        wait_for("Sundog's group online", lambda: "tcp" in shop.groups_online(self.lab, "n3"))
+        wait_for(f"the group of {self.name} online", lambda: "tcp" in shop.groups_online(self.lab, self.hosts[-1]))
 
     def cut(self, host: str) -> None:
         self.lab.kill(host)
@@ -66,14 +85,56 @@ class Sundog:
         """Do nothing: the lab stops Sundog's daemons."""
 
 
+class SundogWithBmc(Sundog):
+    name = "Sundog with IPMI"
+    service = "sundog-ipmi"
+    address = "10.78.0.130"
+    hosts = ("b1", "b2", "b3")
+    fencing = "required; ipmitool and ipmi_sim, which keeps its power when the host loses it"
+
+    def __init__(self, lab: Lab, timeout_s: float) -> None:
+        super().__init__(lab, timeout_s)
+        self.booted_at = dict.fromkeys(self.hosts, 0.0)
+
+    def configuration(self) -> dict[str, Any]:
+        level = {"type": "ipmi", "user": "admin", "password_file": "/etc/sundog/bmc", "cipher": 3}
+        fence = {host: [{**level, "address": bmc_address(number)}] for number, host in enumerate(self.hosts, 1)}
+        return {**super().configuration(), "fence": fence}
+
+    def start(self) -> None:
+        super().start()
+        wait_for("the verification of the fence devices", self.are_devices_verified)
+
+    def boot(self, host: str) -> None:
+        self.booted_at[host] = time.monotonic()
+        super().boot(host)
+        wait_for("the verification of the fence devices", self.are_devices_verified)
+
+    def are_devices_verified(self) -> bool:
+        """Return whether each host has verified the devices of the other two, since either of them booted."""
+        verified = {
+            (host, entry["node"])
+            for host in self.hosts
+            for entry in journal(self.lab, host)
+            if entry["code"] == "FENCE-VERIFIED"
+            and entry["at"] > max(self.booted_at[host], self.booted_at[entry["node"]])
+        }
+        return len(verified) == len(self.hosts) * (len(self.hosts) - 1)
+
+
+def bmc_address(number: int) -> str:
+    return f"192.168.78.{130 + number}"
+
+
 class Peers:
     """The base class of the other products, which manages their hosts."""
 
     hosts: "tuple[str, ...]" = ()
     programs: "tuple[str, ...]" = ()
 
-    def __init__(self, lab: Lab, folder: Path) -> None:
+    def __init__(self, lab: Lab, folder: Path, timeout_s: float) -> None:
         self.lab = lab
+        self.timeout_s = timeout_s
         self.store = str(folder / STORE)
         self.machines = {name: self.machine(number, name) for number, name in enumerate(self.hosts, 1)}
 
@@ -102,19 +163,22 @@ class Peers:
 
 class Pacemaker(Peers):
     name = "Pacemaker + Corosync"
+    service = "pacemaker"
     address = "10.78.0.110"
     hosts = ("p1", "p2", "p3")
     programs = ("corosync", "pacemaker")
-    settings = {
-        "totem": "token 1000, token_coefficient 0, knet over two LANs, crypto_hash sha256, crypto_cipher none",
-        "consensus": "1200 ms, its default and least (1.2 token)",
-        "fencing": "stonith-enabled=false (in its favour)",
-        "service": "ocf:heartbeat:anything and IPaddr2, colocated, not ordered, monitor 1 s, stickiness 100",
-    }
 
-    def __init__(self, lab: Lab, folder: Path) -> None:
+    def __init__(self, lab: Lab, folder: Path, timeout_s: float) -> None:
         self.key = secrets.token_hex(64)  # 128 bytes, as corosync-keygen makes at least
-        super().__init__(lab, folder)
+        self.token_ms = round(1000 * timeout_s)
+        self.settings = {
+            "totem": f"token {self.token_ms}, token_coefficient 0, knet over two LANs, crypto_hash sha256, "
+            "crypto_cipher none",
+            "consensus": "its default and least, 1.2 token",
+            "fencing": "stonith-enabled=false (in its favour)",
+            "service": "ocf:heartbeat:anything and IPaddr2, colocated, not ordered, monitor 1 s, stickiness 100",
+        }
+        super().__init__(lab, folder, timeout_s)
 
     def machine(self, number: int, name: str) -> Host:
         nodes = "".join(
@@ -123,7 +187,8 @@ class Pacemaker(Peers):
             for n, host in enumerate(self.hosts, 1)
         )
         config = (
-            "totem {\n version: 2\n cluster_name: peer\n transport: knet\n token: 1000\n token_coefficient: 0\n"
+            "totem {\n version: 2\n cluster_name: peer\n transport: knet\n"
+            f" token: {self.token_ms}\n token_coefficient: 0\n"
             " crypto_cipher: none\n crypto_hash: sha256\n}\n"
             f"nodelist {{\n{nodes}}}\nquorum {{\n provider: corosync_votequorum\n}}\n"
             "logging {\n to_syslog: no\n to_stderr: no\n to_logfile: yes\n logfile: /var/log/corosync.log\n}\n"
@@ -196,20 +261,26 @@ class Pacemaker(Peers):
 
 class Keepalived(Peers):
     name = "keepalived"
+    service = "keepalived"
     address = "10.78.0.120"
     hosts = ("k1", "k2", "k3")
     programs = ("keepalived",)
-    settings = {
-        "vrrp": f"version 3, advert_int {ADVERT_S} (3 beats and skew: 1.01 s), nopreempt, priorities 100, 90, 80",
-        "links": "one LAN, no authentication (VRRPv3 has none)",
-        "fencing": "none, and no quorum",
-        "service": "runs on every host all the time; only the address moves (in its favour)",
-    }
+
+    def __init__(self, lab: Lab, folder: Path, timeout_s: float) -> None:
+        self.advert_s = round(ADVERT_FRACTION * timeout_s, 2)  # VRRP counts in centiseconds
+        self.settings = {
+            "vrrp": f"version 3, advert_int {self.advert_s} (3 beats and skew: {3.61 * self.advert_s:.2f} s), "
+            "nopreempt, priorities 100, 90, 80",
+            "links": "one LAN, no authentication (VRRPv3 has none)",
+            "fencing": "none, and no quorum",
+            "service": "runs on every host all the time; only the address moves (in its favour)",
+        }
+        super().__init__(lab, folder, timeout_s)
 
     def machine(self, number: int, name: str) -> Host:
         config = (
             "global_defs {\n vrrp_version 3\n}\nvrrp_instance peer {\n state BACKUP\n interface net0\n"
-            f" virtual_router_id 78\n priority {110 - 10 * number}\n advert_int {ADVERT_S}\n nopreempt\n"
+            f" virtual_router_id 78\n priority {110 - 10 * number}\n advert_int {self.advert_s}\n nopreempt\n"
             f" virtual_ipaddress {{\n  {self.address}/24\n }}\n}}\n"
         )
         return Host(
@@ -228,27 +299,36 @@ class Keepalived(Peers):
 
     def boot(self, host: str) -> None:
         self.machines[host].boot()
-        time.sleep(3)  # keepalived does not report readiness; three advertisements are enough
+        time.sleep(3 * self.timeout_s)  # keepalived does not report readiness; three advertisements are enough
 
 
-def everyone(lab: Lab, folder: Path) -> list[Any]:
-    return [Sundog(lab), Pacemaker(lab, folder), Keepalived(lab, folder)]
+def everyone(lab: Lab, folder: Path, timeout_s: float) -> list[Any]:
+    return [
+        Sundog(lab, timeout_s),
+        SundogWithBmc(lab, timeout_s),
+        Pacemaker(lab, folder, timeout_s),
+        Keepalived(lab, folder, timeout_s),
+    ]
 
 
 def lay_out(folder: Path) -> Path:
-    """Write the lab file: the hosts of the plain benchmark, and the peers' hosts as clients of the same switches."""
-    import yaml
-
-    plain = Path(__file__).parents[1] / "plain"
-    (folder / "cluster.yaml").write_text((plain / "cluster.yaml").read_text())
+    """Write the lab file: the hosts of the plain benchmark, three more with BMCs, and the peers' hosts as clients."""
+    (folder / "cluster.yaml").write_text((PLAIN / "cluster.yaml").read_text())
     (folder / STORE).write_text((shop.PARTS / STORE).read_text())
     (folder / STORE).chmod(0o755)
+    (folder / "bmc").write_text(f"{BMC_PASSWORD}\n")
     shop.write_key(folder)
-    lab = yaml.safe_load((plain / "lab.yaml").read_text())
+    lab = yaml.safe_load((PLAIN / "lab.yaml").read_text())
+    lab["files"]["/etc/sundog/bmc"] = {"from": "bmc", "mode": "0600"}
     for offset, hosts in ((10, Pacemaker.hosts), (20, Keepalived.hosts)):
         for number, host in enumerate(hosts, 1):
-            lab["clients"][host] = {
-                "addresses": {"public": f"10.78.0.{offset + number}/24", "private": f"192.168.78.{offset + number}/24"}
-            }
+            lab["clients"][host] = {"addresses": host_addresses(offset + number)}
+    for number, host in enumerate(SundogWithBmc.hosts, 1):
+        bmc = {"address": {"private": f"{bmc_address(number)}/24"}, "password": BMC_PASSWORD, "driver": True}
+        lab["nodes"][host] = {"addresses": host_addresses(30 + number), "bmc": bmc}
     (folder / "lab.yaml").write_text(json.dumps(lab))
     return folder / "lab.yaml"
+
+
+def host_addresses(number: int) -> dict[str, str]:
+    return {"public": f"10.78.0.{number}/24", "private": f"192.168.78.{number}/24"}

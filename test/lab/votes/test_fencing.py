@@ -71,6 +71,7 @@ def write_lab_files(folder: Path) -> Path:
     for node in NODES:
         lab["nodes"][node]["addresses"]["admin"] = f"172.31.{NET}.10{node[1:]}/24"
         lab["nodes"][node]["bmc"] = {"address": {"admin": f"{bmc(node)}/24"}, "password": "s3cret"}
+    lab["nodes"]["n3"]["bmc"]["driver"] = True  # only n3's device can be verified; the others' leases are awaited
     (folder / "bmc").write_text("s3cret\n")
     lab["files"][PASSWORD] = {"from": "bmc", "mode": "0600"}
     # Nodes do not have Debian's Python libraries, so the agents get the ones they import in their own directory.
@@ -174,6 +175,25 @@ def test_operator_fences_a_node(site: ReusableSite) -> None:
     wait_for_failover(site)
     assert "n1" not in site.lab.init_pids()
     assert site.state("n2", COORDINATOR) == site.state("n2", FAILFAST) == "online"
+
+
+def test_groups_of_a_host_that_reads_off_do_not_wait_for_its_lease(site: ReusableSite) -> None:
+    """The lease is made long, so that a busy machine reads the power well within it."""
+    site.configure(fence=fence_section(lambda node: {**ipmi(node), "timeout": "30s"}))
+    for node in ("n1", "n2"):
+        site.until(f"{node} has verified n3's device", lambda node=node: site.said("FENCE-VERIFIED", node), PATIENCE_S)
+    assert all(" of n3 " in text for text in site.said("FENCE-VERIFIED"))
+    site.sh("n2", "sundog group move tcp n3")
+    site.sh("n2", "sundog timeouts stretch 4 --for 10m")
+    try:
+        site.lab.kill("n3")
+        site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n1", "n2"), PATIENCE_S)
+        proof = f"ipmi {bmc('n3')} reports that the power is off"
+        assert [proof in text for text in site.said("NODE-DOWN", "n1", "n2")] == [True]
+        assert proof in site.sh("n2", "sundog explain tcp")
+        assert not site.said("FENCING") and "n3" not in site.lab.init_pids()
+    finally:
+        site.sh("n2", "sundog timeouts reset")
 
 
 def test_groups_of_an_unplugged_node_wait_until_an_operator_confirms_the_fencing(site: ReusableSite) -> None:

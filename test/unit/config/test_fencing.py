@@ -42,6 +42,24 @@ def errors(text: str) -> list[str]:
     ]
 
 
+@pytest.mark.parametrize(
+    ("device", "controller"),
+    [
+        ("ipmi, address: 10.9.0.3, user: u, password_file: /p", "10.9.0.3"),
+        ("redfish, address: 10.9.0.3, user: u, password_file: /p, certificate: unchecked", "10.9.0.3"),
+        ("redfish, address: 10.9.0.3, user: u, password_file: /p, certificate: unchecked, system: /redfish/2", ""),
+        ("agent, agent: fence_ipmilan, options: {ip: 10.9.0.3}", "10.9.0.3"),
+        ("agent, agent: fence_ipmilan, options: {ip: 10.9.0.3, target: '0x82'}", ""),
+        ("agent, agent: fence_apc, options: {ip: 10.9.0.3, plug: 3}", ""),
+        ("scsi, disks: [/dev/rdsk/c1t3d0s2]", ""),
+        ("manual", ""),
+    ],
+)
+def test_only_the_controller_of_a_single_host_can_be_verified(device: str, controller: str) -> None:
+    cluster = read(TEXT.replace("groups:", f"  n3: [{{type: {device}}}]\ngroups:")).cluster
+    assert cluster is not None and cluster.fence["n3"][0].controller == controller
+
+
 def test_levels_keep_their_order_and_values() -> None:
     cluster = read(TEXT).cluster
     assert cluster is not None

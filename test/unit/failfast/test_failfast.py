@@ -39,6 +39,14 @@ def test_shutdown_has_its_own_deadline_and_the_earliest_counts(kept):
     assert keeper.at is None and FailfastState(kept).at is None
 
 
+def test_nothing_extends_or_removes_a_final_deadline(kept):
+    assert FailfastState(kept).handle_request(b"final final 1000.000000") == b"ok final"
+    for request in (b"arm 1 2000", b"disarm 2", b"stop 3 none", b"final final 3000", b"final final none"):
+        restarted = FailfastState(kept)
+        restarted.handle_request(request)
+        assert restarted.at == 1000
+
+
 def test_expiry_action_can_be_set_and_queried(kept):
     keeper = FailfastState(kept)
     assert keeper.handle_request(b"expiry x1 panic") == b"ok x1"
