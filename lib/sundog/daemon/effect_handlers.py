@@ -6,7 +6,7 @@ from sundog.core.messages import effects, events
 from sundog.core.messages.frames import Body
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.methods.permits import Permits
-from sundog.daemon.protection.reset_announcement import announce_reset
+from sundog.daemon.reset_announcement import announce_reset
 from sundog.daemon.rpc.leader_requests import LeaderClient
 from sundog.errors import NotPermitted, SundogError
 from sundog.net.fragments import FrameTooLarge

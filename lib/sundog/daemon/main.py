@@ -57,7 +57,7 @@ from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.protection.log_transfer_before_reset import FinalLog
-from sundog.daemon.protection.reset_announcement import announce_and_reset
+from sundog.daemon.reset_announcement import announce_and_reset
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.daemon.quorum.pinger import Pinger

@@ -33,7 +33,6 @@ _NODE_LOSSES = frozenset(
         codes.NODE_OFF,
         codes.NODE_BARRED,
         codes.NODE_REBOOTED,
-        codes.NODE_RESET,
         codes.STOP_FAILED_RESET,
     }
 )

@@ -164,7 +164,7 @@ def test_groups_fail_over_a_guard_after_an_announced_reset(owner_leads: bool, wi
         world.lead_elsewhere("n1")
     announce(world.run(3 * L).machines["n1"])
     assert wait_for_takeover(world) < within_s
-    assert world.entry("web").cause == codes.Cause(codes.NODE_RESET, "n1")
+    assert world.entry("web").cause.code == codes.NODE_OFF
     world.run(until=lambda: world.joined("n1") and world.online("web") == "n2")
 
 

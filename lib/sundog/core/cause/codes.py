@@ -107,7 +107,6 @@ NODE_SILENT = "node-silent"  # detail: the duration of the silence
 NODE_OFF = "node-off"  # detail: the proof
 NODE_BARRED = "node-barred"  # detail: the proof that the node cannot write to its disks
 NODE_REBOOTED = "node-rebooted"
-NODE_RESET = "node-reset"  # the node announced that it resets itself
 SPLIT_BRAIN = "split-brain"  # group: the group itself
 
 # Failures that an owner reports (`GroupReport.finding`, `Failure.finding`).

@@ -60,7 +60,6 @@ TEMPLATES: Mapping[str, str] = {
     codes.NODE_OFF: "{node} is off: {detail}",
     codes.NODE_BARRED: "{node} is fenced from its disks: {detail}",
     codes.NODE_REBOOTED: "{node} has rebooted",
-    codes.NODE_RESET: "{node} announced that it resets itself",
     codes.SPLIT_BRAIN: "split brain: it was active on two nodes; check its data, then run 'sundog group online "
     "{group}'",
     # Reports of an owner.

@@ -131,7 +131,7 @@ class Leadership:
         known = self.proofs.end_of(end.node, end.boot_id)
         if known is not None and (known.is_off or not end.is_off):
             return
-        if end.is_off:
+        if end.is_off and not self.proofs.is_fenced(end.node, end.boot_id):
             self._out.append(fencing.journal_entry(FenceDone(end.node, end.boot_id, True, end.reason)))
         self.proofs.record_end(now, end)
         self.dirty = True

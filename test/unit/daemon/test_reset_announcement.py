@@ -12,7 +12,7 @@ import pytest
 from sundog.core.messages.effects import AnnounceReset, Send
 from sundog.core.messages.frames import Resetting
 from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
-from sundog.daemon.protection.reset_announcement import announce_and_reset
+from sundog.daemon.reset_announcement import announce_and_reset
 from sundog.failfast.server import FailfastState, listen
 
 
