@@ -57,13 +57,13 @@ from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.protection.log_transfer_before_reset import FinalLog
-from sundog.daemon.reset_announcement import announce_and_reset
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.daemon.quorum.pinger import Pinger
 from sundog.daemon.quorum.worker_manager import QuorumDevices, worker_factory
 from sundog.daemon.remote_events.service import RemoteEventService
 from sundog.daemon.replication.component import ReplicationComponent
+from sundog.daemon.reset_announcement import announce_and_reset
 from sundog.daemon.rpc.peer_relay import PeerRelay
 from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.daemon.shutdown import Shutdown

@@ -35,7 +35,6 @@ class NodeTimestamps:
         if leads:
             return silent_s
         is_proven = any(
-            entry.cause.node == name and entry.cause.code == codes.NODE_OFF
-            for entry in ledger.groups.values()
+            entry.cause.node == name and entry.cause.code == codes.NODE_OFF for entry in ledger.groups.values()
         )
         return min(silent_s, wait_s) if is_proven else wait_s
