@@ -145,8 +145,8 @@ def _encoder_for(kind: Any) -> Callable[[Any], Any]:
     if issubclass(kind, collections.abc.Mapping):
         return lambda value: {key: _to_json(item) for key, item in value.items()}
     names = [field.name for field in fields(kind)]
-    if len(names) == 1:
-        return lambda value: [_to_json(getattr(value, *names))]
+    if len(names) < 2:
+        return lambda value: [_to_json(getattr(value, name)) for name in names]
     values = operator.attrgetter(*names)
     read: Callable[[Any], Any] = (lambda value: values(value.without_sentence())) if kind in _WITH_CAUSES else values
     defaults = formats.added_fields(kind)

@@ -170,6 +170,9 @@ bodies = st.one_of(
     ),
     st.builds(frames.Ask, texts, st.sampled_from(["online", "offline", "move", "clear", "apply", "odd"]), texts, texts),
     st.builds(frames.Told, texts, st.booleans(), texts, texts),
+    st.builds(frames.AskController),
+    st.builds(frames.ControllerIs, texts),
+    st.builds(frames.Resetting, seconds),
     st.none(),
 )
 

@@ -72,6 +72,9 @@ bodies = st.one_of(
     ),
     st.builds(frames.Ask, texts, texts, texts, texts, texts),
     st.builds(frames.Told, texts, st.booleans(), texts, texts),
+    st.builds(frames.AskController),
+    st.builds(frames.ControllerIs, texts),
+    st.builds(frames.Resetting, st.floats(0, 1)),
 )
 sealed = st.builds(
     Frame,

@@ -11,7 +11,7 @@ the lease as usual. Times are seconds on this node's clock.
 """
 
 from collections import deque
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import FenceLevel, Timing
@@ -21,6 +21,7 @@ from sundog.core.member.membership import NEVER, Membership
 from sundog.core.messages.effects import Effect, JournalMessage, ReadPower, Send
 from sundog.core.messages.events import PowerRead
 from sundog.core.messages.frames import AskController
+from sundog.records import dataclass
 
 #: Heartbeat intervals of silence after which the power is read, and between two readings.
 SILENT_BEATS = 2
