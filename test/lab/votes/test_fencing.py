@@ -183,7 +183,7 @@ def test_groups_of_a_host_that_reads_off_do_not_wait_for_its_lease(site: Reusabl
     for node in ("n1", "n2"):
         site.until(f"{node} has verified n3's device", lambda node=node: site.said("FENCE-VERIFIED", node), PATIENCE_S)
     assert all(" of n3 " in text for text in site.said("FENCE-VERIFIED"))
-    site.sh("n2", "sundog group move tcp n3")
+    site.sh("n2", "sundog group move tcp --node n3")
     site.sh("n2", "sundog timeouts stretch 4 --for 10m")
     try:
         site.lab.kill("n3")
