@@ -179,9 +179,8 @@ def test_a_failed_stop_is_announced() -> None:
 def test_a_coordinator_that_starts_after_the_announcement_cannot_prevent_the_reset() -> None:
     world = three_nodes().settle().lead_elsewhere("n1").run(3 * L)
     announce(world.machines["n1"])
-    world.machines["n1"].start_daemon()
-    wait_for_takeover(world)
-    assert world.resets == 1
+    world.run(0.002).machines["n1"].start_daemon()
+    assert wait_for_takeover(world) < 0.15 * L and world.resets == 1
 
 
 def test_an_announcement_does_not_replace_required_fencing() -> None:
