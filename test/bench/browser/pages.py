@@ -1,8 +1,7 @@
-"""Measures the console in Chromium. usage: PYTHONPATH=lib:test python test/bench/browser/pages.py scale|cut [FOLDER]
+"""Measures the console in Chromium. usage: PYTHONPATH=lib:test python test/bench/browser/pages.py scale|cut
 
 scale: first view and updates with 5 clusters of 32 hosts and 500 groups each; the coordinators are fakes.
 cut:   the delay from the journal to the topology view after a power cut, in a lab; as root.
-With FOLDER, screenshots are written there, those of docs/console.md among them.
 """
 
 import copy
@@ -18,7 +17,7 @@ from playwright.sync_api import expect
 
 from lab.console import shop_site
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
-from lab.console.window import DESKTOP, PHONE, chromium, open_window
+from lab.console.window import chromium, open_window
 from sundog.health.problem import Problem
 from sundog.incident.correlate import parse_timestamp
 from unit.console.console_server import serve
@@ -40,14 +39,6 @@ def report(what, rounds):
         f"{statistics.median(processor):.0f} ms; load {os.getloadavg()[0]:.1f}",
         flush=True,
     )
-
-
-def take_screenshot(window, name, place=None, height=DESKTOP["height"], width=DESKTOP["width"]):
-    if sys.argv[2:]:
-        window.page.set_viewport_size({"width": width, "height": height})
-        window.settle() if place is None else window.go(place)
-        window.page.wait_for_timeout(1500)
-        window.page.screenshot(path=Path(sys.argv[2], f"{name}.png"))
 
 
 def scale(stack, folder):
@@ -94,9 +85,6 @@ def scale(stack, folder):
     window.go("cluster/orders/overview")
     report("first view, one cluster's picture", [load() for _ in range(ROUNDS)])
     report("a host fails and its groups move", [lose(host) for host in hosts[2 : 2 + ROUNDS]])
-    take_screenshot(window, "large")
-    servers["mail"].show(None)
-    take_screenshot(window, "clusters", "")
 
 
 def cut(stack, folder):
@@ -110,18 +98,6 @@ def cut(stack, folder):
     for host in ("n3", "n1"):
         assert client.ask("request", request="move", group="web", node=host).json["ok"]
         expect(window.chip(host, "web")).to_contain_text("online")
-    window.go("cluster/shop/groups/web")
-    window.button("Move").click()
-    take_screenshot(window, "move", height=700)
-    page.keyboard.press("Escape")
-    take_screenshot(window, "what-if", "cluster/shop/what-if?fail=n1", 640)
-    window.go("cluster/shop/configuration")
-    window.unfold("groups.web", "groups.web.resources")
-    window.enter("groups.web.failback", "automatic")
-    page.locator("[data-path='groups.web']").evaluate("(fold) => { fold.scrollIntoView(); scrollTo(0, 0); }")
-    take_screenshot(window, "builder", height=1000)
-
-    window.go("cluster/shop/overview")
     page.evaluate(
         SHOWN
         + """window.moments = Promise.all([shown("[data-host=n1].bad"),
@@ -140,19 +116,10 @@ def cut(stack, folder):
             f"{code}: in the journal {known_at - cut_at:.2f} s after the cut, in the picture "
             f"{shown_at - known_at:.2f} s later; load {os.getloadavg()[0]:.1f}"
         )
-    take_screenshot(window, "overview")
-    window.main.get_by_role("link", name="n1 is lost").click()
-    take_screenshot(window, "incident")
-    for view in ("groups/web", "hosts", "events", "operations"):
-        take_screenshot(window, view.partition("/")[0], f"cluster/shop/{view}")
-    window.prefer("dark")
-    window.prefer("ja")
-    take_screenshot(window, "monitors", "cluster/shop/monitors?hours=1", 680)
-    take_screenshot(window, "phone", "cluster/shop/overview", 1100, PHONE["width"])
 
 
 if __name__ == "__main__":
-    if sys.argv[1:2] not in (["scale"], ["cut"]):
+    if sys.argv[1:] not in (["scale"], ["cut"]):
         sys.exit(__doc__)
     with tempfile.TemporaryDirectory() as scratch, ExitStack() as held:
         {"scale": scale, "cut": cut}[sys.argv[1]](held, Path(scratch))
