@@ -14,6 +14,7 @@ from sundog.config.sections.fencing import describe_protection
 from sundog.config.validation_errors import ERROR, RISK, WARNING
 from sundog.control.client import NoDaemon
 from sundog.errors import SundogError
+from sundog.language import localise
 from sundog.support.host_check import ACTIVE_CONFIG, HostCheckResult, check_host, read_configuration
 
 
@@ -74,7 +75,7 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
         lines.append(f"the file is valid; this host {host.lacking}" if reading.cluster and host.lacks else host.summary)
     ok = reading.cluster is not None and not host.lacks and not refusals
     session.print_result(
-        "\n".join(lines),
+        localise("\n".join(lines)),
         {
             "ok": ok,
             "problems": [problem.plain() for problem in reading.problems],
@@ -119,7 +120,7 @@ def check_on_nodes(session: Session, cluster: Cluster) -> tuple[list[str], list[
 def report_host_check(session: Session, host: HostCheckResult) -> int:
     """Print the result of the host check when there is no configuration. Return the exit status."""
     session.print_result(
-        "\n".join([*host.lines, f"{host.summary}; there is no {ACTIVE_CONFIG} yet"]),
+        localise("\n".join([*host.lines, f"{host.summary}; there is no {ACTIVE_CONFIG} yet"])),
         {
             "ok": not host.lacks,
             "problems": [],

@@ -9,6 +9,7 @@ from sundog.cli.parts import password_prompt
 from sundog.cli.parts.command_context import FAILED, Session, json_option, pass_session
 from sundog.config.fields import Address, BadValue, Field, Network, RawPartition, quoted
 from sundog.errors import ConfigProblem, SundogError
+from sundog.language import localise
 
 if TYPE_CHECKING:
     from sundog.clusterpro.importer.options import Question
@@ -130,11 +131,12 @@ def clusterpro(
     existing = find_existing(out, source)
     if existing and not force:
         problem = f"{out} already has {', '.join(existing)}"
-        if not is_interactive or not click.confirm(f"{problem}. Move them to a subfolder?", err=True):
+        if not is_interactive or not click.confirm(localise(f"{problem}. Move them to a subfolder?"), err=True):
             raise ConfigProblem(problem, "name another folder, or add --force", code="exists")
     result = convert(source, options._replace(ask=ask_at_terminal) if is_interactive else options)
     backup = write_result(result, out, may_replace=bool(existing))
-    lines = [result.report.format(), f"written to {out}" + (f"; the earlier files are in {backup}" if backup else "")]
+    written = f"written to {out}" + (f"; the earlier files are in {backup}" if backup else "")
+    lines = [result.report.format(localise), localise(written)]
     session.print_result(
         "\n".join(lines), {**result.report.plain(), "out": os.path.abspath(out), "backup": backup or None}
     )
@@ -173,11 +175,11 @@ def export_zone(zone: str) -> Optional[str]:
 def ask_at_terminal(question: "Question") -> Optional[str]:
     """Ask until the answer is valid. An empty answer takes the default, or leaves the question to the report."""
     if question.kind == "password":
-        text = f"{question.text} (Enter to set it later)"
+        text = localise(f"{question.text} (Enter to set it later)")
         return click.prompt(text, default="", show_default=False, hide_input=True, err=True) or None
     parse = checked_by(question.check)
     answer = click.prompt(
-        question.text, question.default, value_proc=parse, show_default=bool(question.default), err=True
+        localise(question.text), question.default, value_proc=parse, show_default=bool(question.default), err=True
     )
     return answer or None
 

@@ -161,16 +161,14 @@ def command(
             printed += 1
             remedy = entry["remedy"] if advice else ""
             to_do = f"\n  {local_words('to do')}: {local_words(remedy)}" if remedy else ""
-            session.print_result(formatting.format_journal_entry(entry) + to_do, entry)
+            session.print_result(formatting.format_journal_entry(entry) + to_do, entry, is_localised=True)
         if not printed and choice and not session.json:
-            click.echo("sundog: no journal entry matches", err=True)
+            click.echo(f"sundog: {local_words('no journal entry matches')}", err=True)
             for hint in unknown_name_hints(session, choice, files):
-                click.echo(f"sundog: {formatting.printable(hint)}", err=True)
+                click.echo(f"sundog: {formatting.printable(local_words(hint))}", err=True)
         if printed == lines and has_default_limit and choice and not session.json:
-            click.echo(
-                f"sundog: these are the last {printed} matching entries; use -n or --until to see earlier ones",
-                err=True,
-            )
+            note = f"these are the last {printed} matching entries; use -n or --until to see earlier ones"
+            click.echo(f"sundog: {local_words(note)}", err=True)
 
 
 def unknown_name_hints(session: Session, choice: EntryFilter, files: Sequence[str]) -> Iterator[str]:

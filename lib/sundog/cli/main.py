@@ -20,7 +20,7 @@ import click
 from sundog.cli.parts.command_context import BAD, EXITS, FAILED, NO_DAEMON, Failed, Session, as_json
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.errors import ConfigProblem, SundogError
-from sundog.language import localise
+from sundog.language import ENGLISH, current_language, localise
 from sundog.system.log import sanitize
 from sundog.system.output import run_with_output
 
@@ -44,6 +44,24 @@ HELP_SECTIONS: Mapping[str, str] = {
 OTHER_SECTION = "Other commands"
 
 
+def with_localised_help(command: click.Command) -> click.Command:
+    """Return the command, with its help in the user's language. In English, nothing more is imported."""
+    if current_language() != ENGLISH:
+        from sundog.cli.parts.localised_help import localise_help
+
+        localise_help(command)
+    return command
+
+
+def show_usage_error(error: click.ClickException) -> None:
+    if current_language() == ENGLISH:
+        error.show()
+        return
+    from sundog.cli.parts.localised_help import format_usage_error
+
+    click.echo(format_usage_error(error, current_language()), err=True)
+
+
 class LazyCommandGroup(click.Group):
     """A command group that imports a subcommand only when it is needed, and lists the subcommands by task."""
 
@@ -54,7 +72,7 @@ class LazyCommandGroup(click.Group):
         if cmd_name not in SUBCOMMANDS:
             return None
         command: click.Command = import_module(SUBCOMMANDS[cmd_name]).command
-        return command
+        return with_localised_help(command)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         names = self.list_commands(ctx)
@@ -145,14 +163,15 @@ def run(args: Optional[Sequence[str]] = None) -> int:
     """Run the command with `args`, by default those of the process. Return its exit status."""
     arguments = sys.argv[1:] if args is None else list(args)
     session = Session(json="--json" in arguments)  # set early, so that a usage error is printed as JSON too
+    command = with_localised_help(sundog)
     try:
         with closing(session):
-            status: Any = sundog.main(args=arguments, prog_name="sundog", obj=session, standalone_mode=False)
+            status: Any = command.main(args=arguments, prog_name="sundog", obj=session, standalone_mode=False)
     except click.ClickException as error:
         if session.json:
             click.echo(as_json(SundogError(error.format_message(), help_command(error), code="usage").answer()))
         else:
-            error.show()
+            show_usage_error(error)
         return error.exit_code
     except (click.Abort, KeyboardInterrupt):
         click.echo(f"sundog: {localise('interrupted')}", err=True)

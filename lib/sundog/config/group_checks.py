@@ -382,7 +382,7 @@ def check_allowed_address(
         if isinstance(value.word, Cidr) and allowed and not is_among(value.word.address, allowed):
             report.refuse(
                 value.mark,
-                f"{value.group}.{value.resource} cannot start: {value.word.address} is not an"
+                f"{value.group}.{value.resource} cannot start: {value.word.address} is not an "
                 f"allowed-address of {file}, which has {', '.join(allowed)}",
                 "write the same address in both",
             )

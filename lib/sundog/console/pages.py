@@ -13,7 +13,7 @@ from starlette.responses import Response
 from starlette.routing import Route
 
 from sundog.console import manual
-from sundog.language import LANGUAGES, load_catalogue
+from sundog.language import LANGUAGES, read_catalogue, read_files
 from sundog.version import VERSION
 
 HERE = Path(__file__).parent
@@ -31,14 +31,16 @@ def routes(script: str = "main.js") -> list[Route]:
         _static_route("/", page.encode(), "text/html"),
         *manual.routes(),
         *(_static_route(url, path.read_bytes(), _MEDIA_TYPES[path.suffix]) for url, path in files.items()),
-        *(
-            _static_route(
-                f"/language/{code}.json",
-                json.dumps(load_catalogue(code), ensure_ascii=False).encode(),
-                "application/json",
-            )
-            for code in LANGUAGES
-        ),
+        *(route for code in LANGUAGES for route in _language_routes(code)),
+    ]
+
+
+def _language_routes(code: str) -> list[Route]:
+    """Return the routes of a catalogue. Only its bytes stay in memory, because the browser does the translating."""
+    tables = {kind: read_files(code, f"codes/{kind}.json") for kind in ("causes", "events", "problems")}
+    return [
+        _static_route(f"/language/{name}.json", json.dumps(content, ensure_ascii=False).encode(), "application/json")
+        for name, content in ((code, read_catalogue(code)), (f"{code}.codes", tables))
     ]
 
 

@@ -7,6 +7,7 @@ from functools import lru_cache
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.language import localise
+from sundog.language.records import localise_entry, localise_reason
 from sundog.system.log import sanitize
 from sundog.terminal.colour import coloured
 from sundog.text import printable as printable
@@ -130,14 +131,14 @@ def wrap_text(text: str, width: int, indent: str = "") -> list[str]:
         return [text]
     if len(text) <= width and text.isascii() and text.isprintable():
         return [text.rstrip()]
+    padded = _pad_wide_characters(text)
+    if _WIDE_PADDING in padded:
+        from sundog.terminal.wide_text import wrap_wide_text
+
+        return wrap_wide_text(padded.replace(_WIDE_PADDING, ""), width, indent)
     import textwrap
 
-    text = _pad_wide_characters(text)
-    # A break between the halves of a character makes the next line one column longer.
-    lines = textwrap.wrap(
-        text, max(width - (_WIDE_PADDING in text), 1), subsequent_indent=indent, break_on_hyphens=False
-    )
-    return [line.replace(_WIDE_PADDING, "") for line in lines] or [""]
+    return textwrap.wrap(text, max(width, 1), subsequent_indent=indent, break_on_hyphens=False) or [""]
 
 
 def format_age(seconds: Any) -> str:
@@ -205,7 +206,7 @@ def is_unconfirmed(group: Mapping[str, Any]) -> bool:
 
 def format_reason(group: Mapping[str, Any]) -> str:
     """Return the reason for the group's state, and the time since which it applies."""
-    text = str(group.get("why") or "")
+    text = localise_reason(str(group.get("why") or ""), group.get("cause"))
     since = format_clock_time(group.get("why_since"))
     return f"{text} ({since})" if text and since and not group.get("why_earlier") else text
 
@@ -289,7 +290,7 @@ def format_journal_entry(entry: Mapping[str, Any]) -> str:
     """Format one journal entry as a line."""
     about = " ".join(word for word in (entry.get("group"), entry.get("node")) if word)
     about = f"[{entry['host']}] {about:<12}" if entry.get("host") else about
-    line = f"{entry['time']}  {entry['severity']:<7}  {entry['code']:<16}  {about:<12}  {entry['text']}"
+    line = f"{entry['time']}  {entry['severity']:<7}  {entry['code']:<16}  {about:<12}  {localise_entry(entry)}"
     line = printable(line)
     colour = {"error": "red", "warning": "yellow"}.get(entry["severity"])
     return coloured(line, colour) if colour and sys.stdout.isatty() else line

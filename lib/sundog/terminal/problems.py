@@ -5,6 +5,7 @@ from typing import Any, Callable, Iterable, Mapping
 
 from sundog.health.problem import join_names
 from sundog.language import localise
+from sundog.language.records import localise_problem
 from sundog.terminal import formatting
 
 Problem = Mapping[str, Any]
@@ -15,7 +16,7 @@ MAX_LINES_PER_CODE = 4
 
 def describe(problem: Problem) -> str:
     """Return the message with its age and remedy."""
-    message, remedy = (localise(formatting.printable(problem[key])) for key in ("message", "remedy"))
+    message, remedy = (formatting.printable(localise_problem(problem, key)) for key in ("message", "remedy"))
     return f"{message} ({localise(formatting.format_age(problem['since_s']))}); {remedy}"
 
 

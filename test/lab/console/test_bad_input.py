@@ -188,7 +188,7 @@ def test_the_problems_are_shown_with_their_remedies_as_text_and_in_japanese(wind
     window.go("")
     expect(window.main.locator(".problems li")).to_have_count(2)
     window.prefer("ja")
-    expect(window.main).to_contain_text("n1 は構成を適用できません: the disk is full")
+    expect(window.main).to_contain_text("n1 は構成情報を反映できません: the disk is full")
 
 
 def test_page_shows_the_coordinators_health_and_derives_none(window, show):

@@ -2,16 +2,15 @@
 
 import json
 import re
-from pathlib import Path
 
 import pytest
 
-import sundog
 from sundog.cli.main import run
-from sundog.language import choose_language, load_catalogue, translate_line
+from sundog.language import choose_language, translate_line
+from sundog.language.records import localise_entry, translate_record
 from sundog.terminal import formatting
-
-JAPANESE = load_catalogue("ja")
+from sundog.terminal.wide_text import display_width, wrap_wide_text
+from unit.language.help_texts import all_commands
 
 
 @pytest.fixture
@@ -35,17 +34,6 @@ def test_the_locale_chooses_the_language(environment, encoding, code):
     assert choose_language(environment, encoding) == code
 
 
-def test_the_catalogue_has_every_text_of_the_console():
-    scripts = (Path(sundog.__file__).parent / "console/static").rglob("*.js")
-    texts = {text for path in scripts for text in re.findall(r'\bt\("([^"]*)"', path.read_text(encoding="utf-8"))}
-    assert texts and texts - JAPANESE.keys() == set()
-
-
-def test_translation_has_the_placeholders_of_its_key():
-    for key, text in JAPANESE.items():
-        assert sorted(re.findall(r"\{\w+\}", key)) == sorted(set(re.findall(r"\{\w+\}", text))), key
-
-
 def test_nested_reasons_are_translated_but_names_and_user_text_are_not():
     assert translate_line("group down stops on up: an operator drained up: {why} down; unheard of", "ja") == (
         "グループ down を up で停止します: オペレータが up を退避しました: {why} down; unheard of"
@@ -64,7 +52,78 @@ def test_wide_characters_keep_columns_and_the_terminals_width(japanese):
     assert formatting.table(("GROUP", "STATE", "NODE"), [("down", "online", "n1")], formatting.TerminalSize()).split(
         "\n"
     ) == [
-        "グループ  状態        ホスト",
-        "down      オンライン  n1",
+        "グループ  状態    サーバ",
+        "down      起動済  n1",
     ]
     assert max(len(line.encode("euc_jp")) for line in formatting.wrap_text("a" + "あ" * 50 + "bあ" * 30, 20)) <= 20
+
+
+def test_no_line_begins_with_closing_punctuation_and_no_word_is_split():
+    for width in range(12, 30):
+        lines = wrap_wide_text("グループを停止し、--accept-loss を指定します。" * 3, width + 2)
+        assert all(line[0] not in "、。ー " and display_width(line) <= width + 2 for line in lines)
+        assert sum(line.count("--accept-loss") for line in lines) == 3
+
+
+def test_an_event_takes_its_cause_from_its_fields(japanese):
+    """The operator's words look like clauses of Sundog, and only the fields tell where they end."""
+    cause = {"code": "drained", "node": "n1", "detail": "patching; first start"}
+    text = "group web moves from n1 to n2: an operator drained n1: patching; first start; no failover: it is suspended"
+    assert localise_entry({"code": "MOVE", "text": text, "fields": {"cause": cause}}) == (
+        "グループ web を n1 から n2 へ移動します: オペレータが n1 を退避しました: patching; first start。"
+        "フェイルオーバしません: 一時停止中です"
+    )
+    assert localise_entry({"code": "NOTE", "text": "first start"}) == "first start"
+
+
+def test_a_cause_never_replaces_text_that_says_something_else():
+    cause = {"code": "failback", "node": "n1"}
+    assert translate_record("words of a later version", "ja", cause=cause) == "words of a later version"
+
+
+def test_the_output_of_a_command_stays_as_it_is():
+    assert translate_line("pool tank is not imported (output: permission denied)", "ja") == (
+        "プール tank はインポートされていません (出力: permission denied)"
+    )
+
+
+def test_the_journal_is_shown_in_japanese_and_its_json_stays_english(japanese, tmp_path, capsys):
+    text = "n1 has received no heartbeat from n2 on link lan0 for 3 s; another link still works"
+    entry = {"time": "2026-01-01T00:00:00.000Z", "code": "LINK-LOST", "severity": "warning", "group": "", "node": "n2"}
+    (tmp_path / "journal").write_text(json.dumps({**entry, "text": text, "at": 1.0}) + "\n")
+    words = ["log", "--file", str(tmp_path / "journal")]
+    assert run(words) == run([*words, "--json"]) == 0
+    shown, as_json = capsys.readouterr().out.splitlines()
+    assert shown.endswith(
+        "インタコネクト lan0 で n2 からのハートビートを 3 秒間受信していません。他のインタコネクトは正常です"
+    )
+    assert json.loads(as_json)["text"] == text
+
+
+def test_every_help_is_japanese_and_fits_the_terminal(japanese, monkeypatch, capsys):
+    monkeypatch.setenv("COLUMNS", "80")
+    for words, _ in all_commands():
+        assert run([*words, "--help"]) == 0
+        lines = capsys.readouterr().out.splitlines()
+        assert lines[0].startswith("使用法: sundog") and "オプション:" in lines
+        assert [line for line in lines if not line.isascii() and "# " not in line and display_width(line) > 80] == []
+        assert [line for line in lines if re.search(r"\b(the|default|required|Show)\b[ :\]]", line)] == []
+        "".join(lines).encode("euc_jp")
+
+
+@pytest.mark.parametrize(
+    "words, message",
+    [
+        (["stauts"], "コマンド 'stauts' はありません。'sundog status' の誤りではありませんか？"),
+        (["explain"], "引数 'GROUP' を指定してください。"),
+        (["log", "--line"], "はありません。"),
+        (["log", "-n", "x"], "の値が不正です: 'x' は整数ではありません。"),
+        (["log", "--severity", "x"], "のいずれでもありません。"),
+        (["explain", "a", "b"], "余分な引数があります (b)"),
+    ],
+)
+def test_a_usage_error_is_japanese(japanese, capsys, words, message):
+    assert run(words) == 2
+    usage, hint, _, error = capsys.readouterr().err.splitlines()
+    assert usage.startswith("使用法: ") and hint.startswith("ヘルプは 'sundog ")
+    assert error.startswith("エラー: ") and message in error

@@ -67,14 +67,16 @@ class Session:
         """Add the field `changed` to all later JSON output, including errors. Once true, it stays true."""
         self.facts["changed"] = changed or self.facts.get("changed", False)
 
-    def print_result(self, text: str, answer: Any) -> None:
-        """Print `text` or, with --json, `answer`."""
+    def print_result(self, text: str, answer: Any, is_localised: bool = False) -> None:
+        """Print `text` or, with --json, `answer`. `is_localised` means that the caller has translated the text."""
         self.close()
         if "changed" in self.facts and answer is not None:
             answer = {**answer, "changed": self.facts["changed"]}
         # Translate only the first line. The others are tables, which are already translated, or quote a file.
         first, end, rest = text.partition("\n")
-        click.echo(as_json(answer) if self.json else sanitise(localise(first) + end + rest))
+        if not is_localised and not self.json:
+            text = localise(first) + end + rest
+        click.echo(as_json(answer) if self.json else sanitise(text))
 
 
 def as_json(answer: Any) -> str:

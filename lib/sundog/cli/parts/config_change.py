@@ -17,6 +17,7 @@ from sundog.config.size_limits import require_coordinator_accepts
 from sundog.config.validation_errors import ConfigError
 from sundog.control.audit_user_name import current_user_label
 from sundog.json_types import Plain
+from sundog.language import localise
 from sundog.system.log import sanitize
 from sundog.terminal import formatting
 from sundog.terminal.status_overview import smf_setup_failure_lines
@@ -54,7 +55,7 @@ def load_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
         session.facts["problems"] = [problem.plain() for problem in reading.problems]
         raise ConfigError(reading.problems)
     for problem in reading.problems:
-        click.echo(sanitize(str(problem)), err=True)
+        click.echo(sanitize(localise(str(problem))), err=True)
     source, base = export_version_comment.split(reading.cluster.source, reading.cluster.name)
     return replace(reading.cluster, source=source), base
 

@@ -1,6 +1,6 @@
 """The report of an import: what became of every element and file, and what is left for the operator."""
 
-from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.clusterpro.importer.draft import ASSUMED, SAFETY, STEP, TODO, Draft, Note
 from sundog.clusterpro.importer.elements import CARRIED_OVER, CHANGED, NOT_SUPPORTED, Element, KeyPath, Outcome
@@ -83,35 +83,39 @@ class ImportReport(NamedTuple):
             "files": [entry._asdict() for entry in self.files],
         }
 
-    def format(self) -> str:
+    def format(self, translate: Callable[[str], str] = str) -> str:
         """Return the report as text. It ends with what matters most, which stays on the screen."""
-        lines = [f"Import of {self.source} ({self.encoding})", "", f"{'LINE':>5}  {'STATUS':13}  ELEMENT"]
+        lines = [translate(f"Import of {self.source} ({self.encoding})"), "", f"{'LINE':>5}  {'STATUS':13}  ELEMENT"]
         previous = None
         for entry in (*self.elements, *self.files):
             lines.append(_format_entry(entry))
             is_file_with_action = not entry.line and entry.action
             if is_file_with_action or ((entry.text, entry.action) != previous and (entry.text or entry.action)):
-                lines.append(" " * 24 + "; ".join(filter(None, (entry.text, entry.action))))
+                lines.append(" " * 24 + translate("; ".join(filter(None, (entry.text, entry.action)))))
             previous = (entry.text, entry.action)
-        findings = [f"  {problem}" for problem in self.problems if problem.severity != ERROR]
+        findings = [translate(f"  {problem}") for problem in self.problems if problem.severity != ERROR]
         if findings:
-            lines += ["", "Warnings and risks from 'sundog check':", *findings]
+            lines += ["", translate("Warnings and risks from 'sundog check':"), *findings]
         for kind, heading in _HEADINGS.items():
             if self.notes_of(kind):
                 lines += [
                     "",
-                    f"{heading}:",
-                    *(line for note in self.notes_of(kind) for line in self._format_note(note)),
+                    f"{translate(heading)}:",
+                    *(line for note in self.notes_of(kind) for line in self._format_note(note, translate)),
                 ]
         if self.notes_of(STEP):
-            lines += ["", "Commands for the cut-over, to run in the folder of cluster.yaml:"]
-            lines += [line for note in self.notes_of(STEP) for line in (f"  {note.text}:", f"    {note.action}")]
-        return "\n".join(map(printable, [*lines, "", *self._format_summary()]))
+            lines += ["", translate("Commands for the cut-over, to run in the folder of cluster.yaml:")]
+            for note in self.notes_of(STEP):
+                lines += [f"  {translate(note.text)}:", f"    {note.action}"]
+        return "\n".join(map(printable, [*lines, "", *map(translate, self._format_summary())]))
 
-    def _format_note(self, note: ReportNote) -> list[str]:
+    def _format_note(self, note: ReportNote, translate: Callable[[str], str]) -> list[str]:
         places = [f"{self.source}:{note.line}"] if note.path != "/root" else []
         places += [f"cluster.yaml:{note.target_line}"] if note.target_line else []
-        return [f"  * {', '.join(places)}{': ' if places else ''}{note.text}", f"    To do: {note.action}"]
+        return [
+            f"  * {', '.join(places)}{': ' if places else ''}{translate(note.text)}",
+            f"    {translate('To do')}: {translate(note.action)}",
+        ]
 
     def _format_summary(self) -> list[str]:
         counts = ", ".join(f"{count} {status}" for status, count in self.count_statuses().items())

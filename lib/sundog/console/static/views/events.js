@@ -2,7 +2,7 @@
 import { writeNote } from "../actions/cluster.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { formatTime, formatDuration, translate, t } from "../base/language.js";
+import { eventText, formatTime, formatDuration, language, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { filter, setFilter } from "../base/route.js";
 import { renderReply, button, card, commandLine, filterBy, paged, prose, row, state, table } from "../base/widgets.js";
@@ -13,7 +13,7 @@ export function eventTable(entries) {
   return h("div.events", table(t("Events"), [t("Time"), t("Severity"), t("Code"), t("Group"), t("Node"), t("Message")],
     entries.map((item) => row(`${item.time} ${item.host} ${item.code}`, h("time", formatTime(item.time)), state(item.severity),
       h("code", item.code), item.group, item.host || item.node,
-      [item.code === "NOTE" ? item.text : translate(item.text),
+      [eventText(item),
         item.remedy && h("details", h("summary", t("What to do")), h("p", prose(item.remedy)))]))));
 }
 
@@ -27,17 +27,32 @@ function filters({ status }) {
     filterBy("since", t("Period"), [["", t("Any time")], ...[1, 24, 168].map((n) => [`${n}h`, formatDuration(n * 3600)])]));
 }
 
+/** Returns whether the entry's row shows the text. The English message counts too, because the manual quotes it. */
+function shows(item, text) {
+  const cells = [translate(item.severity), item.code, item.group, item.host || item.node, eventText(item), item.text];
+  const fold = (words) => words.normalize("NFKC").toLowerCase();
+  return fold(cells.join("\n")).includes(fold(text));
+}
+
 export function events(cluster) {
   const options = { text: "--grep", severity: "--severity", groups: "--group", hosts: "--host", since: "--since" };
-  const chosen = Object.keys(options).filter(filter).map((name) => [name, filter(name)]);
-  const lines = filter("all") ? MAX_ENTRIES : FEW;
+  // The nodes know only the English text, so a translated list is searched here.
+  const searched = language === "en" ? "" : filter("text");
+  const chosen = Object.keys(options).filter((name) => filter(name) && !(searched && name === "text"))
+    .map((name) => [name, filter(name)]);
+  const isLong = Boolean(filter("all") || searched);
+  const lines = isLong ? MAX_ENTRIES : FEW;
   // The long list is fetched only once: polling it every few seconds would load every node.
-  const answer = query(cluster, "journal", { ...Object.fromEntries(chosen), lines, advice: true }, { once: lines === MAX_ENTRIES });
-  const more = lines === MAX_ENTRIES ? [t("This list is not updated."), " ", button(t("Follow new events"), () => setFilter("all", ""))]
-    : answer?.entries?.length >= FEW && button(t("Load older events"), () => setFilter("all", "1"));
+  const answer = query(cluster, "journal", { ...Object.fromEntries(chosen), lines, advice: true }, { once: isLong });
+  const follow = !searched && button(t("Follow new events"), () => setFilter("all", ""));
+  const older = answer?.entries?.length >= FEW && button(t("Load older events"), () => setFilter("all", "1"));
+  const more = isLong ? [t("This list is not updated."), " ", follow] : older;
+  const limit = searched ? t("Only the last {n} events were searched. Other filters also find older ones.", { n: lines })
+    : t("These are the last {n} events. Filters also find older ones.", { n: lines });
+  const matching = (entries) => entries.filter((item) => !searched || shows(item, searched));
   return card(t("Events"), [commandLine("log", chosen.map(([name, value]) => [options[name], value])),
     hasRight(cluster, "manage") && button(t("Write a note"), () => writeNote(cluster))],
   filters(cluster),
-  more && h("p.note", answer?.entries?.length >= lines && t("These are the last {n} events. Filters also find older ones.", { n: lines }), " ", more),
-  renderReply(answer, ({ entries }) => paged([...entries].reverse(), PAGE, eventTable)));
+  more && h("p.note", answer?.entries?.length >= lines && limit, " ", more),
+  renderReply(answer, ({ entries }) => paged(matching(entries).reverse(), PAGE, eventTable)));
 }

@@ -2,7 +2,7 @@
 import { isCurrent, hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { health, problemTone } from "../base/health.js";
-import { formatTime, translate, t } from "../base/language.js";
+import { formatTime, problemText, translate, t } from "../base/language.js";
 import { link } from "../base/route.js";
 import { card, commandLine, paged, row, state, table } from "../base/widgets.js";
 
@@ -27,14 +27,14 @@ export function problemList(cluster, most) {
   const { stateLabel, problems } = health(cluster);
   if (!problems.length) return h("p.muted", stateLabel === "healthy" ? t("Nothing needs attention.") : withoutProblems(cluster));
   return h("ul.problems", problems.slice(0, most).map((item) =>
-    h("li.words", subject(cluster, item, { class: `state ${problemTone(item)}` }), h("span", translate(item.message)))),
+    h("li.words", subject(cluster, item, { class: `state ${problemTone(item)}` }), h("span", problemText(item)))),
   problems.length > most && h("li.muted", t("and {n} more", { n: problems.length - most })));
 }
 
 function problemTable(cluster, problems) {
   return table(t("Problems"), [t("Subject"), t("Severity"), t("Problem"), t("Since")], problems.map((item) =>
     row(`${item.code} ${item.subject.name} ${item.node}`, subject(cluster, item), state(item.severity, problemTone(item)),
-      [h("p", translate(item.message), " ", h("span.tag", { lang: "en" }, item.code)), h("p.muted", translate(item.remedy))],
+      [h("p", problemText(item), " ", h("span.tag", { lang: "en" }, item.code)), h("p.muted", problemText(item, "remedy"))],
       h("time", formatTime(item.since)))));
 }
 

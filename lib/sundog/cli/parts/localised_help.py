@@ -1,0 +1,110 @@
+"""Shows the command's help and its usage errors in the user's language.
+
+click still decides what the help holds. Only the formatter differs: it translates each paragraph, and lays the text out
+by columns instead of characters.
+"""
+
+import re
+from typing import Iterable, Optional
+
+import click
+
+from sundog.language import ENGLISH, current_language, read_files, translate_line
+from sundog.terminal.wide_text import display_width, wrap_wide_text
+
+#: click cuts a command's summary to the formatter's width. Only a whole summary is found in the catalogue.
+_UNLIMITED_WIDTH = 10000
+_MIN_TEXT_WIDTH = 20
+
+
+def split_example(line: str) -> tuple[str, str]:
+    """Split a line of a preformatted paragraph into the part that stays, such as a command, and its explanation."""
+    if not line.startswith(" "):
+        return "", line
+    explained = re.fullmatch(r"( +\S.*?  +(?:# )?)(\S.*)", line)
+    return (explained[1], explained[2]) if explained else (line, "")
+
+
+class TranslatingFormatter(click.HelpFormatter):
+    def __init__(self, language: str, width: Optional[int], max_width: Optional[int]) -> None:
+        super().__init__(width=width, max_width=max_width)
+        self._columns: int = self.width
+        self.width = _UNLIMITED_WIDTH
+        self._language = language
+        self._texts: dict[str, str] = read_files(language, "help/*.json")
+
+    def _translate(self, text: str) -> str:
+        text = " ".join(text.split())
+        return self._texts.get(text, text)
+
+    def _write_wrapped(self, start: str, text: str) -> None:
+        """Write the text after `start`, and continue it below its own first character."""
+        margin = display_width(start)
+        first, *more = wrap_wide_text(text, max(self._columns - margin, _MIN_TEXT_WIDTH))
+        self.write(f"{start}{first}".rstrip() + "\n")
+        for line in more:
+            self.write(f"{' ' * margin}{line}\n")
+
+    def write_usage(self, prog: str, args: str = "", prefix: Optional[str] = None) -> None:
+        self._write_wrapped(f"{self._translate('Usage:')} {prog} ", args)
+
+    def write_heading(self, heading: str) -> None:
+        super().write_heading(self._translate(heading))
+
+    def write_text(self, text: str) -> None:
+        indent = " " * self.current_indent
+        for index, paragraph in enumerate(text.split("\n\n")):
+            if index:
+                self.write_paragraph()
+            if not paragraph.startswith("\b"):
+                self._write_wrapped(indent, self._translate(paragraph))
+                continue
+            for kept, explanation in map(split_example, paragraph.splitlines()[1:]):
+                if kept.endswith("# "):  # a shell comment must stay on its line
+                    self.write(f"{indent}{kept}{self._translate(explanation)}\n")
+                else:
+                    self._write_wrapped(indent + kept, self._translate(explanation))
+
+    def write_dl(self, rows: Iterable[tuple[str, str]], col_max: int = 30, col_spacing: int = 2) -> None:
+        rows = list(rows)
+        indent = " " * self.current_indent
+        term_width = min(max(len(term) for term, _ in rows), col_max) + col_spacing
+        for term, meaning in rows:
+            if len(term) + col_spacing > term_width:
+                self.write(f"{indent}{term}\n")
+                term = ""
+            self._write_wrapped(indent + term.ljust(term_width), self._translate_meaning(meaning))
+
+    def _translate_meaning(self, meaning: str) -> str:
+        """Translate an option's help, and the notes in brackets after it, such as [default: 20; required]."""
+        text, *notes = re.split(r"(?:^|  )(?=\[)", meaning)
+        translated = [translate_line(note[1:-1], self._language) for note in notes]
+        return " ".join([self._translate(text), *(f"[{note}]" for note in translated)]).strip()
+
+
+class LocalisedContext(click.Context):
+    def make_formatter(self) -> click.HelpFormatter:
+        language = current_language()
+        if language == ENGLISH:
+            return super().make_formatter()
+        return TranslatingFormatter(language, self.terminal_width, self.max_content_width)
+
+
+def localise_help(command: click.Command) -> None:
+    """Make the help of the command, and of its subcommands, follow the locale."""
+    command.context_class = LocalisedContext
+    for subcommand in getattr(command, "commands", {}).values():
+        localise_help(subcommand)
+
+
+def format_usage_error(error: click.ClickException, language: str) -> str:
+    """Return what `error.show()` prints, in the language."""
+    context = error.ctx if isinstance(error, click.UsageError) else None
+    message = error.format_message()
+    if context is not None and message == context.get_help():  # a group without a subcommand, since click 8.2
+        return message
+    lines = [translate_line(line, language) for line in f"Error: {message}".split("\n")]
+    if context is not None:
+        hint = translate_line(f"Try '{context.command_path} --help' for help.", language)
+        lines = [context.get_usage(), hint, "", *lines]
+    return "\n".join(lines)
