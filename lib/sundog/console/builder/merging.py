@@ -22,6 +22,8 @@ from sundog.console.builder.drafts import Draft
 
 MINE = "mine"
 THEIRS = "theirs"
+#: Each correction of one mapping parses the text again, so a text that needs more is used only if none is closer.
+_FEW_CHANGES = 10
 #: `file`, `path`, and the values `mine` and `theirs`; None if that side has removed the entry.
 Conflict = dict[str, Any]
 #: Takes the path and both values of a conflict. Returns the side to keep, or None if there is no choice yet.
@@ -149,13 +151,25 @@ def _are_parallel_lists(sides: Sequence[Any]) -> bool:
 def _write_merged(texts: Sequence[str], wanted: dict[str, Any]) -> str:
     """Return a text with the wanted values, and as much as possible of both sides' layout and comments."""
     base, mine, theirs = texts
-    by_line = _merge_lines(texts, lambda old, my, their: their if old else [*their, *my])
-    values = _read_mapping(by_line)
-    text = theirs if values is None else by_line
-    text = with_values(text, list(_find_changes((), values or _read_mapping(theirs), wanted)))
+    attempts = []
+    for start in _merge_layouts(texts):
+        values = _read_mapping(start)
+        if values is not None:
+            attempts.append((start, list(_find_changes((), values, wanted))))
+            if len(attempts[-1][1]) <= _FEW_CHANGES:
+                break
+    text = with_values(*min(attempts, key=lambda attempt: len(attempt[1])))
     for side in (theirs, mine):
         text = _with_new_comments(text, base, side)
     return text
+
+
+def _merge_layouts(texts: Sequence[str]) -> Iterator[str]:
+    """Yield texts from which the result can be made, the one with the most of the active layout first."""
+    yield _merge_lines(texts, lambda old, my, their: their if old else [*their, *my])
+    yield _merge_lines(texts, lambda old, my, their: my)
+    yield texts[2]
+    yield texts[1]
 
 
 def _find_changes(path: tuple[Step, ...], old: Any, new: Any) -> Iterator[Change]:

@@ -1,9 +1,12 @@
 """Two editors' changes are merged by key, and only the same field is a conflict."""
 
+import random
+
 import pytest
 
 from sundog.config.yaml_editor import parse_root, value_of, with_value
 from sundog.console.builder.merging import merge
+from unit.config.test_yaml_editor import TEXT, entries
 
 MAIN = "cluster.yaml"
 BASE = """\
@@ -84,3 +87,23 @@ def test_conflicting_lines_of_another_file_are_a_choice():
     drafts = [{MAIN: BASE, "zone.cfg": f"create\n{line}\n"} for line in "abc"]
     (conflict,) = merge(*drafts).undecided
     assert merge(*drafts, [{**conflict, "keep": "theirs"}]) == (drafts[2], [])
+
+
+def edited_at_random(chance, name):
+    text = TEXT
+    for number in range(chance.randint(1, 3)):
+        path, old = chance.choice(list(entries(text).items()))
+        if not isinstance(old, str) and chance.random() < 0.5:
+            path = (*path, len(old) if isinstance(old, list) else f"{name}{number}")
+        text = with_value(text, path, chance.choice([None, name, [name], {name: {"a": "b"}}]))
+    return text
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_any_two_edits_can_be_merged_and_the_order_of_the_editors_does_not_matter(seed):
+    chance = random.Random(seed)
+    base, one, other = ({MAIN: text} for text in (TEXT, edited_at_random(chance, "x"), edited_at_random(chance, "y")))
+    result = merge(base, one, other)
+    choices = [{**conflict, "keep": "theirs"} for conflict in merge(base, other, one).undecided]
+    assert len(choices) == len(result.undecided)
+    assert values(merge(base, other, one, choices).draft[MAIN]) == values(result.draft[MAIN])

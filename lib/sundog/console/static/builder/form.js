@@ -119,7 +119,12 @@ function rename(draft, path) {
     draft.opened.add(nameOf([...path.slice(0, -1), name]));
   };
   const label = t("Name of {name}", { name: nameOf(path) });
-  return h("label.entry", h("strong", t("Name")), h("input", { value: path.at(-1), "aria-label": label, onchange }));
+  const id = `name:${inputId(path)}`;
+  return h("div.entry",
+    h("label", { for: id }, h("strong", t("Name"))),
+    h("div",
+      h("div.controls", h("input", { id, value: path.at(-1), "aria-label": label, onchange })),
+      h("p.help", t("Every key that refers to this name changes with it"))));
 }
 
 function body(draft, schema, path, value) {

@@ -29,8 +29,8 @@ export function manualLink(schema) {
 }
 
 function exampleOf(value) {
-  if (value.type === "integer") return `${value.minimum} – ${value.maximum}`;
-  return value.example && t(value.example);
+  if (value.type === "integer") return t("Range: {first} to {last}", { first: value.minimum, last: value.maximum });
+  return value.example && `${t("Example:")} ${t(value.example)}`;
 }
 
 /** Returns the lines below a field. `value` is the schema of its value, or of each of its items. */
@@ -41,6 +41,6 @@ export function helpOf(schema, value, id) {
     schema.meaning && h("p", phrase(capitalised(t(schema.meaning)))),
     h("p.help-facts",
       schema.defaultText && h("span", t("Default:"), " ", phrase(t(schema.defaultText))),
-      example && h("span", t("Format:"), " ", example),
+      example && h("span", example),
       schema.manual && manualLink(schema)));
 }
