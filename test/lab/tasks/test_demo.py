@@ -53,6 +53,12 @@ def test_the_installed_command_checks_a_configuration(installed: tuple[Path, Pat
     assert "cluster shop is valid" in run(env / "bin/sundog", "check", file, cwd=top)
 
 
+def test_the_installed_console_has_the_manual(installed: tuple[Path, Path]) -> None:
+    top, env = installed
+    code = "from sundog.console.manual import Manual; print(Manual().read('reference/fencing.html'))"
+    assert 'id="device-types"' in run(env / "bin/python", "-c", code, cwd=top)
+
+
 @pytest.mark.lab
 def test_the_demo_fails_over_without_losing_a_write_or_running_anything_twice(installed: tuple[Path, Path]) -> None:
     top, env = installed

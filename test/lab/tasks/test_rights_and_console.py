@@ -26,6 +26,17 @@ WEB = """  web:
     monitors:
       alive: {type: command, run: /usr/bin/true}
 """
+AS_ANN = ("setpriv", "--reuid", "ann", "--regid", "10", "--clear-groups")
+READ_BUILDER = """
+import subprocess, urllib.request
+with subprocess.Popen(["sundog", "builder"], stdout=subprocess.PIPE, text=True) as builder:
+    try:
+        url = next(line for line in builder.stdout if line.startswith("http://127.0.0.1:")).strip()
+        for page in ("", "manual/reference/fencing.html"):
+            print(urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url + page).read())
+    finally:
+        builder.terminate()
+"""
 FLOOD = """
 import json, socket
 line = socket.socket(socket.AF_UNIX)
@@ -46,7 +57,7 @@ def run_documented_commands(site, node, heading):
 def as_ann(site, node, line):
     return site.lab.exec(
         node,
-        ["setpriv", "--reuid", "ann", "--regid", "10", "--clear-groups", *line.split()],
+        [*AS_ANN, *line.split()],
         check=False,
         timeout=PATIENCE_S,
     )
@@ -141,6 +152,15 @@ def test_without_settings_the_console_listens_on_localhost_and_not_as_root(site)
 
 
 @pytest.mark.spoils_lab
+def test_a_host_in_no_cluster_runs_the_console_and_any_user_runs_the_builder(site):
+    lab = site.lab
+    site.sh("office", "svcadm disable -s sundog/console; rm -f /etc/sundog/console.yaml; svcadm enable sundog/console")
+    console.wait_online(lab, "office")
+    site.sh("office", "svcadm disable -s sundog/console")
+    pages = lab.exec("office", [*AS_ANN, "/usr/bin/python3", "-c", READ_BUILDER], timeout=PATIENCE_S).stdout
+    assert "builder/standalone.js" in pages and 'id="device-types"' in pages
+
+
 def test_console_outside_the_cluster_authenticates_by_pam_and_shows_a_failover(site):
     def scrape():
         found = text_string_to_metric_families(bob.get("/metrics").text)
