@@ -137,7 +137,7 @@ def _is_object(*values: Any) -> bool:
 
 def _has_one_type(sides: Sequence[Any]) -> bool:
     """Return False if a side has changed the type, on which the meaning of the other keys depends."""
-    return sides[1].get("type") == sides[2].get("type")
+    return bool(sides[1].get("type") == sides[2].get("type"))
 
 
 def _are_parallel_lists(sides: Sequence[Any]) -> bool:

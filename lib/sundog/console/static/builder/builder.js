@@ -22,21 +22,35 @@ function editor(draft) {
   const lines = text.split("\n");
   const mark = (line, props) => h("i", { ...props, style: { top: `${(line - 1) * LINE_PX}px` } });
   const width = lines.reduce((most, line) => Math.max(most, line.length), 0);
+  const problemMark = (item) => mark(item.line, { class: item.severity === "error" ? "bad" : "warn" });
+  const hasEditMark = draft.line > 0 && draft.shown === MAIN;
   return h("div.editor", h("div.sheet",
-    draft.report.problems.filter((item) => item.file === draft.shown).map((item) => mark(item.line, { class: item.severity === "error" ? "bad" : "warn" })),
-    draft.line > 0 && draft.shown === MAIN && mark(draft.line, { key: draft.line, class: "busy", created: scrollToMark }),
+    draft.report.problems.filter((item) => item.file === draft.shown).map(problemMark),
+    hasEditMark && mark(draft.line, { key: draft.line, class: "busy", created: scrollToMark }),
     h("pre", { key: "numbers", "aria-hidden": true }, lines.map((_, index) => index + 1).join("\n")),
-    h("textarea", { key: draft.shown, "aria-label": draft.shown, value: text, rows: lines.length + 1, cols: width + 2, wrap: "off",
-      spellcheck: "false", autocapitalize: "none", oninput: (event) => draft.type(event.target.value) })));
+    h("textarea", {
+      key: draft.shown,
+      "aria-label": draft.shown,
+      value: text,
+      rows: lines.length + 1,
+      cols: width + 2,
+      wrap: "off",
+      spellcheck: "false",
+      autocapitalize: "none",
+      oninput: (event) => draft.type(event.target.value),
+    })));
 }
 
 function problems(draft) {
   const found = [...draft.report.problems].sort((a, b) => (b.severity === "error") - (a.severity === "error"));
   const show = (item) => { Object.assign(draft, { shown: item.file, line: item.line }); reveal(draft, item.path); };
-  return found.length ? h("ul.problems", found.slice(0, MAX_PROBLEMS).map((item) => h("li", state(item.severity),
-    button(t("line {n}", { n: item.line }), () => show(item), { class: "quiet" }),
-    h("span", translate(item.text), h("br"), h("span.muted", translate(item.remedy))))),
-  found.length > MAX_PROBLEMS && h("li", t("and {n} more", { n: found.length - MAX_PROBLEMS }))) : h("p", t("No problems."));
+  if (!found.length) return h("p", t("No problems."));
+  return h("ul.problems",
+    found.slice(0, MAX_PROBLEMS).map((item) => h("li",
+      state(item.severity),
+      button(t("line {n}", { n: item.line }), () => show(item), { class: "quiet" }),
+      h("span", translate(item.text), h("br"), h("span.muted", translate(item.remedy))))),
+    found.length > MAX_PROBLEMS && h("li", t("and {n} more", { n: found.length - MAX_PROBLEMS })));
 }
 
 function validationStatus(draft) {
