@@ -149,6 +149,13 @@ def test_invalid_tokens_are_refused_with_a_reason(console, monkeypatch):
         assert reply.status == status and text in reply.text
 
 
+def test_a_user_cannot_flood_the_audit_journal_with_tokens(console, monkeypatch):
+    monkeypatch.setattr(issued_tokens, "MAX_CREATIONS_PER_HOUR", 1)
+    ann = console.browser("ann")
+    ann.send("DELETE", f"/api/v1/tokens/{create(ann, 'read').json['token']['id']}")
+    assert (create(ann, "read").status, create(console.browser(), "read").status) == (409, 200)
+
+
 def test_on_a_full_disk_no_token_is_created_and_a_revoked_one_stops(console, monkeypatch):
     def fail(path, text):
         raise OSError(28, "No space left on device")

@@ -25,6 +25,8 @@ MAX_LIFETIME_S = 365 * DAY_S
 #: The console learns only at a login that a person has left a group at the provider.
 MAX_SINGLE_SIGN_ON_LIFETIME_S = 30 * DAY_S
 MAX_TOKENS_PER_USER = 50
+#: Keeps a user from pushing other entries out of the audit journal.
+MAX_CREATIONS_PER_HOUR = 100
 #: Lets a scanner for leaked secrets recognise a token.
 PREFIX = "sundog_"
 _KEEP_EXPIRED_S = 30 * DAY_S
@@ -89,6 +91,7 @@ def _hash(secret: str) -> str:
 class IssuedTokens:
     def __init__(self, directory: str) -> None:
         self._file = StateFile(os.path.join(directory, "tokens.json"), _parse)
+        self._creations: list[tuple[float, str]] = []  # the monotonic time, and the owner
 
     def all(self) -> list[IssuedToken]:
         """Return the tokens, with those that expired lately. Raise `StateUnavailable` if their file is damaged."""
@@ -109,6 +112,7 @@ class IssuedTokens:
             raise SundogError(f"you have a token named {name}", "choose another name, or revoke that token")
         if len(own) >= MAX_TOKENS_PER_USER:
             raise SundogError(f"you have {len(own)} tokens, which is the limit", "revoke one of them")
+        self._count_creation(maker.person or maker.user)
         secret = PREFIX + secrets.token_urlsafe(32)
         now = int(time.time())
         token = IssuedToken(
@@ -124,6 +128,13 @@ class IssuedTokens:
         )
         self._file.write([*self.all(), token], IssuedToken._asdict)
         return token, secret
+
+    def _count_creation(self, owner: str) -> None:
+        now = time.monotonic()
+        self._creations = [(at, user) for at, user in self._creations if at > now - 3600]
+        if sum(user == owner for _, user in self._creations) >= MAX_CREATIONS_PER_HOUR:
+            raise SundogError(f"you have created {MAX_CREATIONS_PER_HOUR} tokens within an hour", "try again later")
+        self._creations.append((now, owner))
 
     def revoke(self, token: IssuedToken) -> None:
         """Remove a token. If that cannot be stored, refuse it until the next start, and raise `StateUnavailable`."""

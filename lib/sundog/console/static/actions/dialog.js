@@ -19,8 +19,9 @@ let running = 0;
  * Opens the dialog. An action has `title`, `text`, `confirm` (the button's label), `danger` and `fields`. It also has
  * functions of the field values: `command` (the arguments), `run` (a promise of the reply), `preview` and `ready`.
  * With `result(answer)` the dialog stays open and shows the result. `follow(cluster)` shows the progress afterwards.
- * With `next(answer, values)` the action only prepares another action. With `once`, it cannot be repeated from its result.
- * `consent` is a `flagField` below the preview that must be ticked. `cluster` is null for an action on the console itself.
+ * With `next(answer, values)` the action only prepares another action. With `once`, it cannot be repeated from its
+ * result. `consent` is a `flagField` below the preview that must be ticked.
+ * `cluster` is null for an action on the console itself.
  */
 export function openDialog(cluster, action) {
   const values = Object.fromEntries((action.fields ?? []).map((field) => [field.name, field.value ?? ""]));
@@ -41,7 +42,8 @@ export const seconds = (text) => text ? Math.round(parseFloat(text) * UNITS[text
 function control(values, { name, label, options, value, clean = String, ...props }) {
   const set = (now) => { values[name] = now; };
   if (value === false) return checkbox(label, values[name], set);
-  if (options) return labelled(label, select({ value: values[name], onchange: (event) => set(event.target.value) }, options));
+  const choose = (event) => set(event.target.value);
+  if (options) return labelled(label, select({ value: values[name], onchange: choose }, options));
   return labelled(label, h("input", { ...props, value, title: props.placeholder, autocomplete: "off",
     oninput: (event) => set(clean(event.target.value)), onchange: (event) => { event.target.value = values[name]; } }));
 }
@@ -70,7 +72,8 @@ const closeDialog = (event) => event.target.closest("dialog").close();
 /** Shows the reply. It is scrolled into view, because a long preview may fill the dialog. */
 function outcome(action, answer) {
   const content = answer.ok ? action.result?.(answer) : errorBanner({ title: failureTitle(action, answer), ...answer });
-  return content && h("div.stack", { key: "outcome", created: (part) => part.scrollIntoView({ block: "nearest" }) }, content);
+  const created = (part) => part.scrollIntoView({ block: "nearest" });
+  return content && h("div.stack", { key: "outcome", created }, content);
 }
 
 function failureTitle(action, answer) {

@@ -12,8 +12,10 @@ import { resumeButton, suspend } from "./maintenance.js";
 const MAX_SHOWN = 5;
 const STEP_TIMEOUT_MS = 300000;
 
-export const forceField = () => flagField("anyway", t("Force the stop despite blocking processes. If the stop fails, the host may be reset."));
-export const expectedDuration = (seconds) => seconds == null ? t("Not measured yet") : t("about {age}", { age: formatDuration(seconds) });
+export const forceField = () =>
+  flagField("anyway", t("Force the stop despite blocking processes. If the stop fails, the host may be reset."));
+export const expectedDuration = (seconds) =>
+  seconds == null ? t("Not measured yet") : t("about {age}", { age: formatDuration(seconds) });
 
 function forecast({ preview }) {
   if (preview.refusal) return banner("warn", translate(preview.refusal));
@@ -30,11 +32,12 @@ function forecast({ preview }) {
       ? obstacles.map((text) => h("p", state(text, "warn"))) : t("None known.")));
 }
 
-const remainderNote = (names) => names.length > MAX_SHOWN && h("p.muted", t("and {n} more", { n: names.length - MAX_SHOWN }));
+const remainderNote = (names) =>
+  names.length > MAX_SHOWN && h("p.muted", t("and {n} more", { n: names.length - MAX_SHOWN }));
 
 export function forecasts(cluster, names, verb, node = "") {
-  return [names.slice(0, MAX_SHOWN).map((group) =>
-    [h("h3", group), renderReply(query(cluster, "preview", { group, request: verb, node }), forecast)]), remainderNote(names)];
+  const preview = (group) => renderReply(query(cluster, "preview", { group, request: verb, node }), forecast);
+  return [names.slice(0, MAX_SHOWN).map((group) => [h("h3", group), preview(group)]), remainderNote(names)];
 }
 
 /** Shows the current state of these groups. */
@@ -49,19 +52,23 @@ export function progress({ status }, names) {
 async function requestEach(cluster, names, args) {
   for (const [done, group] of names.entries()) {
     const answer = await callOperation(cluster.name, "request", { ...args, group });
-    if (!answer.ok) return done ? { ...answer, remedy: t("Already accepted: {names}", { names: names.slice(0, done).join(", ") }) } : answer;
+    if (answer.ok) continue;
+    const accepted = t("Already accepted: {names}", { names: names.slice(0, done).join(", ") });
+    return done ? { ...answer, remedy: accepted } : answer;
   }
   return { ok: true };
 }
 
 function request(cluster, verb, names, target = "") {
   const label = { move: t("Move"), online: t("Bring online"), offline: t("Take offline") }[verb];
-  const hosts = Object.keys(cluster.status.nodes).filter((host) => names.some((name) => ownerOf(cluster.status.groups[name]) !== host));
+  const hosts = Object.keys(cluster.status.nodes)
+    .filter((host) => names.some((name) => ownerOf(cluster.status.groups[name]) !== host));
   openDialog(cluster, {
     title: `${label}: ${names.length > MAX_SHOWN ? t("{n} groups", { n: names.length }) : names.join(", ")}`,
     confirm: label, danger: verb === "offline",
     fields: [
-      verb !== "offline" && { name: "node", label: t("Target node"), value: target, options: [["", t("Best available node")], ...hosts] },
+      verb !== "offline"
+        && { name: "node", label: t("Target node"), value: target, options: [["", t("Best available node")], ...hosts] },
       verb !== "online" && hasRight(cluster, "manage") && forceField(),
     ].filter(Boolean),
     preview: ({ node }, now) => forecasts(now, names, verb, node),
@@ -103,7 +110,8 @@ function restart(cluster, group) {
 
 function plainButton(cluster, group, verb, label, text) {
   return button(label, () => openDialog(cluster, { title: `${label}: ${group}`, text, confirm: label,
-    command: () => ["group", verb, group], run: () => callOperation(cluster.name, "request", { request: verb, group }) }));
+    command: () => ["group", verb, group],
+    run: () => callOperation(cluster.name, "request", { request: verb, group }) }));
 }
 
 /** Returns the name of the action that an operator most likely wants next. */

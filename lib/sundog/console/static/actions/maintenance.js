@@ -7,7 +7,10 @@ import { openDialog, durationField, flagField, reasonField, seconds } from "./di
 import { monitorName } from "./monitors.js";
 
 export const maintenancePeriod = {
-  fields: (initial = "1h") => [reasonField(), durationField("lasting", t("Maintenance period"), initial, Boolean(initial))],
+  fields: (initial = "1h") => [
+    reasonField(),
+    durationField("lasting", t("Maintenance period"), initial, Boolean(initial)),
+  ],
   options: ({ reason, lasting }) => [lasting && ["--for", lasting], "--reason", reason || "TEXT"],
   args: ({ reason, lasting }) => ({ reason, for_s: seconds(lasting) }),
 };
@@ -18,18 +21,26 @@ export function suspend(cluster, group = "") {
     title: `${t("Suspend")}: ${group || cluster.name}`, confirm: t("Suspend"),
     text: t("Running groups keep running. Nothing is moved, restarted or started."),
     fields: [...maintenancePeriod.fields(), flagField("failOver", t("Still fail over if a node fails"))],
-    command: (values) => [group && "group", "suspend", group, maintenancePeriod.options(values), values.failOver && "--fail-over"],
-    run: (values) => callOperation(cluster.name, "maintain", { request: "suspend", group, fail_over: values.failOver, ...maintenancePeriod.args(values) }),
+    command: (values) =>
+      [group && "group", "suspend", group, maintenancePeriod.options(values), values.failOver && "--fail-over"],
+    run: (values) => callOperation(cluster.name, "maintain",
+      { request: "suspend", group, fail_over: values.failOver, ...maintenancePeriod.args(values) }),
   });
 }
 
 export function stretch(cluster) {
   openDialog(cluster, {
-    title: t("Extend timeouts"), confirm: t("Extend timeouts"), text: t("Multiplies the timeouts for a limited time. Slow nodes are tolerated, but failures are detected later."),
-    fields: [{ name: "factor", label: t("Factor"), type: "number", min: 1, max: 100, step: "any", value: "3", required: true },
-      { name: "group", label: t("Group"), options: [["", t("Whole cluster")], ...Object.keys(cluster.status.groups)] }, ...maintenancePeriod.fields()],
+    title: t("Extend timeouts"),
+    confirm: t("Extend timeouts"),
+    text: t("Multiplies the timeouts for a limited time. Slow nodes are tolerated, but failures are detected later."),
+    fields: [
+      { name: "factor", label: t("Factor"), type: "number", min: 1, max: 100, step: "any", value: "3", required: true },
+      { name: "group", label: t("Group"), options: [["", t("Whole cluster")], ...Object.keys(cluster.status.groups)] },
+      ...maintenancePeriod.fields(),
+    ],
     command: (values) => ["timeouts", "stretch", values.factor, values.group, maintenancePeriod.options(values)],
-    run: (values) => callOperation(cluster.name, "stretch", { factor: Number(values.factor), group: values.group, ...maintenancePeriod.args(values) }),
+    run: (values) => callOperation(cluster.name, "stretch",
+      { factor: Number(values.factor), group: values.group, ...maintenancePeriod.args(values) }),
   });
 }
 
@@ -40,10 +51,13 @@ export function freezeButton(cluster, kind, group, name) {
   if (held) return resumeButton(cluster, held);
   const [verb, label] = kind === "monitor" ? ["freeze", t("Freeze")] : ["suspend", t("Suspend")];
   return hasRight(cluster, "manage", group) && button(label, () => openDialog(cluster, {
-    title: `${label}: ${full}`, text: t("Health checks continue, but a failure causes no restart or failover."), confirm: label,
+    title: `${label}: ${full}`,
+    text: t("Health checks continue, but a failure causes no restart or failover."),
+    confirm: label,
     fields: maintenancePeriod.fields(),
     command: (values) => [kind, verb, full, maintenancePeriod.options(values)],
-    run: (values) => callOperation(cluster.name, "freeze", { request: "suspend", group, name, ...maintenancePeriod.args(values) }),
+    run: (values) => callOperation(cluster.name, "freeze",
+      { request: "suspend", group, name, ...maintenancePeriod.args(values) }),
   }));
 }
 
@@ -53,14 +67,16 @@ function resumeRequest(status, { factor, scope: { node, group, name } }) {
   if (factor) return [["timeouts", "reset", group], "stretch", { factor: 1, group }];
   if (node) return [["node", "resume", node], "maintain", { request, node }];
   if (!name) return [[group && "group", "resume", group], "maintain", { request, group }];
-  const verb = Object.hasOwn(status.groups[group]?.resources ?? {}, name) ? ["resource", "resume"] : ["monitor", "thaw"];
+  const isResource = Object.hasOwn(status.groups[group]?.resources ?? {}, name);
+  const verb = isResource ? ["resource", "resume"] : ["monitor", "thaw"];
   return [[verb, monitorName({ group, monitor: name })], "freeze", { request, group, name }];
 }
 
 export function resumeButton(cluster, held) {
   const [command, op, args] = resumeRequest(cluster.status, held);
   return hasRight(cluster, "manage", op !== "stretch" && args.group) && button(t("Resume"), () => openDialog(cluster, {
-    title: `${t("Resume")}: ${translate(held.what)}`, text: t("Normal operation resumes. Recovery of anything that is down or unhealthy starts at once."),
+    title: `${t("Resume")}: ${translate(held.what)}`,
+    text: t("Normal operation resumes. Recovery of anything that is down or unhealthy starts at once."),
     confirm: t("Resume"), command: () => command, run: () => callOperation(cluster.name, op, args),
   }));
 }

@@ -48,7 +48,8 @@ export async function call(method, path, body, signal) {
   }
 }
 
-export const callOperation = (cluster, op, args = {}) => call("POST", `clusters/${encodeURIComponent(cluster)}/${op}`, args);
+export const callOperation = (cluster, op, args = {}) =>
+  call("POST", `clusters/${encodeURIComponent(cluster)}/${op}`, args);
 
 export async function logIn(user, password) {
   const answer = await call("POST", "session", { user, password });

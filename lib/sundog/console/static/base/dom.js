@@ -23,12 +23,16 @@ class Description {
   }
 }
 
+function setValue(element, value) {
+  if (element.value !== value || element.localName === "option") element.value = value ?? "";
+}
+
 function setProp(element, name, value) {
   if (HOOKS.has(name)) return;
   if (name.startsWith("on")) element[name] = value ? (event) => { value(event); redraw(); } : null;
   else if (name === "style") Object.assign(element.style, value);
   else if (name === "checked" || name === "indeterminate") element[name] = Boolean(value);
-  else if (name === "value") { if (element.value !== value || element.localName === "option") element.value = value ?? ""; }
+  else if (name === "value") setValue(element, value);
   else if (value == null || (value === false && !name.startsWith("aria-"))) element.removeAttribute(name);
   else element.setAttribute(name, value);
 }

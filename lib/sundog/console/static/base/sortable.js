@@ -12,7 +12,7 @@ const selections = new Map();
 addEventListener("hashchange", () => selections.clear());
 
 function compare(a, b) {
-  if (typeof a === "number" && typeof b === "number") return a - b || 0;
+  if (typeof a === "number" || typeof b === "number") return (a ?? -Infinity) - (b ?? -Infinity) || 0;
   return collator.compare(a ?? "", b ?? "");
 }
 

@@ -18,7 +18,8 @@ export const toneOf = (word) => TONE.get(word) ?? "idle";
 export const state = (word, tone = toneOf(word)) => h("span.state", { class: tone }, translate(word));
 export const empty = (text) => h("p.empty", text);
 export const loading = () => h("p.empty", { "aria-busy": true }, t("Loading…"));
-export const banner = (tone, ...content) => h("div.banner", { class: tone, role: tone === "bad" ? "alert" : "status" }, content);
+export const banner = (tone, ...content) =>
+  h("div.banner", { class: tone, role: tone === "bad" ? "alert" : "status" }, content);
 export const button = (label, onclick, props = {}) => h("button", { type: "button", onclick, ...props }, label);
 
 export function card(title, tools, ...content) {
@@ -67,7 +68,9 @@ export function table(label, heads, rows) {
   return scrollingTable(label, heads.map((head) => h("th", { scope: "col" }, head)), rows);
 }
 
-export const row = (key, head, ...cells) => h("tr", { key }, h("th", { scope: "row" }, head), cells.map((cell) => h("td", cell)));
+export function row(key, head, ...cells) {
+  return h("tr", { key }, h("th", { scope: "row" }, head), cells.map((cell) => h("td", cell)));
+}
 
 /** `show` gets one page of the items. */
 export function paged(items, size, show) {
@@ -92,11 +95,13 @@ export function select(props, options) {
 export const labelled = (label, control) => h("label.field", h("span", label), control);
 
 export function checkbox(label, checked, set) {
-  return h("label.check", h("input", { type: "checkbox", checked, onchange: (event) => set(event.target.checked) }), label);
+  const onchange = (event) => set(event.target.checked);
+  return h("label.check", h("input", { type: "checkbox", checked, onchange }), label);
 }
 
 export function filterBy(name, label, options) {
-  return select({ "aria-label": label, value: filter(name), onchange: (event) => setFilter(name, event.target.value) }, options);
+  const onchange = (event) => setFilter(name, event.target.value);
+  return select({ "aria-label": label, value: filter(name), onchange }, options);
 }
 
 export function search(label) {
@@ -126,5 +131,6 @@ export function copyable(text) {
 
 /** Renders text in which `backticks` mark code. */
 export function prose(text) {
-  return translate(text).replace(/\[([^\]]+)\]\([^)]+\)/g, "$1").split("`").map((part, index) => index % 2 ? h("code", part) : part);
+  const withoutLinks = translate(text).replace(/\[([^\]]+)\]\([^)]+\)/g, "$1");
+  return withoutLinks.split("`").map((part, index) => index % 2 ? h("code", part) : part);
 }

@@ -9,7 +9,8 @@ import { addClusterButton } from "./connections.js";
 import { problemList } from "./problems.js";
 
 const nodesUp = (status) => Object.values(status.nodes ?? {}).map((node) => node.state === "up");
-const groupsOnline = (status) => Object.values(status.groups).map((group) => group.serving === undefined ? group.state === "online" : group.serving);
+const groupsOnline = (status) => Object.values(status.groups)
+  .map((group) => group.serving === undefined ? group.state === "online" : group.serving);
 
 function figure(label, flags) {
   const good = flags.filter(Boolean).length;
@@ -27,7 +28,8 @@ function summary(cluster) {
       figure(t("Nodes up"), nodesUp(status)), figure(t("Groups online"), groupsOnline(status)),
       h("div.rest", h("div.dots", Object.keys(status.nodes ?? {}).map((name) => {
         const label = `${name}: ${translate(nodeState(status, name))}`;
-        return h("span.state", { class: toneOf(nodeState(status, name)), role: "img", "aria-label": label, title: label });
+        const nodeTone = toneOf(nodeState(status, name));
+        return h("span.state", { class: nodeTone, role: "img", "aria-label": label, title: label });
       })), problemList(cluster, 3)),
     ] : h("p.whole", h("strong", t("This cluster is unreachable.")), h("br"), translate(cluster.error)));
 }

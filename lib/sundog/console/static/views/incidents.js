@@ -11,8 +11,9 @@ import { timeline } from "./timeline.js";
 const MAX_ENTRIES = 100;
 const seconds = (instant) => Date.parse(instant) / 1000;
 // A node that was down knows only when it learned of an incident.
-const began = (item) => h("time", item.late ? t("Before {text}", { text: formatTime(item.began) }) : formatTime(item.began));
-const downtime = (item) => Math.max(0, ...item.groups.map((group) => group.away_s));
+const began = (item) =>
+  h("time", item.late ? t("Before {text}", { text: formatTime(item.began) }) : formatTime(item.began));
+const downtime = (item) => Math.max(0, ...item.groups.map((group) => group.away_s)) || null;
 
 function stateLabel(item) {
   if (!item.ended) return "open";
@@ -33,10 +34,18 @@ export function incidentTable(cluster, oldestFirst) {
       { name: "headline", label: t("Incident"), cell: headline },
       { name: "state", label: t("State"), cell: stateOf, sort: stateLabel },
       { name: "began", label: t("Start time"), cell: began, sort: (item) => seconds(item.began) },
-      { name: "downtime", label: t("Downtime"), cell: (item) => formatDuration(downtime(item) || null), sort: downtime },
+      { name: "downtime", label: t("Downtime"), cell: (item) => formatDuration(downtime(item)), sort: downtime },
       { name: "cause", label: t("Cause"), cell: (item) => translate(item.cause) },
     ],
   });
+}
+
+function outcomeTable(cluster, { id, groups }) {
+  const name = (group) =>
+    h("a", { href: `${link(cluster, "incidents", id)}?group=${encodeURIComponent(group)}` }, group);
+  const line = (outcome) => row(outcome.group, name(outcome.group), state(outcome.state),
+    outcome.was || "–", outcome.node || "–", formatDuration(outcome.away_s));
+  return table(t("Groups"), [t("Group"), t("State"), t("From"), t("To"), t("Downtime")], groups.map(line));
 }
 
 function detail(cluster, item) {
@@ -44,17 +53,17 @@ function detail(cluster, item) {
   return [
     card(translate(item.headline), [stateOf(item), commandLine("incident", "show", item.id)],
       h("p", began(item), " · ", translate(item.cause)),
-      item.todo.length > 0 && banner("warn", h("div", h("strong", t("What to do")), item.todo.map((text) => h("p", translate(text))))),
-      item.groups.length > 0 && table(t("Groups"), [t("Group"), t("State"), t("From"), t("To"), t("Downtime")], item.groups.map((outcome) =>
-        row(outcome.group, h("a", { href: `${link(cluster, "incidents", item.id)}?group=${encodeURIComponent(outcome.group)}` }, outcome.group),
-          state(outcome.state), outcome.was || "–", outcome.node || "–", formatDuration(outcome.away_s))))),
+      item.todo.length > 0
+        && banner("warn", h("div", h("strong", t("What to do")), item.todo.map((text) => h("p", translate(text))))),
+      item.groups.length > 0 && outcomeTable(cluster, item)),
     group && timeline(cluster, group, item.late ? 0 : seconds(item.began), item.ended ? seconds(item.ended) : Infinity),
     card(t("Events"), null, paged(item.entries, 100, eventTable)),
   ];
 }
 
 export function incidents(cluster, id) {
-  if (id) return renderReply(query(cluster, "incidents", { id }), (answer) => answer.incidents.map((item) => detail(cluster, item)));
+  const show = (args, draw) => renderReply(query(cluster, "incidents", args), (answer) => draw(answer.incidents));
+  if (id) return show({ id }, (found) => found.map((item) => detail(cluster, item)));
   return card(t("Incidents"), commandLine("incident", "list", "-n", MAX_ENTRIES),
-    renderReply(query(cluster, "incidents", { lines: MAX_ENTRIES }), (answer) => incidentTable(cluster, answer.incidents)));
+    show({ lines: MAX_ENTRIES }, (found) => incidentTable(cluster, found)));
 }

@@ -25,7 +25,8 @@ function form() {
       labelled(t("Password"), h("input", { name: "password", type: "password", autocomplete: "current-password",
         required: true, created: focusIf(session.user) })),
       h("button.primary", t("Log in"))],
-    session.logins.includes("oidc") && h("a.button", { href: "login/oidc", target: session.user && "_blank" }, t("Log in with single sign-on")));
+    session.logins.includes("oidc")
+      && h("a.button", { href: "login/oidc", target: session.user && "_blank" }, t("Log in with single sign-on")));
 }
 
 export function loginPage(preferences) {

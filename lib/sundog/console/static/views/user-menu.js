@@ -37,7 +37,8 @@ export function preferencesMenu() {
 }
 
 export function userMenu() {
-  const face = [h("span.avatar", { "aria-hidden": true, "data-letter": session.user[0] }), h("span.name", session.user)];
+  const avatar = h("span.avatar", { "aria-hidden": true, "data-letter": session.user[0] });
+  const face = [avatar, h("span.name", session.user)];
   const items = [
     h("a", { href: "#/tokens" }, t("API tokens")),
     session.administrator && h("a", { href: "#/connections" }, t("Cluster connections")),
