@@ -7,10 +7,11 @@ import threading
 import time
 from contextlib import contextmanager
 from http.cookies import SimpleCookie
+from ipaddress import ip_address
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from sundog.console import tls
+from sundog.console import other_consoles, tls
 from sundog.console.app import ConsoleServer
 from sundog.console.coordinator_connections import Endpoint, LocalEndpoint
 from sundog.console.main import listen
@@ -122,6 +123,14 @@ class RunningConsole:
 
 async def passwords(user, password, address):
     return "" if password == PASSWORD else "Authentication failure"
+
+
+async def probe_loopback_only(address, port, probe=other_consoles._probe):
+    """This console runs outside a lab's namespaces, where the addresses of the lab's nodes may be anybody's."""
+    return await probe(address, port) if ip_address(address).is_loopback else None
+
+
+other_consoles._probe = probe_loopback_only
 
 
 @contextmanager

@@ -35,6 +35,11 @@ def install_users(monkeypatch):
     return held
 
 
+async def no_node_falls_silent(call, digest, wait_s, here):
+    await call.await_while_connected(asyncio.sleep(wait_s))
+    return {"ok": True, "silent": [], "digest": digest}
+
+
 class FakeDaemon:
     def __init__(self, folder, name):
         (folder / f"{name}.var").mkdir(exist_ok=True)
@@ -78,6 +83,7 @@ class FakeDaemon:
     def start(self):
         async def begin():
             self.control = ControlServer(self.loop, self.path, self, self.journal)
+            self.control._handlers["silent-nodes"] = no_node_falls_silent
             await self.control.open()
 
         asyncio.run_coroutine_threadsafe(begin(), self.loop).result(30)
