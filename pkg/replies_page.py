@@ -35,6 +35,7 @@ HEADINGS = {
     "monitors": "Monitors",
     "alerts": "Alerts and linked clusters",
     "access": "Rights and secrets",
+    "inventory": "Inventory of the nodes",
     "support": "Host check and support bundle",
     "clusterpro": "CLUSTERPRO's commands",
     "methods": "For SMF methods and monitord",

@@ -44,7 +44,7 @@ peer_requests: config control net resource
 clusterpro:    config control resource secret system
 rehearsal:     config core incident resource
 trial:         config resource solaris system
-console:       config control core journal language net resource solaris system
+console:       clusterpro config control core journal language net resource solaris system
 alertd:        alert config control incident resource system
 joining:       config control net quorum resource secret solaris system
 witness:       config net quorum system

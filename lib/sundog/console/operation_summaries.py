@@ -67,6 +67,7 @@ SUMMARIES = {
     "diff": "Show what a configuration would change",
     "check": "Check whether a node could run a configuration",
     "check-host": "Check a node's prerequisites",
+    "inventory": "List the nodes' pools, zones, networks and services",
     "collect": "Create a support bundle",
     "export": "Export a configuration",
     "versions": "List the versions of the configuration",

@@ -597,6 +597,12 @@ OPERATIONS: dict[str, Operation] = {
         {"node": OPTIONAL_TEXT},
         "Runs `sundog check --here` on that node",
     ),
+    "inventory": Operation(
+        COMMAND,
+        CONFIGURE,
+        {"here": RequestField("flag", False)},
+        "Lists the pools, zones, networks and SMF services of every node. `here`: only of this node",
+    ),
     "collect": Operation(
         COMMAND,
         CONFIGURE,

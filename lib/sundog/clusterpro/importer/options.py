@@ -20,6 +20,7 @@ class ImportOptions(NamedTuple):
     addresses: tuple[tuple[str, str], ...] = ()  # further addresses: the server's name in clp.conf, and the address
     host_addresses: tuple[str, ...] = ()  # of the host that runs the import, with prefix lengths
     passwords: Mapping[str, str] = {}  # by the name of the secret
+    copies_passwords: bool = True  # False if the result has no safe place for them, as in a browser
     quorum_disk: str = ""
     prefers_ping: bool = False
     heartbeat_timeout: str = ""

@@ -21,6 +21,13 @@ def convert_password(draft: Draft, element: Element, path: KeyPath, name: str, i
     CLUSTERPRO's encryption is not public, so an encrypted password is never used.
     """
     draft.set(path, f"{DIRECTORY}/{name}")
+    if not draft.options.copies_passwords:
+        draft.secrets[name] = None
+        text = "the password is not copied"
+        action = f"run 'sundog secret set {name}' before you apply"
+        draft.add_note(TODO, "password-needed", element, path, text, action)
+        element.outcome = Outcome(CHANGED, path, text, action)
+        return
     if name not in draft.secrets:
         value = draft.options.passwords.get(name)
         if value is None and not is_encrypted:

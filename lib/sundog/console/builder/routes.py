@@ -12,6 +12,7 @@ from sundog.config import references, yaml_editor
 from sundog.config.install import FILE
 from sundog.config.yaml_parser import MAX_DEPTH
 from sundog.console.builder import archive, drafts, field_help, membership_edits, merging
+from sundog.console.builder.wizards import add_group, clusterpro_upload, new_cluster
 from sundog.console.request_context import read_json_body
 from sundog.control.operation_table import TEXT, TEXT_MAPPING, BadRequest, RequestField, parse_field
 from sundog.errors import SundogError
@@ -31,6 +32,9 @@ def routes() -> list[BaseRoute]:
             ("import", _import_files),
             ("export", _export_draft),
             ("member", _change_member),
+            ("wizard/group", _plan_group),
+            ("wizard/cluster", _plan_cluster),
+            ("wizard/clusterpro", _import_clusterpro),
         )
     ]
 
@@ -92,12 +96,29 @@ def _merge_drafts(fields: RequestBody) -> Answer:
     return {"draft": merged.draft, "conflicts": len(merged.undecided), "undecided": merged.undecided}
 
 
+def _plan_group(fields: RequestBody) -> Answer:
+    answers = parse_field("answers", TEXT_MAPPING, fields)
+    return add_group.plan_group(_parse_draft(fields), fields.get("inventory"), answers)
+
+
+def _plan_cluster(fields: RequestBody) -> Answer:
+    imported = _parse_draft(fields, "imported") if fields.get("imported") else None
+    return new_cluster.plan_cluster(imported, parse_field("answers", TEXT_MAPPING, fields))
+
+
+def _import_clusterpro(fields: RequestBody) -> Answer:
+    return clusterpro_upload.convert_upload(parse_field("name", TEXT, fields), _parse_content(fields))
+
+
 def _import_files(fields: RequestBody) -> Answer:
+    return {"files": archive.unpack_upload(parse_field("name", TEXT, fields), _parse_content(fields))}
+
+
+def _parse_content(fields: RequestBody) -> bytes:
     try:
-        raw = base64.b64decode(parse_field("content", TEXT, fields), validate=True)
+        return base64.b64decode(parse_field("content", TEXT, fields), validate=True)
     except ValueError as error:
         raise BadRequest("content is not base64") from error
-    return {"files": archive.unpack_upload(parse_field("name", TEXT, fields), raw)}
 
 
 def _export_draft(fields: RequestBody) -> Answer:

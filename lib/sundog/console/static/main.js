@@ -24,8 +24,13 @@ import { overview } from "./views/overview.js";
 import { tokens } from "./views/tokens.js";
 import { preferencesMenu, setTheme, userMenu } from "./views/user-menu.js";
 import { whatIf } from "./views/what-if.js";
+import { addGroup } from "./wizards/add-group.js";
+import { wizardOfRoute } from "./wizards/wizards.js";
 
-/** A view with `right` is offered only to users with that right. The others also serve a single group's administrator. */
+/**
+ * A view with `right` is offered only to users with that right. The others also serve a single group's administrator.
+ * A view with `tab` has no tab of its own.
+ */
 const views = () => [
   { name: "overview", label: t("Overview"), draw: overview },
   { name: "groups", label: t("Groups"), draw: groups },
@@ -37,12 +42,13 @@ const views = () => [
   { name: "what-if", label: t("What if"), draw: whatIf, right: "read" },
   { name: "operations", label: t("Operations"), draw: operations, right: "read" },
   { name: "configuration", label: t("Configuration"), draw: builder, right: "configure" },
+  { name: "add-group", label: t("Add group"), draw: addGroup, tab: "groups" },
 ];
 
 /** The pages that belong to no cluster. */
 const pages = () => [
   { name: "", label: t("All clusters"), draw: fleet },
-  { name: "builder", label: t("New cluster"), draw: builder },
+  { name: "builder", label: t("New cluster"), draw: () => wizardOfRoute() ?? builder() },
   { name: "tokens", label: t("API tokens"), draw: tokens },
   { name: "connections", label: t("Cluster connections"), draw: connections },
 ];
@@ -58,7 +64,7 @@ function clusterPage(name, viewName, item) {
   const cluster = live.clusters.get(name);
   if (!cluster) return [h("h1", name), live.loaded ? empty(t("This cluster is not configured in this console.")) : loading()];
   const view = views().find((entry) => entry.name === viewName) ?? views()[0];
-  const offered = views().filter((entry) => !entry.right || session.rights[name]?.[entry.right]);
+  const offered = views().filter((entry) => !entry.tab && (!entry.right || session.rights[name]?.[entry.right]));
   const { status } = cluster;
   const { stateLabel, tone } = health(cluster);
   title(`${name}: ${translate(stateLabel)}`, view.label);
@@ -66,7 +72,8 @@ function clusterPage(name, viewName, item) {
     h("div.page-head", h("h1", name), h("span.pill", { role: "status" }, state(stateLabel, tone)),
       status && h("span.muted", t("Reported by {node}, configuration {n}", { node: status.node, n: status.config_version }))),
     h("nav.tabs", { "aria-label": t("Views") }, offered.map((entry) =>
-      h("a", { key: entry.name, href: link(cluster, entry.name), ...current(entry.name === view.name) }, entry.label))),
+      h("a", { key: entry.name, href: link(cluster, entry.name), ...current(entry.name === (view.tab ?? view.name)) },
+        entry.label))),
     !cluster.reachable && banner("bad", h("div", h("strong", t("This cluster is unreachable.")), " ",
       status && t("This is the last state that it reported."), h("p", translate(cluster.error)))),
     status && cluster.reachable && isCurrent() && failoverBanners(cluster),
@@ -110,7 +117,7 @@ function sidebar() {
       byName.map((cluster) => h("a.state", { key: cluster.name, href: link(cluster, "overview"),
         class: health(cluster).tone, ...current(name === cluster.name) },
       h("span", cluster.name), h("small", translate(health(cluster).stateLabel)))),
-      h("a", { href: "#/builder", ...current(place === "builder") }, t("New cluster"))),
+      h("a", { href: "#/builder/new-cluster", ...current(place === "builder") }, t("New cluster"))),
     userMenu());
 }
 

@@ -5,6 +5,7 @@ import { MAIN, draftOf } from "../base/draft.js";
 import { download } from "../base/files.js";
 import { translate, t } from "../base/language.js";
 import { renderReply, button, card, commandLine, errorBanner, select, state } from "../base/widgets.js";
+import { wizardButtons } from "../wizards/wizards.js";
 import { mergePrompt } from "./conflicts.js";
 import { form, reveal } from "./form.js";
 
@@ -63,6 +64,7 @@ function validationStatus(draft) {
 function toolbar(cluster, draft) {
   const take = ({ target }) => { draft.import([...target.files]); target.value = ""; };
   return h("div.card-head", h("div", { role: "status" }, validationStatus(draft)), h("div.tools",
+    wizardButtons(cluster),
     button(t("Undo"), () => draft.undo(), { disabled: !draft.earlier.length }),
     button(t("Discard changes"), () => draft.discard(), { disabled: !draft.changed }),
     h("label.button", t("Import"), h("input.hidden", { type: "file", multiple: true, onchange: take })),

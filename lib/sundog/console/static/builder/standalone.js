@@ -6,6 +6,7 @@ import { runWithoutConsole } from "../base/draft.js";
 import { preferredLanguage, setLanguage, t } from "../base/language.js";
 import { button } from "../base/widgets.js";
 import { preferencesMenu, setTheme } from "../views/user-menu.js";
+import { wizardOfRoute } from "../wizards/wizards.js";
 import { builder } from "./builder.js";
 
 const RETRY_MS = 2000;
@@ -31,7 +32,7 @@ function content() {
     h("div.page-head",
       h("h1", t("Configuration builder")),
       h("span.muted", t("No cluster is connected. To keep your work, export it."))),
-    h("div.stack", builder()),
+    h("div.stack", { key: location.hash }, wizardOfRoute() ?? builder()),
   ];
 }
 

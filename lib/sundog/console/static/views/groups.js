@@ -7,6 +7,7 @@ import { translate, t } from "../base/language.js";
 import { filter, link } from "../base/route.js";
 import { sortableTable } from "../base/sortable.js";
 import { card, filterBy, search, filterBySearch, state, toneOf } from "../base/widgets.js";
+import { wizardButtons } from "../wizards/wizards.js";
 import { groupPage } from "./group-page.js";
 import { replicaSummary } from "./replicas.js";
 
@@ -54,6 +55,7 @@ function list(cluster) {
   const tools = [
     search(t("Find a group")),
     filterBy("host", t("Node"), [["", t("All nodes")], ...Object.keys(status.nodes)]),
+    wizardButtons(cluster),
   ];
   return card(t("Groups"), tools, sortableTable({
     id: "groups",

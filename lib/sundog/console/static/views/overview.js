@@ -7,6 +7,7 @@ import { formatTime, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { renderReply, banner, card, commandLine } from "../base/widgets.js";
+import { firstGroupCard } from "../wizards/wizards.js";
 import { incidentTable } from "./incidents.js";
 import { picture } from "./picture.js";
 import { problemCard } from "./problems.js";
@@ -33,6 +34,7 @@ export function overview(cluster) {
   return [
     problemCard(cluster),
     h("div.stack", maintenanceBanners(cluster)),
+    firstGroupCard(cluster),
     card(t("Nodes and groups"), commandLine("status"), picture(cluster)),
     asks && card(t("Latest incidents"), null,
       renderReply(query(cluster, "incidents", { lines: 3 }), (answer) => incidentTable(cluster, answer.incidents))),

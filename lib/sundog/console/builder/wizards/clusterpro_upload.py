@@ -1,0 +1,66 @@
+"""Converts an uploaded clp.conf, or a tar archive of it and its scripts, for the wizard "New cluster"."""
+
+import io
+import tarfile
+from pathlib import PurePosixPath
+from typing import Any
+
+from sundog.clusterpro.importer.conversion import convert
+from sundog.clusterpro.importer.options import ImportOptions
+from sundog.clusterpro.importer.source import CONFIG_NAME, MAX_FILES, SCRIPTS, Source, Unreadable
+from sundog.config.fields import quoted
+from sundog.config.install import FILE
+from sundog.config.script_files import decode_script
+from sundog.config.size_limits import MAX_FILE_BYTES
+from sundog.errors import ConfigProblem
+
+_TAR_REMEDY = "create it with 'tar cf clp.tar clp.conf scripts', uncompressed"
+
+
+def convert_upload(name: str, raw: bytes) -> dict[str, Any]:
+    """Return the files and the report of the import. No password is among them. Raises ConfigProblem."""
+    source = _read_archive(name, raw) if name.lower().endswith(".tar") else Source(name, raw)
+    result = convert(source, ImportOptions(copies_passwords=False))
+    report = result.report.plain()
+    return {
+        "files": {FILE: result.cluster_yaml, **{file: decode_script(data) for file, data in result.files.items()}},
+        "report": {key: report[key] for key in ("source", "counts", "todo", "assumed", "safety", "steps")},
+        "report_text": f"{result.report.format()}\n",
+    }
+
+
+def _read_archive(name: str, raw: bytes) -> Source:
+    try:
+        with tarfile.open(fileobj=io.BytesIO(raw), mode="r:") as archive:
+            members = {PurePosixPath(member.name): member for member in archive if not member.isdir()}
+    except tarfile.TarError as error:
+        raise ConfigProblem(f"{quoted(name)} is not a tar archive", _TAR_REMEDY) from error
+
+    def read(member: tarfile.TarInfo) -> bytes:
+        return raw[member.offset_data : member.offset_data + member.size]
+
+    configs = [path for path, member in members.items() if path.name == CONFIG_NAME and member.isfile()]
+    if not configs:
+        raise ConfigProblem(f"{quoted(name)} has no {CONFIG_NAME}", _TAR_REMEDY)
+    config = min(configs, key=lambda path: len(path.parts))
+    folder = config.parent
+    if folder.name == "etc" and not any(folder / SCRIPTS in path.parents for path in members):
+        folder = folder.parent  # an installation has etc/clp.conf and scripts/
+    # macOS adds a ._NAME with the attributes of each file.
+    scripts = {
+        str(path.relative_to(folder)): member
+        for path, member in members.items()
+        if folder / SCRIPTS in path.parents and ".." not in path.parts and not path.name.startswith("._")
+    }
+    if len(scripts) > MAX_FILES:
+        raise ConfigProblem(f"{quoted(name)} has more than {MAX_FILES} scripts", "pack only the scripts that are used")
+    files = {}
+    unreadable = {}
+    for path, member in scripts.items():
+        if not member.isfile():
+            unreadable[path] = Unreadable("it is not a regular file")
+        elif member.size > MAX_FILE_BYTES:
+            unreadable[path] = Unreadable(f"it is larger than {MAX_FILE_BYTES >> 20} MiB")
+        else:
+            files[path] = read(member)
+    return Source(CONFIG_NAME, read(members[config]), files, unreadable)

@@ -1,0 +1,319 @@
+"""Completes the answers of the wizard "Add group" with defaults, and checks them against what the nodes have."""
+
+import ipaddress
+import re
+from pathlib import PurePosixPath
+from typing import Mapping, Optional
+
+from sundog.config.fields import Address, Cidr, Name, ZoneName
+from sundog.console.builder.wizards.findings import Findings, split_list
+from sundog.console.builder.wizards.offers import NetworkOffer, Offers
+from sundog.resource.parts import zone_file
+from sundog.resource.parts.zone_file import ZoneFile
+
+KINDS = ("zone", "database", "files", "script", "service")
+ENGINES = ("postgresql", "mysql", "oracle")
+PROTOCOLS = ("nfs", "smb", "both")
+STORAGES = ("pool", "replica", "none")
+BRANDS = ("solaris", "lipkg", "ipkg", "sparse", "pkgsrc")
+#: The choice of a pick-list that lets the user type a name.
+OTHER = "(other)"
+NO_NETWORK = "none"
+BUILT_IN = "built-in"
+_CHECKS = {
+    "zone": (BUILT_IN, "tcp", "http"),
+    "database": (BUILT_IN, "sql"),
+    "files": ("share", BUILT_IN),
+    "script": (BUILT_IN, "probe", "tcp", "http"),
+    "service": (BUILT_IN, "tcp", "http"),
+}
+_AUTOBOOT = re.compile(r'(?m)^(\s*set\s+autoboot\s*=\s*)"?true"?')
+
+
+class GroupAnswers:
+    """`values` has exactly the fields that the wizard asks for, given the earlier answers, each with its value.
+
+    The attributes hold what follows from them. An attribute is empty if its answer is missing or refused.
+    """
+
+    def __init__(self, answers: Mapping[str, str], offers: Offers) -> None:
+        self._answers = answers
+        self.offers = offers
+        self.values: dict[str, str] = {}
+        self.choices: dict[str, list[str]] = {}
+        self.findings = Findings()
+        self.zone = ""
+        self.zone_config = ""
+        self.pool = ""
+        self.nodes: list[str] = []
+        self.cidr = ""  # the floating address
+        self.network: Optional[NetworkOffer] = None
+        self.host = ""  # the address at which clients reach the service
+        self.kind = self._choose("kind", KINDS, "")
+        if not self.kind:
+            return
+        ask_for_service = {
+            "zone": self._ask_for_zone,
+            "database": self._ask_for_database,
+            "files": self._ask_for_shares,
+            "script": self._ask_for_script,
+            "service": self._ask_for_smf_service,
+        }
+        self._data_path = ""
+        self._suggested_name = ask_for_service[self.kind]()
+        self._ask_for_storage()
+        self._ask_for_address()
+        self._ask_for_check()
+        self._ask_for_placement()
+
+    # ---- single fields
+
+    def _take(self, field: str, default: str = "") -> str:
+        self.values[field] = self._answers.get(field, default).strip()
+        return self.values[field]
+
+    def _require(self, field: str, default: str = "") -> str:
+        return self.findings.require(field, self._take(field, default))
+
+    def _choose(self, field: str, choices: tuple[str, ...], default: Optional[str] = None) -> str:
+        """Take one of `choices`, by default the first. A choice that earlier answers have ruled out is dropped."""
+        self.choices[field] = list(choices)
+        answer = self._answers.get(field, "")
+        fallback = choices[0] if default is None else default
+        self.values[field] = answer if answer in choices else fallback
+        return self.findings.require(field, self.values[field])
+
+    def _pick(self, field: str, part: str, default: str = "") -> tuple[str, bool]:
+        """Take a name from a pick-list, or from the field FIELD_name. Return it, and whether it was picked."""
+        # A name that was picked earlier stays picked if the list is unavailable, so that it is not taken on trust.
+        is_listed = self.offers.reported[part] or self._answers.get(field, OTHER) != OTHER
+        if is_listed and self._take(field, default) != OTHER:
+            return self.findings.require(field, self.values[field]), True
+        return self._require(f"{field}_name"), False
+
+    # ---- the service; each method returns a name for the group
+
+    def _ask_for_zone(self) -> str:
+        has_free_zone = any(not zone.group for zone in self.offers.zones.values())
+        name, is_picked = self._pick("zone", "zones", "" if has_free_zone else OTHER)
+        offer = self.offers.zones.get(name)
+        if name and is_picked and offer is None:
+            self.findings.refuse("zone", "zone-gone", zone=name)
+        elif offer is not None and offer.group:
+            self.findings.refuse("zone" if is_picked else "zone_name", "in-group", name=name, group=offer.group)
+        elif offer is not None and is_picked:
+            self.zone = name
+            self.zone_config = _AUTOBOOT.sub(r"\1false", offer.config)
+            self._data_path = offer.path
+            if offer.autoboot_on:
+                self.findings.refuse("zone", "autoboot", zone=name, nodes=", ".join(offer.autoboot_on))
+        elif not is_picked:
+            self.zone = name and self.findings.require("zone_name", name, ZoneName)
+            self._ask_for_zone_config()
+        return self.zone
+
+    def _ask_for_zone_config(self) -> None:
+        if self._choose("zone_source", ("generated", "pasted")) == "pasted":
+            self.zone_config = zone_file.normalize(self._require("zone_config"))
+        else:
+            path = self._require("zone_path")
+            if path and not re.fullmatch(r"/[\w./+:@-]+", path, re.ASCII):
+                self.findings.refuse("zone_path", "not-a-path")
+                path = ""
+            brand = self._choose("zone_brand", BRANDS)
+            settings = (f"zonepath={path}", f"brand={brand}", "autoboot=false", "ip-type=shared")
+            self.zone_config = "create -b\n" + "".join(f"set {setting}\n" for setting in settings)
+        self._data_path = zone_file.zonepath(self.zone, self.zone_config)
+
+    def _ask_for_database(self) -> str:
+        if self._choose("engine", ENGINES) == "oracle":
+            self._require("home")
+            self._require("sid")
+            self._take("listener", "LISTENER")
+        else:
+            self._data_path = self._require("data")
+        return "db"
+
+    def _ask_for_shares(self) -> str:
+        protocol = self._choose("protocol", PROTOCOLS)
+        self._data_path = self._require("path")
+        if protocol != "nfs":
+            self._require("share_name", PurePosixPath(self._data_path).name)
+        return "files"
+
+    def _ask_for_script(self) -> str:
+        self._require("start")
+        self._take("stop")
+        self._take("user")
+        self._take("background")
+        return "app"
+
+    def _ask_for_smf_service(self) -> str:
+        fmri, is_picked = self._pick("service", "services")
+        offer = self.offers.services.get(fmri)
+        field = "service" if is_picked else "service_name"
+        if fmri and is_picked and offer is None:
+            self.findings.refuse(field, "service-gone", service=fmri)
+        elif offer is not None and offer.group:
+            self.findings.refuse(field, "in-group", name=fmri, group=offer.group)
+        elif offer is not None and offer.running_on:
+            self.findings.warn(field, "service-enabled", service=fmri, nodes=", ".join(offer.running_on))
+        return fmri.rpartition("/")[2].partition(":")[0]
+
+    # ---- storage
+
+    def _ask_for_storage(self) -> None:
+        dataset = self.offers.find_dataset(self._data_path) if self._data_path.startswith("/") else ""
+        # The mount points of an exported pool are unknown, but by default a pool is mounted under its name.
+        likely = self.offers.pools.get(dataset.partition("/")[0] or self._data_path.lstrip("/").partition("/")[0])
+        default = "none" if self.kind in ("script", "service") else "pool"
+        if likely and likely.obstacle in ("local-pools", "root-pool"):
+            default = "none" if self.offers.is_single else "replica"
+        storages = tuple(storage for storage in STORAGES if storage != "replica" or not self.offers.is_single)
+        storage = self._choose("storage", storages, default)
+        if storage == "pool":
+            self._ask_for_pool(likely.name if likely else "", dataset)
+        elif storage == "replica":
+            self.pool = self._require("dataset", dataset if "/" in dataset else "").partition("/")[0]
+            if self.pool and self.pool not in self.offers.pools and self.offers.reported["pools"] == self.offers.nodes:
+                self.findings.refuse("dataset", "pool-gone", pool=self.pool)
+        elif self.kind not in ("script", "service") and len(self.offers.nodes) > 1:
+            self.findings.warn("storage", "no-storage")
+
+    def _ask_for_pool(self, default: str, dataset: str) -> None:
+        name, is_picked = self._pick("pool", "pools", default)
+        field = "pool" if is_picked else "pool_name"
+        offer = self.offers.pools.get(name)
+        if name and offer is None and (is_picked or self.offers.reported["pools"] == self.offers.nodes):
+            self.findings.refuse(field, "pool-gone", pool=name)
+        elif offer is not None and offer.obstacle:
+            self.findings.refuse(field, offer.obstacle, name=name, group=offer.group, state=offer.state)
+        else:
+            self.pool = name
+        is_mount_known = bool(dataset or (offer and offer.file_systems))
+        if self.pool and self._data_path and is_mount_known and dataset.partition("/")[0] != self.pool:
+            self.findings.warn(field, "outside-pool", path=self._data_path, pool=name)
+
+    # ---- network
+
+    def _ask_for_address(self) -> None:
+        own = _own_address(self.zone_config)
+        self.host = own.partition("/")[0]
+        is_exclusive = ZoneFile.own_network(self.zone_config)
+        if own and (not is_exclusive or ZoneFile.against_address(self.zone_config) or "/" not in own):
+            self.values["own_address"] = own
+            return
+        if ZoneFile.against_address(self.zone_config):
+            self.values["own_address"] = ""
+            return
+        if not is_exclusive and self.offers.networks:
+            self._ask_for_network()
+            return
+        # An exclusive-IP zone configures its address itself, so the hosts need no address in that network.
+        text = self._take("address", own)
+        self.cidr = text and self.findings.require("address", text, Cidr)
+        self.host = self.cidr.partition("/")[0]
+
+    def _ask_for_network(self) -> None:
+        if self._choose("network", (*self.offers.networks, NO_NETWORK)) == NO_NETWORK:
+            if self.kind in ("database", "files"):
+                self.findings.warn("network", "no-address")
+            return
+        text = self._take("address")
+        address = self.findings.require("address", text, Cidr if "/" in text else Address).partition("/")[0]
+        self.network = self.offers.find_network(address) if address else None
+        if address and self.network is None:
+            self.findings.refuse("address", "outside-networks", address=address)
+        if self.network is None:
+            return
+        network = ipaddress.ip_network(self.network.network)
+        self.values["network"] = self.network.network
+        holder = next((node for node, own in self.network.addresses.items() if own == address), "")
+        if holder:
+            self.findings.refuse("address", "node-address", address=address, node=holder)
+            return
+        self.host = address
+        self.cidr = text if "/" in text else f"{address}/{network.prefixlen}"
+        if self.kind == "files":
+            self._take("clients", str(network) if network.version == 4 else "")
+
+    # ---- health check
+
+    def _ask_for_check(self) -> None:
+        # Without an address, a check from the global zone would reach the host instead of the zone.
+        is_reachable = bool(self.host) or self.kind != "zone"
+        check = self._choose("check", _CHECKS[self.kind] if is_reachable else (BUILT_IN,))
+        host = self.host or "127.0.0.1"
+        if check == "tcp":
+            self._require("port")
+        elif check == "http":
+            self._require("url", f"http://[{host}]/" if ":" in host else f"http://{host}/")
+        elif check == "probe":
+            self._require("probe")
+        elif check == "sql":
+            self._require("sql_user", "monitor")
+            self._require("sql_password_file", "/etc/sundog/monitor-password")
+            if self.values["engine"] == "oracle":
+                self._require("sql_service", self.values["sid"])
+            else:
+                self._take("sql_database")
+
+    # ---- name and nodes
+
+    def _ask_for_placement(self) -> None:
+        name = self.findings.require("name", self._take("name", self._free_name()), Name)
+        if name in self.offers.groups:
+            self.findings.refuse("name", "group-exists", group=name)
+        if self.offers.groups:
+            self._take("after")
+        if self.offers.is_single:
+            return
+        doubts = {node: self._find_doubt(node) for node in self.offers.nodes}
+        first = self._node_in_use()
+        able = sorted((node for node in doubts if not doubts[node]), key=lambda node: node != first)
+        nodes = split_list(self._require("nodes", ",".join(able or doubts)))
+        for node in nodes:
+            if self.network and node in doubts and node not in self.network.addresses:
+                self.findings.refuse("nodes", "not-in-network", node=node)
+                continue
+            self.nodes.append(node)
+            if doubts.get(node):
+                self.findings.warn("nodes", doubts[node], node=node, pool=self.pool)
+
+    def _free_name(self) -> str:
+        base = re.sub(r"[^A-Za-z0-9_-]", "-", self._suggested_name)[:28]
+        base = "app" if Name.objection(base) else base
+        names = (base, *(f"{base}-{number}" for number in range(2, len(self.offers.groups) + 2)))
+        return next(name for name in names if name not in self.offers.groups)
+
+    def _node_in_use(self) -> str:
+        """Return the node that has the zone or the pool now, where the group can start without moving anything."""
+        zone = self.offers.zones.get(self.zone)
+        pool = self.offers.pools.get(self.pool)
+        if zone is not None:
+            return zone.node
+        return pool.imported_on[0] if pool and len(pool.imported_on) == 1 else ""
+
+    def _find_doubt(self, node: str) -> str:
+        """Return a code for the reason why the node may not be able to run the group, or ""."""
+        reported = self.offers.reported
+        pool = self.offers.pools.get(self.pool)
+        service = self.offers.services.get(self.values.get("service", ""))
+        if self.pool and reported["pools"] and node not in reported["pools"]:
+            return "pool-unknown"
+        if pool and node not in (pool.imported_on if self.values["storage"] == "replica" else pool.seen_by):
+            return "pool-unseen"
+        if service and node in reported["services"] and node not in service.nodes:
+            return "service-missing"
+        if self.network and node not in self.network.addresses:
+            return "not-in-network"
+        return ""
+
+
+def _own_address(zone_config: str) -> str:
+    """Return the first address that a zone's configuration gives to the zone, or "". A host name does not count."""
+    for kind, properties in zone_file.zone_resources(zone_config):
+        text = (properties.get("allowed-address") or properties.get("address", "")).partition(",")[0].strip()
+        if kind in ("net", "anet") and not Address.objection(text.partition("/")[0]):
+            return text
+    return ""

@@ -1,0 +1,212 @@
+"""Combines the nodes' inventories and the configuration into the choices of the wizard "Add group"."""
+
+import ipaddress
+from pathlib import PurePosixPath
+from typing import Any, Mapping, NamedTuple, Optional
+
+from sundog.config.model import Cluster
+from sundog.config.sections.single_mode import SINGLE
+from sundog.control.operation_table import UNKNOWN_OP
+from sundog.control.replies.inventory import HostInventory, HostPool
+from sundog.core.cause import legacy
+from sundog.resource.parts import zone_file
+from sundog.solaris import smf
+from sundog.solaris.storage.zpool import WORKING_STATES
+
+#: A host that has ever run a zone may keep its configuration. The one on which the zone is furthest along counts.
+_ZONE_STATES = ("running", "ready", "installed", "unavailable", "configured")
+
+Inventories = Mapping[str, HostInventory]
+
+
+class PoolOffer(NamedTuple):
+    """All pools of one name. `obstacle` is a code that says why a new group cannot move this pool between nodes."""
+
+    name: str
+    seen_by: list[str]
+    imported_on: list[str]
+    state: str
+    file_systems: dict[str, str]
+    group: str
+    obstacle: str  # "", in-group, root-pool, local-pools, ambiguous or not-working
+
+
+class ZoneOffer(NamedTuple):
+    name: str
+    node: str  # the node from which `config` was exported
+    state: str
+    path: str
+    brand: str
+    config: str
+    autoboot_on: list[str]
+    group: str
+
+
+class NetworkOffer(NamedTuple):
+    network: str
+    name: str  # "" if the configuration does not have it yet
+    addresses: dict[str, str]  # by node
+    interfaces: list[str]
+
+
+class ServiceOffer(NamedTuple):
+    fmri: str
+    nodes: list[str]
+    running_on: list[str]
+    group: str
+
+
+class Offers(NamedTuple):
+    """`reported` has, for each part of the inventory, the nodes that have listed it. `gaps` explains the others."""
+
+    nodes: list[str]
+    is_single: bool
+    groups: list[str]
+    pools: dict[str, PoolOffer]
+    zones: dict[str, ZoneOffer]
+    networks: dict[str, NetworkOffer]
+    services: dict[str, ServiceOffer]
+    reported: dict[str, list[str]]
+    gaps: list[dict[str, str]]
+
+    def plain(self) -> dict[str, Any]:
+        """Return the offers for JSON output."""
+        tables: dict[str, Mapping[str, Any]] = {
+            "pools": self.pools,
+            "zones": self.zones,
+            "networks": self.networks,
+            "services": self.services,
+        }
+        listed = {name: [offer._asdict() for offer in table.values()] for name, table in tables.items()}
+        return {**self._asdict(), **listed}
+
+    def find_dataset(self, path: str) -> str:
+        """Return the file system of an imported pool that holds the path, or "" if none is known to."""
+        holders = [
+            (len(mountpoint), dataset)
+            for pool in self.pools.values()
+            for dataset, mountpoint in pool.file_systems.items()
+            if PurePosixPath(path).is_relative_to(mountpoint)
+        ]
+        return max(holders, default=(0, ""))[1]
+
+    def find_network(self, address: str) -> Optional[NetworkOffer]:
+        """Return the network that contains the address. One that the configuration has comes first."""
+        wanted = ipaddress.ip_address(address)
+        return next((offer for cidr, offer in self.networks.items() if wanted in ipaddress.ip_network(cidr)), None)
+
+
+def build_offers(cluster: Cluster, values: Mapping[str, Any], reply: Optional[Mapping[str, Any]]) -> Offers:
+    """`values` is cluster.yaml as plain data. `reply` is that of `inventory`, or None without a cluster."""
+    reply = reply or {"ok": True}
+    inventories: Inventories = {node: found for node, found in reply.get("nodes", {}).items() if node in cluster.nodes}
+    owners = {held: group.name for group in cluster.groups.values() for held in group.holds}
+    return Offers(
+        nodes=list(cluster.nodes),
+        is_single=values.get("mode") == SINGLE,
+        groups=list(cluster.groups),
+        pools=_offer_pools(inventories, owners),
+        zones=_offer_zones(inventories, owners),
+        networks=_offer_networks(inventories, cluster, values),
+        services=_offer_services(inventories, owners),
+        reported={
+            part: [node for node, found in inventories.items() if part not in found["errors"]]
+            for part in ("pools", "zones", "addresses", "services")
+        },
+        gaps=_list_gaps(reply, inventories),
+    )
+
+
+def _list_gaps(reply: Mapping[str, Any], inventories: Inventories) -> list[dict[str, str]]:
+    if not reply["ok"]:
+        is_older = legacy.refusal_code(reply.get("code", ""), reply["error"]) == UNKNOWN_OP
+        return [{"node": "", "code": "older-cluster" if is_older else "no-inventory", "error": reply["error"]}]
+    return [
+        *({"node": node, **reason} for node, reason in reply.get("missing", {}).items()),
+        *(
+            {"node": node, "code": "incomplete", "error": error}
+            for node, found in inventories.items()
+            for error in found["errors"].values()
+        ),
+    ]
+
+
+def _offer_pools(inventories: Inventories, owners: Mapping[str, str]) -> dict[str, PoolOffer]:
+    sightings: dict[str, list[tuple[str, HostPool]]] = {}
+    for node, found in inventories.items():
+        for pool in found["pools"]:
+            sightings.setdefault(pool["name"], []).append((node, pool))
+    return {name: _offer_pool(name, sightings[name], owners.get(f"pool {name}", "")) for name in sorted(sightings)}
+
+
+def _offer_pool(name: str, sightings: list[tuple[str, HostPool]], group: str) -> PoolOffer:
+    working = [(node, pool) for node, pool in sightings if pool["state"] in WORKING_STATES]
+    imported = [(node, pool) for node, pool in sightings if pool["imported"]]
+    obstacles = {
+        "in-group": group,
+        "root-pool": any(pool["is_root"] for _, pool in sightings),
+        "local-pools": len({pool["guid"] for _, pool in imported}) > 1,
+        "ambiguous": len({pool["guid"] for _, pool in sightings}) > 1,
+        "not-working": not working,
+    }
+    return PoolOffer(
+        name=name,
+        seen_by=list(dict.fromkeys(node for node, _ in working)),
+        imported_on=[node for node, _ in imported],
+        state=(imported or working or sightings)[0][1]["state"],
+        file_systems={dataset: path for _, pool in imported for dataset, path in pool["file_systems"].items()},
+        group=group,
+        obstacle=next((code for code, applies in obstacles.items() if applies), ""),
+    )
+
+
+def _offer_zones(inventories: Inventories, owners: Mapping[str, str]) -> dict[str, ZoneOffer]:
+    sightings = [(node, zone) for node, found in inventories.items() for zone in found["zones"]]
+    rank = {state: index for index, state in enumerate(_ZONE_STATES)}
+    sightings.sort(key=lambda sighting: (sighting[1]["name"], rank.get(sighting[1]["state"], len(rank))))
+    offers: dict[str, ZoneOffer] = {}
+    for node, zone in sightings:
+        name = zone["name"]
+        if name not in offers:
+            group = owners.get(f"zone {name}", "")
+            offers[name] = ZoneOffer(name, node, zone["state"], zone["path"], zone["brand"], zone["config"], [], group)
+        if zone_file.sets_autoboot(zone["config"]):
+            offers[name].autoboot_on.append(node)
+    return offers
+
+
+def _offer_networks(inventories: Inventories, cluster: Cluster, values: Mapping[str, Any]) -> dict[str, NetworkOffer]:
+    named = {name: link["network"] for name, link in (values.get("links") or {}).items() if "network" in link}
+    offers: dict[str, NetworkOffer] = {}
+    for name, cidr in {**named, **(values.get("networks") or {})}.items():
+        network = ipaddress.ip_network(cidr)
+        addresses = {
+            node.name: str(address)
+            for node in cluster.nodes.values()
+            for address in node.addresses
+            if ipaddress.ip_address(address) in network
+        }
+        offers.setdefault(str(network), NetworkOffer(str(network), name, addresses, []))
+    floating = {held.removeprefix("address ") for group in cluster.groups.values() for held in group.holds}
+    for node, found in inventories.items():
+        for entry in (entry for entry in found["addresses"] if entry["address"] not in floating):
+            network = ipaddress.ip_network(entry["network"])
+            cidr = next((cidr for cidr in offers if ipaddress.ip_network(cidr).overlaps(network)), str(network))
+            offer = offers.setdefault(cidr, NetworkOffer(cidr, "", {}, []))
+            if ipaddress.ip_address(entry["address"]) in ipaddress.ip_network(cidr):
+                offer.addresses.setdefault(node, entry["address"])
+            if entry["interface"] not in offer.interfaces:
+                offer.interfaces.append(entry["interface"])
+    return offers
+
+
+def _offer_services(inventories: Inventories, owners: Mapping[str, str]) -> dict[str, ServiceOffer]:
+    offers: dict[str, ServiceOffer] = {}
+    for node, found in inventories.items():
+        for fmri, state in found["services"].items():
+            offer = offers.setdefault(fmri, ServiceOffer(fmri, [], [], owners.get(f"service {fmri}", "")))
+            offer.nodes.append(node)
+            if state != smf.DISABLED:
+                offer.running_on.append(node)
+    # Most services below network/ belong to the operating system, so a site's own come first.
+    return dict(sorted(offers.items(), key=lambda item: (item[0].startswith("svc:/network/"), item[0])))

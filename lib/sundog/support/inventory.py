@@ -1,0 +1,106 @@
+"""Lists what this host could contribute to a group: its pools, zones, networks and SMF services.
+
+The operation `inventory` calls this in a child process. Nothing on the host is changed. A part that cannot be listed
+has an error, so that nobody mistakes it for an empty one.
+"""
+
+from typing import Any, Callable, Sequence
+
+from sundog.control.replies.inventory import HostAddress, HostPool, HostZone
+from sundog.errors import SundogError
+from sundog.joining.host_discovery import find_primary_addresses
+from sundog.solaris import smf
+from sundog.solaris.storage import mnttab, zfs, zpool
+from sundog.solaris.zone import zones
+from sundog.system.run import Run
+from sundog.system.run import run as run_command
+
+MAX_FILE_SYSTEMS = 1000
+#: The services of the operating system itself, and those of Sundog. They belong to one host, and never to a group.
+_HOST_SERVICES = ("svc:/system/", "svc:/milestone/", "svc:/platform/")
+
+
+def of_this_host(clustered_zones: Sequence[str], run: Run = run_command) -> dict[str, Any]:
+    """Return the fields of a `HostInventory`. The configurations of `clustered_zones` are not exported."""
+    parts: dict[str, Callable[[], Any]] = {
+        "pools": lambda: list_pools(run),
+        "zones": lambda: list_zones(run, clustered_zones),
+        "addresses": lambda: list_addresses(run),
+        "services": lambda: list_services(run),
+    }
+    inventory: dict[str, Any] = {"pools": [], "zones": [], "addresses": [], "services": {}, "errors": {}}
+    for name, list_part in parts.items():
+        try:
+            inventory[name] = list_part()
+        except SundogError as error:
+            inventory["errors"][name] = str(error)
+    return inventory
+
+
+def list_pools(run: Run) -> list[HostPool]:
+    """Return the pools that are imported here, and those that `zpool import` finds. Raises SundogError."""
+    mounts = mnttab.list_mounts(run)
+    root_pools = {mount.source.partition("/")[0] for mount in mounts if mount.place == "/" and mount.kind == "zfs"}
+    imported = [
+        HostPool(
+            name=name,
+            guid=pool.guid,
+            state=pool.health,
+            imported=True,
+            is_root=name in root_pools,
+            file_systems=_list_mount_points(run, name) if pool.health in zpool.WORKING_STATES else {},
+        )
+        for name, pool in zpool.list_imported(run).items()
+    ]
+    importable = [
+        HostPool(
+            name=pool.name,
+            guid=pool.guid,
+            # With multihost=on, a healthy pool that another host has imported is listed as UNAVAIL.
+            state="ONLINE" if pool.is_imported_elsewhere else pool.state,
+            imported=False,
+            is_root=False,
+            file_systems={},
+        )
+        for pool in zpool.list_importable(run)
+    ]
+    return imported + importable
+
+
+def _list_mount_points(run: Run, pool: str) -> dict[str, str]:
+    try:
+        systems = [system for system in zfs.list_file_systems(run, pool) if system.wanted]
+    except SundogError:
+        return {}  # the pool was exported or suspended in the meantime, which says nothing about the other pools
+    systems.sort(key=lambda system: system.name.count("/"))
+    return {system.name: system.mountpoint for system in systems[:MAX_FILE_SYSTEMS]}
+
+
+def list_zones(run: Run, clustered_zones: Sequence[str]) -> list[HostZone]:
+    """Return the zones that are configured here. Raises SundogError."""
+    return [
+        HostZone(
+            name=name,
+            state=zone.state,
+            path=zone.path,
+            brand=zone.brand,
+            config="" if name in clustered_zones else zones.export_config(run, name),
+        )
+        for name, zone in zones.list_zones(run).items()
+    ]
+
+
+def list_addresses(run: Run) -> list[HostAddress]:
+    return [
+        HostAddress(interface=found.interface, address=found.address, network=found.network)
+        for found in find_primary_addresses(run)
+    ]
+
+
+def list_services(run: Run) -> dict[str, str]:
+    """Return the state of each SMF instance that a group could run. Raises SundogError."""
+    return {
+        fmri: instance.state
+        for fmri, instance in smf.read_states(run, "svc:/*").items()
+        if not fmri.startswith(_HOST_SERVICES)
+    }

@@ -1,0 +1,56 @@
+"""The inventory lists what each host has, and never passes a failure off as an empty list."""
+
+from sundog.daemon.operations.inventory import combine_replies
+from sundog.support.inventory import of_this_host
+from sundog.system.run import CommandResult
+
+OUTPUTS = {
+    "mount -p": "rpool/ROOT/be - / zfs - no rw\n",
+    "zpool list": "rpool\tONLINE\t11\n",
+    "zfs list": "rpool\tyes\ton\toff\t/rpool\nrpool/ROOT\tno\toff\toff\tlegacy\n",
+    "zpool import": "   pool: shop\n     id: 22\n  state: ONLINE\n",
+    "zoneadm list": "-:web:installed:/shop/web::sparse:shared\n-:db:configured:/d::lx:excl\n",
+    "zonecfg -z": "create -b\n",
+    "svcs -H": "online - svc:/system/cron:default\ndisabled - svc:/site/app:default\n",
+}
+
+
+def take(failing=""):
+    def run(argv, *, timeout_s):
+        command = f"{argv[0].rpartition('/')[2]} {argv[1]}"
+        is_failing = command == failing
+        return CommandResult(
+            tuple(argv), int(is_failing), OUTPUTS.get(command, ""), "I/O error" * is_failing, False, 0.0
+        )
+
+    return of_this_host(["db"], run)
+
+
+def test_a_host_lists_its_pools_zones_and_services():
+    found = take()
+    assert [(one["name"], one["guid"], one["is_root"], one["file_systems"]) for one in found["pools"]] == [
+        ("rpool", "11", True, {"rpool": "/rpool"}),
+        ("shop", "22", False, {}),
+    ]
+    assert {one["name"]: one["config"] for one in found["zones"]} == {"web": "create -b\n", "db": ""}
+    assert found["services"] == {"svc:/site/app:default": "disabled"} and found["errors"] == {}
+
+
+def test_a_part_that_fails_has_an_error_and_leaves_the_others():
+    found = take(failing="zpool import")
+    assert list(found["errors"]) == ["pools"] and found["zones"]
+
+
+def test_silent_and_older_nodes_are_told_apart():
+    reply = combine_replies(
+        {
+            "n1": {"ok": True, "nodes": {"n1": "listed"}, "missing": {}},
+            "n2": {"ok": False, "error": "timed out", "unreachable": True, "older": False},
+            "n3": {"ok": False, "error": "accepts no requests", "unreachable": True, "older": True},
+            "n4": {"ok": False, "error": "unknown op 'inventory'"},
+            "n5": {"ok": True, "nodes": {}, "missing": {"n5": {"code": "failed", "error": "too slow"}}},
+        }
+    )
+    assert reply["nodes"] == {"n1": "listed"}
+    codes = {node: reason["code"] for node, reason in reply["missing"].items()}
+    assert codes == {"n2": "unreachable", "n3": "older-version", "n4": "older-version", "n5": "failed"}
