@@ -15,6 +15,7 @@ plugin registry.
 
 from __future__ import annotations
 
+import gc
 import os
 import sys
 import time
@@ -42,6 +43,8 @@ REPORT_WAIT_S = 1.0
 RECONNECT_INTERVAL_S = 0.05
 DEPENDENTS_POLL_INTERVAL_S = 0.2
 REPLY_TIMEOUT_S = 15.0
+#: More than the imports of a type create. They leave no garbage, and a search for it would only delay the start.
+OBJECTS_BETWEEN_COLLECTIONS = 100_000
 
 
 class CoordinatorUnavailable(SundogError):
@@ -328,4 +331,5 @@ def main(arguments: Sequence[str], control: str = CONTROL) -> int:
 
 
 if __name__ == "__main__":
+    gc.set_threshold(OBJECTS_BETWEEN_COLLECTIONS)
     sys.exit(main(sys.argv[1:]))

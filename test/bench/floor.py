@@ -1,4 +1,4 @@
-"""Compares Sundog's start of a pool, a zone and an address with a plain shell script that runs only the host's commands.
+"""Compares Sundog's start of a pool, a zone and an address with a shell script that runs only the host's commands.
 
 usage: python test/bench/floor.py [--groups N...] [--rounds N] [--profile] [--json FILE]
 

@@ -270,6 +270,22 @@ def test_a_method_imports_only_what_its_type_needs(kind: str) -> None:
     assert result.stdout == "\n"
 
 
+@pytest.mark.parametrize(
+    "module, unwanted",
+    [
+        ("resource.parts.pool_stale_check", {"dataclasses", "inspect"}),
+        ("resource.zone", {"shutil", "glob", "json"}),
+        ("resource.floating_ip", {"socket", "json"}),
+        ("resource.exec", {"socket", "json"}),
+        ("solaris.storage.label_reader", {"typing", "re", "json", "threading"}),
+    ],
+)
+def test_a_failover_waits_for_no_slow_import(module: str, unwanted: set[str]) -> None:
+    code = f"import sys; sys.path.insert(0, {str(LIB)!r}); import sundog.{module}; print(*sys.modules)"
+    result = subprocess.run([sys.executable, "-IS", "-c", code], capture_output=True, text=True, check=True)
+    assert unwanted & set(result.stdout.split()) == set()
+
+
 def test_group_method_imports_almost_no_modules(coordinator, tmp_path):
     code = (
         f"import sys, sundog.method; print(sundog.method.main(['group', 'start'], '{tmp_path}/control'),"

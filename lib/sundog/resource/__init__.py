@@ -43,6 +43,8 @@ The other optional hooks take part in starting, stopping and cleaning up:
 * `keep(host, params)`: after successful health checks, saves with the group's data what the next owner needs. Calls run
   one at a time and have no timeout.
 * `tidy(host, params)`: before each preflight on a standby, updates what an earlier start has left here.
+* `prepare_standby(host, params, known)`: after `tidy`, does the part of a start that is harmless while another node
+  runs the resource. The start must not rely on it.
 * `end(host, params, fmri)`: stops an instance that SMF has given up. Without this hook, its processes are killed and
   then `stop` is called.
 * `has_ended(host, params) -> bool`: whether the resource has stopped by itself; called in the stop method.

@@ -4,8 +4,8 @@ The address is temporary, so a host comes back from a reboot without it. The nam
 the address, so start, stop and probe find the object without any stored state.
 """
 
-import socket
 import time
+from _socket import AF_INET
 from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import DIGITS, LETTERS, Cidr, Field, ZoneName, strangers
@@ -15,6 +15,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address, to_number
 from sundog.solaris.net.ipadm import AddressObject
+from sundog.system.prefetch import Query
 from sundog.system.run import Run
 
 TITLE = "floating IP address"
@@ -90,13 +91,22 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
     Raises AddressInUse, AddressNotReady, ZoneNotUp, ConfigProblem.
     """
+    queries: list[Query] = [ipadm.list_addresses, ipadm.ipmp_members]
     if params.zone is not None:
-        from sundog.resource.parts import zone_address  # imported late: most addresses are in the global zone
+        from sundog.solaris.zone import zones  # imported late: most addresses are in the global zone
+
+        queries.append(zones.list_zones)
+    with host.prefetching(*queries) as prefetched:
+        bring_up(prefetched, params)
+
+
+def bring_up(host: Host, params: Params) -> None:
+    if params.zone is not None:
+        from sundog.resource.parts import zone_address
 
         if zone_address.is_exclusive_ip(host, params.zone, start=True):
             zone_address.wait_for_address(host, params.zone, params.address.address)
             return
-    run_group_query = host.ahead(ipadm.IPMP_GROUPS_COMMAND, timeout_s=ipadm.COMMAND_TIMEOUT_S)
     addresses = ipadm.list_addresses(host.run)
     refuse_unmanaged_address(params, addresses)
     existing = find_address_object(params, addresses)
@@ -108,7 +118,7 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     if existing is None or not is_in_right_zone or existing.state != "tentative":
         if existing is not None:
             ipadm.delete_address(host.run, existing.name)
-        wait_until_usable(host, create_address_object(host, params, addresses, run_group_query), params.address)
+        wait_until_usable(host, create_address_object(host, params, addresses, host.run), params.address)
     else:
         wait_until_usable(host, existing.name, params.address)
 
@@ -474,13 +484,13 @@ def find_interface(params: Params, addresses: list[AddressObject]) -> str:
     if params.interface is not None:
         return params.interface
     family, wanted = to_number(params.address.address)
-    host_bits = (32 if family == socket.AF_INET else 128) - params.address.prefix
+    host_bits = (32 if family == AF_INET else 128) - params.address.prefix
     for entry in addresses:
         if not entry.address or entry.state != "ok" or entry.name.partition("/")[2] == address_label(entry.address):
             continue
         entry_family, number = to_number(entry.address)
         # A /32 or /128 address goes on the interface whose own network contains it.
-        bits = host_bits or (32 if family == socket.AF_INET else 128) - entry.prefix
+        bits = host_bits or (32 if family == AF_INET else 128) - entry.prefix
         if entry_family == family and (host_bits or entry.prefix) and number >> bits == wanted >> bits:
             return entry.interface
     raise ConfigProblem(

@@ -20,13 +20,13 @@ from sundog.resource.parts.zone_attach import (
     release_zone,
 )
 from sundog.resource.parts.zone_file import ZoneFile
-from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.os_release import is_solaris
-from sundog.solaris.zone import root_datasets, services, zones
+from sundog.solaris.zone import root_datasets, zones
 from sundog.solaris.zone.brands import Brand, get_brand
 from sundog.solaris.zone.zones import ZoneFailed
 from sundog.system import lock
+from sundog.system.prefetch import Query
 from sundog.system.run import CommandFailed
 
 TITLE = "zone"
@@ -67,8 +67,17 @@ def start(host: Host, params: Params, permit: Permit) -> None:
 
     Raises ConfigProblem, ZoneNotInstalled, ZoneFailed, ZoneRootAmbiguous.
     """
-    with zone_lock(params.zone, wait=True):
-        bring_up(host, params, permit)
+    with zone_lock(params.zone, wait=True), host.prefetching(*first_queries(params)) as prefetched:
+        bring_up(prefetched, params, permit)
+
+
+def first_queries(params: Params) -> list[Query]:
+    """Return the queries with which the start of a zone that is configured and detached begins."""
+    text = read_config(params) or ""
+    path = zone_file.zonepath(params.zone, text)
+    if not path.startswith("/") or not get_brand(zone_file.global_properties(text).get("brand", "")).roots:
+        return []
+    return [zones.list_zones, lambda run: root_datasets.find_datasets(run, path)]
 
 
 def zone_lock(zone: str, wait: bool) -> ContextManager[bool]:
@@ -94,13 +103,14 @@ def bring_up(host: Host, params: Params, permit: Permit) -> None:
         attach_zone(host, params.zone, permit)
         zones.run_zoneadm(host.run, params.zone, "detach", timeout_s=ATTACH_TIMEOUT_S)
         state = "configured"
+    is_reconfigured = has_config_changed(params)
     if state == "configured":
         configure_zone(host, params, existing)
     if state not in (*INACTIVE_STATES, "ready"):
         raise ZoneFailed(f"zone {params.zone} is {state}", state_remedy(params.zone, state))
     with manual_zonecfg_edits.accept_brand_changes(host, params.zone, os.path.join(CONFIG_COPIES_DIR, params.zone)):
         if state in ("configured", "unavailable"):
-            attach_zone(host, params.zone, permit)
+            attach_zone(host, params.zone, permit, None if is_reconfigured else existing)
         zones.run_zoneadm(host.run, params.zone, "boot", timeout_s=BOOT_TIMEOUT_S)
 
 
@@ -274,6 +284,8 @@ def shut_down(host: Host, zone: str, rules: Brand) -> None:
 
 def zones_stop_timeout_s(host: Host) -> int:
     """Return this host's timeout for a zone's shutdown, which an administrator may have raised for databases."""
+    from sundog.solaris import smf
+
     try:
         output = smf.read_property(host.run, ZONES_SERVICE, "stop/timeout_seconds")
     except SundogError:
@@ -352,6 +364,22 @@ def tidy(host: Host, params: Params) -> None:
             configure_zone(host, params, existing)
 
 
+def prepare_standby(host: Host, params: Params, known: Mapping[str, str]) -> None:
+    """Configure the zone on a standby that has never had it, as a switchover away from this host would leave it.
+
+    This waits until the zone has run in the cluster, because an operator may configure it by hand to install it.
+    """
+    from sundog.resource.parts import zone_requirements
+
+    copy = os.path.join(CONFIG_COPIES_DIR, params.zone)
+    if zone_requirements.identity_key(params.zone) not in known or zones.read_config_xml(params.zone):
+        return
+    with zone_lock(params.zone, wait=False) as has_lock:
+        if has_lock and not os.path.exists(copy) and params.zone not in zones.list_zones(host.run):
+            configure_zone(host, params, None)
+            manual_zonecfg_edits.save_baseline(host, params.zone, copy)
+
+
 def probe(host: Host, params: Params) -> State:
     """Check that the zone is running, and that its SMF runs its services. On illumos, two commands serve all zones."""
     existing = zones.list_zones(host.run).get(params.zone)
@@ -385,6 +413,9 @@ def is_below_multi_user(host: Host, zone: str) -> bool:
 
     A configured boot milestone does not count.
     """
+    from sundog.solaris import smf
+    from sundog.solaris.zone import services
+
     try:
         return services.read_state(host.run, zone, MULTI_USER) == smf.DISABLED and services.temporary_milestone(
             host.run, zone
@@ -395,6 +426,8 @@ def is_below_multi_user(host: Host, zone: str) -> bool:
 
 def second_look(host: Host, params: Params) -> State:
     """Query the zone's own SMF, for the case that zoneadm gave no result."""
+    from sundog.solaris.zone import services
+
     text = zone_file.read_text(config_path(params)) or ""
     if not get_brand(zone_file.global_properties(text).get("brand", "")).smf:
         return State(Condition.UNKNOWN, "a zone of this brand has no SMF to query")

@@ -68,6 +68,19 @@ def start(host: Host, params: Params, permit: Permit) -> None:
     Raises PoolInUse, PoolNotFound, PoolForeign, PoolSuspended, PoolStale, PoolDiverged, PlaceTaken, CommandFailed.
     """
     permit = first_import_after_restore.checked_permit(host, params.pool, permit)
+    check = make_device_check(host, params, permit.known)
+    with host.prefetching(zpool.list_imported, *(check.first_queries() if check else ())) as prefetched:
+        ensure_imported(prefetched, params, permit)
+    with host.prefetching(
+        *(check.verify_queries() if check else ()),
+        lambda run: zpool.has_encryption(run, params.pool),
+        lambda run: zfs.list_file_systems(run, params.pool),
+        lambda run: zfs.list_configured_shares(run, params.pool),
+    ) as prefetched:
+        verify_and_mount(prefetched, params, permit)
+
+
+def ensure_imported(host: Host, params: Params, permit: Permit) -> None:
     guid = permit.known.get(identity_key(params), "")
     imported = zpool.list_imported(host.run).get(params.pool)
     if imported is None:
@@ -80,6 +93,9 @@ def start(host: Host, params: Params, permit: Permit) -> None:
         )
         # The pool is still imported from its creation, or from an import that was interrupted or only partly mounted.
         zpool.uncache_pool(host.run, params.pool)
+
+
+def verify_and_mount(host: Host, params: Params, permit: Permit) -> None:
     check = make_device_check(host, params, permit.known)
     if check is not None:
         check.verify_imported()

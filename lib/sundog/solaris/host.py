@@ -3,9 +3,11 @@
 A `Host` has no mutable state, so SMF methods and the daemon's threads can share one.
 """
 
-from typing import Any, Mapping, Sequence
+from contextlib import contextmanager
+from typing import Any, Iterator, Mapping, Sequence
 
-from sundog.system.run import CommandFailed, CommandResult, Run, run, start_command
+from sundog.system.prefetch import Prefetcher, Query
+from sundog.system.run import CommandFailed, CommandResult, Run, run
 
 HOSTID = "/usr/bin/hostid"
 INIT = "/usr/sbin/init"
@@ -40,12 +42,21 @@ class Host:
         """Return a host that runs every command anew and with its own timeout, also during a health check."""
         return self
 
-    def ahead(self, argv: Sequence[str], *, timeout_s: float) -> Run:
-        """Start a command in the background. Return a `Run` that must be called exactly once, for that command."""
-        if self.run is not run:
-            return self.run
-        wait = start_command(argv, timeout_s=timeout_s)
-        return lambda *_, **__: wait()
+    @contextmanager
+    def prefetching(self, *queries: Query) -> Iterator["Host"]:
+        """Start the first command of each query now, and yield a host that uses their results (system/prefetch.py)."""
+        prefetcher = Prefetcher() if self.run is run else self.run
+        if not isinstance(prefetcher, Prefetcher):  # a timeout multiplier, or a test's fake
+            yield self
+            return
+        host = Host()
+        vars(host).update(vars(self), run=prefetcher)
+        try:
+            for query in queries:
+                prefetcher.prefetch(query)
+            yield host
+        finally:
+            prefetcher.discard()
 
     def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
         """Run an operator's command as `user`; see system/run_as_user.py."""

@@ -22,6 +22,7 @@ class Process:
 def read_processes(trace: str) -> dict[int, Process]:
     """Return the processes by pid, each with the first command that it ran."""
     processes: dict[int, Process] = {}
+    subshells: dict[int, int] = {}  # the parent of each; their commands belong to that script
     for line in trace.splitlines():
         event, pid, parent, at, cpu_s, command = line.split(" ", 5)
         if event == "exec":
@@ -29,7 +30,11 @@ def read_processes(trace: str) -> dict[int, Process]:
         elif int(pid) in processes:
             processes[int(pid)].ended_at = float(at)
             processes[int(pid)].cpu_s = float(cpu_s)
+        else:
+            subshells[int(pid)] = int(parent)
     for process in processes.values():
+        while process.parent in subshells:
+            process.parent = subshells[process.parent]
         if process.parent in processes:
             processes[process.parent].children.append(process)
     return processes

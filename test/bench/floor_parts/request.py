@@ -1,4 +1,7 @@
-"""Sends a request for each group to the coordinator, all at once, and prints when. usage: request.py REQUEST GROUP..."""
+"""Sends a request for each group to the coordinator, all at once, and prints when.
+
+usage: request.py REQUEST GROUP...
+"""
 
 import json
 import socket

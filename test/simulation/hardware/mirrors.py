@@ -14,8 +14,9 @@ from zlib import crc32
 from sundog.core.group import stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState, Vdev
 from sundog.core.ledger import formats, pool_devices
+from sundog.core.ledger.device_tags import Tags
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.pool_devices import PoolDevices, Tags
+from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.messages.effects import Permit
 from sundog.core.messages.events import DevicesChecked
 from sundog.core.messages.requests import AcceptDataLoss

@@ -9,8 +9,9 @@ from sundog.config.model import Cluster, NodeSpec, Resource
 from sundog.core.cause.codes import NODE_SILENT, Cause
 from sundog.core.group import pool_device_records
 from sundog.core.ledger import formats
+from sundog.core.ledger.device_tags import join_tags
 from sundog.core.ledger.ledger import Ledger, Member
-from sundog.core.ledger.pool_devices import PoolDevices, join_tags
+from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.placement import forecast, state_transitions
 
 HOSTS = tuple(f"n{number}" for number in range(1, 33))

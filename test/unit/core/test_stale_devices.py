@@ -8,6 +8,7 @@ from sundog.core.group import exclusive_resources, pool_device_records, stale_po
 from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState, Vdev
 from sundog.core.lead import data_loss_consent
 from sundog.core.ledger import formats, pool_devices
+from sundog.core.ledger.device_tags import join_tags
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.core.member.membership import LastHeartbeat
@@ -39,7 +40,7 @@ def label(guid, tree=MIRROR, txg=10, vdev=0, history=0):
 
 
 def tags(*vdevs):
-    return tuple(map(pool_devices.join_tags, vdevs))
+    return tuple(map(join_tags, vdevs))
 
 
 def guids(labels):

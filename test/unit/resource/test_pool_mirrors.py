@@ -6,6 +6,7 @@ import pytest
 
 from sundog.config.fields import PoolName
 from sundog.core.ledger import pool_devices
+from sundog.core.ledger.device_tags import join_tags
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.errors import SundogError
 from sundog.kinds import Permit
@@ -36,7 +37,7 @@ def disks(tmp_path, monkeypatch):
 
 
 def tags(*guids):
-    return (pool_devices.join_tags(guids),) if guids else ()
+    return (join_tags(guids),) if guids else ()
 
 
 def permit(current, accepted=()):

@@ -1,6 +1,7 @@
 """A manual zonecfg change on the owner causes a warning, because it does not move with the zone."""
 
 import os
+import shutil
 from pathlib import Path
 from typing import Any, Sequence
 
@@ -73,6 +74,24 @@ def owner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Owner:
     found.start()
     found.exports = 0
     return found
+
+
+def test_standby_configures_a_zone_that_has_run_elsewhere_once(owner: Owner) -> None:
+    def forget_zone() -> None:
+        owner.state = ""
+        (owner.folder / "web1.xml").unlink()
+
+    forget_zone()
+    zone.prepare_standby(Host(owner), ZONE, {"zone web1": "-"})
+    assert owner.state == "", "an operator has deleted the configuration"
+    shutil.rmtree(zone.CONFIG_COPIES_DIR)
+    zone.prepare_standby(Host(owner), ZONE, {})
+    assert owner.state == "", "the zone may not be installed yet"
+    zone.prepare_standby(Host(owner), ZONE, {"zone web1": "-"})
+    assert (owner.state, owner.text) == ("configured", FILE)
+    owner.save(FILE + "set limitpriv=default\n")
+    owner.start()
+    assert owner.warnings(), "a change by hand on the standby is noticed"
 
 
 def test_manual_change_is_a_warning_and_costs_one_command(owner: Owner) -> None:

@@ -52,6 +52,14 @@ def test_mounted_root_is_kept_and_becomes_the_only_active_one_after_attach() -> 
     ]
 
 
+def test_nothing_is_listed_or_written_that_is_already_so() -> None:
+    run = script(ABOVE + "shop/web1/ROOT/zbe\tlegacy\n", TOP + USED, "be1")
+    assert root_datasets.mount_last_root(run, "/shop/web1") == "shop/web1"
+    assert len(run.asked) == 1
+    root_datasets.record_mounted_root(run, "/shop/web1")
+    assert changing_commands(run) == []
+
+
 def test_a_zonepath_without_a_file_system_of_its_own_has_no_such_roots() -> None:
     """The parent's ROOT dataset may be the host's own."""
     assert root_datasets.list_roots(script("rpool\t/rpool\n", "rpool/ROOT/be1\ton\tbe1\t-\n"), "/rpool/web1") == []

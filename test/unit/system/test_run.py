@@ -10,7 +10,6 @@ from typing import Any, Iterator
 
 import pytest
 
-from sundog.solaris.host import Host
 from sundog.system import run as module
 from sundog.system import stuck_processes
 from sundog.system.run import CommandFailed, CommandMissing, CommandNotRun, run
@@ -24,13 +23,6 @@ def test_output_and_exit_status_are_returned() -> None:
 def test_command_gets_no_input_and_runs_in_the_c_locale() -> None:
     done = run(["/bin/sh", "-c", "cat; echo $LC_ALL"], timeout_s=10)
     assert done.out == "C\n"
-
-
-def test_command_can_be_started_in_the_background(tmp_path) -> None:
-    os.mkfifo(tmp_path / "go")
-    later = Host().ahead(["/bin/cat", str(tmp_path / "go")], timeout_s=60)
-    (tmp_path / "go").write_text("late\n")  # waits until the command has opened it
-    assert later().out == "late\n"
 
 
 def test_input_and_output_may_exceed_the_pipe_size() -> None:

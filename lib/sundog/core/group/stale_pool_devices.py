@@ -11,7 +11,7 @@ set: one device of a mirror, or all but `parity` devices of a raidz.
 
 from typing import Callable, Collection, Iterable, NamedTuple, Sequence, TypeVar
 
-from sundog.core.ledger.pool_devices import Tags, device_tag, join_tags, vdev_tags
+from sundog.core.ledger.device_tags import Tags, device_tag, join_tags, vdev_tags
 
 Item = TypeVar("Item")
 #: An uberblock: its transaction group, and a checksum of the data that it points to.

@@ -1,19 +1,11 @@
-"""The ledger's record of a redundant pool, which lists the devices that hold every acknowledged write (rule 15).
-
-A device is identified by a tag, which is the last digits of its GUID. Paths differ between hosts, and the full GUIDs of
-500 pools would not fit into the slot of a quorum disk.
-"""
+"""The ledger's record of a redundant pool, which lists the devices that hold every acknowledged write (rule 15)."""
 
 from dataclasses import field, replace
-from typing import Iterable, Mapping
+from typing import Mapping
 
 from sundog.core.ledger import formats
+from sundog.core.ledger.device_tags import TAG_DIGITS, Tags, accepted_tags, current_tags
 from sundog.records import dataclass
-
-TAG_DIGITS = 6
-
-#: For each top-level vdev, indexed by its ID, the joined tags of some of its devices. An empty string means no record.
-Tags = tuple[str, ...]
 
 
 @dataclass(frozen=True)
@@ -29,20 +21,6 @@ class PoolDevices:
     @property
     def count(self) -> int:
         return sum(map(len, self.current)) // TAG_DIGITS
-
-
-def device_tag(guid: int) -> str:
-    return f"{guid % 10**TAG_DIGITS:0{TAG_DIGITS}d}"
-
-
-def join_tags(guids: Iterable[int]) -> str:
-    return "".join(sorted({device_tag(guid) for guid in guids}))
-
-
-def vdev_tags(tags: Tags, vdev: int) -> set[str]:
-    """Return the tags of one top-level vdev."""
-    joined = tags[vdev] if vdev < len(tags) else ""
-    return {joined[at : at + TAG_DIGITS] for at in range(0, len(joined), TAG_DIGITS)}
 
 
 def without_accepted(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevices]:
@@ -63,6 +41,4 @@ def from_identities(identities: Mapping[str, str], pool: str) -> PoolDevices:
     """Decode the record of one pool from the result of `to_identities`. `current` is empty if the pool has no
     record.
     """
-    current = identities.get(f"current {pool}")
-    accepted = identities.get(f"accepted {pool}")
-    return PoolDevices(tuple(current.split(",")) if current else (), 0, tuple(accepted.split(",")) if accepted else ())
+    return PoolDevices(current_tags(identities, pool), 0, accepted_tags(identities, pool))

@@ -272,7 +272,7 @@ class LocalHostOperations(HostOperations):
     ) -> dict[str, str]:
         waiting = [group for group in cluster.groups.values() if node in group.nodes and group.name not in active]
         with self._check_lock:
-            tidy_standby(self._check_host, waiting)
+            tidy_standby(self._check_host, waiting, known)
         problems_by_group = self._find_problems(cluster, node, waiting, known)
         return {name: "; ".join(problems) for name, problems in problems_by_group.items() if problems}
 

@@ -5,7 +5,6 @@ script saves them.
 """
 
 import contextlib
-import json
 import os
 from typing import Mapping
 
@@ -30,6 +29,8 @@ def save_pid(fmri: str, pid: int) -> None:
 
 
 def save_variables(fmri: str, variables: Mapping[str, str]) -> None:
+    import json  # imported late: only CLUSTERPRO's scripts need it
+
     with contextlib.suppress(SundogError):  # a stop then has fewer variables, and only while the coordinator is down
         _write(_path(fmri, "json"), json.dumps(dict(variables)))
 
@@ -45,6 +46,8 @@ def complete_variables(given: Mapping[str, str], fmri: str, is_clusterpro: bool)
             "SUNDOG_NODE": os.uname().nodename.split(".")[0],
         }
         if is_clusterpro:
+            import json
+
             with contextlib.suppress(OSError, ValueError), open(_path(fmri, "json"), encoding="utf-8") as file:
                 variables.update(json.load(file))
             variables.update(_WITHOUT_CAUSE)

@@ -9,7 +9,6 @@ import contextlib
 import os
 from typing import Iterable, Mapping, Sequence
 
-from sundog.config.install import sync_directory, write_atomically
 from sundog.directories import make_directory
 from sundog.errors import ConfigProblem
 from sundog.kinds import Permit, Problem, accept
@@ -26,6 +25,8 @@ class PoolUnverified(ConfigProblem):
 
 def mark_pending(pools: Mapping[str, str]) -> None:
     """Mark pools, given as name -> GUID, as not yet served since the restore. Raises OSError."""
+    from sundog.config.install import write_atomically  # imported late: an ordinary start does not need it
+
     if pools:
         make_directory(os.path.dirname(DIRECTORY), 0o700)
         make_directory(DIRECTORY, 0o700)
@@ -44,6 +45,8 @@ def pending_pools() -> dict[str, str]:
 
 def release(pools: Iterable[str]) -> bool:
     """Treat these pools like any other from now on. Return whether any of them was pending. Raises OSError."""
+    from sundog.config.install import sync_directory
+
     released = pending_pools().keys() & set(pools)
     for pool in released:
         with contextlib.suppress(FileNotFoundError):

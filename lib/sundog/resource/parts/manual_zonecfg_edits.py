@@ -56,10 +56,11 @@ def accept_brand_changes(host: Host, zone: str, copy: str) -> Iterator[None]:
         yield
     finally:
         if untouched:
-            _save_baseline(host, zone, copy)
+            save_baseline(host, zone, copy)
 
 
-def _save_baseline(host: Host, zone: str, copy: str) -> None:
+def save_baseline(host: Host, zone: str, copy: str) -> None:
+    """Take the zone's present configuration as the one that `copy` produces."""
     try:
         compared = f"{zones.config_mtime(zone)} {SAME}"
         if read_text(copy + COMPARED_SUFFIX) != compared:

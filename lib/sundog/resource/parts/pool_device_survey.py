@@ -9,8 +9,8 @@ from typing import Callable, Collection, Mapping, NamedTuple, Optional
 
 from sundog.core.group import stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, DeviceState
-from sundog.core.ledger import pool_devices
-from sundog.core.ledger.pool_devices import Tags
+from sundog.core.ledger import device_tags
+from sundog.core.ledger.device_tags import Tags
 from sundog.errors import SundogError
 from sundog.resource.parts import pool_labels
 from sundog.solaris.storage import pool_status, zpool
@@ -99,7 +99,7 @@ class PoolSurveyor:
 
     def _is_current(self, name: str) -> bool:
         label = self._labels.get(name)
-        return label is not None and pool_devices.device_tag(label.guid) in pool_devices.vdev_tags(
+        return label is not None and device_tags.device_tag(label.guid) in device_tags.vdev_tags(
             self.current, label.vdev
         )
 

@@ -31,7 +31,7 @@ def read_all_labels(run: Run) -> tuple[DeviceLabel, ...]:
 def read_labels(run: Run, names: Sequence[str]) -> dict[str, DeviceLabel]:
     """Return the readable labels of these disks, by the names that `zpool status` prints. Raises CommandFailed."""
     paths = {name: pool_disk_cache.raw_paths(name) for name in names}
-    wanted = [path for choices in paths.values() for path in choices]
+    wanted = sorted(path for choices in paths.values() for path in choices)
     labels = {label.path: label for label in _run_reader(run, wanted, POOL_DISKS_TIMEOUT_S)} if wanted else {}
     return {name: labels[path] for name, choices in paths.items() for path in reversed(choices) if path in labels}
 

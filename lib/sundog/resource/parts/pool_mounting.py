@@ -7,8 +7,6 @@ from typing import Sequence
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.resource.parts import pool_mount_check
-from sundog.resource.parts.stop_blockers import POOL_INSTANCES
-from sundog.solaris import smf
 from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage.dataset_trees import describe_tree
 from sundog.solaris.storage.mountpoints import ZONE_BOOT_LOG as ZONE_BOOT_LOG
@@ -92,6 +90,10 @@ def mount_missing(run: Run, pool: str) -> list[str]:
 
 def _is_other_cluster_pool(run: Run, pool: str, mount: mnttab.Mount) -> bool:
     """Return whether the mount belongs to another pool of the cluster, which happened to start first."""
+    # imported late, because nearly every import of a pool mounts everything
+    from sundog.resource.parts.stop_blockers import POOL_INSTANCES
+    from sundog.solaris import smf
+
     other = mount.source.partition("/")[0]
     return (
         mount.kind == "zfs"

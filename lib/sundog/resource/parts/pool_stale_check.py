@@ -5,16 +5,17 @@ Labels are only read, so nothing is written to a device that is refused.
 
 import os
 import time
-from typing import Mapping, NamedTuple, Sequence
+from typing import Mapping, NamedTuple, Optional, Sequence
 
 from sundog.core.group import stale_pool_devices
 from sundog.core.group.stale_pool_devices import DeviceLabel, ImportVerdict
-from sundog.core.ledger import pool_devices
+from sundog.core.ledger import device_tags
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import own_group
 from sundog.resource.parts import pool_labels
 from sundog.solaris.storage import pool_disk_cache, pool_status, zpool
 from sundog.system.log import log
+from sundog.system.prefetch import Query
 from sundog.system.run import Run
 
 _MAX_LISTED = 3  # devices in a message
@@ -53,30 +54,46 @@ class StaleDeviceCheck:
         self._run = run
         self._pool = pool
         self._guid = known.get(f"pool {pool}", "")
-        self._record = pool_devices.from_identities(known, f"pool {pool}")
+        self._current = device_tags.current_tags(known, f"pool {pool}")
+        self._accepted = device_tags.accepted_tags(known, f"pool {pool}")
+
+    def first_queries(self) -> list[Query]:
+        """Return the queries with which `is_complete_in` begins for the disks on which this host last saw the pool."""
+        return [lambda run: pool_labels.read_labels(run, self._linked_devices())]
+
+    def verify_queries(self) -> list[Query]:
+        """Return the queries that `verify_imported` makes if the pool uses just those disks."""
+        return [self._read_status, *self.first_queries()]
+
+    def _linked_devices(self) -> list[str]:
+        directory = pool_disk_cache.link_directory(self._guid)
+        return pool_disk_cache.linked_devices(directory) if directory else []
+
+    def _read_status(self, run: Run) -> Optional[pool_status.PoolStatus]:
+        return pool_status.read_pools(run, [self._pool], zpool.QUERY_TIMEOUT_S).get(self._pool)
 
     def is_complete_in(self, directory: str) -> bool:
         """Return whether the links in a directory lead to all devices of the pool, and all of them are current."""
         labels = self._filter_own_labels(
             list(pool_labels.read_labels(self._run, pool_disk_cache.linked_devices(directory)).values())
         )
-        current = self._record.current
-        visible = {(label.vdev, pool_devices.device_tag(label.guid)) for label in labels}
+        current = self._current
+        visible = {(label.vdev, device_tags.device_tag(label.guid)) for label in labels}
         members = {
-            (label.vdev, pool_devices.device_tag(guid))
+            (label.vdev, device_tags.device_tag(guid))
             for label in labels
             for guid in stale_pool_devices.leaf_guids(label.tree)
         }
         return (
             visible
             == members
-            == {(vdev, tag) for vdev in range(len(current)) for tag in pool_devices.vdev_tags(current, vdev)}
+            == {(vdev, tag) for vdev in range(len(current)) for tag in device_tags.vdev_tags(current, vdev)}
         )
 
     def assess_all_devices(self) -> ImportVerdict:
         """Compare all devices of this host with the record, ignoring any accepted loss. Raises CommandFailed."""
         return stale_pool_devices.judge_import(
-            self._record.current, self._filter_own_labels(pool_labels.read_all_labels(self._run))
+            self._current, self._filter_own_labels(pool_labels.read_all_labels(self._run))
         )
 
     def select_devices(self, with_age: bool = False) -> DeviceSelection:
@@ -85,7 +102,7 @@ class StaleDeviceCheck:
         Raises PoolStale, PoolDiverged, CommandFailed.
         """
         labels = self._filter_own_labels(pool_labels.read_all_labels(self._run))
-        assessment = stale_pool_devices.judge_import(self._record.current, labels)
+        assessment = stale_pool_devices.judge_import(self._current, labels)
         if assessment.stale and not self._is_accepted(labels):
             raise self._stale_error(assessment, with_age)
         if assessment.diverged:
@@ -123,7 +140,7 @@ class StaleDeviceCheck:
         CommandFailed.
         """
         labels = self._labels_in_use()
-        assessment = stale_pool_devices.judge_import(self._record.current, labels)
+        assessment = stale_pool_devices.judge_import(self._current, labels)
         if assessment.stale and not self._is_accepted(labels):
             raise self._stale_error(assessment, True)
         for guid in stale_pool_devices.abandoned_guids(assessment):
@@ -138,15 +155,15 @@ class StaleDeviceCheck:
 
         Raises LabelUnreadable, CommandFailed.
         """
-        return stale_pool_devices.judge_import(self._record.current, self._labels_in_use())
+        return stale_pool_devices.judge_import(self._current, self._labels_in_use())
 
     def _labels_in_use(self) -> list[DeviceLabel]:
-        status = pool_status.read_pools(self._run, [self._pool], zpool.QUERY_TIMEOUT_S).get(self._pool)
+        status = self._read_status(self._run)
         working = [row.name for row in status.devices if row.state in zpool.WORKING_STATES] if status else []
         by_name = pool_labels.read_labels(self._run, working)
         labels = self._filter_own_labels(list(by_name.values()))
         unread = [name for name in working if name not in by_name]
-        if unread and not stale_pool_devices.is_covered(self._record.current, labels):
+        if unread and not stale_pool_devices.is_covered(self._current, labels):
             raise LabelUnreadable(
                 f"pool {self._pool} may be on stale devices: the label of {unread[0]} cannot be read",
                 "check that device and its paths: iostat -En; fmadm faulty",
@@ -160,7 +177,7 @@ class StaleDeviceCheck:
         return [
             label
             for label in labels
-            if label.pool == self._pool and stale_pool_devices.belongs_to_pool(label, self._record.current)
+            if label.pool == self._pool and stale_pool_devices.belongs_to_pool(label, self._current)
         ]
 
     def _is_accepted(self, labels: Sequence[DeviceLabel]) -> bool:
@@ -168,9 +185,9 @@ class StaleDeviceCheck:
 
         A device that appeared later must be accepted again.
         """
-        if not self._record.accepted:
+        if not self._accepted:
             return False
-        assessment = stale_pool_devices.judge_import(self._record.accepted, labels)
+        assessment = stale_pool_devices.judge_import(self._accepted, labels)
         return not assessment.stale and not assessment.diverged
 
     def _stale_error(self, assessment: ImportVerdict, with_age: bool) -> PoolStale:

@@ -75,13 +75,20 @@ def provided_by_group(host: Host, group: Group) -> dict[str, str]:
     return provided
 
 
-def tidy_standby(host: Host, groups: Sequence[Group]) -> None:
-    """Call the `tidy` hooks of groups that do not run here. A hook that fails is retried in the next round."""
+def tidy_standby(host: Host, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]] = {}) -> None:
+    """Call the hooks `tidy` and `prepare_standby` of groups that do not run here.
+
+    A hook that fails is retried in the next round. `known` has the resource identities of each group.
+    """
     for group in groups:
         for config in group.resources:
             try:
                 hook = resource.hook(config.type, "tidy")
                 if hook is not None:
                     hook(host, config.params)
+                prepare = resource.hook(config.type, "prepare_standby")
+                if prepare is not None:
+                    with contextlib.suppress(SundogError):  # the preflight or the start reports the problem
+                        prepare(host, config.params, known.get(group.name, {}))
             except Exception as error:  # noqa: BLE001 (as above)
                 log(f"sundog: cannot clean up after {group.name}.{config.name} on this host: {error}")

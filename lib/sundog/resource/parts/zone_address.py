@@ -15,7 +15,6 @@ from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address
 from sundog.solaris.net.ipadm import AddressObject
 from sundog.solaris.zone import zones
-from sundog.solaris.zone.services import ZLOGIN
 from sundog.system.run import CommandResult
 
 #: Both fit in the start method's timeout. A zone's network comes up a few seconds after the boot begins.
@@ -67,6 +66,7 @@ def will_be_exclusive_ip(host: Host, zone: str, known: Mapping[str, str]) -> boo
 
 def list_addresses(host: Host, zone: str) -> list[AddressObject]:
     """Return the addresses inside a running zone. Raises CommandFailed."""
+    from sundog.solaris.zone.services import ZLOGIN  # imported late: a shared-IP zone does not need it
 
     def run_in_zone(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         return host.run([ZLOGIN, zone, *argv], timeout_s=timeout_s)

@@ -1,7 +1,6 @@
 """Attaches a zone by the rules of its brand, and releases a zone that cannot be detached."""
 
 import os
-import shutil
 import time
 from typing import Optional
 
@@ -27,15 +26,15 @@ class ZoneNotInstalled(SundogError):
     """The zonepath has nothing to attach: the pool is not imported, or the zone has never been installed."""
 
 
-def attach_zone(host: Host, name: str, permit: Permit) -> None:
+def attach_zone(host: Host, name: str, permit: Permit, listed: Optional[zones.Zone] = None) -> None:
     """Attach the zone, trying its brand's variants of attach in order.
 
+    `listed` is the zone as the caller has just listed it, if its configuration has not been written since.
     Raises ZoneNotInstalled, ZoneFailed, RootUnknown, CommandFailed.
     """
-    zone = zones.list_zones(host.run)[name]
+    zone = listed or zones.list_zones(host.run)[name]
     rules = get_brand(zone.brand)
-    if rules.roots:
-        root_datasets.mount_last_root(host.run, zone.path)
+    dataset = root_datasets.mount_last_root(host.run, zone.path) if rules.roots else ""
     if rules.stale_path:
         remove_in_zone_root(zone.path, rules.stale_path)
     variants = [*rules.attach, *([rules.force_options] if rules.force_options and permit.force else [])]
@@ -62,7 +61,11 @@ def attach_zone(host: Host, name: str, permit: Permit) -> None:
             if options == variants[-1] or time.monotonic() > deadline:
                 raise first_error from None
     if rules.roots:
-        root_datasets.record_mounted_root(host.run, zone.path)
+        with host.prefetching(
+            lambda run: root_datasets.find_datasets(run, zone.path),
+            lambda run: root_datasets.list_roots_below(run, dataset),
+        ) as prefetched:
+            root_datasets.record_mounted_root(prefetched.run, zone.path)
 
 
 def not_installed_error(name: str, zonepath: str, output: Optional[str]) -> ZoneNotInstalled:
@@ -89,7 +92,9 @@ def remove_in_zone_root(zonepath: str, relative_path: str) -> None:
     its path.
     """
     path = os.path.join(os.path.realpath(zonepath), "root", relative_path)
-    if os.path.realpath(path) == path:
+    if os.path.realpath(path) == path and os.path.exists(path):
+        import shutil  # imported late, because it loads the compression libraries
+
         shutil.rmtree(path, ignore_errors=True)
 
 

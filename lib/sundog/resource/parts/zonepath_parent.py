@@ -8,7 +8,6 @@ import os
 from typing import Optional, Sequence
 
 from sundog.kinds import Problem
-from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.storage import mnttab
 from sundog.solaris.zone.brands import BRANDS
@@ -41,6 +40,7 @@ def dataset_at(mounts: Sequence[mnttab.Mount], path: str) -> str:
 def is_parent_local(host: Host, zonepath: str) -> bool:
     """On the owner, return whether the parent stays on this host when the zone's pool moves. Raises CommandFailed."""
     from sundog.resource.parts.stop_blockers import POOL_INSTANCES
+    from sundog.solaris import smf
 
     mounts = mnttab.list_mounts(host.run)
     zone_pool, parent_pool, root_pool = (

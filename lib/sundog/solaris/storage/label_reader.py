@@ -5,16 +5,22 @@ cannot be interrupted. It opens devices read-only.
 
 Solaris 11.4 has no `zpool status -g`, and `zpool import` shows no GUID for a device that is present. The label format
 is the same on both systems (sys/vdev_impl.h, sys/uberblock_impl.h, and the XDR encoding in nvpair.c).
+
+The start of a mirrored pool waits for this process twice, so it imports none of json, re, threading and typing.
 """
 
-import json
+from __future__ import annotations
+
+import _thread
 import os
-import re
 import struct
 import sys
-import threading
+from _json import encode_basestring_ascii
 from binascii import crc32
-from typing import Any, Iterator, Optional, Sequence
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any, Iterator, Optional, Sequence
 
 LABEL_SIZE = 256 * 1024
 CONFIG_OFFSET = 16 * 1024
@@ -30,9 +36,8 @@ ACTIVE = 0
 EXPORTED = 1
 THREADS = 32
 _ROOT_POINTER = slice(40, 168)  # of an uberblock
-_SLICE = re.compile(r"[sp]\d+$")
 
-Pairs = dict[str, Any]
+Pairs = dict[str, "Any"]
 
 
 def unpack_string(data: bytes, offset: int) -> tuple[str, int]:
@@ -128,19 +133,34 @@ def read_device(path: str) -> Optional[Pairs]:
     }
 
 
+def without_slice(device: str) -> str:
+    """Return a device's path without its slice or partition, such as s0 or p1."""
+    stem = device.rstrip("0123456789")
+    return stem[:-1] if stem != device and stem.endswith(("s", "p")) else device
+
+
+def to_json(value: Any) -> str:
+    """Encode a value that consists of dictionaries, sequences, strings and integers."""
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{to_json(key)}: {to_json(item)}" for key, item in value.items()) + "}"
+    if isinstance(value, (list, tuple)):
+        return "[" + ", ".join(map(to_json, value)) + "]"
+    return encode_basestring_ascii(value) if isinstance(value, str) else str(value)
+
+
 def group_by_disk(paths: Sequence[str]) -> list[list[str]]:
     """Group the devices by disk, so that a hung disk blocks only one thread."""
     disks: dict[str, list[str]] = {}
     for path in paths:
         for device in [f"{path}/{name}" for name in sorted(os.listdir(path))] if os.path.isdir(path) else [path]:
-            disks.setdefault(_SLICE.sub("", device), []).append(device)
+            disks.setdefault(without_slice(device), []).append(device)
     return list(disks.values())
 
 
 def main(paths: Sequence[str]) -> None:
     disks = group_by_disk(paths)
     waiting = iter(disks)
-    lock = threading.Lock()
+    lock = _thread.allocate_lock()
 
     def work() -> None:
         while True:
@@ -150,14 +170,21 @@ def main(paths: Sequence[str]) -> None:
                 return
             for label in filter(None, map(read_device, devices)):
                 with lock:
-                    sys.stdout.write(json.dumps(label) + "\n")
+                    sys.stdout.write(to_json(label) + "\n")
                     sys.stdout.flush()
 
-    threads = [threading.Thread(target=work) for _ in range(min(THREADS, len(disks)))]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
+    def run_thread(running: _thread.LockType) -> None:
+        try:
+            work()
+        finally:
+            running.release()
+
+    threads = [_thread.allocate_lock() for _ in range(min(THREADS, len(disks)))]
+    for running in threads:
+        running.acquire()
+        _thread.start_new_thread(run_thread, (running,))
+    for running in threads:
+        running.acquire()
 
 
 if __name__ == "__main__":

@@ -35,12 +35,22 @@ def list_roots(run: Run, zonepath: str) -> list[ZoneRoot]:
 
     Raises CommandFailed.
     """
+    return list_roots_below(run, *find_datasets(run, zonepath))
+
+
+def find_datasets(run: Run, zonepath: str) -> tuple[str, str]:
+    """Return the file systems that hold the zonepath and its root. Both are "" unless the zonepath has its own."""
     listed = run([ZFS, "list", "-H", "-o", "name,mountpoint", zonepath, f"{zonepath}/root"], timeout_s=QUERY_TIMEOUT_S)
     mounts = [line.split("\t") for line in listed.out.splitlines()]  # one line for each file system
     if not mounts or mounts[0][1] != zonepath:
+        return "", ""
+    return mounts[0][0], mounts[-1][0]
+
+
+def list_roots_below(run: Run, zonepath_dataset: str, root_dataset: str = "") -> list[ZoneRoot]:
+    """Like `list_roots`, for the result of `find_datasets`."""
+    if not zonepath_dataset:
         return []
-    zonepath_dataset = mounts[0][0]
-    root_dataset = mounts[-1][0]
     result = run(
         [
             ZFS,
@@ -67,11 +77,16 @@ def list_roots(run: Run, zonepath: str) -> list[ZoneRoot]:
     ]
 
 
-def mount_last_root(run: Run, zonepath: str) -> None:
-    """Mount the root on which the zone last ran, as an attach requires. Raises `ZoneRootAmbiguous`, CommandFailed."""
-    all_roots = list_roots(run, zonepath)
-    if not all_roots or any(root.mounted for root in all_roots):
-        return
+def mount_last_root(run: Run, zonepath: str) -> str:
+    """Mount the root on which the zone last ran, as an attach requires. Return the zonepath's file system, or "".
+
+    Raises `ZoneRootAmbiguous`, CommandFailed.
+    """
+    zonepath_dataset, root_dataset = find_datasets(run, zonepath)
+    is_mounted = root_dataset.rpartition("/")[0] == f"{zonepath_dataset}/ROOT"
+    all_roots = [] if is_mounted else list_roots_below(run, zonepath_dataset)
+    if not all_roots:
+        return zonepath_dataset
     # An update of the host clones the root for the next boot environment, and the clone is active too.
     active = [root for root in all_roots if root.active]
     chosen = [root for root in active if root.parent_be == root.last_parent_be] or active
@@ -83,6 +98,7 @@ def mount_last_root(run: Run, zonepath: str) -> None:
             "the others",
         )
     _run_checked(run, MOUNT, "-F", "zfs", chosen[0].name, f"{zonepath}/root")
+    return zonepath_dataset
 
 
 def record_mounted_root(run: Run, zonepath: str) -> None:
@@ -92,9 +108,9 @@ def record_mounted_root(run: Run, zonepath: str) -> None:
     """
     all_roots = list_roots(run, zonepath)
     for mounted_root in [root for root in all_roots if root.mounted]:
-        _run_checked(
-            run, ZFS, "set", f"{LAST_PARENT_BE_PROPERTY}={mounted_root.parent_be}", mounted_root.name.rpartition("/")[0]
-        )
+        if mounted_root.last_parent_be != mounted_root.parent_be:  # each change waits for a transaction group
+            parent = mounted_root.name.rpartition("/")[0]
+            _run_checked(run, ZFS, "set", f"{LAST_PARENT_BE_PROPERTY}={mounted_root.parent_be}", parent)
         for other in [root for root in all_roots if root.active and root != mounted_root]:
             _run_checked(run, ZFS, "set", f"{ACTIVE_PROPERTY}=off", other.name)
 

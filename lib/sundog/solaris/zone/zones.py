@@ -1,6 +1,5 @@
 """Manages zones through zoneadm(8) and zonecfg(8)."""
 
-import glob
 import os
 import re
 from typing import NamedTuple, Optional, Sequence
@@ -92,6 +91,8 @@ def read_attach_log(zone: str) -> Optional[str]:
 
     The illumos scripts report errors only there (shared/log.ksh).
     """
+    import glob  # imported late: only a failed start needs it
+
     logs = [path for path in glob.glob(f"{ATTACH_LOGS}/{zone}.attach_log.*") if is_own_file(path)]
     if not logs:
         return None

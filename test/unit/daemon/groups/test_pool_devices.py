@@ -11,8 +11,9 @@ import pytest
 from sundog.config.fields import PoolName
 from sundog.config.model import Group, Resource
 from sundog.core.ledger import formats
+from sundog.core.ledger.device_tags import join_tags
 from sundog.core.ledger.ledger import GroupEntry, Ledger
-from sundog.core.ledger.pool_devices import PoolDevices, join_tags
+from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.daemon.groups.pool_device_tracking import PoolDeviceRecorder
 from sundog.daemon.groups.state_machine import GroupStateMachine
 from sundog.resource import zpool

@@ -1,0 +1,40 @@
+"""The tags by which the ledger identifies the devices of a pool.
+
+A tag is the last digits of a device's GUID. Paths differ between hosts, and the full GUIDs of 500 pools would not fit
+into the slot of a quorum disk. The start method of a pool imports this module, so it imports nothing of the ledger.
+"""
+
+from typing import Iterable, Mapping
+
+TAG_DIGITS = 6
+
+#: For each top-level vdev, indexed by its ID, the joined tags of some of its devices. An empty string means no record.
+Tags = tuple[str, ...]
+
+
+def device_tag(guid: int) -> str:
+    return f"{guid % 10**TAG_DIGITS:0{TAG_DIGITS}d}"
+
+
+def join_tags(guids: Iterable[int]) -> str:
+    return "".join(sorted({device_tag(guid) for guid in guids}))
+
+
+def vdev_tags(tags: Tags, vdev: int) -> set[str]:
+    """Return the tags of one top-level vdev."""
+    joined = tags[vdev] if vdev < len(tags) else ""
+    return {joined[at : at + TAG_DIGITS] for at in range(0, len(joined), TAG_DIGITS)}
+
+
+def current_tags(identities: Mapping[str, str], pool: str) -> Tags:
+    """Return the current devices of a pool from a permit's `identities`; none if the pool has no record."""
+    return _split_vdevs(identities.get(f"current {pool}", ""))
+
+
+def accepted_tags(identities: Mapping[str, str], pool: str) -> Tags:
+    """Return the stale devices that an operator has accepted, from a permit's `identities`."""
+    return _split_vdevs(identities.get(f"accepted {pool}", ""))
+
+
+def _split_vdevs(text: str) -> Tags:
+    return tuple(text.split(",")) if text else ()

@@ -1,0 +1,56 @@
+"""Runs read-only commands side by side, before the code that needs their output asks for it.
+
+That code stays sequential and unaware. A result is used once, and only until the first command that was not prefetched:
+that command may change the host, so every query after it is run anew.
+"""
+
+import contextlib
+import os
+import signal
+from typing import Any, Callable, Optional, Sequence
+
+from sundog.system.run import CommandNotRun, CommandResult, Run, run, spawn, start_command
+
+#: A function of an adapter, whose first command only reads. It is called up to that command, to learn what it is.
+Query = Callable[[Run], Any]
+
+
+class _CommandStarted(Exception):
+    """Ends a query at its first command."""
+
+
+class Prefetcher:
+    """A `Run` that knows the commands that are running ahead. `discard` must be called at the end."""
+
+    def __init__(self) -> None:
+        self._waits: dict[tuple[str, ...], Callable[[], CommandResult]] = {}
+        self._pids: dict[tuple[str, ...], int] = {}
+
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, **options: Any) -> CommandResult:
+        if tuple(argv) in self._waits and not options:
+            return self._waits.pop(tuple(argv))()
+        self.discard()
+        return run(argv, timeout_s=timeout_s, **options)
+
+    def prefetch(self, query: Query) -> None:
+        """Start the first command of the query. If it cannot be started, the real call reports that."""
+        with contextlib.suppress(_CommandStarted, CommandNotRun):
+            query(self._start)
+
+    def _start(self, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
+        if tuple(argv) not in self._waits:
+            self._waits[tuple(argv)] = start_command(argv, timeout_s=timeout_s, start=self._spawn)
+        raise _CommandStarted
+
+    def _spawn(self, argv: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:
+        self._pids[tuple(argv)] = spawn(argv, stdin, out, err)
+        return self._pids[tuple(argv)]
+
+    def discard(self) -> None:
+        """Kill and reap the commands whose results nobody has asked for."""
+        for argv in self._waits:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(self._pids[argv], signal.SIGKILL)
+        while self._waits:
+            _, wait = self._waits.popitem()
+            wait()
