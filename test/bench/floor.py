@@ -27,7 +27,7 @@ sys.path.insert(0, str(TOP / "lib"))
 
 from floor_parts.process_trace import format_profile  # noqa: E402
 
-from sunlab.demo.shop import start_cluster, status, wait_for, write_key  # noqa: E402
+from sunlab.demo.shop import DemoFailed, start_cluster, status, wait_for, write_key  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
 
 PARTS = Path(__file__).with_name("floor_parts")
@@ -143,7 +143,10 @@ class Bench:
             groups = status(self.lab, SUNDOG).get("groups", {})
             return all(groups.get(name, {}).get("state") == state for name in group_names(count))
 
-        wait_for(f"{count} groups {state}", is_reached, self.timeout_s, 1.0)
+        try:
+            wait_for(f"{count} groups {state}", is_reached, self.timeout_s, 1.0)
+        except DemoFailed as failed:
+            sys.exit(f"{failed}\n{self.run(SUNDOG, 'sundog status 2>&1 || :; tail -20 /var/sundog/journal')}")
         time.sleep(SETTLE_S)
 
     def request(self, request: str, count: int) -> float:

@@ -69,6 +69,8 @@ class PoolDeviceRecorder:
         self._pools: dict[str, WatchedPool] = {}  # by FMRI
         self._check_lock = asyncio.Lock()  # an older result must not overtake a newer one
         self._checked_at = loop.time()
+        self._started: set[str] = set()  # the FMRIs that wait for `_check_of_started`
+        self._check_of_started: "Optional[asyncio.Task[dict[str, WatchedPool]]]" = None
 
     async def watch(self) -> None:
         while self.run is not None:
@@ -83,12 +85,28 @@ class PoolDeviceRecorder:
         if not self._entry(group).devices or all(one != fmri for one, _, _ in self._imported_pools({fmri})):
             return
         deadline = self._loop.time() + RECORD_TIMEOUT_S
+        # A pool that stops may hang, so it shares no command with other pools. One that starts has just responded.
+        check = self._join_check_of_started(fmri) if self._execution.tracks[group].is_starting else self._check({fmri})
         try:
-            pool = (await asyncio.wait_for(asyncio.shield(self._check({fmri})), RECORD_TIMEOUT_S)).get(fmri)
+            pool = (await asyncio.wait_for(asyncio.shield(check), RECORD_TIMEOUT_S)).get(fmri)
         except asyncio.TimeoutError:
             return
         while pool is not None and self._is_pending(pool) and self._loop.time() < deadline:
             await asyncio.sleep(_POLL_S)
+
+    def _join_check_of_started(self, fmri: str) -> "asyncio.Task[dict[str, WatchedPool]]":
+        """Return the next check that begins. All pools that start while another check runs share it."""
+        self._started.add(fmri)
+        if self._check_of_started is None:
+            self._check_of_started = self._loop.create_task(self._check_started())
+        return self._check_of_started
+
+    async def _check_started(self) -> dict[str, WatchedPool]:
+        async with self._check_lock:
+            started = self._started
+            self._started = set()
+            self._check_of_started = None
+            return await self._check_with_lock(started)
 
     def _entry(self, group: str) -> GroupEntry:
         return self._ledger().groups.get(group, NEW_ENTRY)
@@ -120,10 +138,13 @@ class PoolDeviceRecorder:
     async def _check(self, forced: Collection[str] = ()) -> dict[str, WatchedPool]:
         """Check the pools, and return them by FMRI."""
         async with self._check_lock:
-            if self.run is not None and self._ledger().format >= formats.THIRD:
-                self._follow_imports(self.run, forced)
-                await self._survey(self.run, [pool.name for fmri, pool in self._pools.items() if fmri in forced])
-            return self._pools
+            return await self._check_with_lock(forced)
+
+    async def _check_with_lock(self, forced: Collection[str]) -> dict[str, WatchedPool]:
+        if self.run is not None and self._ledger().format >= formats.THIRD:
+            self._follow_imports(self.run, forced)
+            await self._survey(self.run, [pool.name for fmri, pool in self._pools.items() if fmri in forced])
+        return self._pools
 
     async def _survey(self, run: Run, forced: Collection[str]) -> None:
         surveyors = {pool.name: pool.surveyor for pool in self._pools.values()}

@@ -15,7 +15,7 @@ from sundog.core.ledger.device_tags import join_tags
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.pool_devices import PoolDevices
 from sundog.daemon.groups.pool_device_tracking import PoolDeviceRecorder
-from sundog.daemon.groups.state_machine import GroupStateMachine
+from sundog.daemon.groups.state_machine import ACTIVATING, DEACTIVATING, GroupStateMachine
 from sundog.resource import zpool
 from sundog.solaris.storage import pool_disk_cache
 from unit.resource.disk_labels import host, status, write_label
@@ -31,14 +31,13 @@ ONLY_A = status("c0t1d0 ONLINE 0", f"{B} UNAVAIL 0")
 
 
 class Owner:
-    def __init__(self, answer, ledger_format=formats.THIRD):
+    def __init__(self, answer, ledger_format=formats.THIRD, resources=(DATA,)):
         self.ledger = Ledger(groups={"db": ENTRY}, format=ledger_format)
         self.events = asyncio.Queue()
         self.codes = []
         here, self.script = host(zpool_status=answer)
-        execution = SimpleNamespace(
-            active=lambda: ("db",), tracks={"db": GroupStateMachine(Group("db", ("n1",), (DATA,)))}
-        )
+        self.track = GroupStateMachine(Group("db", ("n1",), resources))
+        execution = SimpleNamespace(active=lambda: ("db",), tracks={"db": self.track})
         self.watch = PoolDeviceRecorder(
             asyncio.get_running_loop(),
             here.run,
@@ -58,6 +57,7 @@ def disks(tmp_path, monkeypatch):
 def test_start_with_half_a_mirror_finishes_only_when_the_ledger_has_the_devices():
     async def scenario():
         owner = Owner(ONLY_A)
+        owner.track.phase = ACTIVATING
         method = asyncio.ensure_future(owner.watch.record_now("db", FMRI))
         event = await asyncio.wait_for(owner.events.get(), 60)
         assert (event.epoch, event.devices.current) == (3, (join_tags([A]),)) and event.devices.stale_since
@@ -67,6 +67,23 @@ def test_start_with_half_a_mirror_finishes_only_when_the_ledger_has_the_devices(
         await method
         await owner.watch.record_now("db", FMRI)
         assert owner.codes == ["POOL-STALE"]
+
+    asyncio.run(scenario())
+
+
+@pytest.mark.parametrize(
+    ("phase", "pools_of_commands"), [(ACTIVATING, ["tank logs"]), (DEACTIVATING, ["tank", "logs"])]
+)
+def test_pools_share_a_check_when_they_start_but_not_when_they_stop(phase, pools_of_commands):
+    logs = Resource("logs", "zpool", (), zpool.Params(PoolName("logs")))
+
+    async def scenario():
+        owner = Owner((0, "", ""), resources=(DATA, logs))
+        owner.track.phase = phase
+        await asyncio.gather(*(owner.watch.record_now("db", one.instance("db")) for one in (DATA, logs)))
+        assert owner.script.asked == [f"zpool status {pools}" for pools in pools_of_commands]
+        await owner.watch.record_now("db", FMRI)
+        assert owner.script.asked[len(pools_of_commands) :] == ["zpool status tank"]
 
     asyncio.run(scenario())
 
