@@ -180,9 +180,11 @@ def add_zfs_commands(image: Path) -> None:
         shutil.copy2(f"/usr/sbin/{name}", folder / name)
     for name, module in (("share", "zfs"), ("zvol", "zvol"), ("additions", "zfs_additions")):
         write_script(folder / name, LAUNCHER.format(python=SYSTEM_PYTHON, name=module))
-    for name in ("shim", "memory"):
-        source = HERE / f"storage/zfs_fuse_{name}.c"
-        subprocess.run(["gcc", "-shared", "-fPIC", "-Wall", "-o", str(folder / f"{name}.so"), str(source)], check=True)
+    # The first library is loaded into the commands, and the second into the daemon.
+    for name, parts in (("shim", ["shim"]), ("memory", ["memory", "mounts"])):
+        sources = [str(HERE / f"storage/zfs_fuse_{part}.c") for part in parts]
+        library = str(folder / f"{name}.so")
+        subprocess.run(["gcc", "-shared", "-fPIC", "-Wall", "-o", library, *sources, "-ldl"], check=True)
 
 
 def _add_door_client(image: Path) -> None:
