@@ -100,7 +100,7 @@ class Manual:
         return heading[1] if heading else name
 
 
-class _Adapter(Treeprocessor):
+class _Adapter(Treeprocessor):  # type: ignore[misc]
     """Turns the repository's links into those of the manual. A link to a source file becomes plain text."""
 
     def __init__(self, names: dict[str, str], source: str) -> None:
