@@ -7,6 +7,7 @@ import click
 from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
 from sundog.control.client import Refused
+from sundog.language import localise
 from sundog.terminal import formatting, replicas
 
 _LOG_TITLES = {
@@ -43,19 +44,19 @@ def command(session: Session, group: str) -> None:
     text += "".join(
         f"\n{formatting.printable(stray['text'])}"
         for stray in explanation.get("strays") or ()
-        if stray["text"] not in text
+        if stray["text"] not in text + (explanation["why"] or "")
     )
     text += "".join(f"\n{line}" for line in formatting.stale_pool_lines(group, explanation))
     rows = [(candidate["node"], candidate["verdict"]) for candidate in explanation["candidates"]]
     if explanation["seen_by"] is None:
         text += "\nNo leader is known; this node's copy of the ledger may be out of date:"
-    sections = [text, formatting.table(("NODE", "VERDICT"), rows)]
+    sections = [localise(text), formatting.table(("NODE", "VERDICT"), rows)]
     if "replica" in explanation:
         sections += [replicas.format_table([explanation["replica"]]), *replicas.remedy_lines([explanation["replica"]])]
     logs = fetch_method_logs(session, group)
     sections += [format_method_log(log) for log in logs.get("method_logs", ())]
     sections += [
-        f"the log on {node} is not available: {formatting.printable(error)}"
+        localise(f"the log on {node} is not available: {formatting.printable(error)}")
         for node, error in logs.get("method_logs_missing", {}).items()
     ]
     session.print_result("\n\n".join(sections), {**explanation, **logs})

@@ -6,6 +6,7 @@ import click
 
 from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
+from sundog.language import localise
 from sundog.terminal import formatting
 
 COLUMNS = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")
@@ -137,7 +138,7 @@ def require_confirmation(session: Session, question: str, yes: bool) -> None:
         return
     if session.json or not sys.stdin.isatty():
         raise Failed("confirmation needs a terminal", "use --yes")
-    if not click.confirm(question):
+    if not click.confirm(localise(question)):
         raise Failed("cancelled; nothing was changed")
 
 

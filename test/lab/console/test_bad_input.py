@@ -70,6 +70,27 @@ def test_ten_thousand_events_come_in_pages(window, annex):
     annex.entries = []
 
 
+def test_events_are_translated_by_their_fields_and_searched_as_shown(window, annex):
+    common = {"time": "2026-01-01T00:00:00Z", "severity": "notice", "group": "web", "host": "n1"}
+    cause = {"code": "drained", "node": "n1", "detail": f"{MARKUP}; first start"}
+    text = f"group web moves from n1 to n2: an operator drained n1: {cause['detail']}"
+    annex.entries = [
+        {**common, "code": "MOVE", "text": text, "fields": {"cause": cause}},
+        {**common, "code": "GROUP-WELL", "text": "group web is healthy again on n2"},
+    ]
+    window.go("cluster/annex/events")
+    window.prefer("ja")
+    rows = window.main.locator("tbody tr")
+    expect(rows).to_have_count(2)
+    window.main.get_by_role("searchbox").fill("退避")
+    window.page.keyboard.press("Enter")
+    expect(rows).to_have_count(1)
+    expect(rows).to_contain_text(f"n1 から n2 へ移動します: オペレータが n1 を退避しました: {MARKUP}; first start")
+    assert all("text" not in request for request in asked(annex, "journal"))
+    window.prefer("en")
+    annex.entries = []
+
+
 def test_a_form_and_a_draft_outlive_the_session(window, console, annex):
     window.go("builder")
     window.field("cluster").fill("kept")

@@ -42,7 +42,10 @@ TRANSLATED_PARTS = {
     "resources": ("resource/**/*.py",),
     "configuration": ("config/**/*.py",),
     "requests": ("core/**/*.py",),
+    "monitors": ("monitor/**/*.py",),
 }
+#: The parts in which only the messages that operators often meet are translated.
+PARTLY_TRANSLATED = ("daemon/**/*.py", "console/**/*.py", "cli/**/*.py")
 
 
 class Module:

@@ -125,7 +125,8 @@ def test_the_catalogue_uses_the_terms_of_clusterpro():
 def find_unused_keys():
     """Return the keys that are neither a form of a message nor made of words that follow each other in the source."""
     by_code = [*source_messages.journal_messages().values(), *source_messages.problem_messages().values()]
-    by_part = [source_messages.all_messages(*patterns) for patterns in source_messages.TRANSLATED_PARTS.values()]
+    parts = [*source_messages.TRANSLATED_PARTS.values(), source_messages.PARTLY_TRANSLATED]
+    by_part = [source_messages.all_messages(*patterns) for patterns in parts]
     forms = {skeleton(form) for found in (*by_code, *by_part, source_messages.warning_messages()) for form in found}
     runs = source_messages.source_word_runs()
     # The help has its own test. The other two files have the words of click, and those of earlier releases.

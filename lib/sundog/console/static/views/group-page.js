@@ -4,7 +4,7 @@ import { freezeButton } from "../actions/maintenance.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { liveGroupState, ownerOf } from "../base/health.js";
-import { formatTime, translate, t } from "../base/language.js";
+import { formatTime, reasonText, translate, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { renderReply, button, card, commandLine, empty, row, state, table, toneOf } from "../base/widgets.js";
 import { availabilityCard } from "./availability.js";
@@ -51,7 +51,8 @@ export function groupPage(cluster, name) {
   return [
     card(name, groupActions(cluster, name),
       h("dl.facts", fact(t("State"), state(liveGroupState(cluster, name))), fact(t("Node"), ownerOf(group) ?? "–"),
-        fact(t("Since"), `${group.earlier ? "< " : ""}${formatTime(group.since)}`), fact(t("Reason"), translate(group.why)),
+        fact(t("Since"), `${group.earlier ? "< " : ""}${formatTime(group.since)}`),
+        fact(t("Reason"), reasonText(group.why, group.cause)),
         fact(t("Waits for"), translate(String(group.waits_for ?? ""))), fact(t("Placement"), translate(group.misplaced)))),
     failureCard(cluster, name, failed),
     problemCard(cluster, name),

@@ -3,7 +3,7 @@ import { groupActions, manyGroupButtons } from "../actions/groups.js";
 import { hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { liveGroupState, ownerOf, toneRank } from "../base/health.js";
-import { translate, t } from "../base/language.js";
+import { reasonText, translate, t } from "../base/language.js";
 import { filter, link } from "../base/route.js";
 import { sortableTable } from "../base/sortable.js";
 import { card, filterBy, search, filterBySearch, state, toneOf } from "../base/widgets.js";
@@ -38,7 +38,7 @@ function columns(cluster, hasReplicas) {
     { name: "node", label: t("Node"), cell: ({ group }) => ownerOf(group) ?? "–", sort: ({ group }) => ownerOf(group) },
     { name: "resources", label: t("Resources"), cell: ({ group }) => resources(group) },
     hasReplicas && { name: "replica", label: t("Replication"), cell: ({ name }) => replicaSummary(cluster, name) },
-    { name: "reason", label: t("Reason"), cell: ({ group }) => translate(group.why) },
+    { name: "reason", label: t("Reason"), cell: ({ group }) => reasonText(group.why, group.cause) },
     { name: "actions", label: t("Actions"), cell: ({ name }) => groupActions(cluster, name) },
   ];
 }
