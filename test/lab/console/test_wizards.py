@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE, TIMEOUT_MS, Window
 from unit.console.builder.builder_process import running_builder
-from unit.console.builder.inventories import BASE, ZONE_CONFIG, shop_inventory
+from unit.console.builder.inventories import BASE, SERVICE, ZONE_CONFIG, shop_inventory
 from unit.console.console_server import serve
 
 CLP_CONF = Path(__file__).parents[2] / "data/clusterpro/solaris/clp.conf"
@@ -113,6 +113,32 @@ def test_a_zone_group_is_built_from_what_the_nodes_have(window, shop):
     assert request["files"] == {"zones/web1.cfg": ZONE_CONFIG} and request["base_version"] == 1
     assert "address: 10.0.0.100/24" in request["source"]
     assert window.page.evaluate("Object.keys(sessionStorage).filter((key) => key.startsWith('draft'))") == []
+
+
+def test_a_service_is_picked_and_a_script_is_typed(window, shop):
+    shop.answers["export"]["source"] += (
+        "groups:\n  db: {nodes: [n1, n2], resources: {data: {type: zpool, pool: shopdb}}}\n"
+    )
+    begin(window, "An SMF service")
+    window.field("SMF service").select_option(SERVICE)
+    proceed(window, "Network", inspects=True)
+    window.button("Purpose").click()
+    window.main.get_by_role("button", name="A script").click()
+    window.field("Start command").fill("/opt/app/server '<b>'")
+    window.field("The command is the server itself, and does not return").check()
+    proceed(window, "Network", inspects=True)
+    option(window, "No floating address").check()
+    proceed(window, "Health check")
+    option(window, "Connect to a port").check()
+    window.field("TCP port").fill("8080")
+    proceed(window, "Name and nodes")
+    window.main.get_by_role("checkbox", name="n1").uncheck()
+    window.main.get_by_text("Dependencies on other groups").click()
+    window.main.get_by_role("checkbox", name="db").check()
+    proceed(window, "Review", inspects=True)
+    expect(window.main.get_by_role("definition")).to_have_text(["app", "n2, n3", "db"])
+    expect(window.main).to_contain_text("start /opt/app/server '<b>'")
+    expect(window.main).to_contain_text("background true")
 
 
 def test_answers_outlive_another_page_a_reload_and_the_session(window, shop, console):
