@@ -20,6 +20,7 @@ from sundog.joining.initial_config import InitialConfig
 from sundog.joining.node_paths import NodePaths
 from sundog.net.key_files import load_key
 from sundog.resource import parameters
+from sundog.solaris import ipmitool
 from unit.scripted import Script
 
 SEATS = [
@@ -207,7 +208,7 @@ def test_duplicate_address_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_bmc_address_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
-    monkeypatch.setattr(host_discovery.ipmitool, "find_ipmitool", lambda: "/usr/sbin/ipmitool")
+    monkeypatch.setattr(ipmitool, "find_ipmitool", lambda: "/usr/sbin/ipmitool")
     told = (
         "Set in Progress         : Set Complete\nIP Address Source       : Static Address\n"
         "IP Address              : 10.9.0.1\nSubnet Mask             : 255.255.255.0\n"
