@@ -6,9 +6,10 @@ from typing import Any
 
 import click
 
+from sundog.cli.parts import completion
 from sundog.cli.parts.availability_table import render_availability
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session
-from sundog.config.fields import quoted
+from sundog.cli.parts.group_patterns import match_groups
 from sundog.control.client import Control
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import queries, render
@@ -108,7 +109,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
 
 
 @command.command("availability", epilog=EXITS)
-@click.argument("groups", metavar="[GROUP]...", nargs=-1)
+@click.argument("groups", metavar="[GROUP]...", nargs=-1, shell_complete=completion.complete_groups)
 @json_option
 @pass_session
 def show_availability(session: Session, groups: tuple[str, ...]) -> None:
@@ -123,11 +124,8 @@ def show_availability(session: Session, groups: tuple[str, ...]) -> None:
       sundog incident availability web --json
     """
     answer = session.control.ask(op="availability")
-    known = [row["group"] for row in answer["groups"]]
-    for name in groups:
-        if name not in known:
-            raise ConfigProblem(f"there is no group {quoted(name)}", "see 'sundog status'")
-    rows = [row for row in answer["groups"] if not groups or row["group"] in groups]
+    selected = set(match_groups(groups, [row["group"] for row in answer["groups"]], ()))
+    rows = [row for row in answer["groups"] if not groups or row["group"] in selected]
     report_skipped(answer["skipped"])
     session.print_result(render_availability(rows) if rows else "no groups are configured", {**answer, "groups": rows})
 
