@@ -79,15 +79,20 @@ def test_failfast_has_no_threads() -> None:
 
 @pytest.mark.parametrize("part", ["witness", "console"])
 def test_daemons_without_a_spawner_run_no_commands(part: str) -> None:
-    """The console makes its certificate with ipadm and openssl, which main.py does before the first thread."""
+    """The console makes its certificate with ipadm and openssl, which main.py does before the first thread.
+
+    Its only later command looks up authorisations, and goes through a spawner.
+    """
     for path in sources(SUNDOG / part):
         text = path.read_text(encoding="utf-8")
-        if path == SUNDOG / "console/tls.py":
+        if path in (SUNDOG / "console/tls.py", SUNDOG / "console/login/host_accounts.py"):
             continue
         assert path.name == "main.py" or not re.search(r"listening_addresses|self_signed", text), path
         assert not re.search(r"sundog\.(solaris|system)(\.| import .*)(run|process|host|run_as_user)\b", text), path
 
 
-@pytest.mark.parametrize("main", ["daemon/main.py", "monitord/loop.py", "alertd/main.py", "replicad/main.py"])
+@pytest.mark.parametrize(
+    "main", ["daemon/main.py", "monitord/loop.py", "alertd/main.py", "replicad/main.py", "console/main.py"]
+)
 def test_daemons_with_threads_and_commands_have_a_spawner(main: str) -> None:
     assert "spawner.enable(" in (SUNDOG / main).read_text(encoding="utf-8")

@@ -24,6 +24,7 @@ from sundog.directories import make_directory, make_run_directory
 from sundog.errors import ConfigProblem, SundogError
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.net.tcp.connection_limits import raise_descriptor_limit
+from sundog.system import spawner
 from sundog.system.log import log
 from sundog.system.output import run_with_output
 from sundog.version import VERSION
@@ -182,6 +183,7 @@ def serve(path: str, background: bool) -> int:
         if os.fork():
             os._exit(OK)
         os.setsid()
+    spawner.enable()  # for auths(1); it starts without privileges, and before the first thread
 
     async def run_server() -> None:
         journal = AuditedJournal(os.path.join(LOG_DIRECTORY, "journal"), log_line, recent=0)

@@ -186,6 +186,9 @@ def test_console_outside_the_cluster_authenticates_by_pam_and_shows_a_failover(s
     for user, browser in (("ann", ann), ("bob", bob)):
         console.set_password(lab, "office", user, PASSWORD)
         assert (browser.log_in(user, "wrong").status, browser.log_in(user, PASSWORD).status) == (401, 200)
+    assert ann.get("/api/v1/connections").status == 403
+    site.sh("office", "usermod -A solaris.sundog.configure bob")
+    site.until("bob administers the console", lambda: bob.get("/api/v1/connections").status == 200, PATIENCE_S)
     site.sh("office", "chage -E 1 bob")
     assert bob.post("/api/v1/session", {"user": "bob", "password": PASSWORD}).status == 401
     noted = ann.ask("note", "site", group="web", text="hello").text

@@ -2,7 +2,7 @@
 import { callOperation, live, hasRight } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { groupState, ownerOf, maintenanceOf } from "../base/health.js";
-import { formatDuration, translate, t } from "../base/language.js";
+import { formatDuration, reasonText, translate, t } from "../base/language.js";
 import { actionMenu } from "../base/menu.js";
 import { query } from "../base/query.js";
 import { renderReply, banner, button, state } from "../base/widgets.js";
@@ -45,7 +45,7 @@ export function progress({ status }, names) {
   return [names.filter((name) => status.groups[name]).slice(0, MAX_SHOWN).map((name) => {
     const group = status.groups[name];
     return h("p", h("strong", name), " ", state(groupState(status, name)), " ", ownerOf(group), h("br"),
-      h("span.muted", translate(String(group.waits_for ?? "") || group.why)));
+      h("span.muted", translate(String(group.waits_for ?? "")) || reasonText(group.why, group.cause)));
   }), remainderNote(names)];
 }
 
