@@ -71,6 +71,7 @@ def test_a_zone_group_that_survives_a_power_cut_takes_few_inputs(lab, console, b
         main = window.main
 
         def proceed(label):
+            window.settle()
             window.button("Next").click()
             expect(main.locator("[aria-current=step]")).to_contain_text(label)
 

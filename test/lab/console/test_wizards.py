@@ -70,10 +70,17 @@ def inspect(window):
 
 
 def proceed(window, label, inspects=False):
+    window.settle()  # a new plan may add or remove lines, and so move the button
     if inspects:
         inspect(window)
     window.button("Next").click()
     expect_step(window, label)
+
+
+def skip_to_review(window):
+    window.settle()
+    window.button("Review").click()
+    expect_step(window, "Review")
 
 
 def option(window, name):
@@ -104,7 +111,7 @@ def test_a_zone_group_is_built_from_what_the_nodes_have(window, shop):
     window.button("Service and storage", window.main.get_by_role("navigation")).click()
     expect(option(window, "shopdb")).to_have_accessible_description(re.compile("Seen by n1, n2 Not seen by n3"))
     expect(option(window, "rpool")).to_be_disabled()
-    window.button("Review").click()
+    skip_to_review(window)
     window.button("Check and apply").click()
     window.confirm("Apply")
     expect(window.main).to_contain_text("Group web1 was added")
@@ -174,7 +181,7 @@ def test_a_pool_that_vanishes_stops_the_apply_and_keeps_the_answers(window, shop
     shop.answers["inventory"] = shop_inventory()
     window.button("Look again").click()
     expect(option(window, "shopweb")).to_be_checked()
-    window.button("Review").click()
+    skip_to_review(window)
     expect(window.main).to_contain_text("10.0.0.100/24")
 
 
@@ -196,7 +203,7 @@ def test_a_cluster_of_an_earlier_version_takes_typed_names(window, shop):
     window.field("Pool name").fill("tank")
     proceed(window, "Network", inspects=True)
     option(window, "No floating address").check()
-    window.button("Review").click()
+    skip_to_review(window)
     window.button("Continue in the editor").click()
     expect(window.field("cluster.yaml")).to_have_value(re.compile("pool: tank"))
     assert applied(shop) == []
@@ -247,7 +254,7 @@ def test_a_new_cluster_and_its_first_group_need_no_cluster(builder_window):
     window.field("Pool name").fill("tank")
     proceed(window, "Network", inspects=True)
     window.field("Floating IP address").fill("10.0.0.100")
-    window.button("Review").click()
+    skip_to_review(window)
     window.button("Add to the draft").click()
     expect(window.field("cluster.yaml")).to_have_value(re.compile("cluster: office.*zone: web1", re.DOTALL))
     expect(window.main.get_by_role("status").first).to_have_text("Valid")
@@ -266,8 +273,7 @@ def test_a_new_cluster_starts_from_clp_conf(window):
     expect(window.main).to_contain_text("clp.conf lacks one address")
     for n in (1, 2):
         window.field(f"Addresses of node {n}").fill(f"192.168.243.{n}, 10.243.0.{n}, 10.243.1.{n}")
-    window.button("Review").click()
-    expect_step(window, "Review")
+    skip_to_review(window)
     inspect(window)
     window.button("Continue in the editor").click()
     expect(window.field("cluster.yaml")).to_have_value(re.compile("cluster: orders.*10.243.1.2.*failover1", re.DOTALL))

@@ -54,7 +54,7 @@ const pages = () => [
 ];
 
 const current = (is) => ({ "aria-current": is ? "page" : null });
-const focusContent = () => document.querySelector("main").focus({ preventScroll: true });
+const focusContent = () => document.querySelector("main")?.focus({ preventScroll: true });
 
 function title(...parts) {
   document.title = [...parts, "Sundog"].join(" · ");

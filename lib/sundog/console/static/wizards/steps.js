@@ -40,6 +40,7 @@ export async function whenPlanned(wizard, act) {
   if (wizard.busy) return;
   wizard.busy = true;
   try {
+    wizard.retry();
     await wizard.settle();
     await act();
   } finally {

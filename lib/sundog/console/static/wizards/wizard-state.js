@@ -10,8 +10,10 @@ const pause = (ms) => new Promise((resume) => setTimeout(resume, ms));
 /** Returns the reply to a request. If the session has ended, waits for a login and repeats the request. */
 export async function afterLogin(request) {
   for (;;) {
+    const { csrf } = session;
     const answer = await request();
-    if (answer.ok || !session.ended) return answer;
+    // A refusal of the old session can arrive after the next login.
+    if (answer.ok || (!session.ended && csrf === session.csrf)) return answer;
     while (session.ended) await pause(TYPING_MS);
   }
 }
@@ -104,6 +106,11 @@ export class WizardState {
   refresh() {
     if (Date.now() > this.#retryAt) this.#planned = [];
     if (Date.now() - this.#typedAt >= TYPING_MS) this.settle();
+  }
+
+  /** Makes the next `settle` repeat a request that has failed. */
+  retry() {
+    if (this.failure) this.#planned = [];
   }
 
   /** Resolves when the plan, or the failure, belongs to the present answers. */
