@@ -7,12 +7,15 @@ that command may change the host, so every query after it is run anew.
 import contextlib
 import os
 import signal
+import time
 from typing import Any, Callable, Optional, Sequence
 
 from sundog.system.run import CommandNotRun, CommandResult, Run, run, spawn, start_command
 
 #: A function of an adapter, whose first command only reads. It is called up to that command, to learn what it is.
 Query = Callable[[Run], Any]
+#: A killed command that has not exited by then hangs on a device, and is left behind.
+_EXIT_WAIT_S = 0.5
 
 
 class _CommandStarted(Exception):
@@ -25,6 +28,7 @@ class Prefetcher:
     def __init__(self) -> None:
         self._waits: dict[tuple[str, ...], Callable[[], CommandResult]] = {}
         self._pids: dict[tuple[str, ...], int] = {}
+        self._abandon_at = float("inf")
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, **options: Any) -> CommandResult:
         if tuple(argv) in self._waits and not options:
@@ -39,8 +43,11 @@ class Prefetcher:
 
     def _start(self, argv: Sequence[str], *, timeout_s: float) -> CommandResult:
         if tuple(argv) not in self._waits:
-            self._waits[tuple(argv)] = start_command(argv, timeout_s=timeout_s, start=self._spawn)
+            self._waits[tuple(argv)] = start_command(argv, timeout_s=timeout_s, over=self._is_over, start=self._spawn)
         raise _CommandStarted
+
+    def _is_over(self) -> bool:
+        return time.monotonic() >= self._abandon_at
 
     def _spawn(self, argv: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:
         self._pids[tuple(argv)] = spawn(argv, stdin, out, err)
@@ -51,6 +58,8 @@ class Prefetcher:
         for argv in self._waits:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(self._pids[argv], signal.SIGKILL)
+        self._abandon_at = time.monotonic() + _EXIT_WAIT_S
         while self._waits:
             _, wait = self._waits.popitem()
             wait()
+        self._abandon_at = float("inf")

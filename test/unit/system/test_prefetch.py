@@ -1,6 +1,7 @@
 """Prefetched commands run side by side, and never give an answer from before a change."""
 
 import os
+import signal
 from pathlib import Path
 
 import pytest
@@ -54,6 +55,15 @@ def test_unused_command_is_killed_and_reaped(tmp_path: Path) -> None:
         pid = int(fifo.read_text())
     with pytest.raises(ProcessLookupError):
         os.kill(pid, 0)
+
+
+def test_unused_command_that_hangs_on_a_device_is_left_behind(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    fifo = tmp_path / "pid"
+    os.mkfifo(fifo)
+    monkeypatch.setattr(os, "killpg", lambda group, number: None)
+    with Host().prefetching(query("/bin/sh", "-c", f"echo $$ > {fifo}; exec sleep 30")):
+        pid = int(fifo.read_text())
+    os.kill(pid, signal.SIGKILL)  # it still exists
 
 
 def test_missing_command_fails_only_when_it_is_needed() -> None:
