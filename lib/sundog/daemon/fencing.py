@@ -48,6 +48,14 @@ class UnknownNode(SundogError):
     """The configuration has no such node, or no fence device for it."""
 
 
+def _read_with_cross_check(device: Device) -> tuple[str, bool]:
+    """Return the power state, and whether "off" may mean suspended. No lease covers an error in this reading."""
+    state = read_power_state(device)
+    if state == OFF and not device.resumes:
+        device.cross_check_off(device.level.timeout_s)
+    return state, device.resumes
+
+
 class Fencer:
     """Fences nodes for the leader, and keeps the test results of the fence devices.
 
@@ -178,9 +186,7 @@ class Fencer:
         name = level_label(order.level)
         is_on: Optional[bool] = None
         try:
-            state, resumes = await self._call_device(
-                order.level, order.node, lambda device: (read_power_state(device), device.resumes)
-            )
+            state, resumes = await self._call_device(order.level, order.node, _read_with_cross_check)
         except FenceFailed as error:
             reason = str(error)
         else:

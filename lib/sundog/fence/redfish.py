@@ -99,6 +99,7 @@ class RedfishDevice(Device):
         assert isinstance(level.params, Params)
         self.params = level.params
         self._token = self._session = ""  # set once Basic authentication has been refused
+        self._system: Mapping[str, Any] = {}  # as `status` last read it
 
     def ready(self) -> None:
         read_password(self.params.password_file)
@@ -106,11 +107,29 @@ class RedfishDevice(Device):
 
     def status(self, timeout_s: float) -> str:
         deadline = time.monotonic() + timeout_s
-        system = self._get(self._system_path(deadline), deadline)
+        system = self._system = self._get(self._system_path(deadline), deadline)
         state = _STATES.get(str(system.get("PowerState")), UNKNOWN)
         if state == OFF:
             self.resumes = self._may_be_suspended(system, deadline)
         return state
+
+    def cross_check_off(self, timeout_s: float) -> None:
+        """Raise FenceFailed if the system's chassis has power.
+
+        OpenBMC takes the system's state from its record of the host, which may be "Off" for a running host after the
+        BMC has restarted. The state of the chassis comes from the power supply.
+        """
+        deadline = time.monotonic() + timeout_s
+        links = _as_mapping(self._system.get("Links")).get("Chassis")
+        paths = [_as_mapping(link).get("@odata.id") for link in links] if isinstance(links, list) else []
+        has_power = False
+        for path in paths:
+            state = _STATES.get(str(self._get(path, deadline).get("PowerState"))) if isinstance(path, str) else None
+            if state == OFF:
+                return  # another chassis may be an enclosure, which stays on
+            has_power = has_power or state == ON
+        if has_power:
+            raise FenceFailed(f"{self.name} reports that the system is off, but that its chassis has power", "")
 
     def off(self, timeout_s: float) -> None:
         self._reset("ForceOff", timeout_s)

@@ -51,6 +51,8 @@ def errors(text: str) -> list[str]:
         ("agent, agent: fence_ipmilan, options: {ip: 10.9.0.3}", "10.9.0.3"),
         ("agent, agent: fence_ipmilan, options: {ip: 10.9.0.3, target: '0x82'}", ""),
         ("agent, agent: fence_apc, options: {ip: 10.9.0.3, plug: 3}", ""),
+        ("agent, agent: fence_ilo4_ssh, options: {ip: 10.9.0.3}", ""),
+        ("agent, agent: fence_redfish, options: {ip: 10.9.0.3}", ""),
         ("scsi, disks: [/dev/rdsk/c1t3d0s2]", ""),
         ("manual", ""),
     ],

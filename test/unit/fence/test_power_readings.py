@@ -6,7 +6,7 @@ from typing import Any, Optional
 import pytest
 
 from sundog.core.messages.effects import ReadPower
-from sundog.fence.parts.device import OFF, ON, UNKNOWN
+from sundog.fence.parts.device import OFF, ON, UNKNOWN, FenceFailed
 from unit.fence.fake_devices import FakeBmc, FenceEnvironment, level
 
 
@@ -48,4 +48,14 @@ def test_a_device_that_fails_reports_no_state() -> None:
     world = FenceEnvironment(n1=(level("10.9.0.1"),))
     world.power["n1"] = OFF
     world.dead.append("10.9.0.1")
+    assert read(world).is_on is None
+
+
+def test_an_off_that_the_device_contradicts_is_no_state(monkeypatch: pytest.MonkeyPatch) -> None:
+    def contradict(device: FakeBmc, timeout_s: float) -> None:
+        raise FenceFailed("the chassis has power", "")
+
+    monkeypatch.setattr(FakeBmc, "cross_check_off", contradict)
+    world = FenceEnvironment(n1=(level("10.9.0.1"),))
+    world.power["n1"] = OFF
     assert read(world).is_on is None

@@ -1,6 +1,7 @@
 """Quirks of real Redfish services: old TLS, CA-issued certificates, no Basic authentication, vendor error messages."""
 
 import base64
+import contextlib
 import http.server
 import json
 import ssl
@@ -40,6 +41,7 @@ class Service(http.server.ThreadingHTTPServer):
         self.refuses: Any = None
         self.resets: Optional[list[str]] = RESETS
         self.by_info = False
+        self.chassis: dict[str, dict[str, str]] = {}  # by path
         self.done: list[str] = []
         self.ended = threading.Event()
 
@@ -56,7 +58,8 @@ class Service(http.server.ThreadingHTTPServer):
             action["@Redfish.ActionInfo"] = SYSTEM + "/ResetActionInfo"
         elif self.resets is not None:
             action["ResetType@Redfish.AllowableValues"] = self.resets
-        return {"PowerState": self.power, "Actions": {"#ComputerSystem.Reset": action}}
+        links = {"Chassis": [{"@odata.id": path} for path in self.chassis]}
+        return {"PowerState": self.power, "Actions": {"#ComputerSystem.Reset": action}, "Links": links}
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -71,6 +74,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 {
                     "/redfish/v1/Systems": {"Members": [{"@odata.id": SYSTEM}]},
                     SYSTEM: self.server.system(),
+                    **self.server.chassis,
                     SYSTEM + "/ResetActionInfo": {
                         "Parameters": [{"Name": "ResetType", "AllowableValues": self.server.resets}]
                     },
@@ -283,3 +287,16 @@ def test_a_machine_that_may_be_suspended_is_not_off(
     service.by_info = by_info
     assert not switch_off(device()).acted
     assert service.done == doings and device().status(5) == OFF
+
+
+@pytest.mark.parametrize(("chassis", "is_off"), [([], True), ([None], True), (["On", "Off"], True), (["On"], False)])
+def test_a_system_is_not_off_while_its_chassis_has_power(
+    device: Any, service: Service, chassis: list[Optional[str]], is_off: bool
+) -> None:
+    service.power = "Off"
+    for number, state in enumerate(chassis):
+        service.chassis[f"/redfish/v1/Chassis/{number}"] = {"PowerState": state} if state else {}
+    board = device()
+    assert board.status(5) == OFF
+    with contextlib.nullcontext() if is_off else pytest.raises(FenceFailed, match="its chassis has power"):
+        board.cross_check_off(5)

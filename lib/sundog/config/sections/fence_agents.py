@@ -162,7 +162,10 @@ _ONE_HOST = frozenset(
         "rsb",
     )
 )
-_HOST_SELECTORS = ("port", "plug", "module_name", "systems_uri", "ipport")
+#: Agents whose "off" cannot replace a lease. Those named here report it for any reply but the expected one, including
+#: a line of which only a part has arrived (`get_power_status` in fence_ilo_ssh.py and fence_ilo_mp.py).
+UNCERTAIN_OFF = REPORT_PAUSED_AS_OFF | {"fence_ilo_mp", *(f"fence_ilo{model}_ssh" for model in ("", 3, 4, 5))}
+_HOST_SELECTORS = ("port", "plug", "module_name", "systems_uri", "ipport", "target")
 #: Agents that support the option power_timeout.
 HAVE_POWER_TIMEOUT = _CUTS_POWER - {"fence_virt", "fence_xvm"}
 #: The default `power_timeout` in seconds, for agents where it differs from the usual one.

@@ -10,7 +10,7 @@ from typing import Any
 from sundog.config.fields import Duration, Word, quoted
 from sundog.config.model import Cluster, FenceLevel
 from sundog.config.schema_shapes import Key, ParsedSection, ProblemCollector, Scalar, closest_match
-from sundog.config.sections import ping_tie_breaker, scsi_fencing
+from sundog.config.sections import fence_agents, ping_tie_breaker, scsi_fencing
 from sundog.config.validation_errors import WARNING
 from sundog.kinds import FENCES
 
@@ -147,7 +147,9 @@ def _build_level(spec: ParsedSection, cluster: str) -> FenceLevel:
 
 
 def _controller_address(spec: ParsedSection) -> str:
-    """Return the device's address, or "" if it has none or may serve several hosts."""
+    """Return the device's address, or "" if it has none, may serve several hosts, or may report a false "off"."""
+    if spec.value("agent", "") in fence_agents.UNCERTAIN_OFF:
+        return ""
     identity = _device_identity(spec)
     return identity[0] if identity[1:] == ("",) else ""
 

@@ -56,6 +56,9 @@ class Device:
         """Return ON, OFF, or UNKNOWN if the device reports another state. Changes nothing."""
         raise NotImplementedError
 
+    def cross_check_off(self, timeout_s: float) -> None:
+        """Raise FenceFailed if the device has other evidence against the OFF that `status` has just returned."""
+
     def off(self, timeout_s: float) -> None:
         """Request an immediate power-off. Only `status` proves that the node is off."""
         raise NotImplementedError
