@@ -283,6 +283,7 @@ class Monitor:
     zone: str = ""  # the zone in which the check runs
     steps: Steps = Steps()
     compared: bool = False  # a bad result counts only if another node gets a better one
+    is_resource_guessed: bool = field(default=False, compare=False)  # neither `resource` nor `zone` has selected it
 
     @property
     def members(self) -> tuple[str, ...]:

@@ -19,6 +19,7 @@ A type may define its own defaults EVERY_S, WITHIN_S, START_WAIT_S and RESTARTS,
 * `is_per_host(params) -> bool` returns True if a good result on one host does not verify the monitor on another.
 
 A type that runs an operator's command sets RUNS_COMMANDS, and finds the command's variables in `call.variables`.
+A type whose timeouts say nothing about the resource's processes sets HAS_NO_SERVER (monitord/hang_inspection.py).
 NEWER_KEYS lists the settings that a node of an earlier version would refuse, as "key" or "key: value".
 """
 

@@ -10,6 +10,7 @@ TITLE = "disk read and write"
 EXAMPLE = "{type: disk, read: /dev/rdsk/c0t1d0s0, write: /data, slow: 500ms}"
 WITHIN_S = 20.0
 RESTARTS = 0
+HAS_NO_SERVER = True
 
 
 class Params(NamedTuple):

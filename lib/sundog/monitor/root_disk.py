@@ -23,6 +23,7 @@ EXAMPLE = "{type: root-disk, slow: 2s}"
 EVERY_S = 60.0
 WITHIN_S = 20.0
 RESTARTS = 0
+HAS_NO_SERVER = True
 ZFS = "/usr/sbin/zfs"
 ZPOOL = "/usr/sbin/zpool"
 DF = "/usr/bin/df"

@@ -18,6 +18,9 @@ IDLE_LOAD = 0.5
 _USAGE = struct.Struct("@2i40l11L")
 _USER_AND_SYSTEM_TIME = slice(10, 14)
 _SWITCHES_AND_CALLS = slice(-3, None)
+#: psinfo_t of proc(5) up to pr_ttydev: ten counts and ids, an address, three sizes, and the device.
+_PSINFO = struct.Struct("@10i4Ll")
+_NO_DEVICE = -1  # PRNODEV
 
 
 class Usage(NamedTuple):
@@ -64,10 +67,22 @@ def read_activity(run: Run, pids: Collection[int], proc: str = "/proc") -> dict[
     found = {}
     for fields in map(str.split, result.out.splitlines()):
         if len(fields) == 4 and fields[0] in wanted and fields[2] != "Z":
-            usage = read_usage(int(fields[0]), proc)
+            pid = int(fields[0])
+            has_terminal = fields[3] != "?" or _has_terminal_device(pid, proc)
+            usage = read_usage(pid, proc)
             if usage is not None:
-                found[int(fields[0])] = ProcessActivity(int(fields[1]), fields[2], fields[3] != "?", usage)
+                found[pid] = ProcessActivity(int(fields[1]), fields[2], has_terminal, usage)
     return found
+
+
+def _has_terminal_device(pid: int, proc: str) -> bool:
+    """Return whether the kernel reports a terminal. ps(1) shows none for any process of another zone (ps.c, gettty)."""
+    try:
+        with open(f"{proc}/{pid}/psinfo", "rb") as file:
+            data = file.read(_PSINFO.size)
+    except FileNotFoundError:
+        return False
+    return len(data) == _PSINFO.size and _PSINFO.unpack(data)[-1] != _NO_DEVICE
 
 
 def read_usage(pid: int, proc: str = "/proc") -> Optional[Usage]:

@@ -126,6 +126,16 @@ def test_usage_is_read_in_the_layout_of_illumos(tmp_path):
         process_activity.read_usage(5, str(tmp_path))
 
 
+@pytest.mark.parametrize(("device", "found"), [(-1, 5), (24 << 32 | 3, 0)])
+def test_a_suspended_job_in_a_zone_is_no_server_although_ps_hides_its_terminal(tmp_path, device, found):
+    (tmp_path / "5").mkdir()
+    (tmp_path / "5/usage").write_bytes(bytes(struct.calcsize("@2i40l22L")))
+    (tmp_path / "5/psinfo").write_bytes(struct.pack("@10i4Ll2H", *[7] * 14, device, 7, 7))
+    listed = CommandResult((), 0, "    5     4 T ?\n", "", False, 0.0)
+    processes = process_activity.read_activity(lambda argv, timeout_s: listed, [5], str(tmp_path))
+    assert hang_inspection.find_stopped_server(processes, processes, 4.0) == found
+
+
 @pytest.mark.parametrize(
     ("load", "queues", "is_idle"),
     [

@@ -164,12 +164,11 @@ def _build_monitor(
 
     resource_name = ""
     inherited = Steps()
+    selected = next(
+        (candidate for candidate in resources if candidate.name == spec.value("resource", default_resource)), None
+    ) or next((candidate for candidate in resources if f"zone {zone}" in candidate.holds), None)
     if resources:
-        resource = next(
-            (candidate for candidate in resources if candidate.name == spec.value("resource", default_resource)), None
-        ) or next(
-            (candidate for candidate in resources if f"zone {zone}" in candidate.holds), default_resource_of(resources)
-        )
+        resource = selected or default_resource_of(resources)
         resource_name = resource.name
         inherited = replace(resource.steps, restarts=getattr(kind, "RESTARTS", resource.steps.restarts))
     return Monitor(
@@ -183,17 +182,18 @@ def _build_monitor(
         zone,
         recovery.build_recovery_policy(spec.record("recovery"), inherited),
         getattr(kind, "COMPARED", False),
+        selected is None,
     )
 
 
 def default_resource_of(resources: Sequence[Resource]) -> Resource:
     """Return the group's last resource that runs programs (a command, service or zone), or else its last resource."""
-    runners = [
-        resource
-        for resource in resources
-        if any(
-            isinstance(value, (Command, Fmri)) or getattr(value, "exclusive", "") == "zone"
-            for value in resource.param_values
-        )
-    ]
-    return (runners or list(resources))[-1]
+    return ([resource for resource in resources if runs_programs(resource)] or list(resources))[-1]
+
+
+def runs_programs(resource: Resource) -> bool:
+    """Return whether the resource's parameters name a command, a service or a zone of its own."""
+    return any(
+        isinstance(value, (Command, Fmri)) or getattr(value, "exclusive", "") == "zone"
+        for value in resource.param_values
+    )

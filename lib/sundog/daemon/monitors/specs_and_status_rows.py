@@ -3,13 +3,15 @@
 from typing import Callable, Optional, Sequence
 
 from sundog import fmris
-from sundog.config.model import Group, Monitor
+from sundog.config.model import Group, Monitor, Resource
+from sundog.config.sections.monitors import runs_programs
 from sundog.core.ledger import maintenance
 from sundog.core.messages.check_result import BAD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
+from sundog.kinds import MONITORS
 from sundog.method_args import encode_value, format_param
 from sundog.monitor.parts.any_all_results import combine_results
-from sundog.resource import by_hook
+from sundog.resource import by_hook, trait
 
 #: States that only the status shows, besides those of a CheckResult.
 OFF = "off"
@@ -45,10 +47,26 @@ def monitor_spec(monitor: Monitor) -> Plain:
 
 
 def locate_processes(group: Group, monitor: Monitor) -> Plain:
-    """Return the fields of a monitor's definition that say where the processes of its resource are."""
+    """Return the fields of a monitor's definition that say where the processes of its server are, if that is certain.
+
+    The processes of another resource may well be asleep while the server is only slow.
+    """
     resource = next((one for one in group.resources if one.name == monitor.resource), None)
-    if resource is None:
+    if resource is None or MONITORS.hook(monitor.type, "HAS_NO_SERVER"):
         return {}
+    location = _locate_resource(group, resource)
+    if monitor.is_resource_guessed:
+        candidates = [one for one in group.resources if runs_programs(one) or _is_application(one)]
+        if any(_locate_resource(group, one) != location for one in candidates):
+            return {}
+    return location
+
+
+def _is_application(resource: Resource) -> bool:
+    return bool(trait(resource.type, "IN_CONTRACT")) or resource.type == "ocf"
+
+
+def _locate_resource(group: Group, resource: Resource) -> Plain:
     zone = getattr(resource.params, "zone", None)
     if zone:
         return {"resource_zone": str(zone)}

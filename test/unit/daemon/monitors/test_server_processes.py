@@ -1,0 +1,39 @@
+"""A hang is inferred only from processes that are known to be those of the monitor's server."""
+
+import pytest
+
+from sundog.config.load import validate
+from sundog.daemon.monitors.specs_and_status_rows import locate_processes
+from sundog.resource import parameters
+from unit.two_nodes import TWO
+
+POOL = "data: {type: zpool, pool: tank}"
+SERVER = "server: {type: exec, start: /opt/server}"
+HELPER = "helper: {type: exec, start: /opt/helper}"
+DATABASE = "db: {type: postgresql, data: /tank/pg}"
+PAGE = "type: http, url: 'http://10.0.0.9/'"
+
+
+@pytest.mark.parametrize(
+    ("resources", "monitor", "is_located"),
+    [
+        pytest.param([POOL, SERVER], PAGE, True, id="the only program"),
+        pytest.param([SERVER, HELPER], f"{PAGE}, resource: server", True, id="named"),
+        pytest.param([SERVER, HELPER], PAGE, False, id="the last of two programs"),
+        pytest.param([POOL, DATABASE, HELPER], PAGE, False, id="beside an application"),
+        pytest.param(["db: {type: ocf, agent: 'heartbeat:pgsql'}", HELPER], PAGE, False, id="beside an agent"),
+        pytest.param([POOL, SERVER], "type: disk, write: /tank, resource: server", False, id="disk"),
+    ],
+)
+def test_processes_are_located_only_if_they_are_the_servers(resources, monitor, is_located):
+    text = f"""{TWO}groups:
+  web:
+    nodes: [n1, n2]
+    resources: {{{", ".join(resources)}}}
+    monitors: {{check: {{{monitor}}}}}
+"""
+    found = validate(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
+    assert found.cluster is not None, found.problems
+    group = found.cluster.groups["web"]
+    expected = {"resource_instance": "svc:/system/sundog/resource/exec:web,server"} if is_located else {}
+    assert locate_processes(group, group.monitors[0]) == expected
