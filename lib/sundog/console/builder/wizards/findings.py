@@ -65,5 +65,5 @@ def _find_field(path: Sequence[Step], paths: FieldPaths) -> Optional[str]:
 
 
 def split_list(text: str) -> list[str]:
-    """Return the items of an answer that is a list. Commas and white space separate them."""
-    return list(dict.fromkeys(text.replace(",", " ").split()))
+    """Return the items of an answer that is a list. Commas, semicolons and white space separate them."""
+    return list(dict.fromkeys(text.replace(",", " ").replace(";", " ").split()))

@@ -8,6 +8,7 @@ from typing import Mapping, Optional
 from sundog.config.fields import Address, Cidr, Name, ZoneName
 from sundog.console.builder.wizards.findings import Findings, split_list
 from sundog.console.builder.wizards.offers import NetworkOffer, Offers
+from sundog.console.builder.wizards.typed_text import read_answer
 from sundog.resource.parts import zone_file
 from sundog.resource.parts.zone_file import ZoneFile
 
@@ -69,7 +70,7 @@ class GroupAnswers:
     # ---- single fields
 
     def _take(self, field: str, default: str = "") -> str:
-        self.values[field] = self._answers.get(field, default).strip()
+        self.values[field] = read_answer(field, self._answers[field]) if field in self._answers else default
         return self.values[field]
 
     def _require(self, field: str, default: str = "") -> str:

@@ -17,6 +17,7 @@ from sundog.config.yaml_editor import Step
 from sundog.console.builder import drafts
 from sundog.console.builder.wizards.findings import REVIEW, SHAPE_ERRORS, Findings, split_list
 from sundog.console.builder.wizards.survival import describe_survival
+from sundog.console.builder.wizards.typed_text import read_answer
 from sundog.control.operation_table import BadRequest
 from sundog.errors import SundogError
 from sundog.resource import parameters
@@ -103,7 +104,7 @@ class _ClusterBuilder:
     # ---- single fields
 
     def _take(self, field: str, default: str = "") -> str:
-        self.values[field] = self._given.get(field, default).strip()
+        self.values[field] = read_answer(field, self._given[field]) if field in self._given else default
         return self.values[field]
 
     def _require(self, field: str, default: str = "") -> str:
