@@ -39,6 +39,11 @@ def test_a_zone_brings_its_exported_configuration_its_pool_and_its_node():
     assert found(result, "warning") == [] and found(result, "risk") == [("review", None)]
 
 
+def test_a_full_width_address_is_read_and_a_path_stays_as_typed():
+    group = plan({**DATABASE, "data": "/shopdb/データ１", "address": "１０．０．０．１０１"})["group"]
+    assert "'/shopdb/データ１'" in str(group) and "'10.0.0.101/24'" in str(group)
+
+
 @pytest.mark.parametrize(
     "answers, resources, monitors",
     [

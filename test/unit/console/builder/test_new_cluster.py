@@ -128,6 +128,25 @@ def test_an_import_without_its_scripts_is_judged_and_left_to_the_editor():
     assert result["files"] and result["survival"] and not result["usable"]
 
 
+def test_an_import_asks_for_the_partition_of_a_disk_heartbeat_that_is_not_one_of_solaris():
+    text = plan_cluster(None, answers_for(2, **DISK))["files"][MAIN].replace(DISK["quorum_device"], '"<TODO>"')
+    imported = {MAIN: text.replace("links:\n", 'links:\n  disk1: {type: disk, device: "<TODO>"}\n')}
+    assert errors(plan_cluster(imported, {})) == [("link.disk1.device", "required")]
+    result = plan_cluster(imported, {"link.disk1.device": DISK["quorum_device"]})
+    assert result["usable"] and result["files"][MAIN].count(DISK["quorum_device"]) == 2
+
+
+def test_answers_may_be_typed_with_a_japanese_input_method():
+    typed = {
+        "cluster": "\ufeffｓｈｏｐ\u3000",
+        "node.1.addresses": "１０。０。０。１、１９２．１６８．７．１",
+        "mail_to": "ｏｐｓ＠example.com;",
+        "quorum_device": "・dev・rdsk・ｃ０ｔ５ｄ０ｓ６",
+    }
+    plain = answers_for(2, **DISK)
+    assert plan_cluster(None, {**plain, **typed})["files"] == plan_cluster(None, plain)["files"]
+
+
 def test_an_import_returns_no_password():
 
     password = convert(read_source(str(CLUSTERPRO))).secrets["psqlw1-password"]

@@ -8,7 +8,7 @@ import ipaddress
 from typing import Any, Mapping, Optional
 
 from sundog.config import yaml_editor
-from sundog.config.fields import Address, Name, Network
+from sundog.config.fields import Address, Name, Network, RawPartition
 from sundog.config.install import FILE
 from sundog.config.load import parse
 from sundog.config.sections.single_mode import SINGLE
@@ -187,6 +187,9 @@ class _ClusterBuilder:
         self.paths[("links",)] = "links"
         for row in self._rows("links", list(defaults)):
             self._ask_for_network(f"link.{row}.network", defaults.get(row, ""), ("links", row, "network"))
+        for name, link in self._old.get("links", {}).items():
+            if link.get("type") == "disk" and _PLACEHOLDER in str(link.get("device")):
+                self._ask_for_link_device(name)
         for name, cidr in self._old.get("networks", {}).items():
             self._ask_for_network(f"network.{name}.network", cidr, ("networks", name))
         if not self._is_import:
@@ -203,6 +206,15 @@ class _ClusterBuilder:
             self._set(path[:2], {"type": "lan", "network": cidr}, field)
         elif cidr:
             self._set(path, cidr, field)
+
+    def _ask_for_link_device(self, name: str) -> None:
+        """Replace a device that the hosts do not have. The quorum disk of the same name is the same partition."""
+        field = f"link.{name}.device"
+        device = self.findings.require(field, self._take(field), RawPartition) or _PLACEHOLDER
+        self.paths["links", name] = field
+        self._set(("links", name, "device"), device, field)
+        if name in self._old.get("quorum", {}).get("holders", {}):
+            self._set(("quorum", "holders", name, "device"), device, field)
 
     def _ask_for_tie_breaker(self) -> None:
         count = len(split_list(self.values["nodes"]))

@@ -24,7 +24,9 @@ class Description {
 }
 
 function setValue(element, value) {
-  if (element.value !== value || element.localName === "option") element.value = value ?? "";
+  // A progress bar without the attribute reads as 0, but is drawn as indeterminate.
+  if (element.localName === "progress") element.setAttribute("value", value);
+  else if (element.value !== value || element.localName === "option") element.value = value ?? "";
 }
 
 function setProp(element, name, value) {

@@ -86,13 +86,18 @@ function plotOptions(element, nodes, { within_s: limit, step_s: step }) {
     const top = 1.1 * (most > limit / 2 ? Math.max(most, limit) : Math.max(most, 0.001));
     return [-top * BAND / (1 - BAND), top];
   };
+  // The bounds come from the data, because uPlot widens those of a single point to years.
+  const timeRange = ({ data: [times] }) => {
+    const last = times.at(-1);
+    return [Math.min(times[0], last - MIN_STEPS * step) - step / 2, last + step / 2];
+  };
   return {
     width: element.clientWidth,
     height: HEIGHT,
     tzDate: (time) => uPlot.tzDate(new Date(time * 1000), timeZone()),
     cursor: { drag: { x: false }, y: false, points: { show: false } },
     scales: {
-      x: { range: (_, first, last) => [Math.min(first, last - MIN_STEPS * step) - step / 2, last + step / 2] },
+      x: { range: timeRange },
       y: { range: durationRange },
       band: { range: [0, (RESULTS.length + 0.5) / BAND] },
     },

@@ -50,6 +50,11 @@ export function linksStep(wizard) {
   const other = (field) => (
     textField(wizard, field, t("Network {name}, without heartbeats", { name: field.split(".")[1] }))
   );
+  const disks = Object.keys(wizard.plan.values).filter((field) => /^link\..*\.device$/.test(field));
+  const disk = (field) => textField(wizard, field, t("Device of disk link {name}", { name: field.split(".")[1] }), {
+    placeholder: "/dev/rdsk/c0t5d0s6",
+    hint: t("A small blank slice that every node reaches, on a disk that no pool uses as a whole."),
+  });
   return [
     rows(wizard, "links", {
       prefix: "lan",
@@ -57,6 +62,7 @@ export function linksStep(wizard) {
       removeLabel: (name) => t("Remove link {name}", { name }),
       draw: (name) => textField(wizard, `link.${name}.network`, t("Network of link {name}", { name })),
     }),
+    disks.map(disk),
     others.map(other),
   ];
 }
