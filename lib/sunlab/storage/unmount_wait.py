@@ -15,24 +15,37 @@ class ZfsFuseMounts:
 
     def __init__(self) -> None:
         self.pid = _find_zfs_fuse_pid()
-        self.before = self.count()
+        self._open = self._list_connections()
+        self.before = len(self._open)
 
     def count(self) -> int:
-        total = 0
+        return len(self._list_connections())
+
+    def _list_connections(self) -> set[tuple[str, str]]:
+        """Return each descriptor of /dev/fuse with its details, in which a recent kernel names the connection."""
+        connections = set()
         try:
             for name in os.listdir(f"/proc/{self.pid}/fd"):
                 try:
-                    total += os.readlink(f"/proc/{self.pid}/fd/{name}") == "/dev/fuse"
+                    if os.readlink(f"/proc/{self.pid}/fd/{name}") == "/dev/fuse":
+                        with open(f"/proc/{self.pid}/fdinfo/{name}", encoding="ascii") as file:
+                            connections.add((name, file.read()))
                 except OSError:
                     continue
         except OSError:
-            return 0
-        return total
+            return set()
+        return connections
 
     def wait_for_unmounts(self, unmounted: int, timeout_s: float = TIMEOUT_S) -> None:
-        """Wait until zfs-fuse has flushed and closed `unmounted` file systems, or until the timeout expires."""
+        """Wait until zfs-fuse has flushed and closed `unmounted` file systems, or until the timeout expires.
+
+        File systems that another command mounts meanwhile do not count.
+        """
         deadline = time.monotonic() + timeout_s
-        while self.count() > self.before - unmounted and time.monotonic() < deadline:
+        while True:
+            self._open &= self._list_connections()
+            if len(self._open) <= self.before - unmounted or time.monotonic() >= deadline:
+                return
             time.sleep(POLL_INTERVAL_S)
 
 
