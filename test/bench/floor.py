@@ -143,11 +143,15 @@ class Bench:
             groups = status(self.lab, SUNDOG).get("groups", {})
             return all(groups.get(name, {}).get("state") == state for name in group_names(count))
 
+        self.wait(f"{count} groups {state}", is_reached)
+        time.sleep(SETTLE_S)
+
+    def wait(self, what: str, is_reached: Callable[[], bool]) -> None:
+        """Wait for Sundog, or exit with its status."""
         try:
-            wait_for(f"{count} groups {state}", is_reached, self.timeout_s, 1.0)
+            wait_for(what, is_reached, self.timeout_s, 1.0)
         except DemoFailed as failed:
             sys.exit(f"{failed}\n{self.run(SUNDOG, 'sundog status 2>&1 || :; tail -20 /var/sundog/journal')}")
-        time.sleep(SETTLE_S)
 
     def request(self, request: str, count: int) -> float:
         return float(self.run(SUNDOG, f"python3 -IS /opt/floor/request.py {request} {' '.join(group_names(count))}"))
@@ -160,7 +164,7 @@ class Bench:
 
         wanted = count_starts() + count
         began_at = self.request("online", count)
-        wait_for(f"{count} groups started", lambda: count_starts() >= wanted, self.timeout_s)
+        self.wait(f"{count} groups started", lambda: count_starts() >= wanted)
         self.wait_for_groups(count, "online")
         instances = [f"svc:/system/sundog/group:{name}" for name in group_names(count)]
         times = self.run(SUNDOG, "\n".join(f"svcprop -p restarter/state_timestamp {fmri}" for fmri in instances))
