@@ -107,7 +107,8 @@ def test_every_help_is_japanese_and_fits_the_terminal(japanese, monkeypatch, cap
         lines = capsys.readouterr().out.splitlines()
         assert lines[0].startswith("使用法: sundog") and "オプション:" in lines
         assert [line for line in lines if not line.isascii() and "# " not in line and display_width(line) > 80] == []
-        assert [line for line in lines if re.search(r"\b(the|default|required|Show)\b[ :\]]", line)] == []
+        prose = [line for line in lines if not line.startswith("    sundog ")]
+        assert [line for line in prose if re.search(r"\b(the|default|required|Show)\b[ :\]]", line)] == []
         "".join(lines).encode("euc_jp")
 
 
