@@ -53,6 +53,7 @@ class TimelinePhase(NamedTuple):
     begin: float
     end: float
     steps: tuple[TimelineStep, ...] = ()
+    node: str = ""  # of a stop or start. It is not in `GroupMove.plain`
 
     def shifted(self, by_s: float) -> "TimelinePhase":
         return TimelinePhase(
@@ -61,6 +62,7 @@ class TimelinePhase(NamedTuple):
             self.begin + by_s,
             self.end + by_s,
             tuple(TimelineStep(one.text, one.begin + by_s, one.end + by_s) for one in self.steps),
+            self.node,
         )
 
     @property
@@ -118,18 +120,20 @@ def from_plain(data: Mapping[str, Any]) -> GroupMove:
 def with_steps(move: GroupMove, node_entries: Sequence[Entry]) -> GroupMove:
     """Add the steps that other nodes logged.
 
-    The phases keep this node's times, so the clocks need not agree exactly.
+    The phases keep this node's times, so the clocks need not agree exactly. A start that has failed has logged no
+    steps, and must not get those of the start after it.
     """
+    last_start = next((phase for phase in reversed(move.phases) if phase.kind == STARTED and move.target), None)
 
     def filled(phase: TimelinePhase) -> TimelinePhase:
         code = {STARTED: "GROUP-ONLINE", STOPPED: "GROUP-STOPPED"}.get(phase.kind)
-        node = move.target if phase.kind == STARTED else move.source
+        node = phase.node or (move.target if phase.kind == STARTED else move.source)
         near = [
             (abs(entry_seconds(one) - phase.end), one)
             for one in node_entries
             if one["code"] == code and one.get("steps") and one["node"] == node
         ]
-        if phase.steps or not near:
+        if phase.steps or not near or (phase.kind == STARTED and phase is not last_start):
             return phase
         off_s, entry = min(near, key=lambda pair: pair[0])
         return phase._replace(steps=parse_steps(phase.end, entry)) if off_s < _SKEW_S else phase
@@ -146,7 +150,7 @@ def with_handover(move: GroupMove, node_entries: Sequence[Entry]) -> GroupMove:
                 at
                 for one in node_entries
                 if one["code"] == "GROUP-STOPPED"
-                and one["node"] == move.source
+                and one["node"] == (phase.node or move.source)
                 and phase.begin < (at := entry_seconds(one)) < phase.end
             ]
             if phase.kind == STOPPED and move.target
@@ -233,11 +237,11 @@ class _MoveBuilder:
             self._silent = {}
         self._is_removed = cause == codes.REMOVED
 
-    def _open(self, kind: str, text: str, at: float, reason: str = "") -> None:
+    def _open(self, kind: str, text: str, at: float, reason: str = "", node: str = "") -> None:
         self._close(at)
         if not self._phases:
             self._why, self._source = reason, self._owner
-        self._phases.append(TimelinePhase(kind, text, at, at))
+        self._phases.append(TimelinePhase(kind, text, at, at, node=node))
 
     def _close(self, at: float, entry: Optional[Entry] = None) -> None:
         if self._phases:
@@ -284,7 +288,7 @@ class _MoveBuilder:
         if self._unhealthy_step is not None and not self._phases:
             self._open(NOTICED, self._unhealthy_step.text, self._unhealthy_step.begin, entry_fields.entry_reason(entry))
         if not self._is_in_phase(STOPPED):
-            self._open(STOPPED, f"stops on {node}", at, entry_fields.entry_reason(entry))
+            self._open(STOPPED, f"stops on {node}", at, entry_fields.entry_reason(entry), node)
         self._source = self._source or node
         if self._lost_at is None:
             self._lost_at = at if self._failed_at is None else self._failed_at
@@ -319,7 +323,7 @@ class _MoveBuilder:
         if self._is_in_phase(STARTED) and self._starts_on == node:
             self._phases.pop()
         self._starts_on = node
-        self._open(STARTED, f"starts on {node}", at, entry_fields.entry_reason(entry))
+        self._open(STARTED, f"starts on {node}", at, entry_fields.entry_reason(entry), node)
 
     def on_online(self, at: float, node: str, entry: Entry) -> None:
         self._close(at, entry)

@@ -8,6 +8,8 @@ from playwright.sync_api import expect
 
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE, open_window
+from sundog.control.operation_table import parse_request
+from sundog.control.rights import Denied, Rights, check_permission, filter_reply
 from unit.console.console_server import serve
 
 NAMES = [f"app{number:02}" for number in range(40)]
@@ -82,6 +84,91 @@ def test_a_group_shows_its_resources_their_order_and_its_failed_start(window, an
     arrows = window.main.locator("[data-arrow]").evaluate_all("(all) => all.map((one) => one.dataset.arrow)")
     assert sorted(arrows) == ["data zone", "ip server", "zone server"]
     assert_accessible(window)
+
+
+def test_a_failed_stop_says_that_its_log_is_missing(window, annex):
+    annex.answers["method-logs"] = {"logs": [], "missing": {"n1": "it is not in the cluster now"}}
+    annex.show(with_groups({"app02": {"state": "stop-failed"}}))
+    window.go("cluster/annex/groups/app02")
+    expect(window.main).to_contain_text("The log on n1 is not available")
+
+
+def enforce_rights(annex, monkeypatch, user, rights):
+    """Let the fake apply the coordinator's rules to this user. Return the set of the operations that it denies."""
+    denied = set()
+    answer = annex.answer
+
+    def answer_within_rights(request, status):
+        if request.get("as_user") != user:
+            return answer(request, status)
+        try:
+            check_permission(user, rights, *parse_request(dict(request)))
+        except Denied as error:
+            denied.add(request["op"])
+            return error.answer()
+        return filter_reply(rights, request["op"], answer(request, status))
+
+    monkeypatch.setitem(annex.rights, user, rights.plain())
+    monkeypatch.setattr(annex, "answer", answer_within_rights)
+    return denied
+
+
+@pytest.fixture
+def half_drained(annex):
+    """Group app00 has failed on n1 and has left it. Group app02 is the last one there."""
+    log = {"node": "n1", "resource": "data", "method": "start", "logged": "Jan  1 00:00:00", "file": "/var/x.log"}
+    pool = {"resource": "data", "type": "zpool", "needs": [], "settings": {"pool": "tank"}, "state": "online"}
+    blocked = {"group": "app02", "step": "blocked", "to": None, "code": "in-use", "reason": "bash (4711) is in /tank"}
+    annex.answers.update(
+        {
+            "resources": {"resources": [{**pool, "group": "app00"}]},
+            "method-logs": {"logs": [{**log, "lines": ["no such pool"], "result": "status 1"}], "missing": {}},
+            "drain-status": {"groups": [blocked], "safe_to_switch_off": False, "hazards": []},
+        }
+    )
+    moved = {name: {"owner": "n2"} for name in ON_N1 if name != "app02"}
+    moved["app00"]["failures"] = [{"node": "n1", "reason": "status 1"}]
+    annex.show(with_groups(moved, maintenance=[{**DRAIN, "groups_left": 1}]))
+    return annex
+
+
+def assert_explains_the_group(window):
+    window.go("cluster/annex/groups/app00")
+    expect(window.row("data").first).to_contain_text("pool tank")
+    expect(window.main.locator(".method-log")).to_contain_text("no such pool")
+    window.settle()
+
+
+def test_a_reader_sees_a_group_and_a_drain_but_no_action(browser, console, half_drained, monkeypatch):
+    denied = enforce_rights(half_drained, monkeypatch, "reader", Rights(read=True))
+    actions = re.compile("^(Move|Drain|Resume|Suspend|Restart)")
+    with open_window(browser, console, "reader") as window:
+        assert_explains_the_group(window)
+        expect(window.main.get_by_role("button", name=actions)).to_have_count(0)
+        window.go("cluster/annex/hosts/n1")
+        expect(window.main.locator(".verdict strong")).to_have_text("Do not switch n1 off yet")
+        expect(window.row("app02")).to_contain_text("bash (4711)")
+        expect(window.main.get_by_role("button", name=actions)).to_have_count(0)
+    assert denied == set()
+
+
+def test_a_group_administrator_sees_that_group_and_no_verdict_on_a_drain(browser, console, half_drained, monkeypatch):
+    denied = enforce_rights(half_drained, monkeypatch, "alice", Rights(groups=frozenset({"app00"})))
+    with open_window(browser, console, "alice") as window:
+        assert_explains_the_group(window)
+        assert denied == set()
+        window.go("cluster/annex/groups/app02")
+        expect(window.main).to_contain_text("You have no rights to group app02.")
+        window.go("cluster/annex/overview")
+        expect(window.page.locator("[data-host=n1]")).to_contain_text("draining")
+        window.page.evaluate("""sessionStorage.setItem("drain annex n1", '{"since": 1, "names": ["app00"]}')""")
+        window.go("cluster/annex/hosts/n1")
+        expect(window.main.locator(".verdict strong")).to_have_text("It is not known whether n1 is safe to switch off.")
+        expect(window.main.get_by_role("rowheader")).to_have_text(["app00"])
+        expect(window.main).not_to_contain_text("groups have left")
+        expect(window.main).not_to_contain_text("app02")
+        expect(window.button("Resume")).to_have_count(0)
+    assert denied == {"drain-status"}
 
 
 def test_an_earlier_coordinator_still_has_a_group_page_and_never_a_safe_node(window, annex):

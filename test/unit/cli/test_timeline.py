@@ -15,6 +15,7 @@ from sundog.incident.failover_timeline import (
     STOPPED,
     find_moves,
     with_first_checks,
+    with_steps,
 )
 
 
@@ -73,6 +74,27 @@ def test_owners_journals_add_the_time_of_each_resource():
     assert spans(move) == [(STOPPED, 0.4), (PASSED_ON, 0.2), (STARTED, 1.0)]
     assert [step.text for step in move.phases[2].steps] == ["zpool data", "floating-ip ip"]
     assert move.phases[2].steps[0].took_s == pytest.approx(0.8) and move.away_s == pytest.approx(1.6)
+
+
+def test_a_move_through_two_nodes_shows_the_steps_of_each_node_once():
+    history = [
+        *LEADER[:2],
+        entry(11.0, "MOVE", "n2", "group web moves from n2 to n3: it failed on n2"),
+        entry(11.5, "ASSIGNED", "n3", "group web goes to n3: it failed on n2"),
+        entry(12.5, "GROUP-ONLINE", "n3", "group web is online on n3"),
+    ]
+    journals = [
+        entry(10.4, "GROUP-STOPPED", "n1", "", steps={"stop on n1": [0.2, 0.0]}),
+        entry(11.4, "GROUP-STOPPED", "n2", "", steps={"stop on n2": [0.3, 0.0]}),
+        entry(12.4, "GROUP-ONLINE", "n3", "", steps={"start on n3": [0.8, 0.0]}),
+    ]
+    _, move = find_moves([*FIRST, *history], "web")
+    assert [(phase.text, [step.text for step in phase.steps]) for phase in with_steps(move, journals).phases] == [
+        ("stops on n1", ["stop on n1"]),
+        ("starts on n2", []),
+        ("stops on n2", ["stop on n2"]),
+        ("starts on n3", ["start on n3"]),
+    ]
 
 
 def test_first_good_check_ends_its_own_move_despite_clock_skew():

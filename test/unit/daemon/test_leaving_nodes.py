@@ -7,7 +7,7 @@ import pytest
 from sundog.config.model import LanLink, NodeSpec, ReplicaSpec
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, GroupEntry, Stray
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, GroupEntry, Stray
 from sundog.core.ledger.maintenance import record_key
 from sundog.core.ledger.replicas import ReplicaRecord
 from sundog.core.messages.replicas import FOREIGN, UNKNOWN, LocalCopy
@@ -104,6 +104,13 @@ def test_a_node_is_safe_only_without_groups_data_and_a_needed_vote(ledger):
     stopped = GroupEntry(state=OFFLINE, owner="n1", wanted=OFFLINE, replica=record)
     assert hazards(ledger, stopped, REPLICATED) == ["replica-source"]
     assert hazards(ledger, replace(stopped, replica=replace(record, final={"n2": 7})), REPLICATED) == []
+
+
+@pytest.mark.parametrize("state, expected", [(ONLINE, ["groups-left"]), (STOP_FAILED, ["groups-left"]), (OFFLINE, [])])
+def test_a_group_that_only_the_ledger_has_keeps_its_node_on(ledger, state, expected):
+    ledger = replace(ledger, groups={"unknown": GroupEntry(state=state, owner="n1")})
+    found = drain_progress.find_hazards(NETWORKED, ledger, ClusterCondition("n2"), "n1", [])
+    assert [one["code"] for one in found] == expected
 
 
 def test_blocked_groups_come_first(ledger):

@@ -94,6 +94,8 @@ def find_hazards(
         text = f"groups may start on {node} at any time"
         hazards.append(_hazard("not-drained", text, f"run 'sundog node drain {node} --reason TEXT'"))
     left = [row["group"] for row in groups if row["step"] != DONE]
+    # The ledger may have groups that this node's configuration has no longer, or not yet.
+    left += [name for name, entry in ledger.groups.items() if name not in cluster.groups and _is_on(entry, node)]
     if left:
         text = f"not yet online on another node: {', '.join(left)}"
         hazards.append(_hazard("groups-left", text, "see 'sundog status'"))
@@ -106,6 +108,10 @@ def find_hazards(
             text = f"no other node is known to have the newest data of {name}"
             hazards.append(_hazard("replica-source", text, "see 'sundog replica list'"))
     return [*hazards, *_quorum_hazards(cluster, ledger, present, node)]
+
+
+def _is_on(entry: GroupEntry, node: str) -> bool:
+    return entry.owner == node and entry.state != OFFLINE
 
 
 def _needs_copy_on(group: Group, entry: GroupEntry, node: str) -> bool:

@@ -76,6 +76,7 @@ function standbyList({ standbys }) {
 
 function notes(groups, skipped) {
   return [
+    h("p.note", t("The time during which a group is offline on request is not counted as downtime.")),
     groups.some((group) => group.unmeasured > 0)
       && h("p.note", t("No node saw how long some outages lasted, so the real downtime is longer.")),
     skipped.length > 0 && banner("warn", h("div", skipped.map((text) => h("p", translate(text))))),

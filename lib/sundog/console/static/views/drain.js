@@ -76,7 +76,7 @@ function verdict(cluster, node, answer, rows) {
     return note("good", t("{node} is safe to switch off", { node }),
       h("p", t("It runs no group and is the source of no replica, and the cluster keeps quorum without it.")));
   }
-  const hazards = answer.hazards.filter(({ code }) => code !== "groups-left");
+  const hazards = answer.hazards.filter(({ code }) => code !== "groups-left" || !left.length);
   const blocked = left.filter(({ step }) => step === "blocked").length;
   return note(hazards.length || blocked ? "warn" : "busy", t("Do not switch {node} off yet", { node }),
     left.length > blocked && h("p", t("Groups still to move: {n}", { n: left.length - blocked })),
@@ -92,13 +92,14 @@ export function drainPage(cluster, node) {
   const rows = allRows(cluster, node, drain, answer?.groups ?? []);
   const count = { n: rows.filter(({ step }) => step === "done").length, all: rows.length };
   const summary = t("{n} of {all} groups have left", count);
+  // The administrator of single groups does not see the other groups, so a count would promise too much.
+  const progress = hasRight(cluster, "read")
+    && h("div.drain-progress", h("progress", { max: count.all, value: count.n, "aria-label": summary }), summary);
   const until = drain?.until ? t("until {text}", { text: formatTime(drain.until) }) : t("until it is resumed");
   const tools = [commandLine("node", "drain", node, "--reason", drain?.reason ?? "TEXT"),
     drain ? resumeButton(cluster, drain) : drainButton(cluster, node)];
   return card(`${t("Drain")}: ${node}`, tools,
     drain && h("p.muted", [drain.reason, drain.by, until].join(" · ")),
     verdict(cluster, node, answer, rows),
-    rows.length > 0 && [
-      h("div.drain-progress", h("progress", { max: count.all, value: count.n, "aria-label": summary }), summary),
-      groupTable(cluster, rows)]);
+    rows.length > 0 && [progress, groupTable(cluster, rows)]);
 }

@@ -36,7 +36,7 @@ function logExcerpt(log) {
 
 export function failureCard(cluster, name, { logs, missing }) {
   const { failures } = cluster.status.groups[name];
-  if (!failures.length && !logs.length) return null;
+  if (!failures.length && !logs.length && !Object.keys(missing).length) return null;
   const isShownByLog = ({ node, cause }) => logs.some((log) => log.node === node && log.resource === cause?.resource);
   return card(t("Why it failed"), commandLine("explain", name),
     logs.map(logExcerpt),
