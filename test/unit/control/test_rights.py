@@ -13,7 +13,7 @@ import pytest
 from sundog.config.model import Rules
 from sundog.control import client
 from sundog.control.operation_table import COMMAND, MANAGE, OPERATIONS, READ, ROOT, TEXT, Operation
-from sundog.control.rights import Denied, Rights, check_permission, derive_rights
+from sundog.control.rights import Denied, Rights, check_permission, derive_rights, filter_reply
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.daemon import control_server
 from sundog.daemon.operations import operator_actions
@@ -87,6 +87,27 @@ def test_a_new_operation_is_closed_to_the_administrator_of_a_group(monkeypatch, 
     check_permission("bob", OPERATOR, "new", {"group": "web"})
     with pytest.raises(Denied):
         check_permission("ann", ANN, "new", {"group": "web"})
+
+
+@pytest.mark.parametrize(
+    ("rights", "name", "fields"),
+    [
+        (ANN, "method-logs", {"group": "web2"}),
+        (ANN, "drain-status", {"node": "n1"}),
+        (ANN, "silent-nodes", {}),
+        (ANN, "node-addresses", {}),
+        (OPERATOR, "inventory", {}),
+        (Rights(True, True, True), "standby-readiness", {}),
+    ],
+)
+def test_logs_drains_and_inventories_need_their_rights(rights, name, fields):
+    with pytest.raises(Denied):
+        check_permission("ann", rights, name, fields)
+
+
+def test_group_administrator_gets_the_availability_of_that_group_only():
+    reply = {"ok": True, "until": 1, "skipped": [], "groups": [{"group": "web"}, {"group": "web2"}]}
+    assert filter_reply(ANN, "availability", reply) == {**reply, "groups": [{"group": "web"}]}
 
 
 def test_operations_of_methods_and_monitord_require_root():

@@ -89,3 +89,26 @@ def test_every_node_reports_the_standbys_as_the_leader_sees_them(tmp_path, capsy
         assert status != 0 and "there is no group" in output.err
 
     run_on_three_nodes(tmp_path, 197, scene)
+
+
+def test_a_power_cut_of_all_nodes_is_not_a_short_outage(tmp_path, monkeypatch):
+    cluster = Cluster(tmp_path)
+    try:
+        cluster.now += 3600
+        for node in cluster.nodes.values():
+            node.chronicle.close()
+            node.boot()
+            node.looks("")
+        cluster.now += 5
+        for node in cluster.nodes.values():
+            node.looks("n1")
+        cluster.start("db", "n1", Cause(codes.NODE_REBOOTED, "n1"), force=True)
+        cluster.merge()
+        cluster.now += 120
+        cluster.cut_power("n1", "n2")  # this one is measured
+        cluster.merge()
+        monkeypatch.setattr("time.time", cluster["n3"].clock.time_of_day)
+        found = [read_availability(str(node.folder), ["db"])["groups"]["db"] for node in (cluster["n2"], cluster["n3"])]
+    finally:
+        cluster.close()
+    assert [(one["percent"], one["unmeasured"], one["failovers"]) for one in found] == [(None, 1, 1)] * 2

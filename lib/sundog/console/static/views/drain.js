@@ -39,7 +39,9 @@ function allRows(cluster, node, drain, reported) {
   const here = Object.keys(status.groups).filter((name) => ownerOf(status.groups[name]) === node);
   const earlier = drain && stored.since === drain.since ? stored.names : [];
   const names = [...new Set([...listed.keys(), ...here, ...earlier])];
-  if (drain && names.length > earlier.length) sessionStorage.setItem(key, JSON.stringify({ since: drain.since, names }));
+  if (drain && names.length > earlier.length) {
+    sessionStorage.setItem(key, JSON.stringify({ since: drain.since, names }));
+  }
   return names.filter((name) => Object.hasOwn(status.groups, name))
     .map((name) => listed.get(name) ?? rowFromStatus(status, node, name))
     .sort((a, b) => STEPS.indexOf(a.step) - STEPS.indexOf(b.step) || a.group.localeCompare(b.group));
@@ -59,7 +61,8 @@ function groupTable(cluster, rows) {
 
 /** Only a current reply of the coordinator can say that the node is safe to switch off. */
 function verdict(cluster, node, answer, rows) {
-  const note = (tone, title, ...lines) => banner(tone, h("div.verdict", h("strong.state", { class: tone }, title), lines));
+  const note = (tone, title, ...lines) =>
+    banner(tone, h("div.verdict", h("strong.state", { class: tone }, title), lines));
   const unknown = t("It is not known whether {node} is safe to switch off.", { node });
   if (!cluster.reachable || !isCurrent()) return note("warn", unknown);
   if (!answer) return loading();
@@ -80,7 +83,8 @@ function verdict(cluster, node, answer, rows) {
   const blocked = left.filter(({ step }) => step === "blocked").length;
   return note(hazards.length || blocked ? "warn" : "busy", t("Do not switch {node} off yet", { node }),
     left.length > blocked && h("p", t("Groups still to move: {n}", { n: left.length - blocked })),
-    blocked > 0 && h("p", t("Groups that cannot move: {n}. Remove the obstacle, or take them offline.", { n: blocked })),
+    blocked > 0
+      && h("p", t("Groups that cannot move: {n}. Remove the obstacle, or take them offline.", { n: blocked })),
     hazards.map(({ message, remedy }) => h("p", translate(`${message}; ${remedy}`))));
 }
 
