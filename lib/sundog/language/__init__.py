@@ -93,7 +93,7 @@ def translate_line(text: str, code: str, preferred: Iterable[str] = ()) -> str:
         return load_catalogue(code)[text]
     first_keys = _rank_keys(preferred)
     line = ""
-    for clause in text.split("; "):
+    for clause in _split_clauses(text, code):
         if line:
             # A Japanese sentence ends in hiragana, and takes a full stop.
             line += "。" if "ぁ" <= line[-1] <= "ん" else "; "
@@ -110,6 +110,26 @@ def translate_value(name: str, value: str, code: str) -> str:
 
 def fill(template: str, values: Mapping[str, str]) -> str:
     return re.sub(PLACEHOLDER, lambda place: values[place[1]], template)
+
+
+def _split_clauses(text: str, code: str) -> list[str]:
+    """Split at semicolons, except within parentheses that belong to the {why} of a key, as in "failed ({why})"."""
+    clauses: list[str] = []
+    parts: list[str] = []
+    for part in text.split("; "):
+        parts.append(part)
+        whole = "; ".join(parts)
+        if whole.count("(") > whole.count(")"):
+            continue
+        clauses += [whole] if len(parts) > 1 and _is_one_clause(whole, code) else parts
+        parts = []
+    return clauses + parts
+
+
+def _is_one_clause(text: str, code: str) -> bool:
+    found = _match(text, _templates(code)) if len(text) <= _MAX_LENGTH else None
+    phrase = found[1].get("why", "") if found else ""
+    return "; " in phrase and phrase.count("(") == phrase.count(")")
 
 
 def _translate_clause(text: str, code: str, first_keys: list[tuple[str, str]]) -> str:

@@ -58,8 +58,10 @@ def describe_verdict(nodes: Iterable[str], verdict: str) -> str:
 
     Clauses after a semicolon follow the parentheses, because each clause is translated separately.
     """
-    problem, separator, rest = verdict.partition("; ")
-    return f"{', '.join(nodes)} ({problem}){separator}{rest}"
+    problem, *rest = verdict.split("; ")
+    while rest and problem.count("(") > problem.count(")"):
+        problem += f"; {rest.pop(0)}"
+    return "; ".join([f"{', '.join(nodes)} ({problem})", *rest])
 
 
 def with_current_owner(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candidate]:

@@ -85,13 +85,34 @@ function translateClause(text, firstKeys) {
   return found ? t(found.key, translateValues(found.values)) : text;
 }
 
+const depth = (text) => text.split("(").length - text.split(")").length;
+
+function isOneClause(text) {
+  const phrase = text.length <= MAX_CLAUSE_LENGTH && match(text, templates)?.values.why || "";
+  return phrase.includes("; ") && depth(phrase) === 0;
+}
+
+/** Splits at semicolons, except within parentheses that belong to the {why} of a key, as in "failed ({why})". */
+function splitClauses(text) {
+  const clauses = [];
+  let parts = [];
+  for (const part of text.split("; ")) {
+    parts.push(part);
+    const whole = parts.join("; ");
+    if (depth(whole) > 0) continue;
+    clauses.push(...parts.length > 1 && isOneClause(whole) ? [whole] : parts);
+    parts = [];
+  }
+  return [...clauses, ...parts];
+}
+
 /** Translates a line clause by clause. The `preferred` keys are tried before all others. */
 function translateLine(text, preferred = []) {
   if (catalogue.has(text)) return catalogue.get(text);
   const firstKeys = rankKeys(preferred);
   // A Japanese sentence ends in hiragana, and takes a full stop.
   const join = (line, clause) => `${line}${/[ぁ-ん]$/.test(line) ? "。" : "; "}${clause}`;
-  return text.split("; ").map((clause) => translateClause(clause, firstKeys)).reduce(join);
+  return splitClauses(text).map((clause) => translateClause(clause, firstKeys)).reduce(join);
 }
 
 /** Every redraw shows the same texts again, so their translations are kept. */
