@@ -1,11 +1,13 @@
 """Takes a screenshot of every page of the console, in both languages and themes, on a desktop and on a phone.
 
 The pages show a lab cluster after a power cut, so this needs root. As in the browser tests, a script error fails it.
+With --axe, so does a finding of axe-core, or a page that is wider than its window.
 """
 
 import argparse
 import copy
 import itertools
+import sys
 import tempfile
 import time
 from contextlib import ExitStack
@@ -28,11 +30,28 @@ OTHER_PAGES = {
     "clusters": "",
     "group": "cluster/shop/groups/web",
     "drain": "cluster/shop/hosts/n2",
-    "add-group": "cluster/shop/add-group",
     "new-builder": "builder",
-    "new-cluster": "builder/new-cluster",
     "tokens": "tokens",
     "connections": "connections",
+}
+#: The address of each wizard, and the answers that lead through it, by step and field.
+WIZARDS = {
+    "add-group": ("cluster/shop/add-group", [{}, {"start": "/opt/app/start"}, {"address": "10.77.0.103"}, {}, {}]),
+    "new-cluster": (
+        "builder/new-cluster",
+        [
+            {},
+            {
+                "cluster": "office",
+                **{f"node.{n}.name": f"n{n}" for n in (1, 2)},
+                **{f"node.{n}.addresses": f"10.0.0.{n}, 192.168.7.{n}" for n in (1, 2)},
+            },
+            {},
+            {"quorum_device": "/dev/rdsk/c0t5d0s6"},
+            {f"fence.{n}.address": f"10.9.0.{n}" for n in (1, 2)},
+            {"mail_to": "ops@example.com"},
+        ],
+    ),
 }
 #: Plots and previews are drawn a moment after their replies.
 DRAWING_MS = 300
@@ -80,19 +99,38 @@ def open_move_dialog(window):
     expect(window.dialog).to_be_visible()
 
 
-def take_variant(window, stranger, pages, folder, variant):
+def answer_wizards(window):
+    """Go through each wizard up to its review. The page keeps the answers, so that every step can be opened later."""
+    for name, (place, steps) in WIZARDS.items():
+        window.go(place)
+        for number, answers in enumerate(steps, 1):
+            for field, text in answers.items():
+                window.main.locator(f"[id='wizard-{field}-control']").fill(text)
+            label = "A script" if (name, number) == ("add-group", 1) else "Next"
+            window.main.get_by_role("button", name=label).click()
+            expect(window.main.locator("[aria-current=step] .number")).to_have_text(str(number + 1))
+            window.settle()
+
+
+def show_pages(window, stranger, pages, variant):
+    """Open one page after the other. Yield its name, its window, and whether to take its full length."""
     select_variant(window, variant)
     for name, place in pages.items():
         window.go(place)
-        save(window, folder / f"{name}.{variant}.png", full_page=True)
+        yield name, window, True
+    for name, (place, steps) in WIZARDS.items():
+        window.go(place)
+        for index in range(len(steps) + 1):
+            window.main.locator(".wizard-steps button").nth(index).click()
+            yield f"{name}-{index + 1}", window, True
     open_move_dialog(window)
-    save(window, folder / f"move.{variant}.png")
+    yield "move", window, False
     window.page.keyboard.press("Escape")
     window.page.locator(".user-menu [aria-haspopup]").click()
-    save(window, folder / f"user-menu.{variant}.png")
+    yield "user-menu", window, False
     window.page.keyboard.press("Escape")
     select_variant(stranger, variant)
-    save(stranger, folder / f"login.{variant}.png")
+    yield "login", stranger, False
 
 
 def take_manual_images(window, pages):
@@ -140,7 +178,9 @@ def main():
     parser.add_argument("folder", type=Path, help="the folder for the files PAGE.VARIANT.png")
     parser.add_argument("--variant", action="append", choices=VARIANTS, help="take only this variant; may be repeated")
     parser.add_argument("--manual", action="store_true", help="also replace the screenshots in docs/images")
+    parser.add_argument("--axe", action="store_true", help="also check each page with axe-core")
     options = parser.parse_args()
+    status = 0
     options.folder.mkdir(parents=True, exist_ok=True)
     with ExitStack() as stack:
         scratch = Path(stack.enter_context(tempfile.TemporaryDirectory()))
@@ -153,12 +193,18 @@ def main():
         client = console.browser()
         prepare_history(window, client, lab)
         pages = list_pages(window, client)
+        answer_wizards(window)
         for variant in options.variant or VARIANTS:
-            take_variant(window, stranger, pages, options.folder, variant)
+            for name, shown, is_full in show_pages(window, stranger, pages, variant):
+                save(shown, options.folder / f"{name}.{variant}.png", is_full)
+                for finding in shown.findings() if options.axe else ():
+                    print(f"{name}.{variant}: {finding}", flush=True)
+                    status = 1
         if options.manual:
             take_manual_images(window, pages)
             take_list_of_clusters(stack, browser, scratch)
+    return status
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -8,6 +8,7 @@ import { sortableTable } from "../base/sortable.js";
 import { banner, button, card, copyable, empty, renderReply, row, table } from "../base/widgets.js";
 
 const DAY_S = 86400;
+const halfWidth = (text) => text.normalize("NFKC").trim();
 const LIFETIME_DAYS = [1, 7, 30, 90, 365];
 const WARN_BEFORE_S = 7 * DAY_S;
 
@@ -42,7 +43,7 @@ function create(offered) {
     confirm: t("Create"),
     once: true,
     fields: [
-      { name: "name", label: t("Name"), required: true, placeholder: "prometheus", clean: (text) => text.trim() },
+      { name: "name", label: t("Name"), required: true, placeholder: "prometheus", clean: halfWidth },
       { name: "access", label: t("Access"), value: "read", options: accesses },
       { name: "days", label: t("Valid for"), value: "30", options: lifetimes },
     ],
