@@ -72,6 +72,6 @@ def fetch_method_logs(session: Session, group: str) -> dict[str, Any]:
 
 
 def format_method_log(log: Mapping[str, Any]) -> str:
-    title = _LOG_TITLES.get(log["method"], _LOG_TITLES["process"]).format(**log)
+    title = localise(_LOG_TITLES.get(log["method"], _LOG_TITLES["process"]).format(**log))
     quoted = [f"  | {line}" for line in (*log["lines"], log["result"])]
     return "\n".join((title, f"  {log['logged']}, {log['file']}", *quoted))

@@ -2,6 +2,8 @@
 
 import re
 
+from sundog.cli.explain import format_method_log
+from sundog.cli.parts.availability_table import render_availability
 from sundog.core.placement.group_placement import describe_verdict
 from sundog.language import translate_line
 
@@ -16,3 +18,12 @@ def test_only_the_remedy_follows_the_parentheses_of_a_verdict():
 def test_every_level_is_translated():
     japanese = translate_line(f"group app is offline: no node can run it: n2, n3 ({FAILURE}); {REMEDY}", "ja")
     assert not re.search("failed|start|run|output", japanese) and "svcs -L x))" in japanese
+
+
+def test_the_command_translates_the_lines_below_its_first(monkeypatch):
+    monkeypatch.setenv("LC_ALL", "ja_JP.UTF-8")
+    log = {"method": "start", "resource": "server", "node": "n1", "lines": [], "result": "", "logged": "", "file": ""}
+    standbys = {"ready": [], "not_ready": {"n2": FAILURE}}
+    figures = dict.fromkeys(("since", "percent", "unmeasured", "unplanned_s", "planned_s", "failovers"), 0)
+    text = format_method_log(log) + render_availability([{"group": "app", "standbys": standbys, **figures}])
+    assert not re.search("failed|cannot|UNPLANNED", text)

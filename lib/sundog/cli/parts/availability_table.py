@@ -5,6 +5,7 @@ import time
 from typing import Any, Mapping, Optional, Sequence
 
 from sundog.incident.render import format_duration
+from sundog.language import localise
 from sundog.terminal import formatting
 
 COLUMNS = ("GROUP", "SINCE", "AVAILABILITY", "UNPLANNED", "PLANNED", "FAILOVERS", "STANDBYS")
@@ -25,7 +26,7 @@ def render_availability(groups: Sequence[Mapping[str, Any]]) -> str:
         for group in groups
     ]
     reasons = [
-        formatting.sanitise(f"{group['group']} cannot run on {node}: {reason}")
+        localise(formatting.sanitise(f"{group['group']} cannot run on {node}: {reason}"))
         for group in groups
         for node, reason in (group["standbys"] or {}).get("not_ready", {}).items()
     ]

@@ -13,6 +13,7 @@ from sundog.cli.parts.group_request_outcome import is_in_use, is_online, with_ow
 from sundog.cli.parts.progress import Progress
 from sundog.control.client import Refused
 from sundog.errors import SundogError
+from sundog.language import localise
 from sundog.terminal.formatting import describe_progress, format_age
 
 QUIET_S = 3.0  # after this long without a move, check whether the remaining groups can move at all
@@ -161,7 +162,7 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
     end = f"for {format_age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
     lines_on_power, verdict = check_switch_off(session, node)
     session.print_result(
-        "\n".join((f"{node} is empty, after {took:.1f} s, and stays so {end}", *lines_on_power)),
+        "\n".join((f"{node} is empty, after {took:.1f} s, and stays so {end}", *map(localise, lines_on_power))),
         {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3), **verdict},
     )
 

@@ -92,17 +92,31 @@ async def check_local_node(daemon: Daemon, source: str, files: Mapping[str, str]
     for finding in dict.fromkeys(findings):
         if not finding.is_adoptable and not is_error[f"group {finding.group}: {finding.text}"]:
             missing.setdefault(finding.group, []).append(finding.text)
+    warnings = [text for text in reversed(is_error) if not is_error[text]]
     alert_warnings = await in_thread(daemon.loop, partial(_alert_warnings, new))
     fatal = await in_thread(daemon.loop, partial(_coordinator_start_errors, old, new))
     return {
         "checked": True,
         "errors": [text for text in reversed(is_error) if is_error[text]] + fatal,
-        "warnings": [text for text in reversed(is_error) if not is_error[text]] + alert_warnings,
+        "warnings": note_adoptions(findings, warnings) + warnings + alert_warnings,
         "lacks": missing,
         "unfit": sorted(
             {finding.group for finding in findings} - {finding.group for finding in findings if finding.is_adoptable}
         ),
     }
+
+
+def note_adoptions(findings: list[PrecheckProblem], warnings: list[str]) -> list[str]:
+    """Return a note for each adoptable resource that has a warning, because its preflight advises to stop it."""
+    notes = []
+    for finding in findings:
+        subject = f"group {finding.group}: {finding.text.partition(': ')[0]}: "
+        if finding.is_adoptable and any(warning.startswith(subject) for warning in warnings):
+            notes.append(
+                f"group {finding.group}: {finding.text}; "
+                "if it is active on no other host, leave it so, and the group adopts it"
+            )
+    return notes
 
 
 async def dry_start(daemon: Daemon, cluster: Cluster, groups: list[Group]) -> dict[str, list[str]]:
