@@ -8,6 +8,11 @@ const FORGET_MS = 3 * FRESH_MS;
 const queries = new Map();
 const receivedAt = new WeakMap();
 
+// A reply that is fetched `once` must not be shown as current at the next visit of its view.
+addEventListener("hashchange", () => {
+  for (const [key, { once }] of queries) if (once) queries.delete(key);
+});
+
 /** Returns whether a reply should have been replaced by now, as after the page was hidden. */
 export const isStale = (answer) => Date.now() - receivedAt.get(answer) > FORGET_MS;
 
@@ -27,7 +32,7 @@ function cached(identity, cluster, once, ask, revision) {
   const key = JSON.stringify(identity);
   const now = performance.now();
   for (const [other, { used }] of queries) if (now - used > FORGET_MS && !document.hidden) queries.delete(other);
-  if (!queries.has(key)) queries.set(key, { at: -Infinity });
+  if (!queries.has(key)) queries.set(key, { at: -Infinity, once });
   const entry = queries.get(key);
   entry.used = now;
   const source = revision ?? cluster;
