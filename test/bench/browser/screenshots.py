@@ -144,6 +144,7 @@ def take_manual_images(window, pages):
     take("overview", pages["overview"])
     take("incident", pages["incident"])
     take("what-if", pages["what-if"], 640)
+    take("availability", pages["availability"], 440)
     take("tokens", pages["tokens"], 480)
     take("builder", pages["configuration"], 1000)
     open_move_dialog(window)

@@ -7,9 +7,11 @@ from playwright.sync_api import expect
 
 from lab.console.fake_coordinator import fake_coordinator_at, healthy_status
 from lab.console.window import DESKTOP, PHONE
+from sundog.language import translate_line
 from unit.console.console_server import serve
 
 NOW = int(time.time())
+FAILURE = "failed here once (server: start command /bin/sh failed with status 1; see its output in the log: svcs -L x)"
 MONITOR = {"group": "db", "monitor": "sql", "type": "postgresql", "node": "n2", "state": "good", "said": "fine"}
 #: The number of the canvas's pixels that have the colour of a variable of the style sheet.
 COUNT_PIXELS = """(canvas, variable) => {
@@ -52,7 +54,7 @@ def shop(tmp_path_factory):
     groups = [
         group_row("db", percent=99.99996, days=days, standbys={"ready": [], "not_ready": {"n2": "no disks"}}, **outage),
         group_row("mail", percent=None, unmeasured=1, standbys=None),
-        group_row("web"),
+        group_row("web", standbys={"ready": [], "not_ready": {"n2": FAILURE}}),
     ]
     with fake_coordinator_at(tmp_path_factory.mktemp("shop") / "control", status) as server:
         server.answers["availability"] = {"until": NOW, "groups": groups, "skipped": []}
@@ -87,6 +89,28 @@ def test_each_group_shows_its_downtime_and_standbys_and_unknown_is_not_good(wind
     expect(window.row("mail").locator(".state.good")).to_have_count(0)
     expect(window.row("web")).to_contain_text("100.000 %")
     assert_accessible(window)
+
+
+def test_a_phone_shows_the_latest_day(window):
+    window.go("cluster/shop/availability")
+    window.page.set_viewport_size(PHONE)
+    try:
+        card = window.row("db").bounding_box()
+        today = window.row("db").locator(".day").last
+        today.scroll_into_view_if_needed()
+        assert today.bounding_box()["x"] < card["x"] + card["width"] < PHONE["width"]
+        assert window.row("db").bounding_box()["x"] == card["x"]
+    finally:
+        window.page.set_viewport_size(DESKTOP)
+
+
+def test_the_reason_of_a_failed_start_is_japanese_within_its_parentheses(window):
+    window.go("cluster/shop/availability")
+    window.prefer("ja")
+    try:
+        expect(window.row("web")).to_contain_text(translate_line(FAILURE, "ja"))
+    finally:
+        window.prefer("en")
 
 
 def test_the_plot_has_a_line_for_each_node_and_follows_new_results(window, shop):
