@@ -56,7 +56,6 @@ class CheckLoop:
         route: str = route_events.ROUTE,
         folder: str = result_history.DIRECTORY,
     ) -> None:
-        spawner.enable(on_demand=True)  # a standby runs no checks
         threading.stack_size(STACK_BYTES)
         self._keepalive_fd = keepalive_fd
         self._route = route
@@ -80,10 +79,16 @@ class CheckLoop:
 
     def run(self) -> None:
         """Run until a coordinator of another version starts. Raises BrokenPipeError if the supervisor has exited."""
+        # There are no threads yet, so these two processes are started directly. A standby then needs no spawner.
+        self._alertd.tick()
+        listen_to_routes = route_events.prepare_listener(
+            lambda: self._events.put(self._handle_route_change), self._route
+        )
+        spawner.enable(on_demand=True)
         for work in (
             self._history.write_forever,
             lambda: coordinator_client.listen(self._control, self._receive_checks, log_line),
-            lambda: route_events.listen(lambda: self._events.put(self._handle_route_change), self._route),
+            listen_to_routes,
         ):
             threading.Thread(target=work, daemon=True).start()
         tick_at = time.monotonic()

@@ -84,7 +84,10 @@ def decode_frame(datagram: bytes, cluster: bytes, key: bytes) -> Frame:
     if sender_cluster != cluster:
         raise FrameError("unknown", "frame of another cluster")
     text = datagram[:-_MAC_BYTES]
-    if not any(hmac.compare_digest(mac(candidate, text), datagram[-_MAC_BYTES:]) for candidate in accepted_keys(key)):
+    for candidate in accepted_keys(key):
+        if hmac.compare_digest(mac(candidate, text), datagram[-_MAC_BYTES:]):
+            break
+    else:
         raise FrameError("key", "the frame's authentication does not match")
     body_at = _HEADER.size + name_size + boot_size
     if body_at > len(text):

@@ -164,3 +164,18 @@ def test_monitord_reports_results_and_survives_restarts(
     monitor.terminate()
     monitor.wait(20)
     until(lambda: not Path(f"/proc/{second}").exists())
+
+
+def has_spawner(pid: int) -> bool:
+    children = " ".join(path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/children")).split()
+    return any("spawner_main.py" in Path(f"/proc/{child}/cmdline").read_text() for child in children)
+
+
+def test_standby_follows_route_messages_without_a_spawner(
+    tmp_path: Path, coordinator: Coordinator, request: pytest.FixtureRequest
+) -> None:
+    coordinator.groups = {}
+    monitor = request.getfixturevalue("monitor")
+    (tmp_path / "gone").touch()
+    until(lambda: {"op": "network"} in coordinator.told)
+    assert not has_spawner(worker(monitor))

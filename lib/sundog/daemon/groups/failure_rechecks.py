@@ -19,6 +19,8 @@ from sundog.errors import SundogError
 
 CHECK_INTERVAL_S = 10.0
 _POLL_S = 0.25
+#: While no failure waits for a recheck, the ledger is only read when other periodic tasks wake the process anyway.
+_IDLE_POLL_S = 0.5
 #: A check that reads all disks may be slow, so the pause after a check is at least this multiple of its duration.
 _PAUSE_FACTOR = 3.0
 
@@ -75,7 +77,7 @@ class FailureRechecker:
                     await self._check(due)
                 now = self._loop.time()
                 self._next_at = min(self._next_at, now + max(CHECK_INTERVAL_S, _PAUSE_FACTOR * (now - began_at)))
-            await sleep_aligned(_POLL_S)
+            await sleep_aligned(_POLL_S if due else _IDLE_POLL_S)
 
     async def _check(self, due: Mapping[str, Failure]) -> None:
         cluster = self._cluster()

@@ -8,8 +8,7 @@ from sundog.failfast.server import now
 class DeadlineClockLoop(asyncio.SelectorEventLoop):
     """An event loop whose time keeps running while the host is suspended, if the host has such a clock."""
 
-    def time(self) -> float:
-        return now()
+    time = staticmethod(now)  # called several times for each datagram
 
 
 class DeadlineClockPolicy(asyncio.DefaultEventLoopPolicy):

@@ -43,6 +43,7 @@ class DeadlineKeeper:
         self._is_final: Optional[bool] = None  # failfast's reply to a final deadline
         self._id = first_id
         self._silent = False
+        self._is_listening = False
         self._retry: Optional[asyncio.TimerHandle] = None
         self._waiting: list["asyncio.Future[bool]"] = []
         self._sock, _ = sockets.bind_privately(own)
@@ -55,8 +56,9 @@ class DeadlineKeeper:
         After `condemn` the deadline no longer moves.
         """
         self._read_replies()
-        if not self._waiting:
+        if self._is_listening and not self._waiting:
             self.loop.remove_reader(self._sock.fileno())
+            self._is_listening = False
         self.at = self.at if self._condemned else at
         self._id += 1
         self.acknowledged = False
@@ -151,6 +153,7 @@ class DeadlineKeeper:
             )
 
     def _listen(self) -> None:
+        self._is_listening = True
         self.loop.add_reader(self._sock.fileno(), self._read_replies)
 
     def _read_replies(self) -> None:

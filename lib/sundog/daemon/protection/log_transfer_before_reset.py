@@ -10,6 +10,7 @@ import os
 import zlib
 from typing import Any, Callable, Optional
 
+from sundog.daemon.tasks import sleep_aligned
 from sundog.incident.journal_entries import LAST_WORDS, LONGEST_LAST_WORDS
 from sundog.journal.audit_journal import AuditedJournal
 from sundog.journal.writer import Entry, JournalWriter, make_entry
@@ -67,8 +68,9 @@ class FinalLog:
                 at = deadline()
                 timeout_s = self._lan.cluster.timing.timeout_s
                 left_s = timeout_s if at is None else at - self._lan.loop.time()
-                if left_s > _ANNOUNCE_FRACTION * timeout_s:
-                    await asyncio.sleep(min(left_s - _ANNOUNCE_FRACTION * timeout_s, timeout_s / 2))
+                due_in_s = left_s - _ANNOUNCE_FRACTION * timeout_s
+                if due_in_s > 0:
+                    await (sleep_aligned(timeout_s / 2) if due_in_s > timeout_s / 2 else asyncio.sleep(due_in_s))
                     continue
                 self._announce(
                     f"{self._lan.name} resets itself in {max(left_s, 0):.2f} s unless a leader renews its lease",

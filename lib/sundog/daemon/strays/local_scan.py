@@ -22,7 +22,7 @@ from sundog.daemon.groups.state_machine import IDLE
 from sundog.daemon.strays.found_strays import Key, StrayRegister
 from sundog.daemon.strays.probe_commands import StandbyProbes
 from sundog.daemon.strays.probe_trust import probe_key
-from sundog.daemon.tasks import in_thread
+from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.resource import trait
@@ -66,7 +66,7 @@ class StrayScanner:
             self._begin_checks(due)
             self.probes.notice_suspended_ends()
             await self.probes.save()
-            await asyncio.sleep(TICK_S)
+            await sleep_aligned(TICK_S)
 
     async def check(self, targets: list[Target], within_s: float) -> bool:
         """Check these resources now, and report. Return False if a check is still running after `within_s`."""
