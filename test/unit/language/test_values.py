@@ -5,7 +5,8 @@ import re
 import pytest
 
 from sundog.config import fields
-from sundog.language import translate_line
+from sundog.language import load_catalogue, translate_line
+from unit.language.source_messages import ROOT
 
 MISTYPED = {
     fields.Name: ("1n", "n1.example.com", "n" * 33),
@@ -25,3 +26,9 @@ def test_no_english_remains(kind, text):
         kind.parse(text)
     japanese = [translate_line(part, "ja") for part in (refused.value.what, refused.value.remedy)]
     assert not re.search(r"\b(it|is|an?|the|write)\b", " ".join(japanese))
+
+
+def test_every_kind_of_value_has_its_japanese():
+    sources = (path.read_text(encoding="utf-8") for path in ROOT.rglob("*.py"))
+    kinds = {kind for source in sources for kind in re.findall(r'(?m)^    kind = "((?:an?|the) .+)"$', source)}
+    assert len(kinds) > 40 and sorted(kinds - load_catalogue("ja").keys()) == []
