@@ -12,6 +12,7 @@ A type may also have:
 * `conflict(keys)`, which returns the error in a combination of keys;
 * `hint(params, cluster)`, which returns a setting that its receiver needs;
 * `keeps_alerts_open(params)`, if its receiver needs the end of each alert;
+* `runs_command(params)`, if `send` may start a process;
 * `LONGEST_SEND_S`, if `send` may take longer than usual;
 * `SHOWS_STATE`, if it gets the cluster's state instead of incidents.
 """
@@ -169,6 +170,11 @@ def lacks(type_name: str, params: Any) -> list[str]:
 
 def keeps_alerts_open(type_name: str, params: Any) -> bool:
     hook = ALERTS.hook(type_name, "keeps_alerts_open")
+    return bool(hook and hook(params))
+
+
+def runs_command(type_name: str, params: Any) -> bool:
+    hook = ALERTS.hook(type_name, "runs_command")
     return bool(hook and hook(params))
 
 

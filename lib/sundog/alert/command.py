@@ -15,6 +15,10 @@ class Params(NamedTuple):
     run: Annotated[Command, "the command, which /bin/sh runs as root; exit status 0 means that the alert was delivered"]
 
 
+def runs_command(params: Params) -> bool:
+    return True
+
+
 def send(params: Params, message: Message) -> None:
     from sundog.alert.parts import command_runner, sanitize
 

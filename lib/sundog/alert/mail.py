@@ -102,6 +102,10 @@ def conflict(keys: Mapping[str, Any]) -> str:
     return f"{smtp_keys[0]} is for SMTP, and has no effect with sendmail" if smtp_keys and "sendmail" in keys else ""
 
 
+def runs_command(params: Params) -> bool:
+    return params.sendmail is not None
+
+
 def send(params: Params, message: Message) -> None:
     from sundog.alert.parts import mime, sanitize
 

@@ -8,6 +8,7 @@ import os
 import sys
 from typing import Any, Optional
 
+from sundog import alert
 from sundog.alertd.dispatcher import AlertDispatcher
 from sundog.alertd.messages import is_wanted_by as is_wanted_by
 from sundog.alertd.queue import QUEUE_DIRECTORY
@@ -73,12 +74,19 @@ def run_alertd(
             pass  # The disk is full. Continue, because that needs an alert too.
         dispatcher = AlertDispatcher(var, in_force, Control(control, ANSWER_S))
         while os.getppid() == parent and (cluster := in_force()) is not None and cluster.alerts:
+            _prepare_spawner(cluster)
             dispatcher.woken.clear()
             is_busy = dispatcher.run_once()
             if gives_signs and not _send_keepalive():
                 break
             dispatcher.woken.wait(BUSY_S if is_busy else IDLE_S)
         dispatcher.finish(ANSWER_S)
+
+
+def _prepare_spawner(cluster: Cluster) -> None:
+    """Start the spawner as soon as an alert may need it. Later, a dead root disk would stall every sender thread."""
+    if any(alert.runs_command(one.type, one.params) for one in cluster.alerts.values()):
+        spawner.prepare()
 
 
 def _send_keepalive() -> bool:

@@ -86,6 +86,25 @@ def test_alertd_runs_until_no_alert_is_configured(tmp_path, monkeypatch):
     assert len(looks) == 3
 
 
+@pytest.mark.parametrize(
+    ("alert", "is_prepared"),
+    [
+        ("type: command, run: /opt/page", True),
+        ("type: mail, to: [ops@example.com], sendmail: /usr/lib/sendmail", True),
+        ("type: mail, to: [ops@example.com], server: 127.0.0.1", False),
+    ],
+)
+def test_the_spawner_runs_before_the_first_message_if_an_alert_needs_it(tmp_path, monkeypatch, alert, is_prepared):
+    file = tmp_path / "cluster.yaml"
+    file.write_text(f"{TWO}alerts:\n  ops: {{{alert}}}\n")
+    steps = []
+    monkeypatch.setattr(main.spawner, "prepare", lambda: steps.append("spawner"))
+    monkeypatch.setattr(main.AlertDispatcher, "run_once", lambda self: steps.append("pass"))
+    monkeypatch.setattr(main, "_send_keepalive", lambda: False)
+    run_alertd(str(tmp_path), str(file), str(tmp_path / "control"), gives_signs=True)
+    assert steps == (["spawner", "pass"] if is_prepared else ["pass"])
+
+
 def test_alertd_exits_with_an_error_if_another_is_running(tmp_path, monkeypatch):
     def held(*_):
         raise ConfigProblem("another alertd runs", "")
