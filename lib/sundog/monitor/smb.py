@@ -12,6 +12,7 @@ from sundog.net.key_files import read_password
 
 TITLE = "file server (SMB)"
 EXAMPLE = "{type: smb, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/smb-password, share: files}"
+HAS_NO_SERVER = True  # the server may be part of the kernel
 _SMB2_MARK = b"\xfeSMB"
 _DIALECTS = {0x0202: "2.0.2", 0x0210: "2.1", 0x0300: "3.0", 0x0302: "3.0.2"}
 #: No dialect in common: STATUS_NOT_SUPPORTED (MS-SMB2, 3.3.5.4); STATUS_INVALID_PARAMETER from illumos.

@@ -172,13 +172,18 @@ def _inspect(answers: CommandCache, order: CheckOrder) -> ProbeResult:
         pids = process_activity.list_pids(run, spec.resource_instance, spec.resource_zone)
         return process_activity.read_activity(run, pids)
 
-    if not spec.is_monitor:
-        return hang_inspection.inspect_resource(check, spec.every_s)
     server = hang_inspection.MonitoredServer(check, read_processes, lambda: process_activity.is_host_idle(run))
     try:
-        return hang_inspection.inspect_server(server, spec.within_s)
+        if spec.is_monitor:
+            result = hang_inspection.inspect_server(server, spec.within_s)
+        else:
+            result = hang_inspection.inspect_resource(check, spec.every_s)
+        # The core dump of a large server takes longer than an inspection, and the server continues afterwards.
+        if result.state == BAD and process_activity.is_any_process_examined(run):
+            return hang_inspection.INCONCLUSIVE
     except (SundogError, OSError):
         return hang_inspection.INCONCLUSIVE
+    return result
 
 
 def read_identity(kind: Any, host: Host, params: Any) -> Optional[dict[str, str]]:

@@ -2,6 +2,7 @@
 
 import os
 import struct
+import sys
 from typing import Collection, NamedTuple, Optional
 
 from sundog.solaris import process_contracts
@@ -21,6 +22,9 @@ _SWITCHES_AND_CALLS = slice(-3, None)
 #: psinfo_t of proc(5) up to pr_ttydev: ten counts and ids, an address, three sizes, and the device.
 _PSINFO = struct.Struct("@10i4Ll")
 _NO_DEVICE = -1  # PRNODEV
+#: pr_flags, the first field of pstatus_t, and its flag PR_RLC: the process continues when its /proc files are closed.
+_STATUS_FLAGS_BYTES = 4
+_RUN_ON_LAST_CLOSE = 0x00200000
 
 
 class Usage(NamedTuple):
@@ -83,6 +87,27 @@ def _has_terminal_device(pid: int, proc: str) -> bool:
     except FileNotFoundError:
         return False
     return len(data) == _PSINFO.size and _PSINFO.unpack(data)[-1] != _NO_DEVICE
+
+
+def is_any_process_examined(run: Run, proc: str = "/proc") -> bool:
+    """Return whether a tool such as gcore(1), pstack(1) or pfiles(1) has stopped a process, and will let it continue.
+
+    These tools set PR_RLC (Pgrab in libproc), whereas pstop(1) clears it. Raises CommandFailed, OSError.
+    """
+    result = run(PS, timeout_s=QUERY_TIMEOUT_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    rows = map(str.split, result.out.splitlines())
+    stopped = [fields[0] for fields in rows if len(fields) == 4 and fields[2] == "T"]
+    return any(_read_status_flags(f"{proc}/{pid}") & _RUN_ON_LAST_CLOSE for pid in stopped)
+
+
+def _read_status_flags(directory: str) -> int:
+    if not os.path.exists(f"{directory}/usage"):
+        return 0  # the process has exited, or this is Linux, where `status` is text
+    with open(f"{directory}/status", "rb") as file:
+        data = file.read(_STATUS_FLAGS_BYTES)
+    return int.from_bytes(data, sys.byteorder)
 
 
 def read_usage(pid: int, proc: str = "/proc") -> Optional[Usage]:

@@ -71,6 +71,17 @@ def test_a_stopped_server_is_hung_even_on_a_busy_host(inspect):
     assert result.state == BAD and "is stopped, by a signal or a debugger" in result.text
 
 
+@pytest.mark.parametrize(("flags", "state"), [(0x200003, UNKNOWN), (0x3, BAD)], ids=["gcore", "pstop"])
+def test_a_server_that_a_tool_will_continue_gets_the_secondary_check(inspect, monkeypatch, tmp_path, flags, state):
+    (tmp_path / "5").mkdir()
+    (tmp_path / "5/usage").touch()
+    (tmp_path / "5/status").write_bytes(struct.pack("@2i", flags, 1))
+    listed = CommandResult((), 0, "    5     4 T ?\n    6     4 T ?\n", "", False, 0.0)
+    is_examined = process_activity.is_any_process_examined(lambda argv, timeout_s: listed, str(tmp_path))
+    monkeypatch.setattr(process_activity, "is_any_process_examined", lambda run: is_examined)
+    assert inspect("accepting", is_stopped=True).state == state
+
+
 def test_a_server_that_never_runs_is_hung_only_on_an_idle_host(inspect):
     result = inspect("blocked")
     assert result.state == BAD and "none of its processes has run" in result.text
@@ -142,6 +153,7 @@ def test_a_suspended_job_in_a_zone_is_no_server_although_ps_hides_its_terminal(t
         (0.1, "sd:0:sd0:rcnt\t0\n", True),
         (999.0, "sd:0:sd0:rcnt\t0\n", False),
         (0.1, "nfs:1:nfs1:rcnt\t1\n", False),
+        (0.1, "sd:0:sd0:wcnt\t3\nsd:0:sd0:rcnt\t0\n", False),  # requests wait for another path to the disk
         (0.1, "", False),
     ],
 )

@@ -63,6 +63,15 @@ def test_file_that_has_missed_a_change_is_never_trusted_again(host, capfd):
     assert capfd.readouterr().err.count("polled every second") == 1
 
 
+def test_change_while_the_query_runs_is_not_missed(host):
+    def query():
+        host.path.write_text("changed")
+        return ONLINE
+
+    host.cache.run(query)
+    assert host.cache.recall() is None
+
+
 def test_failed_query_is_repeated(host):
     def fail():
         raise SundogError("svcs failed")

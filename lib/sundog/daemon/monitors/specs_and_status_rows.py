@@ -1,6 +1,8 @@
 """Builds the monitor specifications for monitord, the status rows, and the results of combined monitors. Pure."""
 
+import ipaddress
 from typing import Callable, Optional, Sequence
+from urllib.parse import urlsplit
 
 from sundog import fmris
 from sundog.config.model import Group, Monitor, Resource
@@ -49,17 +51,36 @@ def monitor_spec(monitor: Monitor) -> Plain:
 def locate_processes(group: Group, monitor: Monitor) -> Plain:
     """Return the fields of a monitor's definition that say where the processes of its server are, if that is certain.
 
-    The processes of another resource may well be asleep while the server is only slow.
+    Other processes may well be asleep while the server is only slow, for example if the server is on another host.
     """
     resource = next((one for one in group.resources if one.name == monitor.resource), None)
     if resource is None or MONITORS.hook(monitor.type, "HAS_NO_SERVER"):
         return {}
     location = _locate_resource(group, resource)
+    if not _has_local_target(group, monitor, location.get("resource_zone", "")):
+        return {}
     if monitor.is_resource_guessed:
         candidates = [one for one in group.resources if runs_programs(one) or _is_application(one)]
         if any(_locate_resource(group, one) != location for one in candidates):
             return {}
     return location
+
+
+def _has_local_target(group: Group, monitor: Monitor, resource_zone: str) -> bool:
+    """Return whether the monitor connects to an address of the group, or stays within the zone of the resource."""
+    params = monitor.params
+    if hasattr(params, "source") and "@HOST@" not in params.source:
+        return False  # an ODBC source names its own server
+    host = str(getattr(params, "host", "") or urlsplit(getattr(params, "url", "")).hostname or "")
+    if getattr(params, "socket", None) or host == "localhost":
+        return monitor.zone == resource_zone
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return False
+    if address.is_loopback:
+        return monitor.zone == resource_zone
+    return any(f"address {address}" in resource.holds for resource in group.resources)
 
 
 def _is_application(resource: Resource) -> bool:

@@ -11,7 +11,8 @@ POOL = "data: {type: zpool, pool: tank}"
 SERVER = "server: {type: exec, start: /opt/server}"
 HELPER = "helper: {type: exec, start: /opt/helper}"
 DATABASE = "db: {type: postgresql, data: /tank/pg}"
-PAGE = "type: http, url: 'http://10.0.0.9/'"
+ADDRESS = "ip: {type: floating-ip, address: 10.0.0.9/24}"
+PAGE = "type: http, url: 'http://127.0.0.1/'"
 
 
 @pytest.mark.parametrize(
@@ -23,6 +24,14 @@ PAGE = "type: http, url: 'http://10.0.0.9/'"
         pytest.param([POOL, DATABASE, HELPER], PAGE, False, id="beside an application"),
         pytest.param(["db: {type: ocf, agent: 'heartbeat:pgsql'}", HELPER], PAGE, False, id="beside an agent"),
         pytest.param([POOL, SERVER], "type: disk, write: /tank, resource: server", False, id="disk"),
+        pytest.param([ADDRESS, SERVER], "type: http, url: 'http://10.0.0.9/'", True, id="address of the group"),
+        pytest.param([ADDRESS, SERVER], "type: http, url: 'http://10.0.0.77/'", False, id="another host"),
+        pytest.param([SERVER], "type: tcp, host: db.example.com, port: 1, resource: server", False, id="a name"),
+        pytest.param([SERVER], "type: tcp, host: localhost, port: 1", True, id="localhost"),
+        pytest.param([SERVER], "type: tcp, port: 1, zone: other", False, id="loopback of another zone"),
+        pytest.param([SERVER], "type: postgresql, user: u, socket: /tmp/.s.PGSQL.5432", True, id="socket"),
+        pytest.param([SERVER], "type: odbc, source: billing", False, id="ODBC source"),
+        pytest.param([SERVER], "type: nfs", False, id="server in the kernel"),
     ],
 )
 def test_processes_are_located_only_if_they_are_the_servers(resources, monitor, is_located):
