@@ -2,11 +2,13 @@
 
 A node's devices are tried in the order of their levels. Each call runs in its own thread with a timeout, so a device
 that hangs blocks only that thread. Soon after the start, and then every hour, the power state of the other nodes is
-read through their devices, so that a broken device is noticed before it is needed.
+read through their devices, so that a broken device is noticed before it is needed. A controller whose "off" may replace
+a lease is read more often.
 """
 
 import asyncio
 import contextlib
+import math
 import random
 import time
 import traceback
@@ -19,7 +21,7 @@ from sundog.core.messages.effects import Fence, ReadPower
 from sundog.core.messages.events import Event, FenceDone, OwnControllerFound, PowerRead
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.fence.parts.device import OFF, Device, FenceFailed, NoAnswer
+from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, LoginRefused, NoAnswer
 from sundog.fence.parts.power_control import PowerOffResult, create_device, read_power_state, switch_off, switch_on
 from sundog.json_types import Plain
 from sundog.kinds import FENCES
@@ -29,6 +31,8 @@ from sundog.system.run import run
 TEST_INTERVAL_S = 3600.0
 #: The delay of the first test is chosen at random from this range, so that nodes do not query all devices at once.
 FIRST_TEST_DELAY_S = (2.0, 20.0)
+#: The range of the pause between two rounds of readings of the verified controllers.
+RECHECK_DELAY_S = (240.0, 300.0)
 #: The wait for a device's thread beyond the device's own timeout. The thread is then abandoned.
 _GRACE_S = 2.0
 
@@ -86,11 +90,18 @@ class Fencer:
         self.open_device = open_device or (lambda level, node: create_device(level, node, name))
         self._test_results: dict[tuple[str, FenceLevel], DeviceTestResult] = {}
         self._distrusted: set[tuple[str, FenceLevel]] = set()  # devices that reported "off" for a node that was heard
+        # For each device that has read "on" in a power reading: the time until which its "off" counts.
+        self._believed_until: dict[tuple[str, FenceLevel], float] = {}
+        self._refusals: dict[tuple[str, FenceLevel], str] = {}  # the errors of devices that may have refused the login
+        self._recheck_timer: Optional[asyncio.TimerHandle] = None
         self._last_logged: dict[tuple[str, int], tuple[str, str]] = {}  # (node, level) -> boot ID and last logged text
         self._timer = loop.call_later(random.uniform(*FIRST_TEST_DELAY_S), self._test_others)
 
     def close(self) -> None:
         self._timer.cancel()
+        self._believed_until.clear()
+        if self._recheck_timer is not None:
+            self._recheck_timer.cancel()
 
     # ---- fencing
 
@@ -184,22 +195,76 @@ class Fencer:
     async def _read_power(self, order: ReadPower) -> None:
         """Read the device once, and switch nothing. Submit exactly one `PowerRead`."""
         name = level_label(order.level)
+        key = (order.node, order.level)
         is_on: Optional[bool] = None
         try:
-            state, resumes = await self._call_device(order.level, order.node, _read_with_cross_check)
+            state, resumes = await self._read_unless_refused(order.node, order.level, _read_with_cross_check)
         except FenceFailed as error:
             reason = str(error)
         else:
             reason = f"{name} reports that the power is {state}"
             if state != OFF:
                 is_on = True
+                self._believed_until[key] = math.inf
+                self._schedule_recheck()
             elif resumes:
                 reason += ", which it also does for a suspended host"
-            elif (order.node, order.level) in self._distrusted:
+            elif key in self._distrusted:
                 reason += ", which it also did while the node was sending heartbeats"
-            else:
+            elif self.loop.time() < self._believed_until.get(key, math.inf):
                 is_on = False
         self.submit(PowerRead(order.request, order.node, is_on, reason))
+
+    async def _read_unless_refused(self, node: str, level: FenceLevel, read: Callable[[Device], Any]) -> Any:
+        """Read a device, unless it has refused the login since its last successful test. Raises FenceFailed.
+
+        A few failed logins in a row lock the account on many controllers, and then no node can fence.
+        """
+        if (node, level) in self._refusals:
+            raise FenceFailed(self._refusals[(node, level)], "")
+        try:
+            return await self._call_device(level, node, read)
+        except FenceFailed as error:
+            self._record_refusal(node, level, error)
+            raise
+
+    def _record_refusal(self, node: str, level: FenceLevel, error: FenceFailed) -> None:
+        if isinstance(error, LoginRefused) or FENCES.trait(level.type, "HIDES_REFUSED_LOGIN"):
+            self._refusals[(node, level)] = str(error)
+
+    def _schedule_recheck(self) -> None:
+        if self._recheck_timer is None and self._believed_until:
+            delay_s = random.uniform(*RECHECK_DELAY_S)
+            self._recheck_timer = self.loop.call_later(delay_s, lambda: self.start_task(self.recheck_controllers()))
+
+    async def recheck_controllers(self) -> None:
+        """Read each verified controller, because one that sticks at "off" would turn a short silence into a failover.
+
+        A controller that does not respond may be restarting, and some come back with the state "off". That alone raises
+        no alert, but its "off" does not count until it has read "on" again.
+        """
+        for node, level in list(self._believed_until):
+            key = (node, level)
+            if level not in self.cluster().fence.get(node, ()):
+                self._believed_until.pop(key, None)
+                continue
+            try:
+                state = await self._read_unless_refused(node, level, read_power_state)
+            except FenceFailed:
+                state = UNKNOWN
+            self._record_routine_reading(node, level, state)
+            if state == OFF and key not in self._distrusted and await self._is_still_heard(node):
+                await self._test_device(node, level)
+        self._recheck_timer = None
+        self._schedule_recheck()
+
+    def _record_routine_reading(self, node: str, level: FenceLevel, state: str) -> None:
+        """After any state but "on", believe the device for one more timeout: the host may just have lost power."""
+        key = (node, level)
+        if key not in self._believed_until:
+            return
+        end = min(self._believed_until[key], self.loop.time() + self.cluster().timing.timeout_s)
+        self._believed_until[key] = math.inf if state == ON else end
 
     def find_own_controller(self) -> None:
         self.start_task(self._find_own_controller())
@@ -248,7 +313,7 @@ class Fencer:
         before = self._test_results.get((node, level), DeviceTestResult())
         at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         try:
-            state = await self._call_device(level, node, read_power_state)
+            state = await self._read_for_test(node, level)
             # A node that has no reservation keys yet can still be heard.
             if state == OFF and not FENCES.trait(level.type, "BARS") and await self._is_still_heard(node):
                 self._distrusted.add((node, level))
@@ -270,6 +335,18 @@ class Fencer:
                 f"fence device {level_label(level)} of {node} is reachable again",
                 node=node,
             )
+
+    async def _read_for_test(self, node: str, level: FenceLevel) -> str:
+        """Read a device even if it has refused the login before. Raises FenceFailed."""
+        try:
+            state: str = await self._call_device(level, node, read_power_state)
+        except FenceFailed as error:
+            self._record_refusal(node, level, error)
+            self._record_routine_reading(node, level, UNKNOWN)
+            raise
+        self._refusals.pop((node, level), None)
+        self._record_routine_reading(node, level, state)
+        return state
 
     async def _is_still_heard(self, node: str) -> bool:
         """Return whether the node sends heartbeats after its device was read.

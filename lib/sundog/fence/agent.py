@@ -21,6 +21,7 @@ from sundog.system.run import CommandResult, Run, run
 
 TITLE = "ClusterLabs fence agent"
 EXAMPLE = "{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1}, password_file: /etc/sundog/bmc}"
+HIDES_REFUSED_LOGIN = True
 Params = Agent
 KEYS = fence_agents.KEYS
 check = fence_agents.check

@@ -22,6 +22,8 @@ _REPLY_TIMEOUT_S = 1
 _ATTEMPTS = 3
 #: The messages of ipmitool for a refused login, and for a BMC that does not even report its login methods.
 _LOGIN_REFUSED_MESSAGES = ("rakp 2 hmac", "rakp 2 message indicates", "rakp 4 message", "unauthorized", "password")
+#: The RMCP+ status code 01h. It may come in any step of the login, and says nothing about the password.
+_NO_SESSION_MESSAGE = "insufficient resources"
 _NO_RESPONSE_MESSAGES = ("Get Auth Capabilities error", "Get Channel Authentication Capabilities")
 
 
@@ -122,6 +124,12 @@ class IpmiDevice(Device):
         remedy = f"try: {' '.join(result.argv)}"
         if result.timed_out:
             return NoAnswer(f"{self.name} did not answer within {result.took_s:.0f} s", remedy, output)
+        if _NO_SESSION_MESSAGE in result.said.lower():
+            return FenceFailed(
+                f"{self.name} has no free session",
+                "let other programs query this controller less often, or reset the controller",
+                output,
+            )
         refusal = next(
             (
                 line

@@ -122,6 +122,24 @@ def test_a_late_reading_does_not_apply_to_the_next_boot() -> None:
     assert world.online("web") == "n1" and "FENCED" not in world.codes
 
 
+@pytest.mark.parametrize("reads_s", [1.5, 15.0])
+def test_a_slow_controller_is_spared_and_does_not_delay_fencing(reads_s: float) -> None:
+    world = verified()
+    device = world.devices["n1"]
+    before = device.readings
+    device.reads_s = reads_s
+    world.freeze("n1").run(until=lambda: device.orders == 1, within_s=1.2 * L)
+    assert device.readings - before <= 2
+
+
+def test_a_controller_that_loses_power_with_its_host_proves_nothing() -> None:
+    world = verified()
+    before = world.devices["n1"].readings
+    world.devices["n1"].failing = True
+    assert world.power_off("n1").run(5 * L).entry("web").cause.code == codes.WAITS_FOR_FENCE
+    assert world.devices["n1"].readings - before <= power_readings.MAX_READINGS
+
+
 def test_flapping_heartbeats_cause_few_readings() -> None:
     world = verified().run(power_readings.READING_WINDOW_S)
     before = world.devices["n1"].readings

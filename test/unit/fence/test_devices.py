@@ -94,6 +94,8 @@ def test_ipmitool_failure_becomes_an_error_with_a_remedy(ipmi: Any, err: str, ki
     [
         ("Get Auth Capabilities error\nError: Unable to establish IPMI v2 / RMCP+ session\n", r"does not answer \("),
         ("Error: Unable to establish IPMI v2 / RMCP+ session\n", "does not answer, or refuses the login of sundog "),
+        ("Error in open session response message : insufficient resources for session\n", "has no free session"),
+        ("RAKP 2 message indicates an error : insufficient resources for session\n", "has no free session"),
         (
             "RAKP 2 message indicates an error : unauthorized name\nError: Unable to establish IPMI v2 / RMCP+ "
             "session\n",
@@ -102,7 +104,7 @@ def test_ipmitool_failure_becomes_an_error_with_a_remedy(ipmi: Any, err: str, ki
     ],
 )
 def test_refused_login_is_distinguished_from_no_response(ipmi: Any, err: str, what: str) -> None:
-    """ipmitool 1.8.19 with -v, against ipmi_sim."""
+    """ipmitool 1.8.19 with -v, against ipmi_sim. The lines about resources follow its source."""
     tool = FakeTool(1, "", "Loading IANA PEN Registry...\n" + err)
     with pytest.raises(FenceFailed, match=what):
         ipmi(tool).status(5)

@@ -1,12 +1,16 @@
 """A power reading switches nothing, and reports "off" only for a host that cannot resume."""
 
 import asyncio
+from dataclasses import replace
 from typing import Any, Optional
 
 import pytest
 
 from sundog.core.messages.effects import ReadPower
-from sundog.fence.parts.device import OFF, ON, UNKNOWN, FenceFailed
+from sundog.daemon import fencing
+from sundog.daemon.fencing import Fencer
+from sundog.fence import agent
+from sundog.fence.parts.device import OFF, ON, UNKNOWN, FenceFailed, LoginRefused
 from unit.fence.fake_devices import FakeBmc, FenceEnvironment, level
 
 
@@ -59,3 +63,83 @@ def test_an_off_that_the_device_contradicts_is_no_state(monkeypatch: pytest.Monk
     world = FenceEnvironment(n1=(level("10.9.0.1"),))
     world.power["n1"] = OFF
     assert read(world).is_on is None
+
+
+async def read_through(fencer: Fencer, world: FenceEnvironment) -> Optional[bool]:
+    fencer.read_power(ReadPower(7, "n1", world.cluster.fence["n1"][0]))
+    result: Any = await world.done.get()
+    return result.is_on
+
+
+@pytest.mark.parametrize(
+    ("type_name", "error", "logins"),
+    [
+        ("ipmi", LoginRefused("wrong password", ""), 1),
+        ("agent", FenceFailed("unable to obtain the plug status", ""), 1),
+        ("ipmi", FenceFailed("no free session", ""), 6),
+    ],
+)
+def test_a_wrong_password_is_not_repeated_until_the_account_locks(
+    type_name: str, error: Exception, logins: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(agent, "label", lambda params: params.address)
+    world = FenceEnvironment(n1=(replace(level("10.9.0.1"), type=type_name),))
+    world.broken["10.9.0.1"] = error
+
+    async def scene() -> None:
+        fencer = world.fencer()
+        assert [await read_through(fencer, world) for _ in range(6)] == [None] * 6
+        assert len(world.asked) == logins
+        world.broken.clear()
+        await fencer.test("n1")
+        assert await read_through(fencer, world) is True
+
+    asyncio.run(scene())
+
+
+def test_a_controller_that_sticks_at_off_is_reported_between_the_hourly_tests(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(fencing, "FIRST_TEST_DELAY_S", (3600.0, 3600.0))
+    monkeypatch.setattr(fencing, "RECHECK_DELAY_S", (0.001, 0.001))
+    world = FenceEnvironment(n1=(level("10.9.0.1"),))
+    world.cluster = replace(world.cluster, timing=replace(world.cluster.timing, timeout_s=0.01))
+
+    async def scene() -> None:
+        fencer = world.fencer()
+        fencer.last_heard = lambda node: {"lan0": world.loop.time()}
+        reported = asyncio.Event()
+        fencer.log = lambda *_, **__: reported.set()
+        assert await read_through(fencer, world) is True
+        world.power["n1"] = OFF
+        await asyncio.wait_for(reported.wait(), 60)
+        assert "still sends heartbeats" in fencer.device_states()["n1"][0]["error"]
+        assert await read_through(fencer, world) is None
+        fencer.close()
+
+    asyncio.run(scene())
+
+
+@pytest.mark.parametrize("is_restarting", [False, True])
+def test_off_counts_only_if_the_last_routine_reading_was_on(
+    is_restarting: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A follower does not hear other followers, so it cannot tell that their controllers are wrong."""
+    world = FenceEnvironment(n1=(level("10.9.0.1"),))
+
+    async def scene() -> None:
+        fencer = world.fencer()
+        now = [world.loop.time()]
+        monkeypatch.setattr(world.loop, "time", lambda: now[0])
+        assert await read_through(fencer, world) is True
+        world.power["n1"] = OFF
+        world.dead += ["10.9.0.1"] * is_restarting
+        await fencer.recheck_controllers()
+        world.dead.clear()
+        assert await read_through(fencer, world) is False  # the power may have failed just before the routine reading
+        now[0] += world.cluster.timing.timeout_s
+        assert await read_through(fencer, world) is None and not world.journal
+        world.power["n1"] = ON
+        await fencer.recheck_controllers()
+        world.power["n1"] = OFF
+        assert await read_through(fencer, world) is False
+
+    asyncio.run(scene())
