@@ -71,10 +71,11 @@ def read_secrets(paths: Iterable[str]) -> list[str]:
             info = os.stat(path)
             if not stat.S_ISREG(info.st_mode) or info.st_mode & 0o077 or info.st_size > MAX_SECRET_FILE_BYTES:
                 continue
-            with open(path, encoding="utf-8-sig", errors="replace") as file:
-                first, second = file.readline().strip(), file.readline().strip()
+            with open(path, "rb") as file:
+                lines = [*file.read(MAX_SECRET_FILE_BYTES).splitlines(), b"", b""]
         except OSError:
             continue
+        first, second = (line.decode("utf-8-sig", "replace").strip() for line in lines[:2])
         # A PEM key is recognised by its first line, so that line must remain until the pattern is applied.
         if (
             len(first) >= MIN_SECRET_LENGTH
@@ -82,6 +83,9 @@ def read_secrets(paths: Iterable[str]) -> list[str]:
             and ".yaml" not in os.path.basename(path)
         ):
             secrets += [first, json.dumps(first)[1:-1], *_SECOND_KEY.findall(second)]
+            if "\ufffd" in first:
+                # A method's log is also read in these encodings.
+                secrets += [lines[0].decode(encoding, "replace").strip() for encoding in ("euc_jp", "cp932")]
     return secrets
 
 

@@ -7,6 +7,7 @@ that survives a reset of the host, and that also covers a method which SMF has k
 
 import os
 import re
+from contextlib import suppress
 from typing import Iterator, NamedTuple, Optional
 
 DIRECTORY = "/var/svc/log"
@@ -16,6 +17,8 @@ START = "start"
 STOP = "stop"
 #: In place of a method: the start succeeded, and then the processes ended without a stop.
 PROCESS = "process"
+#: Those of the locales ja_JP.eucJP and ja_JP.PCK. `redaction.read_secrets` must know the same ones.
+_JAPANESE_ENCODINGS = ("euc_jp", "cp932")
 _NOT_PERMITTED = 95
 _DISABLE = 101
 #: Solaris writes the year, and illumos does not. The line that announces a method quotes its command line, which may
@@ -25,6 +28,7 @@ _STARTD_LINE = re.compile(
 )
 _EXECUTING = re.compile(r"Executing (\w+) method")
 _ENDED = re.compile(r'Method "(\w+)" (?:exited with status (\d+)|failed )')
+_KANA = re.compile("[\u3041-\u30ff]")
 _TIMED_OUT = "Method or service exit timed out"
 _DIED = re.compile(r"Stopping because (?:all processes in service exited|process )")
 
@@ -43,14 +47,38 @@ def log_path(fmri: str) -> str:
 
 
 def read_tail(path: str) -> str:
-    """Return the last complete lines of a log, or "" if there is no log. Raises OSError."""
+    """Return the last complete lines of a log, or "" if there is no log. Raises OSError.
+
+    logadm copies a log to PATH.0 and empties it (smf_logs in logadm.conf), so a short log continues that file.
+    """
+    data = _read_end(path, TAIL_BYTES)
+    if len(data) < TAIL_BYTES:
+        data = _read_end(f"{path}.0", TAIL_BYTES - len(data)) + data
+    is_cut = len(data) == TAIL_BYTES
+    # A progress bar ends its lines with a carriage return alone.
+    lines = data.replace(b"\r\n", b"\n").replace(b"\r", b"\n").split(b"\n")
+    return "\n".join(map(_decode_line, lines[1:] if is_cut else lines))
+
+
+def _read_end(path: str, size: int) -> bytes:
     try:
         with open(path, "rb") as file:
-            offset = file.seek(max(os.fstat(file.fileno()).st_size - TAIL_BYTES, 0))
-            data = file.read(TAIL_BYTES)
+            file.seek(max(os.fstat(file.fileno()).st_size - size, 0))
+            return file.read(size)
     except FileNotFoundError:
-        return ""
-    return (data.partition(b"\n")[2] if offset else data).decode("utf-8", "replace")
+        return b""
+
+
+def _decode_line(line: bytes) -> str:
+    """Decode UTF-8, or the encoding of an older Japanese locale if that gives kana. A method has its own locale."""
+    with suppress(UnicodeError):
+        return line.decode("utf-8")
+    for encoding in _JAPANESE_ENCODINGS:
+        with suppress(UnicodeError):
+            text = line.decode(encoding)
+            if _KANA.search(text):
+                return text
+    return line.decode("utf-8", "replace")
 
 
 def find_failed_runs(log: str) -> list[FailedRun]:

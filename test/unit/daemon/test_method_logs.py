@@ -78,3 +78,42 @@ def test_lines_are_bounded_and_have_no_secret_and_no_control_character(tmp_path,
 )
 def test_settings_have_no_arguments_and_no_parameters(params, shown):
     assert public_settings(Resource("app", "any", (), params)) == shown
+
+
+@pytest.fixture
+def lines_of(tmp_path, monkeypatch):
+    """Return a function that writes a log and its rotated predecessor, and returns the lines of each failure."""
+    monkeypatch.setattr(smf_log, "DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(method_logs, "DIRECTORY", str(tmp_path))
+    group = Group("web", ("n1",), (Resource("app", "exec", (), exec_type.Params(Command(COMMAND))),))
+
+    def read(log, rotated=b""):
+        (tmp_path / "system-sundog-resource-exec:web,app.log").write_bytes(log)
+        (tmp_path / "system-sundog-resource-exec:web,app.log.0").write_bytes(rotated)
+        return [found["lines"] for found in method_logs.read_logs(group, "n1")]
+
+    return read
+
+
+def test_a_failure_outlives_the_rotation_of_its_log(lines_of):
+    failed = run("start", "no disk\n", 1).encode()
+    assert lines_of(b"", rotated=failed) == [["no disk"]]
+    assert lines_of(run("start", "", 0).encode(), rotated=failed) == []
+
+
+def test_a_failure_is_found_after_a_progress_bar_that_is_longer_than_the_tail(lines_of):
+    (lines,) = lines_of(run("start", "copying 50%\r" * 100_000 + "disk full", 1).encode())
+    assert lines[-2:] == ["copying 50%", "disk full"]
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "euc_jp", "cp932"])
+def test_japanese_output_is_readable_in_each_encoding_and_other_bytes_are_not_guessed(lines_of, encoding):
+    message = "ORA-01034: データベースを起動できません"
+    log = run("start", f"{message}\nLATIN\n", 1).encode(encoding).replace(b"LATIN", b"\xe9chec")
+    assert lines_of(log) == [[message, "\ufffdchec"]]
+
+
+def test_a_password_in_a_japanese_encoding_is_removed(lines_of, tmp_path):
+    (tmp_path / "db").write_bytes("ひみつのことば1\n".encode("euc_jp"))
+    (tmp_path / "db").chmod(0o600)
+    assert lines_of(run("start", "ひみつのことば1 が違います\n", 1).encode("euc_jp")) == [["(removed) が違います"]]
