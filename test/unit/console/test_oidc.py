@@ -172,6 +172,7 @@ def map_groups(console, monkeypatch):
     [
         ({"groups": ["staff", "helpdesk", "admins"]}, {}, "operator"),
         ({"groups": "helpdesk"}, {}, "reader"),
+        ({"groups": [*(f"{number:036}" for number in range(2000)), "helpdesk"]}, {}, "reader"),
         ({}, {"groups": ["helpdesk"]}, "reader"),
         ({"groups": ["admins"], "email": "ann@example.com"}, {}, "ann"),
         ({"groups": ["helpdesk"], "email": "ann@example.com", "email_verified": False}, {}, "reader"),
@@ -191,6 +192,7 @@ def test_a_group_of_the_provider_gives_an_account(console, map_groups, monkeypat
         ({"groups": ["admins-retired", {"admins": 1}]}, "in none of oidc.groups"),
         ({"groups": "not admins"}, "in none of"),
         ({}, "sends no claim 'groups'"),
+        ({"_claim_names": {"groups": "src1"}}, "too many groups"),
     ],
 )
 def test_a_user_outside_of_the_mapped_groups_is_refused(console, map_groups, claims, said):

@@ -107,6 +107,13 @@ def _explain_refusal(provider: OidcProvider, claims: Claims) -> SundogError:
     name = claims.get(provider.claim)
     uses_groups = provider.groups or provider.rights
     if uses_groups and _memberships(provider, claims) is None:
+        # Beyond 200 groups, Entra ID sends only a reference (OpenID Connect Core, section 5.6.2).
+        referenced = claims.get("_claim_names")
+        if isinstance(referenced, dict) and provider.groups_claim in referenced:
+            return SundogError(
+                f"{name or claims['sub']} is in too many groups for the provider to list them",
+                "have the provider send only the groups that are assigned to this application",
+            )
         return SundogError(
             f"the provider sends no claim '{provider.groups_claim}' for {name or claims['sub']}",
             "have the provider send the groups, and check oidc.groups_claim and oidc.scopes",
