@@ -3,6 +3,7 @@
 They require a login. A token cannot use them, or else it could create its own successor and never expire.
 """
 
+import time
 from typing import Any, Awaitable, Callable, Mapping
 from urllib.parse import urlsplit
 
@@ -146,6 +147,7 @@ async def list_tokens(request: Request) -> Answer:
         "configured": [{"name": token.name, "access": token.access, "user": token.user} for token in configured],
         "access": await _offered_access(console, session),
         "longest_s": _longest_lifetime_s(session),
+        "now": int(time.time()),
     }
 
 

@@ -229,6 +229,7 @@ def _token_paths() -> Plain:
         configured=_array_schema(_object_schema(name=_TEXT, access=_TEXT, user=_TEXT)),
         access=_array_schema(access),
         longest_s=_INTEGER,
+        now=_INTEGER,
     )
     return {
         "/api/v1/tokens": {

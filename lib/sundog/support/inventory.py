@@ -48,6 +48,7 @@ def list_pools(run: Run) -> list[HostPool]:
             state=pool.health,
             imported=True,
             is_root=name in root_pools,
+            is_held=False,
             file_systems=_list_mount_points(run, name) if pool.health in zpool.WORKING_STATES else {},
         )
         for name, pool in zpool.list_imported(run).items()
@@ -60,6 +61,7 @@ def list_pools(run: Run) -> list[HostPool]:
             state="ONLINE" if pool.is_imported_elsewhere else pool.state,
             imported=False,
             is_root=False,
+            is_held=pool.is_imported_elsewhere or "last accessed by another system" in pool.status,
             file_systems={},
         )
         for pool in zpool.list_importable(run)

@@ -64,3 +64,12 @@ def test_a_cluster_is_added_with_a_new_token_and_is_lost_when_that_is_revoked(wi
         office.confirm("Remove")
         expect(office.main).to_contain_text("No cluster is connected yet.")
         expect(office.field("Clusters").locator("a span")).to_have_count(0)
+
+
+def test_a_tokens_expiry_is_judged_by_the_consoles_clock(window, console):
+    console.browser().post("/api/v1/tokens", {"name": "year", "access": "read", "lifetime_s": 365 * 86400})
+    window.page.evaluate("() => { const now = Date.now; Date.now = () => now() + 400 * 86400e3; }")
+    window.go("tokens")
+    tone = window.row("year").locator(".state").get_attribute("class")
+    window.page.reload()
+    assert tone == "state good"

@@ -170,6 +170,61 @@ def test_answers_outlive_another_page_a_reload_and_the_session(window, shop, con
     assert applied(shop) == []
 
 
+def second_click(window, button):
+    """Send the second click of a double click, after the page has reacted to the first."""
+    button.hover()
+    window.page.mouse.down(click_count=2)
+    window.page.mouse.up(click_count=2)
+    window.settle()
+
+
+def test_a_double_click_skips_no_step_and_confirms_nothing(window, shop):
+    review_zone(window)
+    window.button("Network", window.main.get_by_role("navigation")).click()
+    proceed(window, "Health check")
+    second_click(window, window.button("Next"))
+    assert "Health check" in window.main.locator("[aria-current=step]").inner_text()
+    skip_to_review(window)
+    window.button("Check and apply").click()
+    second_click(window, window.button("Apply", window.dialog))
+    assert applied(shop) == []
+    window.button("Apply", window.dialog).dblclick()
+    expect(window.main).to_contain_text("Group web1 was added")
+    assert len(applied(shop)) == 1
+
+
+def test_a_composition_outlives_a_live_update_and_the_answers_outlive_the_back_button(window, shop):
+    begin(window, "A database")
+    field = window.field("Data directory")
+    field.fill("/shopdb/")
+    keyboard = window.page.context.new_cdp_session(window.page)
+    keyboard.send("Input.imeSetComposition", {"text": "でーた", "selectionStart": 3, "selectionEnd": 3})
+    before = shop.status
+    shop.show({**before, "node": "n3"})
+    expect(window.main).to_contain_text("Reported by n3")
+    window.settle()
+    keyboard.send("Input.dispatchKeyEvent", {"type": "rawKeyDown", "key": "Enter", "windowsVirtualKeyCode": 229})
+    keyboard.send("Input.insertText", {"text": "データ"})
+    expect_step(window, "Service and storage")
+    expect(field).to_have_value("/shopdb/データ")
+    shop.show(before)
+    window.page.go_back()
+    expect(field).to_have_count(0)
+    window.page.go_forward()
+    expect(field).to_have_value("/shopdb/データ")
+
+
+def test_a_group_that_another_tab_has_added_meanwhile_is_not_added_again(window, shop):
+    review_zone(window)
+    before = shop.status
+    source = BASE + "groups:\n  web1: {nodes: [n1], resources: {data: {type: zpool, pool: shopweb}}}\n"
+    shop.answers["export"] = {"source": source, "files": {}, "version": 2}
+    shop.show({**before, "config_version": 2})
+    expect(window.main).to_contain_text("shopweb already belongs to group web1")
+    expect(window.button("Check and apply")).to_be_disabled()
+    shop.show(before)
+
+
 def test_a_pool_that_vanishes_stops_the_apply_and_keeps_the_answers(window, shop):
     review_zone(window)
     for node in shop.answers["inventory"]["nodes"].values():

@@ -40,5 +40,5 @@ def test_only_a_configured_proxy_may_report_the_client_address(tmp_path, peer, f
 
 def test_page_uses_no_absolute_paths():
     files = [*pages.HERE.glob("static/**/*.*"), *pages.HERE.glob("templates/*")]
-    rooted = re.compile(r"""["`(]/(api|static|language|login)/""")
+    rooted = re.compile(r"""["`(]/(api|static|language|login|manual)/""")
     assert files and [path.name for path in files if rooted.search(path.read_text(encoding="utf-8"))] == []

@@ -1,6 +1,8 @@
 """The progress of a drain, the verdict on switching a node off, and the outlook for the groups of a silent node."""
 
-from dataclasses import replace
+import asyncio
+from dataclasses import asdict, replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,15 +12,17 @@ from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, GroupEntry, Stray
 from sundog.core.ledger.maintenance import record_key
 from sundog.core.ledger.replicas import ReplicaRecord
+from sundog.core.messages import effects, events
 from sundog.core.messages.replicas import FOREIGN, UNKNOWN, LocalCopy
 from sundog.core.messages.requests import BeginMaintenance
 from sundog.core.placement.constraints import NodeConditions
 from sundog.core.placement.survivor_forecast import ClusterCondition
 from sundog.core.replica.data_placement import data_objection
+from sundog.daemon.operations import placement_forecasts
 from sundog.daemon.status import drain_progress
 from sundog.daemon.status.silent_nodes import find_silent_nodes
 from unit.core.instant_cluster import CLUSTER
-from unit.core.test_maintenance import PATCHING, Site
+from unit.core.test_maintenance import PATCHING, Site, effects_of
 
 DRAINED = Cause(codes.DRAINED, "n1")
 NETWORKED = replace(
@@ -104,6 +108,42 @@ def test_a_node_is_safe_only_without_groups_data_and_a_needed_vote(ledger):
     stopped = GroupEntry(state=OFFLINE, owner="n1", wanted=OFFLINE, replica=record)
     assert hazards(ledger, stopped, REPLICATED) == ["replica-source"]
     assert hazards(ledger, replace(stopped, replica=replace(record, final={"n2": 7})), REPLICATED) == []
+
+
+def test_two_drained_nodes_are_not_both_safe_if_quorum_needs_one(ledger):
+    both = replace(ledger, maintenance={**ledger.maintenance, record_key(node="n3"): PATCHING})
+    moved = GroupEntry(state=ONLINE, owner="n2")
+    assert hazards(both, moved) == ["other-drains"]
+    assert hazards(both, moved, silent=["n3"]) == ["vote-needed"]
+
+
+@pytest.mark.parametrize("dead, expected", [(None, []), ("n3", ["vote-needed"])])
+def test_the_vote_of_a_node_that_has_just_died_does_not_count(monkeypatch, dead, expected):
+    site = Site().run(5)
+    assert site.ask(BeginMaintenance(PATCHING, node="n2"))[0]
+    site.run(5)
+
+    async def request(query):
+        site.count += 1
+        site.submit("n1", events.Requested(f"n1:{site.count}", query))
+        site.run(0.05)
+        reply = effects_of(effects.AnswerRequest, site.done["n1"])[-1]
+        return asdict(reply.findings)
+
+    async def sleep(seconds):
+        site.run(seconds)
+
+    monkeypatch.setattr(placement_forecasts.asyncio, "sleep", sleep)
+    daemon = SimpleNamespace(
+        cluster=NETWORKED,
+        rollout=SimpleNamespace(cluster=NETWORKED),
+        node=site.nodes["n1"],
+        loop=SimpleNamespace(time=lambda: site.now),
+        request=request,
+    )
+    site.nodes.pop(dead, None)
+    reply = asyncio.run(placement_forecasts.get_drain_status(SimpleNamespace(daemon=daemon), "n2"))
+    assert [one["code"] for one in reply["hazards"]] == expected
 
 
 @pytest.mark.parametrize("state, expected", [(ONLINE, ["groups-left"]), (STOP_FAILED, ["groups-left"]), (OFFLINE, [])])

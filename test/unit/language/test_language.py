@@ -6,7 +6,7 @@ import re
 import pytest
 
 from sundog.cli.main import run
-from sundog.language import choose_language, translate_line
+from sundog.language import choose_language, read_files, translate_line
 from sundog.language.records import localise_entry, translate_record
 from sundog.terminal import formatting
 from sundog.terminal.wide_text import display_width, wrap_wide_text
@@ -128,3 +128,9 @@ def test_a_usage_error_is_japanese(japanese, capsys, words, message):
     usage, hint, _, error = capsys.readouterr().err.splitlines()
     assert usage.startswith("使用法: ") and hint.startswith("ヘルプは 'sundog ")
     assert error.startswith("エラー: ") and message in error
+
+
+@pytest.mark.parametrize("encoding", ["euc_jp", "shift_jis"])
+def test_the_whole_catalogue_fits_the_older_japanese_locales(encoding):
+    characters = set(json.dumps(list(read_files("ja", "**/*.json").values()), ensure_ascii=False))
+    assert {character for character in characters if not character.encode(encoding, "ignore")} == set()

@@ -13,6 +13,7 @@ class HostPool(TypedDict):
     state: Annotated[str, "Its state on this node, such as ONLINE, DEGRADED or UNAVAIL."]
     imported: Annotated[bool, "Whether it is imported on this node."]
     is_root: Annotated[bool, "Whether the node boots from it."]
+    is_held: Annotated[bool, "Whether another host has imported it, and has not exported it."]
     file_systems: Annotated[dict[str, str], "The mount points of up to 1,000 file systems, if it is imported."]
 
 

@@ -19,7 +19,9 @@ class SwitchOffHazard(TypedDict):
     """A reason against switching a node off."""
 
     code: Annotated[
-        str, "`not-drained`, `groups-left`, `stray`, `replica-source`, `vote-needed`, `voters-changing` or `cut-off`."
+        str,
+        "`not-drained`, `groups-left`, `stray`, `replica-source`, `vote-needed`, `other-drains`, `voters-changing` or "
+        "`cut-off`.",
     ]
     message: Annotated[str, "The reason, for people."]
     remedy: Annotated[str, "The next step, for people."]

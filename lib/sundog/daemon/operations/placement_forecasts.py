@@ -4,6 +4,7 @@ The leader reports which nodes can run each group, and this node computes the re
 """
 
 import asyncio
+from dataclasses import replace
 
 from sundog.core.lead import maintenance
 from sundog.core.ledger import formats
@@ -16,6 +17,9 @@ from sundog.daemon.config_changes import group_request_preview
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status import drain_progress
 from sundog.errors import NotPermitted, SundogError
+
+_MAX_VOTE_WAIT_S = 4.0
+_VOTE_POLL_S = 0.5
 
 
 async def simulate_failure(call: ClientCall, fail: str) -> Answer:
@@ -65,7 +69,32 @@ async def get_drain_status(call: ClientCall, node: str) -> Answer:
             _, stays = await asyncio.to_thread(group_request_preview.simulate_drain, cluster, nodes, ledger, node)
         groups = drain_progress.list_groups(cluster, ledger, nodes, node, stays)
     hazards = drain_progress.find_hazards(cluster, ledger, present, node, groups)
+    if not hazards:
+        present = await _confirm_votes(call, present, node)
+        hazards = drain_progress.find_hazards(cluster, daemon.node.ledger, present, node, groups)
     return {"ok": True, "groups": groups, "safe_to_switch_off": not hazards, "hazards": hazards}
+
+
+async def _confirm_votes(
+    call: ClientCall, present: survivor_forecast.ClusterCondition, leaving: str
+) -> survivor_forecast.ClusterCondition:
+    """Also count as silent each voter that acknowledges no further write of the leader, who writes once per beat."""
+    daemon = call.daemon
+    timing = daemon.cluster.timing
+    unconfirmed = daemon.node.ledger.voters.keys() - present.silent_voters - {voters.ARBITER, leaving}
+    began_at = daemon.loop.time()
+    wait_s = min(timing.timeout_s / 2, _MAX_VOTE_WAIT_S)
+    while unconfirmed:
+        await asyncio.sleep(min(timing.beat_s / 2, _VOTE_POLL_S))
+        waited_s = daemon.loop.time() - began_at
+        is_last = waited_s >= wait_s
+        # With a very long timeout, the wait can end before the next write.
+        max_age_s = max(waited_s, 2 * timing.beat_s) if is_last else waited_s
+        responses = (await daemon.request(QueryQuorum()))["holders"]
+        unconfirmed -= {name for name, (age_s, _) in responses.items() if age_s <= max_age_s}
+        if is_last:
+            break
+    return replace(present, silent_voters=present.silent_voters | unconfirmed)
 
 
 async def _query_node_readiness(call: ClientCall) -> NodeConditions:

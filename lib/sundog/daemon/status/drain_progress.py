@@ -137,6 +137,13 @@ def _quorum_hazards(
         yield _hazard(
             "cut-off", f"cut off from the leader without {node}: {', '.join(cut_off)}", "see 'sundog link list'"
         )
+    else:
+        # Each drained node may be switched off on its own verdict, so the verdicts must hold together.
+        drained = [name for name in cluster.nodes if name == node or find_drain(ledger.maintenance, name)]
+        together = survivor_forecast.forecast_outage(cluster, ledger, present, drained)
+        if together.votes < together.needed:
+            text = f"quorum would be lost if all drained nodes were off: {', '.join(drained)}"
+            yield _hazard("other-drains", text, "run 'sundog node resume NODE' for a node that stays on")
 
 
 def _hazard(code: str, message: str, remedy: str) -> SwitchOffHazard:

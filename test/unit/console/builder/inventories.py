@@ -17,7 +17,7 @@ SERVICE = "svc:/application/orders:default"
 def pool(name, guid="1", file_systems=None, **more):
     """Return a pool, which is imported if it has `file_systems`."""
     found = {"name": name, "guid": guid, "state": "ONLINE", "imported": file_systems is not None, "is_root": False}
-    return {**found, "file_systems": file_systems or {}, **more}
+    return {**found, "is_held": False, "file_systems": file_systems or {}, **more}
 
 
 def zone(config=ZONE_CONFIG, state="installed"):

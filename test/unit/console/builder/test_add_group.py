@@ -4,6 +4,8 @@ import re
 
 import pytest
 
+from sundog.config import yaml_editor
+from sundog.console.builder.drafts import check_draft
 from sundog.console.builder.wizards.add_group import plan_group
 from sundog.console.pages import HERE
 from sundog.errors import SundogError
@@ -103,6 +105,22 @@ def test_a_command_stays_one_value():
     result = plan({**SCRIPT, "start": command})
     assert plan({}, base=result["files"])["offers"]["groups"] == ["app"]
     assert result["group"]["resources"]["server"]["start"] == command
+
+
+@pytest.mark.parametrize("text", ["no", "010", "1:30", "null", "~", "1e3", "2026-01-01", "*a", "- a"])
+def test_a_value_that_yaml_could_take_for_something_else_stays_as_typed(text):
+    source = plan({**SCRIPT, "name": "no", "stop": "/bin/true"})["files"][MAIN]
+    edited = yaml_editor.with_value(source, ["groups", "no", "resources", "server", "user"], text)
+    assert check_draft({MAIN: edited})["values"]["groups"]["no"]["resources"]["server"]["user"] == text
+
+
+def test_a_pool_that_a_host_outside_the_cluster_holds_is_pointed_out():
+    inventory = shop_inventory()
+    for node in inventory["nodes"].values():
+        for seen in node["pools"]:
+            seen["is_held"] = not seen["imported"]
+    assert found(plan(DATABASE, inventory), "warning") == [("pool", "held-elsewhere")]
+    assert found(plan(ZONE, inventory), "warning") == []  # its holder is n2
 
 
 def test_what_a_group_has_is_not_offered_again():

@@ -1,5 +1,7 @@
 """The inventory lists what each host has, and never passes a failure off as an empty list."""
 
+import pytest
+
 from sundog.daemon.operations.inventory import combine_replies
 from sundog.support.inventory import of_this_host
 from sundog.system.run import CommandResult
@@ -34,6 +36,19 @@ def test_a_host_lists_its_pools_zones_and_services():
     ]
     assert {one["name"]: one["config"] for one in found["zones"]} == {"web": "create -b\n", "db": ""}
     assert found["services"] == {"svc:/site/app:default": "disabled"} and found["errors"] == {}
+
+
+@pytest.mark.parametrize(
+    "listing, is_held",
+    [
+        ("  state: ONLINE\n", False),
+        ("  state: UNAVAIL\n status: The pool is currently imported by another system.\n", True),
+        ("  state: ONLINE\n status: The pool was last accessed by another system.\n", True),
+    ],
+)
+def test_a_pool_that_another_host_has_not_exported_is_marked(monkeypatch, listing, is_held):
+    monkeypatch.setitem(OUTPUTS, "zpool import", f"   pool: shop\n     id: 22\n{listing}")
+    assert [(one["state"], one["is_held"]) for one in take()["pools"]] == [("ONLINE", False), ("ONLINE", is_held)]
 
 
 def test_a_part_that_fails_has_an_error_and_leaves_the_others():

@@ -191,6 +191,8 @@ class GroupAnswers:
             self.findings.refuse(field, offer.obstacle, name=name, group=offer.group, state=offer.state)
         else:
             self.pool = name
+            if offer is not None and offer.is_held_elsewhere:
+                self.findings.warn(field, "held-elsewhere", pool=name)
         is_mount_known = bool(dataset or (offer and offer.file_systems))
         if self.pool and self._data_path and is_mount_known and dataset.partition("/")[0] != self.pool:
             self.findings.warn(field, "outside-pool", path=self._data_path, pool=name)

@@ -29,6 +29,7 @@ class PoolOffer(NamedTuple):
     file_systems: dict[str, str]
     group: str
     obstacle: str  # "", in-group, root-pool, local-pools, ambiguous or not-working
+    is_held_elsewhere: bool  # by a host that is none of the nodes that have replied
 
 
 class ZoneOffer(NamedTuple):
@@ -157,6 +158,7 @@ def _offer_pool(name: str, sightings: list[tuple[str, HostPool]], group: str) ->
         file_systems={dataset: path for _, pool in imported for dataset, path in pool["file_systems"].items()},
         group=group,
         obstacle=next((code for code, applies in obstacles.items() if applies), ""),
+        is_held_elsewhere=not imported and any(pool["is_held"] for _, pool in sightings),
     )
 
 

@@ -1,6 +1,7 @@
 // The dialog of every action. It shows the fields, a preview, the equivalent command and the result.
 import { isCurrent, live } from "../base/api.js";
 import { h, redraw } from "../base/dom.js";
+import "../base/double-click.js";
 import { translate, t } from "../base/language.js";
 import { invalidateQueries } from "../base/query.js";
 import { path } from "../base/route.js";

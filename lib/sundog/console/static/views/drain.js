@@ -73,7 +73,7 @@ function verdict(cluster, node, answer, rows) {
   }
   const left = rows.filter(({ step }) => step !== "done");
   if (answer.safe_to_switch_off && !left.length) {
-    // The reply counts the vote of a silent node until the timeout has passed.
+    // A node may have fallen silent since the reply.
     const isInDoubt = cluster.silent?.some((item) => item.node !== node) || !maintenanceOf(cluster.status, { node });
     if (isInDoubt || isStale(answer)) return note("warn", unknown);
     return note("good", t("{node} is safe to switch off", { node }),

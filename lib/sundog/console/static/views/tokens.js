@@ -71,13 +71,14 @@ function revoke(tokens) {
   });
 }
 
-function expiry({ expires, expired }) {
+/** `now` is the console's time, because the browser's clock may be wrong. */
+function expiry({ expires, expired }, now) {
   const text = formatTime(expires);
   if (expired) return h("span.state.bad", t("Expired on {text}", { text }));
-  return h("span.state", { class: expires - Date.now() / 1000 < WARN_BEFORE_S ? "warn" : "good" }, h("time", text));
+  return h("span.state", { class: expires - now < WARN_BEFORE_S ? "warn" : "good" }, h("time", text));
 }
 
-function tokenTable(tokens) {
+function tokenTable({ tokens, now }) {
   const lastUse = ({ used }) => used ? h("time", formatTime(used)) : t("Never");
   return sortableTable({
     id: "tokens",
@@ -90,7 +91,7 @@ function tokenTable(tokens) {
       { name: "name", label: t("Name"), cell: (token) => token.name, sort: (token) => token.name },
       { name: "access", label: t("Access"), cell: accessLabel, sort: accessLabel },
       { name: "owner", label: t("Created by"), cell: (token) => token.owner, sort: (token) => token.owner },
-      { name: "expires", label: t("Expires"), cell: expiry, sort: (token) => token.expires },
+      { name: "expires", label: t("Expires"), cell: (token) => expiry(token, now), sort: (token) => token.expires },
       { name: "used", label: t("Last used"), cell: lastUse, sort: (token) => token.used ?? 0 },
       { name: "actions", label: t("Actions"), cell: (token) => button(t("Revoke"), () => revoke([token])) },
     ],
@@ -109,7 +110,7 @@ export function tokens() {
     card(t("Tokens"),
       answer.access.length > 0 && button(t("Create a token"), () => create(answer), { class: "primary" }),
       h("p.muted", t("Scripts, Prometheus and other consoles use a token in place of a password.")),
-      answer.tokens.length ? tokenTable(answer.tokens) : empty(t("There are no tokens yet."))),
+      answer.tokens.length ? tokenTable(answer) : empty(t("There are no tokens yet."))),
     answer.configured.length > 0 && configuredCard(answer.configured),
   ]);
 }

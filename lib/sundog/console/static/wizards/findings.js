@@ -28,6 +28,9 @@ const SENTENCES = {
   "local-pools": (fields) => t("Each node has its own pool {name}. Choose a replicated dataset instead.", fields),
   "ambiguous": (fields) => t("Several pools are named {name}. Rename all but one.", fields),
   "not-working": (fields) => t("Pool {name} is {state}. Check its disks with 'zpool import'.", fields),
+  "held-elsewhere": (fields) =>
+    t("Another host has not exported pool {pool}, and may still write to it. Export it there before you apply.",
+      fields),
   "outside-pool": (fields) => t("{path} is not in pool {pool}, so it would not move with the group.", fields),
   "no-storage": () => t("No data moves with the group. Every node must have the data itself."),
   "no-address": () => t("Without a floating address, clients must find the node that runs the group."),

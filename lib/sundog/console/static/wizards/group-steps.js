@@ -122,6 +122,7 @@ function describePool(pool, offers) {
     blind.length > 0 && h("span.state.warn", t("Not seen by {nodes}", names(blind))),
     unknown.length > 0 && h("span.state.warn", t("Unknown for {nodes}", names(unknown))),
     pool.imported_on.length > 0 && h("span", t("Imported on {nodes}", names(pool.imported_on))),
+    pool.is_held_elsewhere && h("span.state.warn", t("Not exported by another host")),
     pool.state !== "ONLINE" && h("span.state.warn", pool.state),
   ];
 }
