@@ -180,6 +180,14 @@ def test_an_earlier_coordinator_still_has_a_group_page_and_never_a_safe_node(win
     expect(window.main.locator(".verdict strong")).to_have_text("It is not known whether n1 is safe to switch off.")
 
 
+def test_no_group_waits_on_a_node_that_is_not_being_drained(window, annex):
+    annex.answers["drain-status"] = {"groups": [], "safe_to_switch_off": False, "hazards": []}
+    window.go("cluster/annex/hosts/n1")
+    expect(window.main).to_contain_text("n1 is not being drained.")
+    expect(window.row("app00")).to_contain_text("stays here")
+    expect(window.main).not_to_contain_text(re.compile("waiting|have left"))
+
+
 def test_a_drain_lists_every_group_and_is_not_drained_while_one_is_left(window, annex):
     last = ON_N1[-1]
     previews = [{"group": name, "to": "n2", "refusal": None, "obstacles": [], "away_s": 2} for name in ON_N1]

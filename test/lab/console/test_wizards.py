@@ -122,6 +122,24 @@ def test_a_zone_group_is_built_from_what_the_nodes_have(window, shop):
     assert window.page.evaluate("Object.keys(sessionStorage).filter((key) => key.startsWith('draft'))") == []
 
 
+def test_a_failed_start_of_the_new_group_is_shown_with_its_reason(window, shop):
+    review_zone(window)
+    window.button("Check and apply").click()
+    window.confirm("Apply")
+    status = healthy_status("shop", ["n1", "n2", "n3"], ["web1"])
+    failures = [{"node": "n2", "reason": "zone web1 does not boot"}]
+    status["groups"]["web1"].update(state="offline", owner=None, serving=False, failures=failures)
+    shop.answers["method-logs"] = {"logs": [], "missing": {}}
+    shop.show(status)
+    try:
+        expect(window.main).to_contain_text("The group failed to start.")
+        expect(window.main).to_contain_text("failed on n2: zone web1 does not boot")
+        expect(window.main.get_by_role("link", name="Open the group")).to_have_attribute("href", re.compile("/web1$"))
+        inspect(window)
+    finally:
+        shop.show({**status, "groups": {}})
+
+
 def test_a_service_is_picked_and_a_script_is_typed(window, shop):
     shop.answers["export"]["source"] += (
         "groups:\n  db: {nodes: [n1, n2], resources: {data: {type: zpool, pool: shopdb}}}\n"

@@ -62,7 +62,9 @@ function title(...parts) {
 
 function clusterPage(name, viewName, item) {
   const cluster = live.clusters.get(name);
-  if (!cluster) return [h("h1", name), live.loaded ? empty(t("This cluster is not configured in this console.")) : loading()];
+  if (!cluster) {
+    return [h("h1", name), live.loaded ? empty(t("This cluster is not configured in this console.")) : loading()];
+  }
   const view = views().find((entry) => entry.name === viewName) ?? views()[0];
   const offered = views().filter((entry) => !entry.tab && (!entry.right || session.rights[name]?.[entry.right]));
   const { status } = cluster;
@@ -70,7 +72,8 @@ function clusterPage(name, viewName, item) {
   title(`${name}: ${translate(stateLabel)}`, view.label);
   return [
     h("div.page-head", h("h1", name), h("span.pill", { role: "status" }, state(stateLabel, tone)),
-      status && h("span.muted", t("Reported by {node}, configuration {n}", { node: status.node, n: status.config_version }))),
+      status && h("span.muted",
+        t("Reported by {node}, configuration {n}", { node: status.node, n: status.config_version }))),
     h("nav.tabs", { "aria-label": t("Views") }, offered.map((entry) =>
       h("a", { key: entry.name, href: link(cluster, entry.name), ...current(entry.name === (view.tab ?? view.name)) },
         entry.label))),
@@ -87,7 +90,8 @@ function content() {
   if (place === "cluster") return clusterPage(name, view, item);
   const { label, draw } = pages().find((entry) => entry.name === place) ?? pages()[0];
   title(label);
-  return [h("div.page-head", h("h1", label)), h("div.stack", { key: place, class: draw === fleet && !isCurrent() ? "stale" : "" }, draw())];
+  const isStale = draw === fleet && !isCurrent();
+  return [h("div.page-head", h("h1", label)), h("div.stack", { key: place, class: isStale ? "stale" : "" }, draw())];
 }
 
 /** Catches errors in a view, so that an unexpected reply does not freeze the page with a stale state. */
@@ -123,13 +127,21 @@ function sidebar() {
 
 function page() {
   const elsewhere = otherConsoles();
-  const cutOff = !live.connected && banner("bad", t("The console is not responding. This page may be out of date. Retrying…"),
-    live.lastContactAt > 0 && h("span", t("Last contact: {text}", { text: formatTime(live.lastContactAt) })), elsewhere);
+  const cutOff = !live.connected && banner("bad",
+    t("The console is not responding. This page may be out of date. Retrying…"),
+    live.lastContactAt > 0 && h("span", t("Last contact: {text}", { text: formatTime(live.lastContactAt) })),
+    elsewhere);
   const upgraded = live.version && live.version !== document.documentElement.dataset.version
-    && banner("warn", h("div", t("The console runs another version now.")), button(t("Reload"), () => location.reload()));
+    && banner("warn", h("div", t("The console runs another version now.")),
+      button(t("Reload"), () => location.reload()));
   if (!session.user) return session.ended ? loginPage(preferencesMenu()) : cutOff;
-  return [sidebar(), h("main", { key: "content", tabindex: -1 }, cutOff, upgraded, guarded(content)), guarded(lastAction), guarded(actionDialog),
-    session.ended && loginDialog()];
+  return [
+    sidebar(),
+    h("main", { key: "content", tabindex: -1 }, cutOff, upgraded, guarded(content)),
+    guarded(lastAction),
+    guarded(actionDialog),
+    session.ended && loginDialog(),
+  ];
 }
 
 setTheme(localStorage.theme ?? "auto");

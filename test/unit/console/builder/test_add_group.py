@@ -41,6 +41,14 @@ def test_a_zone_brings_its_exported_configuration_its_pool_and_its_node():
     assert found(result, "warning") == [] and found(result, "risk") == [("review", None)]
 
 
+def test_no_network_is_preselected_because_the_first_may_be_private():
+    head, public, private = BASE.rstrip().rsplit("\n", 2)
+    base = {MAIN: f"{head}\n{private}\n{public}\n"}
+    unanswered = plan({**ZONE, "address": ""}, base=base)
+    assert unanswered["values"]["network"] == "" and found(unanswered) == [("address", "required")]
+    assert plan(ZONE, base=base)["values"]["network"] == "10.0.0.0/24"
+
+
 def test_a_full_width_address_is_read_and_a_path_stays_as_typed():
     group = plan({**DATABASE, "data": "/shopdb/データ１", "address": "１０．０．０．１０１"})["group"]
     assert "'/shopdb/データ１'" in str(group) and "'10.0.0.101/24'" in str(group)

@@ -218,7 +218,13 @@ class GroupAnswers:
         self.host = self.cidr.partition("/")[0]
 
     def _ask_for_network(self) -> None:
-        if self._choose("network", (*self.offers.networks, NO_NETWORK)) == NO_NETWORK:
+        # Any of several networks may be a private one for heartbeats, so none is preselected: the address decides.
+        networks = list(self.offers.networks)
+        self.choices["network"] = [*networks, NO_NETWORK]
+        answer = self._answers.get("network", "")
+        preselected = networks[0] if len(networks) == 1 else ""
+        self.values["network"] = answer if answer in self.choices["network"] else preselected
+        if answer == NO_NETWORK:
             if self.kind in ("database", "files"):
                 self.findings.warn("network", "no-address")
             return

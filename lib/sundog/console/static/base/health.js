@@ -82,7 +82,8 @@ export function health(cluster) {
   const isInDoubt = !isCurrent() || (cluster.health === "ok" && cluster.silent?.length > 0);
   const reported = isInDoubt ? "unknown" : cluster.health;
   const stateLabel = reported === "ok" ? "healthy" : reported;
-  return { stateLabel, tone: cluster.reachable || !isCurrent() ? toneOf(stateLabel) : "bad", problems: cluster.status?.problems ?? [] };
+  const tone = cluster.reachable || !isCurrent() ? toneOf(stateLabel) : "bad";
+  return { stateLabel, tone, problems: cluster.status?.problems ?? [] };
 }
 
 /** Returns the clusters, the least healthy first. Unreachable clusters come before all others. */

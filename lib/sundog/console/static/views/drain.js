@@ -12,7 +12,9 @@ import { banner, button, card, commandLine, empty, loading, row, state, table } 
 
 const STEPS = ["blocked", "moving", "waiting", "done"];
 
-function stepLabel(step) {
+/** Without a drain, no group waits for anything. */
+function stepLabel(step, drain) {
+  if (step === "waiting" && !drain) return state(t("stays here"), "idle");
   if (step === "blocked") return state(t("cannot move"), "bad");
   if (step === "moving") return state(t("moving"), "busy");
   return step === "waiting" ? state(t("waiting"), "idle") : state(t("moved"), "good");
@@ -47,13 +49,13 @@ function allRows(cluster, node, drain, reported) {
     .sort((a, b) => STEPS.indexOf(a.step) - STEPS.indexOf(b.step) || a.group.localeCompare(b.group));
 }
 
-function groupTable(cluster, rows) {
+function groupTable(cluster, rows, drain) {
   const heads = [t("Group"), t("Progress"), t("State"), t("To"), t("Reason"), t("Actions")];
   return table(t("Groups"), heads, rows.map(({ group, step, to, code, reason }) => {
     const name = h("a", { href: link(cluster, "groups", group) }, group);
     const canMove = code === "in-use" && hasRight(cluster, "manage", group);
     const label = groupState(cluster.status, group);
-    const progress = step === "done" && label === "offline" ? state("stopped", "idle") : stepLabel(step);
+    const progress = step === "done" && label === "offline" ? state("stopped", "idle") : stepLabel(step, drain);
     return row(group, name, progress, state(label), to ?? "–", translate(reason),
       canMove && button(t("Move"), () => moveGroup(cluster, group)));
   }));
@@ -81,7 +83,8 @@ function verdict(cluster, node, answer, rows) {
   }
   const hazards = answer.hazards.filter(({ code }) => code !== "groups-left" || !left.length);
   const blocked = left.filter(({ step }) => step === "blocked").length;
-  return note(hazards.length || blocked ? "warn" : "busy", t("Do not switch {node} off yet", { node }),
+  const isIdle = !maintenanceOf(cluster.status, { node });
+  return note(hazards.length || blocked || isIdle ? "warn" : "busy", t("Do not switch {node} off yet", { node }),
     left.length > blocked && h("p", t("Groups still to move: {n}", { n: left.length - blocked })),
     blocked > 0
       && h("p", t("Groups that cannot move: {n}. Remove the obstacle, or take them offline.", { n: blocked })),
@@ -103,7 +106,7 @@ export function drainPage(cluster, node) {
   const tools = [commandLine("node", "drain", node, "--reason", drain?.reason ?? "TEXT"),
     drain ? resumeButton(cluster, drain) : drainButton(cluster, node)];
   return card(`${t("Drain")}: ${node}`, tools,
-    drain && h("p.muted", [drain.reason, drain.by, until].join(" · ")),
+    h("p.muted", drain ? [drain.reason, drain.by, until].join(" · ") : t("{node} is not being drained.", { node })),
     verdict(cluster, node, answer, rows),
-    rows.length > 0 && [progress, groupTable(cluster, rows)]);
+    rows.length > 0 && [drain && progress, groupTable(cluster, rows, drain)]);
 }

@@ -3,9 +3,11 @@ import { change, differenceLines } from "../actions/configuration.js";
 import { callOperation } from "../base/api.js";
 import { h, redraw } from "../base/dom.js";
 import { MAIN, draftOf } from "../base/draft.js";
-import { t, translate } from "../base/language.js";
+import { groupState } from "../base/health.js";
+import { reasonText, t, translate } from "../base/language.js";
 import { link } from "../base/route.js";
 import { banner, button, errorBanner, loading, state } from "../base/widgets.js";
+import { failureCard, methodLogs } from "../views/group-failures.js";
 import { checkStep, networkStep, placementStep, purposeStep, serviceStep } from "./group-steps.js";
 import { continueTo, passesUpTo, reviewFindings, whenPlanned, wizardFrame } from "./steps.js";
 import { WizardState, afterLogin, callWizard } from "./wizard-state.js";
@@ -222,15 +224,29 @@ function finishButtons(wizard, cluster) {
   return [action(t("Continue in the editor"), addToDraft), action(t("Check and apply"), apply, "primary")];
 }
 
+/** Says why the new group does not run, or that it runs only after a failure. */
+function startNotice(group) {
+  const why = h("p", reasonText(group.why, group.cause));
+  const hasFailed = group.failures.length > 0;
+  if (group.state === "online") return hasFailed && banner("warn", t("The group runs, but it has failed before."));
+  if (hasFailed) return banner("bad", h("div", h("strong", t("The group failed to start.")), why));
+  return group.state !== "starting" && group.why && why;
+}
+
 function addedPage(wizard, cluster) {
-  const group = cluster.status.groups[wizard.added];
-  return h("section.card.wizard-done",
-    h("h2", t("Group {group} was added", { group: wizard.added })),
-    h("p", { role: "status" }, group && [state(group.state), " ", group.owner && h("span.tag", group.owner)]),
-    h("p.muted", t("Move the group to each standby once, before you rely on its failover.")),
+  const name = wizard.added;
+  const group = cluster.status.groups[name];
+  const card = h("section.card.wizard-done",
+    h("h2", t("Group {group} was added", { group: name })),
+    h("p", { role: "status" },
+      group && [state(groupState(cluster.status, name)), " ", group.owner && h("span.tag", group.owner)]),
+    group && startNotice(group),
+    group?.state === "online"
+      && h("p.muted", t("Move the group to each standby once, before you rely on its failover.")),
     h("div.tools",
-      h("a.button.primary", { href: link(cluster, "groups", wizard.added) }, t("Open the group")),
+      h("a.button.primary", { href: link(cluster, "groups", name) }, t("Open the group")),
       button(t("Add another group"), () => wizards.clear())));
+  return [card, group && failureCard(cluster, name, methodLogs(cluster, name))];
 }
 
 export function addGroup(cluster) {
