@@ -91,6 +91,7 @@ def test_a_zone_group_that_survives_a_power_cut_takes_few_inputs(lab, console, b
         proceed("Review")
         window.button("Check and apply").click()
         expect(window.dialog).to_contain_text("the group adopts it")
+        expect(window.dialog).not_to_contain_text("zpool export")
         window.confirm("Apply")
         expect(main).to_contain_text("Group web1 was added")
         assert 0 < window.page.evaluate("inputs.size") <= MAX_INPUTS

@@ -98,7 +98,7 @@ async def check_local_node(daemon: Daemon, source: str, files: Mapping[str, str]
     return {
         "checked": True,
         "errors": [text for text in reversed(is_error) if is_error[text]] + fatal,
-        "warnings": note_adoptions(findings, warnings) + warnings + alert_warnings,
+        "warnings": note_adoptions(findings, warnings) + alert_warnings,
         "lacks": missing,
         "unfit": sorted(
             {finding.group for finding in findings} - {finding.group for finding in findings if finding.is_adoptable}
@@ -107,16 +107,23 @@ async def check_local_node(daemon: Daemon, source: str, files: Mapping[str, str]
 
 
 def note_adoptions(findings: list[PrecheckProblem], warnings: list[str]) -> list[str]:
-    """Return a note for each adoptable resource that has a warning, because its preflight advises to stop it."""
-    notes = []
-    for finding in findings:
-        subject = f"group {finding.group}: {finding.text.partition(': ')[0]}: "
-        if finding.is_adoptable and any(warning.startswith(subject) for warning in warnings):
-            notes.append(
-                f"group {finding.group}: {finding.text}; "
-                "if it is active on no other host, leave it so, and the group adopts it"
-            )
-    return notes
+    """Return the warnings, with a note in place of each advice to stop a resource that its group will adopt."""
+    adoptable = [finding for finding in findings if finding.is_adoptable]
+    return [
+        next((_describe_adoption(finding) for finding in adoptable if _advises_stop(warning, finding)), warning)
+        for warning in warnings
+    ]
+
+
+def _advises_stop(warning: str, finding: PrecheckProblem) -> bool:
+    subject = f"group {finding.group}: {finding.text.partition(': ')[0]}: "
+    return warning.startswith(subject) and finding.stop_command in warning.split("; ")
+
+
+def _describe_adoption(finding: PrecheckProblem) -> str:
+    return (
+        f"group {finding.group}: {finding.text}; if it is active on no other host, leave it so, and the group adopts it"
+    )
 
 
 async def dry_start(daemon: Daemon, cluster: Cluster, groups: list[Group]) -> dict[str, list[str]]:

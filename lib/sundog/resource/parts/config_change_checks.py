@@ -26,12 +26,14 @@ class PrecheckProblem(NamedTuple):
 
     `is_conflict` means that it affects every node of the group, even if only this one has seen it. `is_adoptable` means
     that the resource was started here by hand: its preflight fails, but the group's start takes it over.
+    `stop_command` is then the command with which the preflight advises to stop it.
     """
 
     group: str
     text: str
     is_conflict: bool
     is_adoptable: bool = False
+    stop_command: str = ""
 
 
 def check_planned_resources(
@@ -49,9 +51,8 @@ def _check_resource(host: Host, plan: PlannedResource, files: Mapping[str, str])
             else None
         )
         if active is not None and active.adoptable:
-            yield PrecheckProblem(
-                plan.group.name, f"{config.name}: {active.what} outside the cluster", False, is_adoptable=True
-            )
+            text = f"{config.name}: {active.what} outside the cluster"
+            yield PrecheckProblem(plan.group.name, text, False, is_adoptable=True, stop_command=active.remedy)
     else:
         yield from _run_hook(plan, "lacks", config.params, files)
         yield from _run_hook(plan, "prerequisites", host, config.params, provided_by_group(host, plan.group), files)

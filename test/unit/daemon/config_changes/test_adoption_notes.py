@@ -1,14 +1,17 @@
-"""The preview of a new group says that a pool imported by hand may stay, although its preflight advises an export."""
+"""The preview of a new group says that a pool imported by hand may stay, and does not advise an export."""
 
 from sundog.daemon.config_changes.node_checks import note_adoptions
 from sundog.resource.parts.config_change_checks import PrecheckProblem
 
 
-def test_only_an_adoptable_resource_with_a_warning_gets_the_note():
+def test_the_note_replaces_only_the_advice_to_stop_an_adoptable_resource():
     findings = [
-        PrecheckProblem("web", "data: pool tank is imported outside the cluster", False, is_adoptable=True),
-        PrecheckProblem("web", "zone: zone web1 is running outside the cluster", False, is_adoptable=True),
+        PrecheckProblem("web", "data: pool tank is imported outside the cluster", False, True, "zpool export tank"),
+        PrecheckProblem("web", "nfs: /tank is shared outside the cluster", False, True, "unshare -F nfs /tank"),
         PrecheckProblem("web", "logs: pool logs is imported read-only", False),
     ]
-    (note,) = note_adoptions(findings, ["group web: data: export it", "group web: logs: export it"])
+    others = ["group web: data: this host has no hostid", "group web: logs: it is imported; zpool export logs"]
+    advice = "group web: data: pool tank is imported here; zpool export tank; but if another host has it, halt"
+    note, *rest = note_adoptions(findings, [advice, *others])
     assert note.startswith("group web: data: pool tank") and note.endswith("the group adopts it")
+    assert rest == others
