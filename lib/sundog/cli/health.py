@@ -10,6 +10,8 @@ from sundog.cli.parts.durations import parse_seconds
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.health.problem_codes import CRITICAL, DEGRADED, OK, SEVERITIES, STOPPED
+from sundog.language import localise
+from sundog.language.records import localise_problem
 from sundog.terminal import problems
 from sundog.terminal.formatting import printable
 
@@ -74,7 +76,9 @@ def command(session: Session, every: bool, timeout: float) -> int:
         status = fetch_status(session.path, timeout)
     except SundogError as error:
         session.print_result(
-            plugin_line(EXIT_UNKNOWN, str(error)), {**error.answer(), "health": "unknown", "problems": []}
+            plugin_line(EXIT_UNKNOWN, localise(str(error))),
+            {**error.answer(), "health": "unknown", "problems": []},
+            is_localised=True,
         )
         return EXIT_UNKNOWN
     exit_status = EXIT_STATUSES.get(status["health"], EXIT_UNKNOWN)
@@ -85,6 +89,7 @@ def command(session: Session, every: bool, timeout: float) -> int:
     session.print_result(
         "\n".join([first, *map(without_separator, details)]),
         {"ok": True, **{key: status.get(key) for key in ("cluster", "node", "health", "problems", "reports")}},
+        is_localised=True,
     )
     return exit_status
 
@@ -114,15 +119,16 @@ def format_summary(status: Status) -> str:
     """Return the first line. A pager shows only this line, so it includes the worst problem."""
     counts = _counts(status)
     current = status["problems"]
-    unknown = f" ({counts['groups_unknown']} unknown)" if counts["groups_unknown"] else ""
-    text = (
-        f"cluster {status['cluster']} is {status['health']}: "
-        f"{counts['groups_serving']} of {counts['groups_wanted']} groups serving{unknown}, "
-        f"{counts['nodes_up']} of {len(status['nodes'])} nodes up"
-    )
+    groups = localise(f"{counts['groups_serving']} of {counts['groups_wanted']} groups serving")
+    if counts["groups_unknown"]:
+        groups += f" ({counts['groups_unknown']} {localise('unknown')})"
+    nodes = localise(f"{counts['nodes_up']} of {len(status['nodes'])} nodes up")
+    health = localise(f"cluster {status['cluster']} is {status['health']}")
+    text = f"{health}: {groups}, {nodes}"
     if not current:
         return text
-    return f"{text}; {current[0]['message']}" + (f" (and {len(current) - 1} more)" if len(current) > 1 else "")
+    more = " " + localise(f"(and {len(current) - 1} more)") if len(current) > 1 else ""
+    return f"{text}; {localise_problem(current[0], 'message')}{more}"
 
 
 def performance_data(status: Status) -> str:

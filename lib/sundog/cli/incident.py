@@ -15,6 +15,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import queries, render
 from sundog.incident.history_files import DIRECTORY
 from sundog.language import localise
+from sundog.language.records import localise_entry
 from sundog.support.fetch_journal_entries import report_skipped
 from sundog.terminal import formatting
 
@@ -103,7 +104,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
         raise ConfigProblem("no incidents are recorded", "see 'sundog log' for the journal")
     details = answer["incidents"][0]
     session.print_result(
-        f"{details['headline']}\n\n{render.render_report(details, localise)}".rstrip(),
+        f"{details['headline']}\n\n{render.render_report(details, localise, localise_entry)}".rstrip(),
         {"ok": True, "incident": details, "skipped": answer["skipped"]},
     )
 

@@ -160,7 +160,11 @@ def render_text(incident: Incident) -> str:
     return render_report(as_json(incident), str)
 
 
-def render_report(incident_json: Mapping[str, Any], translate: Callable[[str], str]) -> str:
+def render_report(
+    incident_json: Mapping[str, Any],
+    translate: Callable[[str], str],
+    entry_text: Callable[[Mapping[str, Any]], str] = lambda entry: str(entry["text"]),
+) -> str:
     """Return the full report from the result of `as_json`.
 
     `translate` is called with each phrase separately, because the catalogues have separate phrases.
@@ -180,7 +184,7 @@ def render_report(incident_json: Mapping[str, Any], translate: Callable[[str], s
     lines += ["", f"{translate('Cause')}: {translate(incident_json['cause'])}"]
     lines += [f"{translate('To do')}: {translate(item)}" for item in incident_json["todo"]]
     entries = [
-        f"{format_local_time(str(item['time']))}  {item['code']:<16}  {item['text']}"
+        f"{format_local_time(str(item['time']))}  {item['code']:<16}  {entry_text(item)}"
         for item in incident_json["entries"][-_MAX_ENTRIES:]
     ]
     return "\n".join([*lines, "", *entries]).lstrip()

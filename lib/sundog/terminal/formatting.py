@@ -175,7 +175,7 @@ def node_rows(status: Mapping[str, Any]) -> list[Row]:
     by_owner = groups_by_owner(status)
     rows: list[Row] = []
     for name, node in status["nodes"].items():
-        links = ", ".join(f"{link} {state}" for link, state in node.get("links", {}).items()) or "-"
+        links = ", ".join(f"{link} {localise(state)}" for link, state in node.get("links", {}).items()) or "-"
         groups = " ".join(node.get("groups", by_owner.get(name, ()))) or "-"
         mark = "*" if name == status.get("leader") else ""
         rows.append((name + mark, node["state"], format_age(node.get("since_s")), links, groups))

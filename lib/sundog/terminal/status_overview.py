@@ -172,10 +172,8 @@ def node_table_rows(status: Status, on: TerminalSize) -> list[formatting.Row]:
 
 def summarise_links(states: Mapping[str, str]) -> str:
     up = sum(state == "up" for state in states.values())
-    return (
-        ", ".join([f"{link} {state}" for link, state in states.items() if state != "up"] + ([f"{up} up"] if up else []))
-        or "-"
-    )
+    others = [f"{link} {localise(state)}" for link, state in states.items() if state != "up"]
+    return ", ".join([*others, f"{up} {localise('up')}"] if up else others) or "-"
 
 
 def group_table(status: Status, troubled: Collection[str], page: TerminalSize, max_lines: int) -> list[str]:

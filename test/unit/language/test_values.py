@@ -1,5 +1,6 @@
 """The error about a mistyped value is Japanese in all its parts: the kind of value, the objection and the remedy."""
 
+import ast
 import re
 
 import pytest
@@ -32,3 +33,17 @@ def test_every_kind_of_value_has_its_japanese():
     sources = (path.read_text(encoding="utf-8") for path in ROOT.rglob("*.py"))
     kinds = {kind for source in sources for kind in re.findall(r'(?m)^    kind = "((?:an?|the) .+)"$', source)}
     assert len(kinds) > 40 and sorted(kinds - load_catalogue("ja").keys()) == []
+
+
+def literal_objections():
+    """Yield the complete sentences in the methods of classes that object to a value."""
+    sources = (path.read_text(encoding="utf-8") for path in ROOT.rglob("*.py"))
+    for source in (source for source in sources if "def objection(cls" in source):
+        for method in ast.walk(ast.parse(source)):
+            if isinstance(method, ast.FunctionDef) and method.name in ("objection", "refusal"):
+                yield from re.findall(r'(?<!["f])"(its? [^"]+)"', ast.get_source_segment(source, method))
+
+
+def test_every_objection_to_a_value_has_its_japanese():
+    objections = set(literal_objections())
+    assert len(objections) > 60 and [text for text in objections if translate_line(text, "ja").isascii()] == []
