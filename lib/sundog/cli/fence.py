@@ -1,6 +1,6 @@
 """`sundog fence`: fences a node, lists and tests fence devices, and confirms that a node is off."""
 
-from typing import Any, Mapping, Optional
+from typing import Any, Mapping, Optional, Sequence
 
 import click
 
@@ -103,9 +103,7 @@ def list_devices(session: Session) -> None:
       sundog fence list --json | jq '.n1[].state'
     """
     levels = session.control.status().get("fence", {})
-    session.print_result(
-        formatting.table(COLUMNS, device_rows(levels)) if levels else "no fence devices are configured", levels
-    )
+    _print_devices(session, levels)
 
 
 @command.command(epilog=EXITS)
@@ -124,9 +122,7 @@ def test(session: Session, node: str) -> int:
       sundog fence test n2 --json
     """
     levels = session.control.fence_test(node)
-    session.print_result(
-        formatting.table(COLUMNS, device_rows(levels)) if levels else "no fence devices are configured", levels
-    )
+    _print_devices(session, levels)
     return 1 if any(level["error"] for node_levels in levels.values() for level in node_levels) else 0
 
 
@@ -140,6 +136,28 @@ def require_confirmation(session: Session, question: str, yes: bool) -> None:
         raise Failed("confirmation needs a terminal", "use --yes")
     if not click.confirm(localise(question)):
         raise Failed("cancelled; nothing was changed")
+
+
+def _print_devices(session: Session, levels: Mapping[str, Any]) -> None:
+    """Print the table, and the verification of each node on standard error, where it disturbs no script."""
+    session.print_result(
+        formatting.table(COLUMNS, device_rows(levels)) if levels else "no fence devices are configured", levels
+    )
+    if session.json:
+        return
+    for node, node_levels in levels.items():
+        note = _describe_verification(node, node_levels)
+        if note:
+            click.echo(formatting.printable(localise(note)), err=True)
+
+
+def _describe_verification(node: str, levels: Sequence[Mapping[str, Any]]) -> str:
+    for level in levels:
+        if level.get("verified"):
+            return f"a failover after a power loss of {node} need not wait for its lease: {level['device']} is verified"
+        if level.get("why_unverified"):
+            return f"a failover after a power loss of {node} will wait for its lease: {level['why_unverified']}"
+    return ""
 
 
 def device_rows(levels: Mapping[str, Any]) -> list[tuple[str, ...]]:

@@ -22,6 +22,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger_generation_filter import GenerationFilter
 from sundog.core.member import clock_jumps
+from sundog.core.member.power_readings import Verification
 from sundog.core.messages import events
 from sundog.core.messages.effects import AnnounceReset, DiscardVoteFile, Effect, Send, Store, VoteState
 from sundog.core.messages.frames import Ask, Heartbeat
@@ -166,6 +167,10 @@ class Node:
         return self._state.leadership is not None and fencing.is_fence_wanted(
             self._state.leadership.proofs, node, boot_id, self.ledger, self.cluster
         )
+
+    def fence_verification(self, node: str) -> Optional[Verification]:
+        """Return whether a power loss of `node` would be acted on before its lease expires, if this node knows."""
+        return self._proofs.verification_of(node)
 
     def build_reset_announcement(self) -> Optional[AnnounceReset]:
         """Return the effect that should precede a reset of this host which the core has not ordered, if any."""

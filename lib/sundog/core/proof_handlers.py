@@ -4,7 +4,7 @@ from typing import Optional
 
 from sundog.core.ledger import formats
 from sundog.core.member import reset_announcements
-from sundog.core.member.power_readings import PowerWatch
+from sundog.core.member.power_readings import PowerWatch, Verification
 from sundog.core.member.reset_announcements import ResetAnnouncements
 from sundog.core.messages import events
 from sundog.core.messages.effects import AnnounceReset, FindOwnController, Send
@@ -40,6 +40,17 @@ class ProofHandlers:
             and state.cluster.arbiter is None
             and not any(voters.ARBITER in voter_set for voter_set in voters.active_sets(state.ledger, {}))
         )
+
+    def verification_of(self, node: str) -> Optional[Verification]:
+        """Return whether a device of this node is verified, or None if other nodes verify it, or if it is no member."""
+        state = self._state
+        if not any(level.controller for level in state.cluster.fence.get(node, ())):
+            return Verification(None, "it has no fence device of a kind that can be verified")
+        if state.ledger.format < formats.THIRD:
+            return Verification(None, "the ledger does not have format 3 yet")
+        if not self._is_enabled:
+            return Verification(None, "the cluster uses 'arbiter: ping'")
+        return self._power.verification_of(node)
 
     def run_interval(self, now: float) -> None:
         """Verify the devices of the nodes that are heard, and read those of the owners that have fallen silent."""

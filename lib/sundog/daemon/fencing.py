@@ -15,8 +15,9 @@ import traceback
 from typing import Any, Callable, Coroutine, Mapping, NamedTuple, Optional
 
 from sundog.config.model import Cluster, FenceLevel
-from sundog.config.sections.fencing import level_label
+from sundog.config.sections.fencing import cuts_power, level_label
 from sundog.control.replies.common import FenceDeviceStatus
+from sundog.core.member.power_readings import READ_OFF_WHILE_HEARD, Verification
 from sundog.core.messages.effects import Fence, ReadPower
 from sundog.core.messages.events import Event, FenceDone, OwnControllerFound, PowerRead
 from sundog.daemon.tasks import in_thread
@@ -55,7 +56,9 @@ class UnknownNode(SundogError):
 def _read_with_cross_check(device: Device) -> tuple[str, bool]:
     """Return the power state, and whether "off" may mean suspended. No lease covers an error in this reading."""
     state = read_power_state(device)
-    if state == OFF and not device.resumes:
+    if state != OFF:
+        return state, device.off_may_mean_suspended(device.level.timeout_s)
+    if not device.resumes:
         device.cross_check_off(device.level.timeout_s)
     return state, device.resumes
 
@@ -64,7 +67,7 @@ class Fencer:
     """Fences nodes for the leader, and keeps the test results of the fence devices.
 
     The constructor's callbacks say whether a fence in progress is still needed, return when a node was last heard on
-    each link, submit events to the core, write to the journal, and start tasks.
+    each link, submit events to the core, write to the journal, start tasks, and say which device of a node is verified.
     """
 
     def __init__(
@@ -78,6 +81,7 @@ class Fencer:
         log: Log,
         start_task: Callable[[Coroutine[Any, Any, None]], None],
         open_device: Optional[DeviceOpener] = None,
+        verification_of: Callable[[str], Optional[Verification]] = lambda node: None,
     ) -> None:
         self.loop = loop
         self.name = name
@@ -88,6 +92,7 @@ class Fencer:
         self.log = log
         self.start_task = start_task
         self.open_device = open_device or (lambda level, node: create_device(level, node, name))
+        self.verification_of = verification_of
         self._test_results: dict[tuple[str, FenceLevel], DeviceTestResult] = {}
         self._distrusted: set[tuple[str, FenceLevel]] = set()  # devices that reported "off" for a node that was heard
         # For each device that has read "on" in a power reading: the time until which its "off" counts.
@@ -203,7 +208,9 @@ class Fencer:
             reason = str(error)
         else:
             reason = f"{name} reports that the power is {state}"
-            if state != OFF:
+            if state != OFF and resumes:
+                reason = f"{name} may report a suspended host as off"
+            elif state != OFF:
                 is_on = True
                 self._believed_until[key] = math.inf
                 self._schedule_recheck()
@@ -372,10 +379,18 @@ class Fencer:
     def _device_state(self, node: str, level: FenceLevel) -> FenceDeviceStatus:
         result = self._test_results.get((node, level), DeviceTestResult())
         state = "operator" if FENCES.trait(level.type, "BY_HAND") else result.state or "untested"
-        return {
+        status: FenceDeviceStatus = {
             "device": level_label(level),
             "type": level.type,
             "state": state,
             "error": result.error,
             "tested": result.at,
         }
+        verification = self.verification_of(node) if cuts_power(level) else None
+        if verification is not None:
+            if (node, verification.level) in self._distrusted:
+                verification = Verification(None, READ_OFF_WHILE_HEARD)
+            status["verified"] = level == verification.level
+            if verification.reason:
+                status["why_unverified"] = verification.reason
+        return status

@@ -408,6 +408,7 @@ class DaemonRun:
             daemon.submit,
             daemon.log,
             daemon.start_task,
+            verification_of=self.node.fence_verification,
         )
         quorum_devices = QuorumDevices(
             self.racks,

@@ -113,6 +113,9 @@ class RedfishDevice(Device):
             self.resumes = self._may_be_suspended(system, deadline)
         return state
 
+    def off_may_mean_suspended(self, timeout_s: float) -> bool:
+        return self._may_be_suspended(self._system, time.monotonic() + timeout_s)
+
     def cross_check_off(self, timeout_s: float) -> None:
         """Raise FenceFailed if the system's chassis has power.
 

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
+from lab.chaos_site import journal
 from lab.manual import commands
 from lab.reusable_site import PATIENCE_S, LabCache, ReusableSite
 from lab.site import COORDINATOR, FAILFAST, layout
@@ -19,6 +20,8 @@ NODES = ("n1", "n2", "n3")
 NET = 87
 PASSWORD = "/etc/sundog/bmc"
 INTERFACES = ("net0", "net1", "net2")
+#: The group tcp fails to stop on a node that has this file. A reboot removes it.
+STUCK = "/tmp/stuck"
 DEBIAN_LIBRARIES = Path("/usr/lib/python3/dist-packages")
 #: A server that accepts connections and never responds, until its input ends.
 MUTE = "import socket, sys; door = socket.create_server(('', 8443)); print(flush=True); sys.stdin.read()"
@@ -81,6 +84,12 @@ def write_lab_files(folder: Path) -> Path:
     file.write_text(json.dumps(lab))
     cluster = yaml.safe_load((folder / "cluster.yaml").read_text())
     cluster["fence"] = fence_section(ipmi, manual)
+    cluster["groups"]["tcp"]["resources"]["latch"] = {
+        "type": "exec",
+        "oneshot": True,
+        "start": "/usr/bin/true",
+        "stop": f"/usr/bin/test ! -f {STUCK}",
+    }
     cluster["groups"]["other"] = {
         "nodes": ["n2", "n3"],
         "resources": {"server": {"type": "exec", "start": "/usr/bin/sleep 100000 &"}},
@@ -183,6 +192,8 @@ def test_groups_of_a_host_that_reads_off_do_not_wait_for_its_lease(site: Reusabl
     for node in ("n1", "n2"):
         site.until(f"{node} has verified n3's device", lambda node=node: site.said("FENCE-VERIFIED", node), PATIENCE_S)
     assert all(" of n3 " in text for text in site.said("FENCE-VERIFIED"))
+    notes = site.sh("n2", "sundog fence list 2>&1")
+    assert "of n3 need not wait for its lease" in notes and "of n1 will wait for its lease" in notes
     site.sh("n2", "sundog group move tcp --node n3")
     site.sh("n2", "sundog timeouts stretch 4 --for 10m")
     try:
@@ -194,6 +205,22 @@ def test_groups_of_a_host_that_reads_off_do_not_wait_for_its_lease(site: Reusabl
         assert not site.said("FENCING") and "n3" not in site.lab.init_pids()
     finally:
         site.sh("n2", "sundog timeouts reset")
+
+
+def test_a_node_that_announces_its_reset_is_down_before_its_lease_ends_and_is_still_fenced(site: ReusableSite) -> None:
+    """The device of n1 is not verified, so only the announcement can end the wait."""
+    site.configure(fence=fence_section(ipmi))
+    site.led_by_others()
+    leader = site.status("n2")["leader"]
+    site.sh("n1", f"touch {STUCK}")
+    site.sh("n2", "sundog group move tcp --force --no-wait")
+    wait_for_failover(site)
+    assert ["n1 announced that it resets itself" in text for text in site.said("NODE-DOWN", leader)] == [True]
+    steps = ["SELF-FENCING", "NODE-DOWN", "FENCING"]
+    entries = [entry for node in ("n1", leader) for entry in journal(site.lab, node) if entry["at"] >= site.began_at]
+    codes = [entry["code"] for entry in sorted(entries, key=lambda entry: entry["at"]) if entry["code"] in steps]
+    assert list(dict.fromkeys(codes)) == steps
+    site.until("n1 has ended its boot", lambda: site.lab.init_pids().get("n1") != site.inits["n1"], PATIENCE_S)
 
 
 def test_groups_of_an_unplugged_node_wait_until_an_operator_confirms_the_fencing(site: ReusableSite) -> None:

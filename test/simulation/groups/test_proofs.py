@@ -61,6 +61,7 @@ def test_two_nodes_with_ping_targets_wait_for_the_lease() -> None:
     world = World(seed=1).nodes("n1", "n2").arbiter().group("web", on="n1").fence(identified=True)
     assert wait_for_takeover(world.settle().run(3 * L).power_off("n1")) > 0.9 * L
     assert world.devices["n1"].readings == 0
+    assert world.machines["n2"].node.fence_verification("n1") == (None, "the cluster uses 'arbiter: ping'")
 
 
 def test_a_silent_host_that_reads_on_keeps_its_groups_until_its_lease_ends() -> None:

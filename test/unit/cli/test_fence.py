@@ -63,3 +63,21 @@ def test_unresponsive_device_gives_exit_status_1(coordinator: Coordinator, sundo
     assert sundog("fence", "test")[0] == 1
     code, out, err = sundog("fence", "test", "n1", "--json")
     assert (code, list(json.loads(out))) == (0, ["n1"])
+
+
+def test_the_verification_of_each_node_is_noted_beside_the_table(coordinator: Coordinator, sundog: Sundog) -> None:
+    on = LEVELS["n1"][0]
+    levels = {
+        "n1": [{**on, "device": "fence_apc", "verified": False}, {**on, "verified": True}],
+        "n2": [on],
+        "n3": [{**on, "verified": False, "why_unverified": "no driver"}],
+    }
+    coordinator.status = {**coordinator.status, "fence": levels}
+    for command in ("list", "test"):
+        code, out, err = sundog("fence", command)
+        assert (code, len(out.splitlines())) == (0, 5)
+        assert err.splitlines() == [
+            "a failover after a power loss of n1 need not wait for its lease: ipmi 10.9.0.1 is verified",
+            "a failover after a power loss of n3 will wait for its lease: no driver",
+        ]
+    assert sundog("fence", "list", "--json")[2] == ""

@@ -30,7 +30,7 @@ def read(world: FenceEnvironment, is_distrusted: bool = False) -> Any:
     ("state", "resumes", "is_distrusted", "is_on"),
     [
         (ON, False, False, True),
-        (ON, True, False, True),
+        (ON, True, False, None),
         (OFF, False, False, False),
         (OFF, True, False, None),
         (OFF, False, True, None),

@@ -282,9 +282,11 @@ def test_refusal_includes_the_message_of_the_bmc(device: Any, service: Service) 
 def test_a_machine_that_may_be_suspended_is_not_off(
     device: Any, service: Service, by_info: bool, resets: Optional[list[str]], doings: list[str]
 ) -> None:
-    service.power = "Off"
     service.resets = resets
     service.by_info = by_info
+    running = device()
+    assert running.status(5) == ON and running.off_may_mean_suspended(5) == bool(doings)
+    service.power = "Off"
     assert not switch_off(device()).acted
     assert service.done == doings and device().status(5) == OFF
 

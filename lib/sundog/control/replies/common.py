@@ -88,3 +88,11 @@ class FenceDeviceStatus(TypedDict):
     ]
     error: Annotated[str, "The reason why the last test failed; empty otherwise."]
     tested: Annotated[str, "The time of the last test; empty before the first."]
+    verified: NotRequired[
+        Annotated[
+            bool,
+            "True if a reading of `off` from this device starts a failover before the lease expires. "
+            "Absent if the device cuts no power, or if this node does not verify it.",
+        ]
+    ]
+    why_unverified: NotRequired[Annotated[str, "The reason why no device of the node is verified, for people."]]

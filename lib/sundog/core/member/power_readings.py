@@ -12,7 +12,7 @@ the lease as usual. Times are seconds on this node's clock.
 
 from collections import deque
 from dataclasses import field
-from typing import Mapping, Optional, Sequence
+from typing import Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.model import FenceLevel, Timing
 from sundog.core.ledger.ledger import Member
@@ -30,6 +30,14 @@ MAX_READINGS = 4
 READING_WINDOW_S = 60.0
 _MAX_PENDING_READINGS = 4  # of all devices together; each may start a process
 _LONGEST_RETRY_S = 600.0
+READ_OFF_WHILE_HEARD = "its fence device has read off while it was sending heartbeats"
+
+
+class Verification(NamedTuple):
+    """The verified device of a node, or the reason why it has none."""
+
+    level: Optional[FenceLevel]
+    reason: str = ""
 
 
 @dataclass
@@ -82,6 +90,17 @@ class PowerWatch:
             if record is None or record.boot_id != member.boot_id or record.levels != fence[node]:
                 record = DeviceRecord(member.boot_id, fence[node])
             self._records[node] = record
+
+    def verification_of(self, node: str) -> Optional[Verification]:
+        """Return the result of the verification, or None if the node is not watched."""
+        record = self._records.get(node)
+        if record is None:
+            return None
+        if is_verified(record):
+            return Verification(record.own_level)
+        if record.is_distrusted:
+            return Verification(None, READ_OFF_WHILE_HEARD)
+        return Verification(None, record.logged or "its fence device has not been verified yet")
 
     def check_node(self, now: float, node: str, timing: Timing) -> bool:
         """Continue the verification of a node that is heard. Return whether the node is silent instead."""

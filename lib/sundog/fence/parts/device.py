@@ -56,6 +56,10 @@ class Device:
         """Return ON, OFF, or UNKNOWN if the device reports another state. Changes nothing."""
         raise NotImplementedError
 
+    def off_may_mean_suspended(self, timeout_s: float) -> bool:
+        """Return what `resumes` would be at an OFF, after `status` has just returned ON."""
+        return self.resumes
+
     def cross_check_off(self, timeout_s: float) -> None:
         """Raise FenceFailed if the device has other evidence against the OFF that `status` has just returned."""
 
