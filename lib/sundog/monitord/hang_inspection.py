@@ -50,7 +50,8 @@ def inspect_resource(
         result = check()
         if not result.may_hang:
             return INCONCLUSIVE
-    return result._replace(state=BAD)
+    # As in a secondary check, there is no startup time, because a stopped server does not come up.
+    return result._replace(state=BAD, settles_s=0.0)
 
 
 def inspect_server(server: MonitoredServer, within_s: float) -> ProbeResult:

@@ -201,3 +201,9 @@ def test_an_inspection_is_ignored_if_the_server_has_answered_meanwhile():
 
 def test_a_server_that_is_still_starting_is_not_inspected():
     assert silent_world(has_been_good=False)[1] == []
+
+
+def test_a_server_that_is_stopped_right_after_its_start_gets_no_startup_time() -> None:
+    stopped = ProbeResult(UNKNOWN, "all its processes are stopped", settles_s=60.0, may_hang=True)
+    result = hang_inspection.inspect_resource(lambda: stopped, 10.0, sleep=lambda _: None)
+    assert (result.state, result.settles_s) == (BAD, 0.0)
