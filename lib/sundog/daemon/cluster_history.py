@@ -344,7 +344,7 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
         if name not in after.members:
             yield Line("NODE-REMOVED", "notice", f"{name} is removed from the cluster", "", name)
         elif member.joined and not after.members[name].joined:
-            yield _describe_node_down(name, after, leaving)
+            yield _describe_node_down(name, before, after, leaving)
     entries = [line for line in journal_entries.describe_changes(before, after) if line.code not in _IGNORED_CODES]
     yield from entries
     reported_offline = {line.group for line in entries if line.code == "OFFLINE"}
@@ -382,7 +382,17 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
         yield _describe_offline(name, before.groups[name], Cause(codes.REMOVED))
 
 
-def _describe_node_down(name: str, ledger: Ledger, leaving: Collection[str]) -> Line:
+def _find_proof(name: str, before: Ledger, after: Ledger) -> Optional[Cause]:
+    """Return the proof that the node is off, if this change has taken a group from it for that reason."""
+    for group, entry in after.groups.items():
+        was_taken = before.groups.get(group, NEW_ENTRY).owner == name != entry.owner
+        if was_taken and (entry.cause.code, entry.cause.node) == (codes.NODE_OFF, name):
+            return entry.cause
+    return None
+
+
+def _describe_node_down(name: str, before: Ledger, ledger: Ledger, leaving: Collection[str]) -> Line:
+    proof = _find_proof(name, before, ledger)
     if name in leaving:
         # Earlier versions recognise a planned shutdown by this wording (core/cause/legacy.py).
         text = f"{name} has left the cluster: its coordinator was ended"
@@ -390,6 +400,8 @@ def _describe_node_down(name: str, ledger: Ledger, leaving: Collection[str]) -> 
     elif ledger_maintenance.find_drain(ledger.maintenance, name) is not None:
         text = f"{name} is down while it is drained"
         cause = codes.DRAINED
+    elif proof is not None:
+        return Line("NODE-DOWN", "warning", sentences.render_cause(proof), "", name, proof)
     else:
         text = f"{name} is down, or cut off from the others"
         cause = codes.NODE_SILENT

@@ -207,6 +207,7 @@ class _MoveBuilder:
         self._why = self._source = self._owner = ""
         self._lost_at: Optional[float] = None  # when the downtime began
         self._silent: dict[str, tuple[float, float]] = {}  # node -> its last heartbeat, and when it was declared down
+        self._released: dict[str, tuple[float, float]] = {}  # the same for an owner whose group awaits a new one
         self._unhealthy_step: Optional[TimelineStep] = None
         self._failed_at: Optional[float] = None  # the last good result of a health check that fails
         self._starts_on = ""
@@ -265,6 +266,7 @@ class _MoveBuilder:
         self._unhealthy_step = None
         self._failed_at = None
         self._silent = {}
+        self._released = {}
         self._owner = target
         if served:
             self._lost_at = None
@@ -306,6 +308,9 @@ class _MoveBuilder:
             self.moves = []
             self._lost_at = None
             self._owner = ""
+        if self._released and node not in self._released and entry["code"] == "TAKEOVER" and not self._phases:
+            self._silent.update(self._released)
+            [self._owner] = self._released
         gone = self._owner
         if not gone and entry["code"] == "TAKEOVER" and self._lost_at is None and "ledger" not in entry:
             gone = next(reversed(self._silent), "")  # a journal may begin after the group's last start
@@ -330,6 +335,10 @@ class _MoveBuilder:
         self._finish(at, node, served=True)
 
     def on_offline(self, at: float, node: str, entry: Entry) -> None:
+        released = {}
+        if self._owner in self._silent and not self._phases and entry_fields.entry_cause(entry).code == codes.NODE_OFF:
+            # A new leader may have the proof before it knows which nodes are ready for the group.
+            released = {self._owner: self._silent[self._owner]}
         if self._owner in self._silent and self._lost_at is None:
             self._lost_at = self._silent[self._owner][0]  # no node could take it over at once
         if self._is_in_phase(PASSED_ON) and len(self._phases) > 1:
@@ -337,6 +346,7 @@ class _MoveBuilder:
         else:
             self._close(at)
         self._finish(at, "", served=False)
+        self._released = released
 
     def on_stop_aborted(self, at: float, node: str, entry: Entry) -> None:
         """Discard the open phases, because an aborted stop is not a move."""

@@ -202,25 +202,28 @@ def test_groups_of_a_host_that_reads_off_do_not_wait_for_its_lease(site: Reusabl
         proof = f"ipmi {bmc('n3')} reports that the power is off"
         assert [proof in text for text in site.said("NODE-DOWN", "n1", "n2")] == [True]
         assert proof in site.sh("n2", "sundog explain tcp")
+        lost = site.status(site.status("n2")["leader"])["nodes"]["n3"]
+        assert lost["state"] == "out" and "up" not in lost["links"].values()
+        assert f"NODE-DOWN n3 is off: {proof}" in " ".join(site.sh("n2", "sundog incident show").split())
         assert not site.said("FENCING") and "n3" not in site.lab.init_pids()
     finally:
         site.sh("n2", "sundog timeouts reset")
 
 
-def test_a_node_that_announces_its_reset_is_down_before_its_lease_ends_and_is_still_fenced(site: ReusableSite) -> None:
-    """The device of n1 is not verified, so only the announcement can end the wait."""
-    site.configure(fence=fence_section(ipmi))
+def test_a_node_that_announces_its_reset_is_down_before_its_lease_ends(site: ReusableSite) -> None:
+    """n1 has no fence device, which the leader would use at once after a failed stop."""
+    site.configure(fence={node: [ipmi(node)] for node in ("n2", "n3")})
     site.led_by_others()
     leader = site.status("n2")["leader"]
     site.sh("n1", f"touch {STUCK}")
     site.sh("n2", "sundog group move tcp --force --no-wait")
     wait_for_failover(site)
     assert ["n1 announced that it resets itself" in text for text in site.said("NODE-DOWN", leader)] == [True]
-    steps = ["SELF-FENCING", "NODE-DOWN", "FENCING"]
+    steps = ["SELF-FENCING", "NODE-DOWN", "TAKEOVER"]
     entries = [entry for node in ("n1", leader) for entry in journal(site.lab, node) if entry["at"] >= site.began_at]
     codes = [entry["code"] for entry in sorted(entries, key=lambda entry: entry["at"]) if entry["code"] in steps]
     assert list(dict.fromkeys(codes)) == steps
-    site.until("n1 has ended its boot", lambda: site.lab.init_pids().get("n1") != site.inits["n1"], PATIENCE_S)
+    assert site.lab.init_pids().get("n1") != site.inits["n1"]
 
 
 def test_groups_of_an_unplugged_node_wait_until_an_operator_confirms_the_fencing(site: ReusableSite) -> None:

@@ -215,3 +215,17 @@ def test_rejoined_node_adds_missed_moves_without_duplicates():
     own = [move(0, "n1"), move(900, "n2")]
     missed = move(100, "n2")
     assert merge_moves(own, [move(1, "n1"), missed, move(870, "n2", 31)]) == [own[0], missed, own[1]]
+
+
+def test_failover_is_one_move_although_the_group_was_offline_before_its_takeover():
+    """A new leader reads the owner as off before the other nodes have reported to it."""
+    off = "n1 is off: ipmi 10.9.0.1 reports that the power is off"
+    failover = [
+        {**entry(20.0, "NODE-DOWN", "n1", off, silent_s=4.0), "group": ""},
+        entry(20.0, "OFFLINE", "n1", f"group web is offline: {off}"),
+        entry(20.5, "TAKEOVER", "n2", f"group web goes to n2: {off}", ledger=9),
+        entry(21.0, "GROUP-ONLINE", "n2", ""),
+    ]
+    _, move = find_moves([*FIRST, *failover], "web")
+    assert (move.source, move.target, move.away_s) == ("n1", "n2", 5.0)
+    assert [move.lasted(kind) for kind in (NOTICED, PASSED_ON, STARTED)] == [4.0, 0.5, 0.5]

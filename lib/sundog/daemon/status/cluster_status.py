@@ -18,8 +18,10 @@ from sundog.control.replies.groups import (
 from sundog.control.replies.replicas import ReplicaInfo
 from sundog.control.replies.status import ClusterState, NodeLiveness
 from sundog.core.cause.codes import Cause
+from sundog.core.lead import link_health
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.state_change_causes import render_unhealthy
+from sundog.core.member.power_readings import SILENT_BEATS
 from sundog.core.messages.requests import QueryPlacement
 from sundog.core.placement.constraints import violated_constraint
 from sundog.core.placement.group_placement import Candidate, with_current_owner
@@ -29,6 +31,7 @@ from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.status import disk_heartbeats, maintenance
 from sundog.daemon.status.progress import describe_progress
 from sundog.daemon.status.quorum import explain_no_leader
+from sundog.daemon.timestamps.node_state_times import was_proven_off
 from sundog.errors import NotPermitted, SundogError
 from sundog.health import group_problems
 from sundog.health.assessment import Assessment
@@ -114,7 +117,14 @@ def _node_status(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
     heard_at = max(daemon.node.last_heard_by_link(name).values(), default=float("-inf"))
     # The other nodes do not talk to a host that was removed from the cluster.
     is_member = member is not None and not daemon.rollout.exclusion_reason
-    if now - heard_at <= timeout_s:
+    # A node that is known to be off leaves the cluster while its last heartbeat is still younger than the timeout.
+    is_off = (
+        member is not None
+        and not member.joined
+        and now - heard_at > SILENT_BEATS * daemon.cluster.timing.beat_s
+        and was_proven_off(name, daemon.node.ledger)
+    )
+    if now - heard_at <= timeout_s and not is_off:
         state = "up"
     elif is_member:
         state = "down"
@@ -128,7 +138,7 @@ def _node_status(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
             state = "up"
     # The core still remembers the heartbeats on a disk that was removed.
     links = {
-        link: link_state
+        link: link_health.DOWN if is_off and link_state == link_health.UP else link_state
         for link, link_state in daemon.node.link_states(now, name).items()
         if not link.startswith(disk_heartbeats.DISK_PREFIX)
         or link.removeprefix(disk_heartbeats.DISK_PREFIX) in daemon.cluster.holders

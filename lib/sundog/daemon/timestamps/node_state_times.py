@@ -4,6 +4,11 @@ from sundog.core.cause import codes
 from sundog.core.ledger.ledger import Ledger
 
 
+def was_proven_off(name: str, ledger: Ledger) -> bool:
+    """Return whether a group has left this node because it was known to be off."""
+    return any(entry.cause.node == name and entry.cause.code == codes.NODE_OFF for entry in ledger.groups.values())
+
+
 class NodeTimestamps:
     """All times and durations are seconds of one monotonic clock."""
 
@@ -34,7 +39,4 @@ class NodeTimestamps:
         silent_s = self.since_s(name, False, now)
         if leads:
             return silent_s
-        is_proven = any(
-            entry.cause.node == name and entry.cause.code == codes.NODE_OFF for entry in ledger.groups.values()
-        )
-        return min(silent_s, wait_s) if is_proven else wait_s
+        return min(silent_s, wait_s) if was_proven_off(name, ledger) else wait_s
