@@ -384,6 +384,8 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
 
 def _find_proof(name: str, before: Ledger, after: Ledger) -> Optional[Cause]:
     """Return the proof that the node is off, if this change has taken a group from it for that reason."""
+    if after.version != before.version + 1:
+        return None  # the node may have been fenced because it was lost, and not the reverse
     for group, entry in after.groups.items():
         was_taken = before.groups.get(group, NEW_ENTRY).owner == name != entry.owner
         if was_taken and (entry.cause.code, entry.cause.node) == (codes.NODE_OFF, name):

@@ -376,6 +376,15 @@ class Fencer:
             node: [self._device_state(node, level) for level in levels] for node, levels in self.cluster().fence.items()
         }
 
+    def _find_doubt(self, node: str, level: FenceLevel) -> str:
+        """Return why a power reading of a verified device would not count now, or ""."""
+        key = (node, level)
+        if key in self._distrusted:
+            return READ_OFF_WHILE_HEARD
+        if self.loop.time() >= self._believed_until.get(key, math.inf):
+            return "its fence device did not read on when it was last asked"
+        return self._refusals.get(key, "")
+
     def _device_state(self, node: str, level: FenceLevel) -> FenceDeviceStatus:
         result = self._test_results.get((node, level), DeviceTestResult())
         state = "operator" if FENCES.trait(level.type, "BY_HAND") else result.state or "untested"
@@ -388,8 +397,9 @@ class Fencer:
         }
         verification = self.verification_of(node) if cuts_power(level) else None
         if verification is not None:
-            if (node, verification.level) in self._distrusted:
-                verification = Verification(None, READ_OFF_WHILE_HEARD)
+            doubt = "" if verification.level is None else self._find_doubt(node, verification.level)
+            if doubt:
+                verification = Verification(None, doubt)
             status["verified"] = level == verification.level
             if verification.reason:
                 status["why_unverified"] = verification.reason

@@ -204,7 +204,6 @@ def test_groups_of_a_host_that_reads_off_do_not_wait_for_its_lease(site: Reusabl
         assert proof in site.sh("n2", "sundog explain tcp")
         lost = site.status(site.status("n2")["leader"])["nodes"]["n3"]
         assert lost["state"] == "out" and "up" not in lost["links"].values()
-        assert f"NODE-DOWN n3 is off: {proof}" in " ".join(site.sh("n2", "sundog incident show").split())
         assert not site.said("FENCING") and "n3" not in site.lab.init_pids()
     finally:
         site.sh("n2", "sundog timeouts reset")

@@ -6,6 +6,7 @@ from typing import Any, Optional
 
 import pytest
 
+from sundog.core.member.power_readings import Verification
 from sundog.core.messages.effects import ReadPower
 from sundog.daemon import fencing
 from sundog.daemon.fencing import Fencer
@@ -141,5 +142,23 @@ def test_off_counts_only_if_the_last_routine_reading_was_on(
         await fencer.recheck_controllers()
         world.power["n1"] = OFF
         assert await read_through(fencer, world) is False
+
+    asyncio.run(scene())
+
+
+def test_a_verified_device_is_shown_as_unverified_while_its_reading_would_not_count() -> None:
+    async def scene() -> None:
+        world = FenceEnvironment(n1=(level("10.9.0.1"),))
+        [device] = world.cluster.fence["n1"]
+        fencer = world.fencer()
+        assert "verified" not in fencer.device_states()["n1"][0]
+        fencer.verification_of = lambda node: Verification(device)
+        assert fencer.device_states()["n1"][0]["verified"]
+        fencer._refusals[("n1", device)] = "the login was refused"
+        [status] = fencer.device_states()["n1"]
+        assert (status["verified"], status["why_unverified"]) == (False, "the login was refused")
+        fencer._refusals.clear()
+        fencer._believed_until[("n1", device)] = fencer.loop.time()
+        assert not fencer.device_states()["n1"][0]["verified"]
 
     asyncio.run(scene())
