@@ -382,12 +382,16 @@ def describe_changes(before: Ledger, after: Ledger, leaving: Collection[str] = (
         yield _describe_offline(name, before.groups[name], Cause(codes.REMOVED))
 
 
+def _holder(entry: GroupEntry) -> Optional[str]:
+    return None if entry.state == OFFLINE else entry.owner
+
+
 def _find_proof(name: str, before: Ledger, after: Ledger) -> Optional[Cause]:
     """Return the proof that the node is off, if this change has taken a group from it for that reason."""
     if after.version != before.version + 1:
         return None  # the node may have been fenced because it was lost, and not the reverse
     for group, entry in after.groups.items():
-        was_taken = before.groups.get(group, NEW_ENTRY).owner == name != entry.owner
+        was_taken = _holder(before.groups.get(group, NEW_ENTRY)) == name != _holder(entry)
         if was_taken and (entry.cause.code, entry.cause.node) == (codes.NODE_OFF, name):
             return entry.cause
     return None
