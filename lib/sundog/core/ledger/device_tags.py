@@ -36,5 +36,5 @@ def accepted_tags(identities: Mapping[str, str], pool: str) -> Tags:
     return _split_vdevs(identities.get(f"accepted {pool}", ""))
 
 
-def _split_vdevs(text: str) -> Tags:
-    return tuple(text.split(",")) if text else ()
+def _split_vdevs(joined_tags: str) -> Tags:
+    return tuple(joined_tags.split(",")) if joined_tags else ()

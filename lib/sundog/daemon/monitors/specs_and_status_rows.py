@@ -84,7 +84,8 @@ def _has_local_target(group: Group, monitor: Monitor, resource_zone: str) -> boo
 
 
 def _is_application(resource: Resource) -> bool:
-    return bool(trait(resource.type, "IN_CONTRACT")) or resource.type == "ocf"
+    """Return whether the resource runs a server of its own. Only such a type has a probe command of its own."""
+    return bool(trait(resource.type, "ASKS_ALONE"))
 
 
 def _locate_resource(group: Group, resource: Resource) -> Plain:

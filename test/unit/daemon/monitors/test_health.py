@@ -333,7 +333,6 @@ def test_monitor_makes_its_resource_unhealthy_until_both_checks_are_good(world: 
         "needs": ["db"],
         "tries": 3,
         "start_wait_s": 30.0,
-        "resource_instance": "svc:/system/sundog/resource/exec:web,db",
     }
     world.found("page", "bad", "status 503")
     world.found("db", "good")
