@@ -70,6 +70,7 @@ RESOURCES = Family(
         "STARTING": "is starting",  # progress text, as in "pool tank is starting"
         "STOPPING": "is stopping",
         "IN_CONTRACT": False,  # its processes stay in the contract of its SMF instance, and SMF kills them
+        "MAY_RUN_SERVER": False,  # it may start a server that is not in that contract
         "CARRIES": False,  # it may store the programs of resources that depend on it
         "ASKS_ALONE": False,  # its probe runs a command that no other health check shares
         "RUNS_COMMANDS": False,  # it runs an operator's commands, and finds their variables in `host.variables`

@@ -26,6 +26,7 @@ from sundog.solaris.host import Host
 TITLE = "OCF resource agent"
 EXAMPLE = "{type: ocf, agent: 'heartbeat:symlink', params: {link: /etc/shop.conf, target: /shop/shop.conf}}"
 ASKS_ALONE = True
+MAY_RUN_SERVER = True
 
 #: The time that a method needs besides the actions: for meta-data, a zone's boot, and killing processes.
 METHOD_MARGIN_S = 150

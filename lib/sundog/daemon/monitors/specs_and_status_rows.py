@@ -84,8 +84,7 @@ def _has_local_target(group: Group, monitor: Monitor, resource_zone: str) -> boo
 
 
 def _is_application(resource: Resource) -> bool:
-    """Return whether the resource runs a server of its own. Only such a type has a probe command of its own."""
-    return bool(trait(resource.type, "ASKS_ALONE"))
+    return bool(trait(resource.type, "IN_CONTRACT") or trait(resource.type, "MAY_RUN_SERVER"))
 
 
 def _locate_resource(group: Group, resource: Resource) -> Plain:
