@@ -16,6 +16,7 @@ from unit.daemon.config_changes.test_commands import play  # noqa: F401  (fixtur
 READ_ONLY = {
     "alert list",
     "alert test",
+    "builder",
     "check",
     "collect",
     "diff",
@@ -26,6 +27,7 @@ READ_ONLY = {
     "fence test",
     "group list",
     "import clusterpro",
+    "incident availability",
     "incident list",
     "incident show",
     "link list",
