@@ -255,8 +255,8 @@ def postgres(top: Path, port: int) -> list[str]:
 
 
 def mariadb(top: Path, port: int) -> list[str]:
-    shutil.chown(top, "mysql", "mysql")
-    base = ["--no-defaults", f"--datadir={top}/db", "--user=mysql"]
+    shutil.chown(top, "nobody")  # the package mariadb-server-core creates no account
+    base = ["--no-defaults", f"--datadir={top}/db", "--user=nobody"]
     subprocess.run(["/usr/bin/mariadb-install-db", *base, "--skip-test-db"], check=True, capture_output=True)
     (top / "init").write_text(
         f"create database shop; create user shop@'127.0.0.1' identified by '{SECRET}'; "

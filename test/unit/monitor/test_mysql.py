@@ -26,7 +26,7 @@ def warns(text):
 
 def test_expired_certificate_privileges_locks_and_full_server_are_not_failures(start, reserve):
     def with_tls(top, port):
-        file = expired_certificate(top, "mysql")
+        file = expired_certificate(top, "nobody")
         return [*mariadb(top, port), f"--ssl-cert={file}", f"--ssl-key={file}"]
 
     server = start(SERVERS["mysql"]._replace(lay_out=with_tls))
