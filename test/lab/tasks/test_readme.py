@@ -30,6 +30,8 @@ ANSWERS = """Name of the cluster: shop
 Quorum disk that all nodes can reach, or '-' for none [-]: /dev/rdsk/c0t5d0s6
 Code: \n\
 Cluster shop consists of n1. Add this host as n2, at 10.0.0.2, 192.168.7.2? [y/N]: y"""
+#: The package carries the manual, which the console serves.
+MANUAL = ("docs", "mkdocs.yml", "README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")
 #: The later version gives the type zpool a parameter, which its start method writes to a file.
 NEW_PARAMETER = """
 _start = start
@@ -152,9 +154,7 @@ def commit_later_version(tree: Path) -> None:
 def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Site, tmp_path: Path) -> None:
     (installation,) = blocks("Install a two-node cluster")
     cluster, zone, preparation, upgrade = blocks("Add a resource group")
-    tree = checkout.copy_tree(
-        tmp_path, ".gitignore", "LICENSE", "docs/reference", "lib/sundog", "manifests", "pkg", "smf"
-    )
+    tree = checkout.copy_tree(tmp_path, ".gitignore", "LICENSE", *MANUAL, "lib/sundog", "manifests", "pkg", "smf")
     commit_later_version(tree)
     checkout.git(tree, "checkout", "-q", "HEAD~")
     checkout.send(site.lab, "n1", tree)
