@@ -44,13 +44,9 @@ MUTATIONS: tuple[Mutation, ...] = (
     ),
     *of(
         "recovery/failure_records",
+        ("nodes.append(failure.node)", "pass"),
         (
-            "return [failure.node for failure in reversed(entry.failures) if failure.was_online and failure.count == 1 "
-            "and failure.node in group.nodes]",
-            "return []",
-        ),
-        (
-            "if failure.was_online and failure.count == 1 and",
+            "if failure.was_online and (failure.count == 1 or has_start_failed_since) and",
             "if failure.was_online and",
             "defence in depth: on a node where a start has failed since, the group was not online at its last failure",
         ),

@@ -98,13 +98,16 @@ def _without_detail(failure: Failure) -> Failure:
 def last_resort_nodes(group: Group, entry: GroupEntry) -> list[str]:
     """Return the nodes where the group was online but unhealthy, latest first.
 
-    Running there is better than not running at all, but each node gets only one such retry (rule 13).
+    Running there is better than not running at all, but each node gets only one such retry (rule 13). It gets another
+    if a start has failed elsewhere since, because a failover must not leave the group worse off than it was.
     """
-    return [
-        failure.node
-        for failure in reversed(entry.failures)
-        if failure.was_online and failure.count == 1 and failure.node in group.nodes
-    ]
+    nodes = []
+    has_start_failed_since = False
+    for failure in reversed(entry.failures):
+        if failure.was_online and (failure.count == 1 or has_start_failed_since) and failure.node in group.nodes:
+            nodes.append(failure.node)
+        has_start_failed_since = has_start_failed_since or not failure.was_online
+    return nodes
 
 
 def clear_failures(entry: GroupEntry, node: str = "") -> GroupEntry:
