@@ -15,7 +15,7 @@ from pathlib import Path
 
 TOP = Path(__file__).parents[2]
 BENCHMARKS = {
-    "compare": "test/bench/compare/main.py --rounds 5 --out {folder}",
+    "compare": "test/bench/compare/main.py --rounds 5",
     "floor": "test/bench/floor.py --groups 1 --profile",
     "floor-20": "test/bench/floor.py --groups 20 --rounds 2",
     "idle": "test/bench/idle.py --timeout 1s",
@@ -55,7 +55,7 @@ def run_benchmark(name, folder):
     began_at = time.monotonic()
     with open(folder / f"{name}.txt", "w") as output:
         print(heading, file=output, flush=True)
-        command = [sys.executable, *(word.format(folder=folder.resolve()) for word in BENCHMARKS[name].split())]
+        command = [sys.executable, *BENCHMARKS[name].split()]
         status = subprocess.call(command, cwd=TOP, env=environment, stdout=output, stderr=output)
     print(f"{heading}: exit status {status} after {time.monotonic() - began_at:.0f} s", flush=True)
     return status == 0
