@@ -92,6 +92,14 @@ def takeover_objection(group: Group, node: str, nodes: NodeConditions, ledger: L
     )
 
 
+def standby_objection(group: Group, node: str, nodes: NodeConditions, ledger: Ledger) -> Optional[str]:
+    """Return why the node is not a ready standby of the group, or None."""
+    replica = ledger.groups.get(group.name, NEW_ENTRY).replica
+    # With `max_loss: 0s` no failover is automatic, so a standby only has to be ready for a switchover.
+    check = objection if replica is None or not replica.max_loss_s else takeover_objection
+    return check(group, node, nodes, ledger)
+
+
 def stray_objection(entry: GroupEntry, node: str) -> Optional[str]:
     """Return the stray that keeps the group off this node, or None (rule 14).
 

@@ -127,8 +127,7 @@ def groups_without_standby(groups: Iterable[Group], nodes: NodeConditions, ledge
         entry = ledger.groups.get(group.name, NEW_ENTRY)
         if ledger.maintenance and find_failover_block(ledger.maintenance, group.name) is not None:
             continue  # an operator has suspended failover, which the status already shows
-        # With `max_loss: 0s` no failover is automatic, so a standby only has to be ready for a switchover.
-        check = objection if entry.replica is None or not entry.replica.max_loss_s else constraints.takeover_objection
+        check = constraints.standby_objection
         if entry.state not in (STARTING, ONLINE) or not all(
             node == entry.owner or check(group, node, nodes, ledger) for node in group.nodes
         ):

@@ -61,10 +61,8 @@ def _assess_as_leader(call: ClientCall) -> Optional[dict[str, Plain]]:
 def assess_standbys(group: Group, nodes: NodeConditions, ledger: Ledger) -> Plain:
     """Return the nodes, other than the owner, that could take the group over now, and why the others could not."""
     entry = ledger.groups.get(group.name, NEW_ENTRY)
-    # With `max_loss: 0s` no failover is automatic, so a standby only has to be ready for a switchover.
-    is_lag_bound = entry.replica is not None and entry.replica.max_loss_s
-    check = constraints.takeover_objection if is_lag_bound else constraints.objection
-    reasons = {node: check(group, node, nodes, ledger) for node in group.nodes if node != entry.owner}
+    standbys = [node for node in group.nodes if node != entry.owner]
+    reasons = {node: constraints.standby_objection(group, node, nodes, ledger) for node in standbys}
     return {
         "ready": [node for node, reason in reasons.items() if not reason],
         "not_ready": {node: " ".join(reason.split()) for node, reason in reasons.items() if reason},
