@@ -1,4 +1,4 @@
-# What the builder says about each key of cluster.yaml. field_help.py reads it, and explains the names.
+# The help for each key of cluster.yaml. field_help.py reads it, and explains the names.
 #
 # An entry is a title, or a mapping with `title`, `meaning`, `default`, `manual` and `suggest` (likely values).
 # `unused` marks a common key that one type refuses.

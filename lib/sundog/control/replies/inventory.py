@@ -36,7 +36,7 @@ class HostAddress(TypedDict):
 
 
 class HostInventory(TypedDict):
-    """What one node has."""
+    """The inventory of one node."""
 
     pools: Annotated[list[HostPool], "Its pools."]
     zones: Annotated[list[HostZone], "Its zones."]

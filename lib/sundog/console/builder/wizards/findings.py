@@ -9,7 +9,7 @@ from sundog.config.yaml_editor import Step
 
 #: The field of a finding that only the review shows.
 REVIEW = "review"
-#: What reading a JSON value of the wrong shape raises.
+#: The exceptions that are raised when a JSON value has the wrong shape.
 SHAPE_ERRORS = (AttributeError, LookupError, TypeError, ValueError)
 #: The field that fills each part of the configuration. A file other than cluster.yaml has its name as its path.
 FieldPaths = Mapping[tuple[Step, ...], str]

@@ -7,7 +7,7 @@ _VERBATIM_FIELDS = frozenset(
     {"data", "home", "path", "share_name", "start", "stop", "probe", "zone_config", "sql_user", "sql_database"}
 )
 _VERBATIM_ENDINGS = ("url", "_file", ".certificate")
-#: What an input method writes for the keys . , - and /, besides the full-width forms.
+#: The characters that an input method writes for the keys . , - and /, besides the full-width forms.
 _KEYS = str.maketrans("。、ー−・", ".,--/")
 #: A byte order mark or a zero-width space comes unseen with pasted text.
 _INVISIBLE = str.maketrans("", "", "\ufeff\u200b")

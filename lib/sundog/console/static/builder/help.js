@@ -1,4 +1,4 @@
-// What the form says about a field: its title, meaning, default and manual page (console/builder/field_help.py).
+// The help for a field: its title, meaning, default and manual page (console/builder/field_help.py).
 import { h } from "../base/dom.js";
 import { language, t } from "../base/language.js";
 
