@@ -1,8 +1,9 @@
 """Looks for clear evidence of a hang, so that recovery need not wait for the secondary check.
 
-An inspection follows a check that found stopped processes, or that got no byte from the server. It reports a failure
-only if the server's processes cannot be answering: they stay stopped, or none of them runs at all on an idle host. A
-server under load runs, so an inspection never fails it. Every other outcome is inconclusive, and changes nothing.
+An inspection follows a check that found stopped processes, got no byte from the server, or is still running when the
+next one is due. It reports a failure only if the server's processes cannot be answering: they stay stopped, or none of
+them runs at all on an idle host. A server under load runs, so an inspection never fails it. Every other outcome is
+inconclusive, and changes nothing.
 """
 
 import time
@@ -39,19 +40,19 @@ class MonitoredServer(NamedTuple):
 
 
 def inspect_resource(
-    check: Callable[[], ProbeResult], every_s: float, sleep: Callable[[float], None] = time.sleep
+    find_stopped: Callable[[], str], every_s: float, sleep: Callable[[float], None] = time.sleep
 ) -> ProbeResult:
-    """Return a bad result if the resource's own check finds its processes stopped many times in a row."""
+    """Return a bad result if `find_stopped` describes stopped processes of the resource many times in a row."""
     duration_s = max(STOPPED_FRACTION * every_s, MIN_STOPPED_S)
-    result = INCONCLUSIVE
+    description = ""
     started_at = time.monotonic()
     for sample in range(1, STOPPED_SAMPLES + 1):
         sleep(max(started_at + duration_s * sample / STOPPED_SAMPLES - time.monotonic(), 0.0))
-        result = check()
-        if not result.may_hang:
+        description = find_stopped()
+        if not description:
             return INCONCLUSIVE
     # As in a secondary check, there is no startup time, because a stopped server does not come up.
-    return result._replace(state=BAD, settles_s=0.0)
+    return ProbeResult(BAD, description)
 
 
 def inspect_server(server: MonitoredServer, within_s: float) -> ProbeResult:

@@ -17,7 +17,7 @@ from sundog.monitor.parts.connection_pool import ConnectionPool
 from sundog.monitord import hang_inspection
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.health_state import BAD, GOOD, INSPECT, PROBE, SECONDARY, UNKNOWN, ProbeResult
-from sundog.monitord.scheduler import CheckOrder
+from sundog.monitord.scheduler import CheckOrder, CheckSpec
 from sundog.resource import module
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import STOPPED
@@ -102,7 +102,7 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
     resource_identity: Optional[Mapping[str, str]] = None
     try:
         kind = module(order.spec.type)
-        params = build_params(kind.Params, parse_args([f"{name}={text}" for name, text in order.spec.params.items()]))
+        params = _build_params(kind, order.spec)
         check = getattr(kind, "second_look", None) if order.kind == SECONDARY else kind.probe
         if check is None:
             return ProbeOutcome(ProbeResult(UNKNOWN, "the type has no secondary check"), host.newest, None)
@@ -134,12 +134,15 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
     return ProbeOutcome(result, host.newest, resource_identity)
 
 
+def _build_params(kind: Any, spec: CheckSpec) -> Any:
+    return build_params(kind.Params, parse_args([f"{name}={text}" for name, text in spec.params.items()]))
+
+
 def _run_monitor(order: CheckOrder, reserve: Optional[ConnectionPool]) -> ProbeResult:
     """Run a monitor's check, and return its result."""
     spec = order.spec
     try:
-        given = parse_args([f"{name}={text}" for name, text in spec.params.items()])
-        params = build_params(MONITORS.module(spec.type).Params, given)
+        params = _build_params(MONITORS.module(spec.type), spec)
         result = ask(
             spec.type,
             params,
@@ -164,10 +167,14 @@ def _inspect(answers: CommandCache, order: CheckOrder) -> ProbeResult:
     spec = order.spec
     activity = platforms.current().host_activity
 
-    def check(within_s: float = spec.within_s) -> ProbeResult:
+    def check(within_s: float) -> ProbeResult:
+        return _run_monitor(order._replace(kind=PROBE, spec=spec._replace(within_s=within_s)), None)
+
+    def find_stopped() -> str:
         # Inspections that run at the same time share the results of their commands.
-        again = order._replace(kind=PROBE, spec=spec._replace(within_s=within_s), after=time.monotonic() - _SHARED_S)
-        return run_check(answers, again).result
+        host = CheckHost(answers, order._replace(after=time.monotonic() - _SHARED_S))
+        kind = module(spec.type)
+        return str(kind.find_stopped(host, _build_params(kind, spec)))
 
     def read_processes() -> hang_inspection.Processes:
         pids = activity.list_pids(run, spec.resource_instance, spec.resource_zone)
@@ -178,11 +185,11 @@ def _inspect(answers: CommandCache, order: CheckOrder) -> ProbeResult:
         if spec.is_monitor:
             result = hang_inspection.inspect_server(server, spec.within_s)
         else:
-            result = hang_inspection.inspect_resource(check, spec.every_s)
+            result = hang_inspection.inspect_resource(find_stopped, spec.every_s)
         # The core dump of a large server takes longer than an inspection, and the server continues afterwards.
         if result.state == BAD and activity.is_any_process_examined(run):
             return hang_inspection.INCONCLUSIVE
-    except (SundogError, OSError):
+    except Exception:  # noqa: BLE001  # the regular checks report errors, and a defect must not end all inspections
         return hang_inspection.INCONCLUSIVE
     return result
 

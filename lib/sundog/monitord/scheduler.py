@@ -12,6 +12,7 @@ from binascii import crc32
 from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
 from sundog.core.messages.check_result import CheckResult, to_request
+from sundog.errors import SundogError
 from sundog.kinds import RESTART
 from sundog.monitor import PATIENT
 from sundog.monitord import result_history
@@ -34,7 +35,7 @@ from sundog.monitord.health_state import (
     slow_check_warning,
     update_slowest,
 )
-from sundog.resource import trait
+from sundog.resource import hook, trait
 
 #: A check that is still running this long after its timeout is blocked by something other than its commands.
 GRACE_S = 3.0
@@ -57,6 +58,9 @@ STALE_S = 60.0
 #: After a start, a monitor also runs between its regular checks, to time its first good result. This is the shortest
 #: pause.
 EARLY_S = 0.25
+#: Checks that are spread over time share a command's result, such as the process list, for this fraction of their
+#: interval. A fault that occurs in that time is found one check later.
+SHARED_FRACTION = 0.2
 
 
 class CheckSpec(NamedTuple):
@@ -94,6 +98,16 @@ class CheckSpec(NamedTuple):
     def runs_alone(self) -> bool:
         """Whether the check does its own work, and shares no command results with other checks."""
         return self.is_monitor or bool(trait(self.type, "ASKS_ALONE"))
+
+    @property
+    def can_be_inspected(self) -> bool:
+        """Whether the processes of the checked server can be found."""
+        if self.is_monitor:
+            return bool(self.resource_zone or self.resource_instance)
+        try:
+            return hook(self.type, "find_stopped") is not None
+        except SundogError:  # the type is missing or defective, which its check reports
+            return False
 
 
 class CheckOrder(NamedTuple):
@@ -311,10 +325,12 @@ class CheckScheduler:
         self._schedule(item, item.next_at(now) if confirms else min(item.next_at(now), item.confirm_at))
         key = (item.group, item.resource, False)
         if key not in self._running:
-            back_s = item.spec.every_s if item.spec.runs_alone else 0.0
+            back_s = SHARED_FRACTION * item.spec.every_s if item.spec.runs_alone else 0.0
             self._begin_check(item, CONFIRM if confirms else PROBE, now, max(item.urgent_at, min(at, now) - back_s))
             return
         order = self._running[key][1]
+        if not item.spec.is_monitor and item.health.state != BAD:
+            self._begin_inspection(item, now)  # the check may be waiting for a server that has been stopped
         if now >= order.at + order.spec.within_s + GRACE_S:
             self._late.add(key)
             self._evaluate(item, order, now, ProbeResult(UNKNOWN, "the health check does not return"), now)
@@ -344,8 +360,7 @@ class CheckScheduler:
     def _begin_inspection(self, item: ScheduledCheck, now: float) -> None:
         """Begin to look for evidence of a hang, unless the server may still be starting."""
         key = (item.group, item.resource)
-        has_processes = item.spec.resource_zone or item.spec.resource_instance
-        if key in self._inspected or item.spec.is_monitor and not (item.has_been_good and has_processes):
+        if key in self._inspected or not item.spec.can_be_inspected or item.spec.is_monitor and not item.has_been_good:
             return
         self._inspected[key] = item
         self.orders.append(CheckOrder(item.group, item.resource, item.spec, INSPECT, now, now, False, verified=True))

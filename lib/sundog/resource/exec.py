@@ -432,9 +432,9 @@ def check_processes(host: Host, params: Params) -> State:
         return State(Condition.UNKNOWN, "no probe command")
     if is_oneshot(params):
         return _state_of_oneshot(host)
-    pids = stopped_pids(host.run, host.fmri)
-    if pids:
-        return State(Condition.UNKNOWN, describe_stopped(pids), code=HALTED)
+    stopped = find_stopped(host, params)
+    if stopped:
+        return State(Condition.UNKNOWN, stopped, code=HALTED)
     path = _pidfile_of(params, host.fmri)
     if path is not None:
         from sundog.resource.parts import pidfile
@@ -450,6 +450,11 @@ def check_processes(host: Host, params: Params) -> State:
     if not list_members(host.run, host.fmri):
         return State(Condition.OFFLINE, "none of its processes is running")
     return State(Condition.ONLINE, "its processes are running")
+
+
+def find_stopped(host: Host, params: Params) -> str:
+    pids = () if is_oneshot(params) else stopped_pids(host.run, host.fmri)
+    return describe_stopped(pids) if pids else ""
 
 
 def _state_of_oneshot(host: Host) -> State:

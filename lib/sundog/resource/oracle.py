@@ -316,6 +316,7 @@ end = _hooks.end
 has_ended = _hooks.has_ended
 probe = _hooks.probe
 second_look = _hooks.second_look
+find_stopped = _hooks.find_stopped
 known = _hooks.known
 preflight = _hooks.preflight
 activity = _hooks.activity

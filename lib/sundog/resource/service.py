@@ -166,6 +166,11 @@ def probe(host: Host, params: Params) -> State:
     return State(Condition.ONLINE, instance.state, warning=degraded)
 
 
+def find_stopped(host: Host, params: Params) -> str:
+    state = probe(host, params)
+    return state.detail if state.code == process_contracts.STOPPED else ""
+
+
 def second_look(host: Host, params: Params) -> State:
     """Check the service again. One that still waits for a dependency will not start by itself, and has failed."""
     if params.unit:

@@ -37,6 +37,18 @@ BUSY = {
 }
 ODD = {"server": "type: exec, start: /usr/bin/sleep 987654 &"}
 ODD_PID = "pgrep -xf '/usr/bin/sleep 987654'"
+PAUSED_PID = "pgrep -xf '/usr/bin/sleep 876543'"
+#: A probe that stops its server if a flag file exists, and then hangs for as long as that server lives.
+PAUSING_PROBE = f"""
+rm /var/tmp/pause 2>/dev/null || exit 0
+pid=$({PAUSED_PID})
+kill -STOP $pid
+while kill -0 $pid; do sleep 1; done
+"""
+PAUSED = {
+    "server": "type: exec, start: /usr/bin/sleep 876543 &, probe: /bin/sh /opt/shop/pause, "
+    "watch: {every: 2s, within: 9m}"
+}
 #: Each check runs commands, so only the checks that a test waits for run more often than the default.
 CHECK_INTERVALS = {("db", "server"): "{every: 2s}", ("files", "data"): "{every: 5s}", ("shop", "zone"): "{every: 5s}"}
 #: The monitor `inside` requests the page from inside the zone, which has its own loopback interface.
@@ -52,7 +64,7 @@ MONITORS = {
 @pytest.fixture(scope="module")
 def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServingSite]:
     """A test that reaches a resource's restart limit has that resource to itself: restarts count for ten minutes."""
-    wanted = {**groups(NET), "busy": BUSY, "odd": ODD}
+    wanted = {**groups(NET), "busy": BUSY, "odd": ODD, "paused": PAUSED}
     for (group, resource), watch in CHECK_INTERVALS.items():
         wanted[group] = {**wanted[group], resource: f"{wanted[group][resource]}, watch: {watch}"}
     lab_file = write_lab_files(
@@ -60,7 +72,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServingSite]:
         f"wa{os.getpid() % 100000}",
         NET,
         wanted,
-        files={"/opt/shop/sums": SLOW_SERVER},
+        files={"/opt/shop/sums": SLOW_SERVER, "/opt/shop/pause": PAUSING_PROBE},
         monitors=MONITORS,
     )
     with Lab.up(lab_file) as lab:
@@ -69,7 +81,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServingSite]:
         site = ServingSite(lab, NET)
         site.prepare({"shop": "c0t1d0s0", "files": "c0t2d0s0"}, zone="web1")
         site.begin(wanted)
-        site.sh("n1", "sundog group offline busy")
+        site.sh("n1", "sundog group offline busy && sundog group offline paused")
         yield site
 
 
@@ -144,6 +156,19 @@ def test_hanging_server_is_restarted_and_server_that_fails_on_one_host_fails_ove
         assert "connection refused" in site.entry("db")["why"]
     finally:
         site.sh(here, "rm -f /var/tmp/refuse.7001")
+
+
+def test_server_that_stops_during_its_probe_is_restarted_without_waiting_for_the_probe(site: ServingSite) -> None:
+    site.sh("n1", "sundog group online paused")
+    try:
+        here, _ = site.places("paused")
+        before = site.sh(here, PAUSED_PID)
+        site.sh(here, "touch /var/tmp/pause")
+        site.until("the server is restarted", lambda: site.sh(here, PAUSED_PID, check=False) not in ("", before), 90)
+        assert any("of group paused" in text and "stopped" in text for text in site.journal("RESOURCE-ILL"))
+        site.well("paused", "server")
+    finally:
+        site.sh("n1", "sundog group offline paused")
 
 
 def test_monitor_runs_inside_a_zone_and_a_bad_result_restarts_the_resource(site: ServingSite) -> None:

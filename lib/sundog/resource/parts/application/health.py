@@ -6,10 +6,11 @@ hang. A server that says that it is starting or recovering never fails a check.
 """
 
 import time
+from typing import Sequence
 
 from sundog.kinds import Condition, State
 from sundog.resource.parts.application import discovery
-from sundog.resource.parts.application.processes import ProcessTracker
+from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess
 from sundog.resource.parts.application.server import Application, ReplyKind
 from sundog.solaris.process_contracts import STOPPED
 
@@ -29,13 +30,9 @@ def check_server(server: Application, timeout_s: float, is_second_look: bool) ->
     main = server.find_main(running, setup)
     if not main:
         return State(Condition.FAILED, f"{server.title} has lost its main process")
-    workers = [process for process in running if process not in main]
-    stopped = [process for process in main if process.is_stopped]
-    if not stopped and all(process.is_stopped for process in workers):
-        stopped = workers
+    stopped = _describe_stopped(server, running, main)
     if stopped:
-        detail = f"process {stopped[0].pid} of {server.title} is stopped, by a signal or a debugger"
-        return State(hang, detail, code=STOPPED)
+        return State(hang, stopped, code=STOPPED)
     reply = server.ask(setup, max(deadline - time.monotonic(), SHORTEST_QUERY_S))
     while is_second_look and reply.kind in _NO_REPLY and time.monotonic() + 2 * RETRY_PAUSE_S < deadline:
         time.sleep(RETRY_PAUSE_S)
@@ -44,3 +41,21 @@ def check_server(server: Application, timeout_s: float, is_second_look: bool) ->
         return State(hang, f"{server.title} did not respond within {timeout_s:g} s")
     condition = hang if reply.kind is ReplyKind.REFUSED else _CONDITIONS.get(reply.kind, Condition.UNKNOWN)
     return State(condition, reply.text, warning=reply.warning)
+
+
+def find_stopped(server: Application) -> str:
+    """Describe the stopped process that keeps the server from answering, or return "". No request is sent."""
+    running = ProcessTracker(server.shell, server.select_processes).list_current()
+    if not any(process.is_stopped for process in running):
+        return ""
+    main = server.find_main(running, discovery.load_setup(server) or discovery.discover_setup(server))
+    return _describe_stopped(server, running, main)
+
+
+def _describe_stopped(server: Application, running: Sequence[ServerProcess], main: Sequence[ServerProcess]) -> str:
+    """A server cannot answer if a main process is stopped, or if all its workers are."""
+    workers = [process for process in running if process not in main]
+    stopped = [process for process in main if process.is_stopped]
+    if not stopped and all(process.is_stopped for process in workers):
+        stopped = workers
+    return f"process {stopped[0].pid} of {server.title} is stopped, by a signal or a debugger" if stopped else ""

@@ -59,6 +59,11 @@ class ApplicationHooks:
         timeout_s = PATIENT * host.check_timeout_s
         return check_server(self._server(host.uncached(), params, timeout_s), timeout_s, True)
 
+    def find_stopped(self, host: Host, params: Any) -> str:
+        from sundog.resource.parts.application.health import find_stopped
+
+        return find_stopped(self._server(host.uncached(), params, host.check_timeout_s))
+
     def known(self, host: Host, params: Any) -> dict[str, str]:
         from sundog.resource.parts.application.standby import describe_requirements
 
