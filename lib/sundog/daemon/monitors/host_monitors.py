@@ -58,6 +58,7 @@ class HostMonitors:
         self._results: dict[
             str, tuple[CheckResult, float]
         ] = {}  # by monitor: its result, and when it entered that state
+        self._configured_at: dict[str, float] = {}  # by monitor: when it was added or last changed
         self._recovery = HostRecovery()
         self._timer: Optional[asyncio.TimerHandle] = None
 
@@ -74,6 +75,9 @@ class HostMonitors:
         unchanged = unchanged_monitors(self.monitors, monitors)
         self.monitors = monitors
         self._results = {name: one for name, one in self._results.items() if name in unchanged}
+        self._configured_at = {
+            one.name: self._configured_at[one.name] if one.name in unchanged else self._loop.time() for one in monitors
+        }
         self._submit(HostMonitorsConfigured(monitors))
         self.evaluate()
 
@@ -100,12 +104,16 @@ class HostMonitors:
             self._store_result(name, result)
         self._submit(HostChecked({name: result for name, (result, _) in self._results.items()}))
 
-    def rows(self, waiting: str) -> Plain:
-        """Return the status rows. `waiting` explains why a monitor has no result yet."""
+    def rows(self, waiting: str, monitord_changed_at: float = 0.0) -> Plain:
+        """Return the status rows.
+
+        `waiting` explains why a monitor has no result yet. It waits anew when monitord connects or disconnects.
+        """
         now = self._loop.time()
         rows = {}
         for monitor in self.monitors:
-            result, since = self._results.get(monitor.name, (CheckResult(WAITING, waiting), now))
+            waiting_since = max(self._configured_at[monitor.name], monitord_changed_at)
+            result, since = self._results.get(monitor.name, (CheckResult(WAITING, waiting), waiting_since))
             rows[monitor.name] = {"type": monitor.type, **status_row(result, now - since)}
         return rows
 

@@ -13,7 +13,6 @@ from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.ledger.timeouts import TimeoutMultiplier, effective_factor
 from sundog.core.messages.check_result import BAD, GOOD, CheckResult, failed_check
 from sundog.core.messages.events import (
     Activated,
@@ -34,6 +33,7 @@ from sundog.daemon.monitors.first_good_result_records import VerifiedMonitors
 from sundog.daemon.monitors.first_result_times import FirstResultTimer
 from sundog.daemon.monitors.host_monitors import HostMonitors
 from sundog.daemon.monitors.monitord_liveness import MonitordLiveness
+from sundog.daemon.monitors.online_run import OnlineRun, check_names, run_fields
 from sundog.daemon.monitors.smf_restarts import SmfRestartLog, affected_checks
 from sundog.daemon.monitors.specs_and_status_rows import OFF, WAITING, status_row
 from sundog.daemon.tasks import TaskSet, in_thread
@@ -43,9 +43,7 @@ from sundog.json_types import Plain
 from sundog.kinds import MONITORS
 from sundog.monitord.check_fingerprints import monitor_key
 from sundog.peer_requests import PeerClient
-from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import trait
-from sundog.resource.parts.smf_instances import instance_properties
 
 MONITORD_MISSING = "health checks are not running on this node"
 #: Delay before a missing monitord is logged. One that was killed, or is not enabled yet, connects sooner.
@@ -57,15 +55,6 @@ METHOD_GRACE_S = 300.0
 _RECONSIDER_S = 1.0
 #: A failed health check waits at most this long for svcs to show whether a method is running.
 SVCS_GRACE_S = 2.0
-
-
-class OnlineRun(NamedTuple):
-    """A group that is online here. `run` distinguishes successive online periods within one epoch."""
-
-    group: Group
-    epoch: int
-    run: int
-    restart_runs: Mapping[str, int] = {}  # by resource or monitor: the run number of its last restart by SMF
 
 
 class ReportedFailure(NamedTuple):
@@ -203,6 +192,7 @@ class HealthTracker:
             return False
         self._runs += 1
         names = affected_checks(online.group, resource)
+        online = online.with_reset_checks(names, self._loop.time())
         self._online[group] = online._replace(restart_runs={**online.restart_runs, **dict.fromkeys(names, self._runs)})
         for name in names:
             self._results.pop((group, name), None)
@@ -252,11 +242,13 @@ class HealthTracker:
             epoch = self._epoch(group.name)
             if old is None or old.epoch != epoch:
                 self._runs += 1
-                old = OnlineRun(group, epoch, self._runs)
+                old = OnlineRun(group, epoch, self._runs, self._loop.time())
             unchanged = unchanged_monitors(old.group.monitors, group.monitors)
-            for name in {monitor.name for monitor in group.monitors} - unchanged:
+            changed_monitors = {monitor.name for monitor in group.monitors} - unchanged
+            for name in changed_monitors:
                 self._results.pop((group.name, name), None)
-            self._online[group.name] = old._replace(group=group)
+            reset = changed_monitors | (check_names(group) - check_names(old.group))
+            self._online[group.name] = old._replace(group=group).with_reset_checks(reset, self._loop.time())
             self._forget_removed_checks(self._online[group.name])
             for resource in list(self._execution.tracks[group.name].starts.withheld):
                 self.record_withheld(group.name, resource)
@@ -294,10 +286,10 @@ class HealthTracker:
         groups = {
             name: {
                 "epoch": one.epoch,
-                **_run_fields(one),
+                **run_fields(one),
                 "resources": {
                     resource.name: {
-                        **_resource_spec(self._execution.manager, one.group, resource),
+                        **specs_and_status_rows.resource_spec(self._execution.manager, one.group, resource),
                         **self._probe_variables(one.group, resource),
                     }
                     for resource in one.group.resources
@@ -315,7 +307,8 @@ class HealthTracker:
                 "monitors": self._specs(HOST, self._host_monitors.monitors),
             }
         verified = {"verified": sorted(self.verified.keys)} if self.verified and self.verified.keys else {}
-        return {"node": self._node, "groups": apply_timeout_multipliers(groups, self._ledger().stretches), **verified}
+        specs_and_status_rows.apply_timeout_multipliers(groups, self._ledger().stretches)
+        return {"node": self._node, "groups": groups, **verified}
 
     def _specs(self, group: str, monitors: tuple[Monitor, ...]) -> Plain:
         specs = specs_and_status_rows.monitor_specs(monitors)
@@ -596,10 +589,11 @@ class HealthTracker:
         }
 
     def _row(self, group: Group, name: str) -> Plain:
-        result, since = self._last_result(self._online[group.name], name)
+        online = self._online[group.name]
+        result, since = self._last_result(online, name)
         if result is None:
             result = CheckResult(WAITING, "" if self._subscribers else _describe_missing_monitord())
-            since = self._changed_at
+            since = max(self._changed_at, online.waiting_since(name))
         return self.liveness.add_age(group.name, name, status_row(result, self._loop.time() - since))
 
     @property
@@ -612,49 +606,9 @@ class HealthTracker:
         rows = (
             {}
             if self._host_monitors is None
-            else self._host_monitors.rows("" if self._subscribers else _describe_missing_monitord())
+            else self._host_monitors.rows("" if self._subscribers else _describe_missing_monitord(), self._changed_at)
         )
         return {name: self.liveness.add_age(HOST, name, row) for name, row in rows.items()}
-
-
-def check_names(group: Group) -> set[str]:
-    """Return the names of the group's monitors and of its resources with a health check. The two never share a name."""
-    return {one.name for one in group.resources if one.watch.on} | {one.name for one in group.monitors}
-
-
-def apply_timeout_multipliers(groups: Plain, stretches: Mapping[str, TimeoutMultiplier]) -> Plain:
-    """Multiply the timeouts of all checks in `groups` in place, and return `groups`."""
-    for name, group in groups.items() if stretches else ():
-        for check in (*group["resources"].values(), *group.get("monitors", {}).values()):
-            for limit in check.keys() & {"within_s", "start_wait_s"}:
-                check[limit] *= effective_factor(stretches, name)
-    return groups
-
-
-def _run_fields(online: OnlineRun) -> Plain:
-    """Return the run numbers of a group.
-
-    `run` also grows with each SMF restart, because an earlier monitord reads only that.
-    """
-    if not online.restart_runs:
-        return {"run": online.run}
-    return {"run": max(online.restart_runs.values()), "first_run": online.run, "again": dict(online.restart_runs)}
-
-
-def _resource_spec(manager: ServiceManager, group: Group, resource: Resource) -> Plain:
-    params = {
-        name: text
-        for name, text in instance_properties(group, resource).items()
-        if text and name not in ("group", "resource")
-    }
-    return {
-        "type": resource.type,
-        "params": params,
-        "unit": manager.name_of(resource.unit(group.name)),
-        "every_s": resource.watch.every_s,
-        "within_s": resource.watch.within_s,
-        "needs": list(resource.needs),
-    }
 
 
 async def enable_monitord(loop: asyncio.AbstractEventLoop, enable: Callable[[], None]) -> None:

@@ -1,12 +1,13 @@
-"""Builds the monitor specifications for monitord, the status rows, and the results of combined monitors. Pure."""
+"""Builds the check definitions for monitord, the status rows, and the results of combined monitors. Pure."""
 
 import ipaddress
-from typing import Callable, Optional, Sequence
+from typing import Callable, Mapping, Optional, Sequence
 from urllib.parse import urlsplit
 
 from sundog.config.model import Group, Monitor, Resource
 from sundog.config.sections.monitors import runs_programs
 from sundog.core.ledger import maintenance
+from sundog.core.ledger.timeouts import TimeoutMultiplier, effective_factor
 from sundog.core.messages.check_result import BAD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
 from sundog.kinds import MONITORS
@@ -14,6 +15,7 @@ from sundog.method_args import encode_value, format_param
 from sundog.monitor.parts.any_all_results import combine_results
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import by_hook, trait
+from sundog.resource.parts.smf_instances import instance_properties
 
 #: States that only the status shows, besides those of a CheckResult.
 OFF = "off"
@@ -28,6 +30,23 @@ def status_row(result: CheckResult, for_s: float) -> Plain:
         "for_s": round(for_s, 1),
         **({"warning": result.warning} if result.warning else {}),
         **({"unverified": True} if result.unverified else {}),
+    }
+
+
+def resource_spec(manager: ServiceManager, group: Group, resource: Resource) -> Plain:
+    """Return the definition of a resource's health check as monitord receives it."""
+    params = {
+        name: text
+        for name, text in instance_properties(group, resource).items()
+        if text and name not in ("group", "resource")
+    }
+    return {
+        "type": resource.type,
+        "params": params,
+        "unit": manager.name_of(resource.unit(group.name)),
+        "every_s": resource.watch.every_s,
+        "within_s": resource.watch.within_s,
+        "needs": list(resource.needs),
     }
 
 
@@ -98,6 +117,15 @@ def _locate_resource(manager: ServiceManager, group: Group, resource: Resource) 
 def monitor_specs(monitors: Sequence[Monitor]) -> Plain:
     """Return the definitions by name, without the `any` and `all` monitors, which the coordinator computes."""
     return {one.name: monitor_spec(one) for one in monitors if not one.members}
+
+
+def apply_timeout_multipliers(groups: Plain, stretches: Mapping[str, TimeoutMultiplier]) -> Plain:
+    """Multiply the timeouts of all checks in `groups` in place, and return `groups`."""
+    for name, group in groups.items() if stretches else ():
+        for check in (*group["resources"].values(), *group.get("monitors", {}).values()):
+            for limit in check.keys() & {"within_s", "start_wait_s"}:
+                check[limit] *= effective_factor(stretches, name)
+    return groups
 
 
 def combined_results(

@@ -11,7 +11,15 @@ from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.maintenance import MaintenanceRecord, record_key
 from sundog.core.messages.check_result import CheckResult, failed_check
-from sundog.core.messages.events import Activated, IdentitiesFound, ResourceHealthy, ResourceUnhealthy, Restarted, Tick
+from sundog.core.messages.events import (
+    Activated,
+    Configured,
+    IdentitiesFound,
+    ResourceHealthy,
+    ResourceUnhealthy,
+    Restarted,
+    Tick,
+)
 from sundog.daemon.groups.state_machine import ACTIVATING, ACTIVE, IDLE, GroupStateMachine
 from sundog.daemon.monitors.monitord_bridge import METHOD_GRACE_S, HealthTracker
 from sundog.resource import parameters
@@ -449,3 +457,34 @@ def test_first_good_result_after_a_start_is_logged_once(world: World) -> None:
         world.found(name, state)
     assert world.journal == [("GROUP-ANSWERS", "group web answers on n1")]
     assert world.more == {"steps": {"monitor page": [3.0, 0.0]}}
+
+
+@pytest.mark.parametrize("cause", ["smf-restart", "restart", "changed-monitor"])
+def test_a_check_waits_for_its_first_result_from_when_it_was_reset(world: World, cause: str) -> None:
+    world.phase(ACTIVE)
+    world.found("page", "good")
+    world.loop.now += 3600
+    if cause == "smf-restart":
+        world.watched.record_start("web", "db")
+    elif cause == "restart":
+        world.phase(ACTIVE, Restarted("web", 4, "db", True))
+    else:
+        changed = validate(GROUPS.replace("$x", "$y"), name="c.yaml", types=parameters(), fetch=lambda name: "")
+        world.track = world.execution.tracks["web"] = GroupStateMachine(changed.cluster.groups["web"])
+        world.phase(ACTIVE)
+    world.loop.now += 2
+    row = world.watched.monitor_rows(world.track.group)["page"]
+    assert (row["state"], row["for_s"]) == ("waiting", 2.0)
+    never_checked = world.watched.resource_rows(world.track.group)["data"]
+    assert never_checked["for_s"] == (2.0 if cause == "restart" else 3602.0)
+
+
+def test_a_host_monitor_without_a_result_shows_how_long_it_has_waited(world: World) -> None:
+    text = TWO + "monitors:\n  clock: {type: command, run: /usr/bin/true}\n"
+    cluster = validate(text, name="c.yaml", types=parameters(), fetch=lambda name: "").cluster
+    world.loop.now += 3600
+    world.watched.attach(cluster, None, lambda: None)
+    world.loop.now += 90
+    world.watched.handle_event(Configured(cluster, 2))
+    row = world.watched.host_rows()["clock"]
+    assert (row["state"], row["for_s"]) == ("waiting", 90.0)

@@ -1,0 +1,39 @@
+"""One period in which a group is online on this node, as its health checks see it. Times are on the loop's clock."""
+
+from typing import Iterable, Mapping, NamedTuple
+
+from sundog.config.model import Group
+from sundog.json_types import Plain
+
+
+class OnlineRun(NamedTuple):
+    """A group that is online here. `run` distinguishes successive online periods within one epoch."""
+
+    group: Group
+    epoch: int
+    run: int
+    since: float
+    restart_runs: Mapping[str, int] = {}  # by resource or monitor: the run number of its last restart by SMF
+    reset_at: Mapping[str, float] = {}  # by resource or monitor: when its check was last added, changed or restarted
+
+    def with_reset_checks(self, names: Iterable[str], now: float) -> "OnlineRun":
+        return self._replace(reset_at={**self.reset_at, **dict.fromkeys(names, now)})
+
+    def waiting_since(self, name: str) -> float:
+        """Return the time from which a check without a result has been waiting for its first one."""
+        return self.reset_at.get(name, self.since)
+
+
+def check_names(group: Group) -> set[str]:
+    """Return the names of the group's monitors and of its resources with a health check. The two never share a name."""
+    return {one.name for one in group.resources if one.watch.on} | {one.name for one in group.monitors}
+
+
+def run_fields(online: OnlineRun) -> Plain:
+    """Return the run numbers of a group.
+
+    `run` also grows with each SMF restart, because an earlier monitord reads only that.
+    """
+    if not online.restart_runs:
+        return {"run": online.run}
+    return {"run": max(online.restart_runs.values()), "first_run": online.run, "again": dict(online.restart_runs)}
