@@ -7,7 +7,7 @@ inconclusive, and changes nothing.
 """
 
 import time
-from typing import Callable, Mapping, NamedTuple
+from typing import Callable, Mapping, NamedTuple, Optional
 
 from sundog.monitord.health_state import BAD, UNKNOWN, ProbeResult
 from sundog.platforms.host_activity import ProcessActivity
@@ -37,20 +37,50 @@ class MonitoredServer(NamedTuple):
     check: Callable[[float], ProbeResult]
     read_processes: Callable[[], Processes]
     is_host_idle: Callable[[], bool]
+    is_examined: Callable[[], bool]  # a tool such as gcore(1) holds a process, and will let it continue
+
+
+class StoppedSample(NamedTuple):
+    """One observation of a resource whose processes are stopped. `processes` may lack some of them."""
+
+    description: str
+    processes: Processes
+
+
+def stopped_duration_s(every_s: float) -> float:
+    """Return how long the processes of a resource with this check interval must stay stopped."""
+    return max(STOPPED_FRACTION * every_s, MIN_STOPPED_S)
 
 
 def inspect_resource(
-    find_stopped: Callable[[], str], every_s: float, sleep: Callable[[float], None] = time.sleep
+    take_sample: Callable[[float], Optional[StoppedSample]],
+    duration_s: float,
+    is_examined: Callable[[], bool] = lambda: False,
+    sleep: Callable[[float], None] = time.sleep,
 ) -> ProbeResult:
-    """Return a bad result if `find_stopped` describes stopped processes of the resource many times in a row."""
-    duration_s = max(STOPPED_FRACTION * every_s, MIN_STOPPED_S)
+    """Return a bad result if a resource's processes are stopped in every sample, and do not run in between.
+
+    `take_sample` may use the output of commands that began after the given time. It returns None unless the processes
+    are stopped. A tool that limits CPU use with SIGSTOP can make them appear stopped in every sample.
+    """
+    spacing_s = duration_s / STOPPED_SAMPLES
+    first_seen: dict[int, ProcessActivity] = {}
     description = ""
     started_at = time.monotonic()
-    for sample in range(1, STOPPED_SAMPLES + 1):
-        sleep(max(started_at + duration_s * sample / STOPPED_SAMPLES - time.monotonic(), 0.0))
-        description = find_stopped()
-        if not description:
+    for number in range(1, STOPPED_SAMPLES + 1):
+        after = time.monotonic()
+        sleep(max(started_at + number * spacing_s - after, spacing_s / 2))
+        if number == STOPPED_SAMPLES:
+            if is_examined():  # the core dump of a large server takes longer than an inspection
+                return INCONCLUSIVE
+            after = time.monotonic()  # such a tool may have just finished
+        sample = take_sample(after)
+        if sample is None:
             return INCONCLUSIVE
+        description = sample.description
+        for pid, process in sample.processes.items():
+            if process.is_stopped and _has_run(first_seen.setdefault(pid, process), process):
+                return INCONCLUSIVE
     # As in a secondary check, there is no startup time, because a stopped server does not come up.
     return ProbeResult(BAD, description)
 
@@ -65,7 +95,7 @@ def inspect_server(server: MonitoredServer, within_s: float) -> ProbeResult:
         return INCONCLUSIVE
     waited_s = max(SILENT_FRACTION * within_s, MIN_STOPPED_S)
     result = server.check(waited_s)
-    if not result.may_hang:
+    if not result.may_hang or server.is_examined():
         return INCONCLUSIVE
     after = server.read_processes()
     stopped = find_stopped_server(before, after, waited_s)
@@ -74,7 +104,7 @@ def inspect_server(server: MonitoredServer, within_s: float) -> ProbeResult:
     if has_any_run(before, after) or not _is_quiet(after, server):
         return INCONCLUSIVE
     result = server.check(IDLE_TIMEOUTS * within_s)
-    if not result.may_hang:
+    if not result.may_hang or server.is_examined():
         return INCONCLUSIVE
     after = server.read_processes()
     if has_any_run(before, after) or not _is_quiet(after, server):

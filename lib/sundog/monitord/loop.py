@@ -16,7 +16,7 @@ from sundog.monitord import coordinator_client, result_history, route_events
 from sundog.monitord.alertd_supervisor import AlertdSupervisor
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.cpu_starvation import StarvationDetector
-from sundog.monitord.health_state import GOOD, UNKNOWN, ProbeResult
+from sundog.monitord.health_state import GOOD, INSPECT, UNKNOWN, ProbeResult
 from sundog.monitord.probe import KeepRunner, ProbeOutcome, run_check
 from sundog.monitord.scheduler import CheckOrder, CheckScheduler
 from sundog.system import spawner
@@ -176,7 +176,8 @@ class CheckLoop:
 
     def _handle_outcome(self, order: CheckOrder, outcome: ProbeOutcome, now: float) -> None:
         result = outcome.result
-        self._checked.add(f"{order.group}.{order.resource}")
+        if order.kind != INSPECT:
+            self._checked.add(f"{order.group}.{order.resource}")
         if (result.state != GOOD or now - order.at > TICK_S) and self._starvation.was_starved(order.at, now):
             result = result._replace(starved=True)
         self._scheduler.record_result(now, order, result, outcome.newest, outcome.identity)

@@ -6,6 +6,7 @@ A check blocks as long as the type does, so it has its own thread.
 import contextlib
 import threading
 import time
+from functools import partial
 from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import fmris, platforms
@@ -24,7 +25,6 @@ from sundog.solaris.process_contracts import STOPPED
 from sundog.system.run import CommandResult, Run, run
 
 STATE_BY_CONDITION = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNKNOWN}
-_SHARED_S = 0.2
 
 
 class ProbeOutcome(NamedTuple):
@@ -118,6 +118,8 @@ def run_check(answers: CommandCache, order: CheckOrder, reserve: Optional[Connec
             settles_s=settles_s,
             may_hang=state.code == STOPPED,
         )
+        if order.kind == SECONDARY and result.may_hang:
+            result = _confirm_stopped(answers, order, result)
         if result.state == BAD and host.timed_out and order.kind != SECONDARY:
             result = result._replace(state=UNKNOWN)
         is_other = getattr(kind, "is_other", None)
@@ -166,32 +168,44 @@ def _inspect(answers: CommandCache, order: CheckOrder) -> ProbeResult:
     """Look for clear evidence that the resource, or the monitor's server, hangs."""
     spec = order.spec
     activity = platforms.current().host_activity
+    is_examined = partial(activity.is_any_process_examined, run)
 
     def check(within_s: float) -> ProbeResult:
         return _run_monitor(order._replace(kind=PROBE, spec=spec._replace(within_s=within_s)), None)
-
-    def find_stopped() -> str:
-        # Inspections that run at the same time share the results of their commands.
-        host = CheckHost(answers, order._replace(after=time.monotonic() - _SHARED_S))
-        kind = module(spec.type)
-        return str(kind.find_stopped(host, _build_params(kind, spec)))
 
     def read_processes() -> hang_inspection.Processes:
         pids = activity.list_pids(run, spec.resource_instance, spec.resource_zone)
         return activity.read_activity(run, pids)
 
-    server = hang_inspection.MonitoredServer(check, read_processes, lambda: activity.is_idle(run))
     try:
         if spec.is_monitor:
-            result = hang_inspection.inspect_server(server, spec.within_s)
-        else:
-            result = hang_inspection.inspect_resource(find_stopped, spec.every_s)
-        # The core dump of a large server takes longer than an inspection, and the server continues afterwards.
-        if result.state == BAD and activity.is_any_process_examined(run):
-            return hang_inspection.INCONCLUSIVE
+            server = hang_inspection.MonitoredServer(check, read_processes, partial(activity.is_idle, run), is_examined)
+            return hang_inspection.inspect_server(server, spec.within_s)
+        duration_s = hang_inspection.stopped_duration_s(spec.every_s)
+        return hang_inspection.inspect_resource(partial(_sample_stopped, answers, order), duration_s, is_examined)
     except Exception:  # noqa: BLE001  # the regular checks report errors, and a defect must not end all inspections
         return hang_inspection.INCONCLUSIVE
-    return result
+
+
+def _confirm_stopped(answers: CommandCache, order: CheckOrder, result: ProbeResult) -> ProbeResult:
+    """Return the result of a secondary check that found stopped processes, as unknown if they do not stay stopped."""
+    take_sample = partial(_sample_stopped, answers, order)
+    if hang_inspection.inspect_resource(take_sample, hang_inspection.MIN_STOPPED_S).state == BAD:
+        return result
+    return result._replace(state=UNKNOWN, may_hang=False)
+
+
+def _sample_stopped(answers: CommandCache, order: CheckOrder, after: float) -> Optional[hang_inspection.StoppedSample]:
+    """Observe the resource's processes. Samples that are taken at the same time share the results of their commands."""
+    host = CheckHost(answers, order._replace(after=after))
+    kind = module(order.spec.type)
+    stopped = kind.find_stopped(host, _build_params(kind, order.spec))
+    if stopped is None:
+        return None
+    processes: hang_inspection.Processes = {}
+    with contextlib.suppress(SundogError, OSError):  # the state of the processes is evidence even without their usage
+        processes = platforms.current().host_activity.read_activity(host.run, stopped.pids)
+    return hang_inspection.StoppedSample(stopped.description, processes)
 
 
 def read_identity(kind: Any, host: Host, params: Any) -> Optional[dict[str, str]]:

@@ -201,6 +201,7 @@ class CheckScheduler:
         self.samples: list[tuple[str, result_history.Sample]] = []  # results of monitors, by GROUP.MONITOR
         self._running: dict[tuple[str, str, bool], tuple[ScheduledCheck, CheckOrder]] = {}
         self._late: set[tuple[str, str, bool]] = set()  # the running checks that have timed out
+        self._abandoned: dict[tuple[str, str, bool], CheckOrder] = {}  # running checks of resources since restarted
         self._inspected: dict[tuple[str, str], ScheduledCheck] = {}  # the items whose inspection is running
         self._timers: list[tuple[float, int, ScheduledCheck]] = []
         self._count = 0
@@ -324,6 +325,7 @@ class CheckScheduler:
         item.early_at = now if at == item.early_at else float("inf")
         self._schedule(item, item.next_at(now) if confirms else min(item.next_at(now), item.confirm_at))
         key = (item.group, item.resource, False)
+        self._abandon_obsolete_check(item, key)
         if key not in self._running:
             back_s = SHARED_FRACTION * item.spec.every_s if item.spec.runs_alone else 0.0
             self._begin_check(item, CONFIRM if confirms else PROBE, now, max(item.urgent_at, min(at, now) - back_s))
@@ -335,8 +337,15 @@ class CheckScheduler:
             self._late.add(key)
             self._evaluate(item, order, now, ProbeResult(UNKNOWN, "the health check does not return"), now)
 
+    def _abandon_obsolete_check(self, item: ScheduledCheck, key: tuple[str, str, bool]) -> None:
+        """Stop waiting for a check from before a restart. Only one is abandoned, so hung checks do not pile up."""
+        if key in self._running and self._running[key][0] is not item and key not in self._abandoned:
+            self._abandoned[key] = self._running.pop(key)[1]
+            self._late.discard(key)
+
     def _begin_check(self, item: ScheduledCheck, kind: str, now: float, after: float) -> None:
         key = (item.group, item.resource, kind == SECONDARY)
+        self._abandon_obsolete_check(item, key)
         if key in self._running:
             return
         item.checked_at = now
@@ -392,6 +401,9 @@ class CheckScheduler:
             self._record_inspection(now, order, probe_result)
             return
         key = (order.group, order.resource, order.kind == SECONDARY)
+        if self._abandoned.get(key) is order:
+            del self._abandoned[key]
+            return
         item, _ = self._running.pop(key)
         late = key in self._late
         self._late.discard(key)

@@ -7,7 +7,7 @@ processes; signalling and waiting are the same on all platforms.
 import os
 import signal
 import time
-from typing import Collection, Mapping, Sequence
+from typing import Collection, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.system.run import Run
@@ -17,6 +17,13 @@ STOPPED = "halted"
 KILL_TIMEOUT_S = 5.0
 _POLL_INTERVAL_S = 0.05
 _RELIST_INTERVAL_S = 5.0
+
+
+class StoppedProcesses(NamedTuple):
+    """The stopped processes that keep a server from answering."""
+
+    pids: tuple[int, ...]
+    description: str
 
 
 class ProcessStuck(SundogError):
@@ -97,6 +104,11 @@ class ProcessTracker:
 
 def describe_stopped(pids: Sequence[int]) -> str:
     return f"all its processes are stopped, by a signal or a debugger: {' '.join(map(str, pids))}"
+
+
+def as_all_stopped(pids: Sequence[int]) -> Optional[StoppedProcesses]:
+    """Describe the result of `stopped_pids`."""
+    return StoppedProcesses(tuple(pids), describe_stopped(pids)) if pids else None
 
 
 def wait_for_exit(pids: Sequence[int], deadline: float) -> None:

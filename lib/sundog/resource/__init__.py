@@ -10,8 +10,8 @@ Each file in this package is one type (see sundog/kinds.py), and parts/ has thei
 These optional hooks must not change anything:
 
 * `second_look(host, params) -> State`: a fallback health check, used when the result of `probe` is unknown.
-* `find_stopped(host, params) -> str`: describes the stopped processes that keep the server from answering; "" if there
-  are none. It sends no request, because a `probe` may already be waiting for the server.
+* `find_stopped(host, params) -> Optional[StoppedProcesses]`: the stopped processes that keep the server from
+  answering. It sends no request, because a `probe` may already be waiting for the server.
 * `known(host, params) -> dict[str, str]`: the resource identities, such as "pool tank" -> its GUID.
 * `is_other(host, params, known) -> bool`: whether the resource's identity differs from the one in `known`.
 * `holders(host, params) -> list[str]`: one sentence for each process or mount that would block a stop.

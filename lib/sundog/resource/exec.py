@@ -19,7 +19,7 @@ from sundog.config.fields import AbsPath, Boolean, Command, Duration, Field, str
 from sundog.config.script_files import CLUSTERPRO, ScriptCommand, ScriptEnvironment
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus, Condition, Permit, Problem, State
-from sundog.platforms.processes import wait_for_exit
+from sundog.platforms.processes import StoppedProcesses, as_all_stopped, wait_for_exit
 from sundog.resource.parts import exec_environment
 from sundog.resource.parts.unit_processes import (
     kill_all,
@@ -32,7 +32,7 @@ from sundog.resource.parts.unit_processes import (
 )
 from sundog.scripts.shell_line import shell_line
 from sundog.solaris.host import Host
-from sundog.solaris.process_contracts import STOPPED, describe_stopped
+from sundog.solaris.process_contracts import STOPPED
 from sundog.system import process
 from sundog.system.log import log
 from sundog.system.process import wait as wait
@@ -433,8 +433,8 @@ def check_processes(host: Host, params: Params) -> State:
     if is_oneshot(params):
         return _state_of_oneshot(host)
     stopped = find_stopped(host, params)
-    if stopped:
-        return State(Condition.UNKNOWN, stopped, code=HALTED)
+    if stopped is not None:
+        return State(Condition.UNKNOWN, stopped.description, code=HALTED)
     path = _pidfile_of(params, host.fmri)
     if path is not None:
         from sundog.resource.parts import pidfile
@@ -452,9 +452,8 @@ def check_processes(host: Host, params: Params) -> State:
     return State(Condition.ONLINE, "its processes are running")
 
 
-def find_stopped(host: Host, params: Params) -> str:
-    pids = () if is_oneshot(params) else stopped_pids(host.run, host.fmri)
-    return describe_stopped(pids) if pids else ""
+def find_stopped(host: Host, params: Params) -> Optional[StoppedProcesses]:
+    return None if is_oneshot(params) else as_all_stopped(stopped_pids(host.run, host.fmri))
 
 
 def _state_of_oneshot(host: Host) -> State:

@@ -7,10 +7,12 @@ import contextlib
 import time
 from typing import Annotated, Mapping, NamedTuple, Optional
 
+from sundog import platforms
 from sundog.config.fields import Fmri, UnitName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
 from sundog.linux import host_unit
+from sundog.platforms.processes import StoppedProcesses, as_all_stopped
 from sundog.solaris import process_contracts, smf, suspension_hold_files
 from sundog.solaris.host import Host
 from sundog.system.log import log
@@ -166,9 +168,8 @@ def probe(host: Host, params: Params) -> State:
     return State(Condition.ONLINE, instance.state, warning=degraded)
 
 
-def find_stopped(host: Host, params: Params) -> str:
-    state = probe(host, params)
-    return state.detail if state.code == process_contracts.STOPPED else ""
+def find_stopped(host: Host, params: Params) -> Optional[StoppedProcesses]:
+    return as_all_stopped(platforms.current().processes.stopped_pids(host.run, params.service))
 
 
 def second_look(host: Host, params: Params) -> State:
@@ -182,7 +183,7 @@ def second_look(host: Host, params: Params) -> State:
         return State(Condition.FAILED, f"{params.service} is {instance.state}: svcs -x {params.service}")
     pids = process_contracts.stopped_pids(host.run, params.service)
     return (
-        State(Condition.FAILED, process_contracts.describe_stopped(pids))
+        State(Condition.FAILED, process_contracts.describe_stopped(pids), code=process_contracts.STOPPED)
         if pids
         else State(Condition.ONLINE, instance.state)
     )

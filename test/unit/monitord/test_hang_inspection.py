@@ -13,7 +13,6 @@ from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.health_state import BAD, GOOD, INSPECT, PROBE, UNKNOWN, ProbeResult
 from sundog.monitord.scheduler import CheckOrder, CheckSpec
 from sundog.platforms.host_activity import ProcessActivity
-from sundog.resource import exec as exec_
 from sundog.solaris import process_activity
 from sundog.system.process_usage import Usage
 from sundog.system.run import CommandResult
@@ -84,6 +83,16 @@ def test_a_server_that_a_tool_will_continue_gets_the_secondary_check(inspect, mo
     assert inspect("accepting", is_stopped=True).state == state
 
 
+def test_a_server_that_a_tool_continues_at_the_last_moment_is_not_hung(inspect, monkeypatch):
+    def finish_core_dump(run):
+        (pid,) = process_activity.list_pids()
+        os.kill(pid, signal.SIGCONT)
+        return False
+
+    monkeypatch.setattr(process_activity, "is_any_process_examined", finish_core_dump)
+    assert inspect("accepting", is_stopped=True, is_host_idle=False).state == UNKNOWN
+
+
 def test_a_server_that_never_runs_is_hung_only_on_an_idle_host(inspect):
     result = inspect("blocked")
     assert result.state == BAD and "none of its processes has run" in result.text
@@ -117,13 +126,6 @@ def test_which_stopped_process_keeps_a_server_from_answering(before, after, foun
 @pytest.mark.parametrize("state", ["R", "O", "W", "D"])
 def test_a_process_that_waits_for_a_processor_or_a_disk_counts_as_running(state):
     assert hang_inspection.has_any_run({5: process()}, {5: process(state=state)})
-
-
-@pytest.mark.parametrize("resumes_at", [0, hang_inspection.STOPPED_SAMPLES - 1, None])
-def test_a_resource_must_be_stopped_in_every_sample(resumes_at):
-    found = iter("" if sample == resumes_at else "stopped" for sample in range(hang_inspection.STOPPED_SAMPLES))
-    result = hang_inspection.inspect_resource(lambda: next(found), 10.0, lambda seconds: None)
-    assert result.state == (BAD if resumes_at is None else UNKNOWN)
 
 
 def test_usage_is_read_in_the_layout_of_illumos(tmp_path):
@@ -203,44 +205,3 @@ def test_an_inspection_is_ignored_if_the_server_has_answered_meanwhile():
 
 def test_a_server_that_is_still_starting_is_not_inspected():
     assert silent_world(has_been_good=False)[1] == []
-
-
-@pytest.mark.parametrize(("stopped", "state"), [((4711,), BAD), ((), UNKNOWN)])
-def test_an_inspection_of_a_resource_runs_no_probe_and_allows_no_startup_time(monkeypatch, tmp_path, stopped, state):
-    monkeypatch.setattr(hang_inspection, "MIN_STOPPED_S", 0.1)
-    monkeypatch.setattr(process_activity, "is_any_process_examined", lambda run: False)
-    monkeypatch.setattr(exec_, "stopped_pids", lambda run, fmri: stopped)
-    monkeypatch.setattr(exec_, "list_members", lambda run, fmri: [4711])
-    spec = CheckSpec("exec", {"start": "/opt/run &", "probe": f"touch {tmp_path}/probed"}, 0.1, 30.0, ())
-    result = probe.run_check(CommandCache(), CheckOrder("web", "db", spec, INSPECT, 0.0, 0.0, False)).result
-    assert (result.state, result.settles_s) == (state, 0.0)
-    assert not (tmp_path / "probed").exists()
-
-
-@pytest.mark.parametrize("type_name", ["exec", "postgresql", "mysql", "oracle", "apache", "nginx"])
-def test_a_server_that_stops_during_a_check_is_unhealthy_before_that_check_times_out(type_name):
-    world = World(db=resource(type_name))
-    world.pass_s(10)
-    world.answers["db"] = None
-    world.pass_s(20)
-    assert [kind for _, _, kind in world.looks] == [PROBE, PROBE, INSPECT]
-    order = CheckOrder("web", "db", world.watch.groups["web"].items["db"].spec, INSPECT, world.now, world.now, False)
-    world.watch.record_result(world.now, order, ProbeResult(BAD, "stopped"), world.now, None)
-    world.settle()
-    assert world.last("db") == (BAD, "stopped")
-
-
-@pytest.mark.parametrize("type_name", ["zpool", "ocf", "not-installed"])
-def test_a_slow_check_of_a_type_that_cannot_find_stopped_processes_is_left_alone(type_name):
-    world = World(db=resource(type_name))
-    world.answers["db"] = None
-    world.pass_s(30)
-    assert [kind for _, _, kind in world.looks] == [PROBE]
-
-
-def test_a_check_does_not_reuse_the_process_list_of_its_previous_round():
-    world = World(db=resource("exec"))
-    world.pass_s(10)
-    world.watch.run_due(world.watch.next_at())
-    (order,) = world.watch.orders
-    assert order.at - order.after == pytest.approx(2.0)

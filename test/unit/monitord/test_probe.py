@@ -9,6 +9,7 @@ import pytest
 
 from sundog.errors import SundogError
 from sundog.kinds import Condition, State
+from sundog.monitord import hang_inspection
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.health_state import BAD, GOOD, PROBE, SECONDARY, UNKNOWN
 from sundog.monitord.probe import KeepRunner, run_check
@@ -151,6 +152,7 @@ def test_check_reports_the_startup_time_of_a_command() -> None:
 def test_server_stopped_before_its_first_response_gets_no_startup_time(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
+    monkeypatch.setattr(hang_inspection, "MIN_STOPPED_S", 0.01)
     monkeypatch.setattr(exec_, "stopped_pids", lambda run, fmri: (4711,))
     found = run_check(
         CommandCache(Commands()), order("exec", how=SECONDARY, start="/opt/run &", probe="/opt/ask")

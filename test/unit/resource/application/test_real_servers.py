@@ -130,10 +130,10 @@ def test_workers_of_a_killed_main_process_are_found_and_ended(create, type_name)
 def test_stopped_server_is_found_by_the_second_look_and_shut_down_cleanly(create, type_name):
     server = create(type_name)
     server.start()
-    assert server.type.find_stopped(server.host, server.params) == ""
+    assert server.type.find_stopped(server.host, server.params) is None
     send(signal.SIGSTOP, server.main_pid())
     until(lambda: server.probe().condition is Condition.UNKNOWN)
-    assert f"process {server.main_pid()} " in server.type.find_stopped(server.host, server.params)
+    assert server.type.find_stopped(server.host, server.params).pids == (server.main_pid(),)
     assert server.second_look().condition is Condition.FAILED
     server.stop()
     assert not server.pids() and not server.pid_file.exists()

@@ -6,9 +6,10 @@ hang. A server that says that it is starting or recovering never fails a check.
 """
 
 import time
-from typing import Sequence
+from typing import Optional, Sequence
 
 from sundog.kinds import Condition, State
+from sundog.platforms.processes import StoppedProcesses
 from sundog.resource.parts.application import discovery
 from sundog.resource.parts.application.processes import ProcessTracker, ServerProcess
 from sundog.resource.parts.application.server import Application, ReplyKind
@@ -30,9 +31,9 @@ def check_server(server: Application, timeout_s: float, is_second_look: bool) ->
     main = server.find_main(running, setup)
     if not main:
         return State(Condition.FAILED, f"{server.title} has lost its main process")
-    stopped = _describe_stopped(server, running, main)
-    if stopped:
-        return State(hang, stopped, code=STOPPED)
+    stopped = _select_stopped(server, running, main)
+    if stopped is not None:
+        return State(hang, stopped.description, code=STOPPED)
     reply = server.ask(setup, max(deadline - time.monotonic(), SHORTEST_QUERY_S))
     while is_second_look and reply.kind in _NO_REPLY and time.monotonic() + 2 * RETRY_PAUSE_S < deadline:
         time.sleep(RETRY_PAUSE_S)
@@ -43,19 +44,24 @@ def check_server(server: Application, timeout_s: float, is_second_look: bool) ->
     return State(condition, reply.text, warning=reply.warning)
 
 
-def find_stopped(server: Application) -> str:
-    """Describe the stopped process that keeps the server from answering, or return "". No request is sent."""
+def find_stopped(server: Application) -> Optional[StoppedProcesses]:
+    """Return the stopped processes that keep the server from answering. No request is sent."""
     running = ProcessTracker(server.shell, server.select_processes).list_current()
     if not any(process.is_stopped for process in running):
-        return ""
+        return None
     main = server.find_main(running, discovery.load_setup(server) or discovery.discover_setup(server))
-    return _describe_stopped(server, running, main)
+    return _select_stopped(server, running, main)
 
 
-def _describe_stopped(server: Application, running: Sequence[ServerProcess], main: Sequence[ServerProcess]) -> str:
+def _select_stopped(
+    server: Application, running: Sequence[ServerProcess], main: Sequence[ServerProcess]
+) -> Optional[StoppedProcesses]:
     """A server cannot answer if a main process is stopped, or if all its workers are."""
     workers = [process for process in running if process not in main]
     stopped = [process for process in main if process.is_stopped]
     if not stopped and all(process.is_stopped for process in workers):
         stopped = workers
-    return f"process {stopped[0].pid} of {server.title} is stopped, by a signal or a debugger" if stopped else ""
+    if not stopped:
+        return None
+    description = f"process {stopped[0].pid} of {server.title} is stopped, by a signal or a debugger"
+    return StoppedProcesses(tuple(process.pid for process in stopped), description)

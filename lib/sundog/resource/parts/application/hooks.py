@@ -8,6 +8,7 @@ from math import ceil
 from typing import Any, Mapping, Optional
 
 from sundog.kinds import Activity, Permit, Problem, State
+from sundog.platforms.processes import StoppedProcesses
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.shell import COMMAND_TIMEOUT_S, ServerShell
 from sundog.solaris.host import Host
@@ -59,7 +60,7 @@ class ApplicationHooks:
         timeout_s = PATIENT * host.check_timeout_s
         return check_server(self._server(host.uncached(), params, timeout_s), timeout_s, True)
 
-    def find_stopped(self, host: Host, params: Any) -> str:
+    def find_stopped(self, host: Host, params: Any) -> Optional[StoppedProcesses]:
         from sundog.resource.parts.application.health import find_stopped
 
         return find_stopped(self._server(host.uncached(), params, host.check_timeout_s))
