@@ -12,7 +12,7 @@ be reset. A node that has lost its leader therefore waits for one timeout, and t
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Callable, Optional, Sequence
+from typing import Any, Awaitable, Callable, Optional, Sequence
 
 from sundog.control.client import Refused
 from sundog.control.operation_table import UNKNOWN_OP
@@ -39,6 +39,11 @@ _SHUTDOWN_TIMEOUT_S = 2.0
 _MAX_PAGES = 200
 #: The errors of a node that cannot be asked, has no such operation, or gives its refusals no code.
 _EARLIER_VERSION_ERRORS = (PeerTooOld.code, UNKNOWN_OP, Refused.code)
+
+
+async def _run_with_timeout(work: Awaitable[bool], limit_s: float) -> None:
+    with contextlib.suppress(asyncio.TimeoutError):
+        await asyncio.wait_for(work, limit_s)
 
 
 class HistorySync:
@@ -124,7 +129,7 @@ class HistorySync:
 
     async def _sync_after_election(self) -> bool:
         """Like `_sync`, but only store the local entries while an election may be in progress."""
-        if self._loop.time() < self._leader_changed_at + self._timeout_s():
+        if self._has_leader_just_changed():
             with self._defects.suppress(HISTORY):
                 await self._store_local_entries()
             if self._leader() is None:
@@ -132,18 +137,21 @@ class HistorySync:
             await asyncio.sleep(_STAGGER_S * sum(name < self._peers.name for name in self._peers.others()))
         return await self._sync()
 
+    def _has_leader_just_changed(self) -> bool:
+        return self._loop.time() < self._leader_changed_at + self._timeout_s()
+
     async def catch_up(self) -> None:
-        """Bring the files up to date for a command. If the other nodes do not respond, the files stay as they are."""
-        await self._sync_with_timeout(_COMMAND_TIMEOUT_S)
+        """Bring the files up to date for a command.
+
+        They get only the local entries during an election, or if the other nodes do not respond.
+        """
+        is_electing = self._leader() is None and self._has_leader_just_changed()
+        await _run_with_timeout(self._sync_after_election() if is_electing else self._sync(), _COMMAND_TIMEOUT_S)
 
     async def hand_over(self) -> None:
         """Send this node's last entries to the other nodes before its coordinator ends."""
         if self._leader() is not None:
-            await self._sync_with_timeout(_SHUTDOWN_TIMEOUT_S)
-
-    async def _sync_with_timeout(self, limit_s: float) -> None:
-        with contextlib.suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(self._sync(), limit_s)
+            await _run_with_timeout(self._sync(), _SHUTDOWN_TIMEOUT_S)
 
     async def _sync(self) -> bool:
         """Compare with the nodes that need it. Return False if the comparison must be retried."""

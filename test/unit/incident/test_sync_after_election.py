@@ -34,7 +34,7 @@ class Peers:
         return {"records": [], "more": False, "clock": ["c", 0.0], "time_of_day": 0.0}
 
 
-def run_round(tmp_path, leader, seconds_later):
+def run_round(tmp_path, leader, seconds_later, work=HistorySync._sync_after_election):
     """Change the leader from n1 to `leader`. Return whether a later round is complete, and the nodes that it asks."""
     view = SimpleNamespace(leader="n1", now=100.0)
     ledger = Ledger(version=5)
@@ -56,7 +56,7 @@ def run_round(tmp_path, leader, seconds_later):
         view.leader = leader
         sync.check_for_changes()
         view.now += seconds_later
-        return await sync._sync_after_election()
+        return await work(sync)
 
     return asyncio.run(scene()), peers.asked
 
@@ -72,3 +72,8 @@ def test_node_that_stays_without_a_leader_compares_with_all_others(tmp_path):
 
 def test_node_compares_with_its_new_leader(tmp_path):
     assert run_round(tmp_path, "n2", 0.3) == (True, ["n2"])
+
+
+def test_a_command_asks_nobody_during_an_election(tmp_path):
+    assert run_round(tmp_path, None, 1.9, HistorySync.catch_up)[1] == []
+    assert sorted(run_round(tmp_path, None, 2.1, HistorySync.catch_up)[1]) == ["n1", "n2", "n4"]
