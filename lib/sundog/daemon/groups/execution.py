@@ -5,7 +5,6 @@ The methods report their own outcomes, and polling reveals everything else (daem
 """
 
 import asyncio
-import contextlib
 from concurrent.futures import Executor
 from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, Sequence
 
@@ -19,6 +18,7 @@ from sundog.daemon.groups import recovery_script
 from sundog.daemon.groups.direct_stops import DirectStopper
 from sundog.daemon.groups.external_stops import active_dependents
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED
+from sundog.daemon.groups.shutdown_query import ShutdownQuery
 from sundog.daemon.groups.state_machine import (
     ACTIVATING,
     ACTIVE,
@@ -48,7 +48,7 @@ from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import trait
 from sundog.resource.parts import config_change_checks
 from sundog.scripts.variables import RECONFIGURED, RESOURCE_RESTART, SMF_RESTART, UNKNOWN, ScriptVariables
-from sundog.units import RUNNING, Unit, UnitStates
+from sundog.units import Unit, UnitStates
 
 LogFunction = Callable[..., None]
 
@@ -102,6 +102,7 @@ class GroupExecutor:
         self.tracks = {name: GroupStateMachine(group, self._wording) for name, group in cluster.groups.items()}
         self.variables = ScriptVariables("", lambda: cluster, Ledger)  # the daemon replaces it with that of its node
         self.shutting_down = asyncio.Event()  # set when the host shuts down or this daemon is disabled
+        self._shutdown_query = ShutdownQuery(loop, pool, self.manager)
         self._tasks = TaskSet(loop, "carrying out an order")
         self.requests = RequestQueue(
             loop, pool, self.manager, self._tasks, self._handle_request_failure, self._follow_request
@@ -310,17 +311,15 @@ class GroupExecutor:
         if track is None or not variables or track.phase not in (ACTIVE, ACTIVATING, RETURNING):
             return variables
         definition = track.group
-        query = self.loop.run_in_executor(self.pool, self._is_stopped_by_shutdown, definition.unit)
-        with contextlib.suppress(SundogError, asyncio.TimeoutError):  # the stop matters more than its cause
-            if await asyncio.wait_for(query, _SHUTDOWN_QUERY_TIMEOUT_S):
-                resource = next(one for one in definition.resources if one.name == name)
-                return self.variables.for_stop(definition, resource, codes.SHUTDOWN)
-        return variables
-
-    def _is_stopped_by_shutdown(self, group_unit: Unit) -> bool:
-        """Ask the service manager, and block. A shutdown stops the group's unit before the resources."""
-        status = self.manager.states().get(group_unit)
-        return (status is None or status.state is not RUNNING) and self.manager.is_coordinator_disabled()
+        try:
+            query = self._shutdown_query.is_stopped_by_shutdown(definition.unit)
+            is_shutdown = await asyncio.wait_for(query, _SHUTDOWN_QUERY_TIMEOUT_S)
+        except (SundogError, asyncio.TimeoutError):  # the stop matters more than its cause
+            is_shutdown = self.shutting_down.is_set()
+        if not is_shutdown:
+            return variables
+        resource = next(one for one in definition.resources if one.name == name)
+        return self.variables.for_stop(definition, resource, codes.SHUTDOWN)
 
     async def stop_waits_for(self, unit: Unit, group: str) -> tuple[str, ...]:
         """Return the resources that a stop method must wait for (daemon/groups/external_stops.py). Raises

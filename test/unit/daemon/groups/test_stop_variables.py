@@ -1,5 +1,6 @@
 """The cause that a stop command is given when the service manager stops it before the coordinator has ordered that."""
 
+import asyncio
 import threading
 from dataclasses import replace
 
@@ -49,8 +50,25 @@ def test_shutdown_is_the_cause_before_a_poll_has_revealed_it(group_state, is_coo
     run_scenario(scene, CLUSTER)
 
 
+def test_stop_methods_that_run_at_once_share_a_query_and_a_later_one_does_not(monkeypatch):
+    queries = []
+
+    async def scene(stage):
+        await adopt_running_group(stage)
+        states = stage.smf.states
+        monkeypatch.setattr(stage.smf, "states", lambda: queries.append(1) or states())
+        assert await ask_cause(stage) == ("smf-restart", "RESOURCERESTART")
+        stage.smf.set("disabled", GROUP)
+        stage.smf.going_down = True
+        assert set(await asyncio.gather(*(ask_cause(stage) for _ in range(100)))) == {("shutdown", "SERVERSHUTDOWN")}
+        assert len(queries) == 3  # the first of the hundred had begun its query before the others asked
+
+    run_scenario(scene, CLUSTER)
+
+
+@pytest.mark.parametrize("is_shutdown_known", [False, True])
 @pytest.mark.parametrize("hangs", [False, True])
-def test_stop_gets_its_variables_although_the_service_manager_does_not_answer(monkeypatch, hangs):
+def test_stop_gets_its_variables_although_the_service_manager_does_not_answer(monkeypatch, hangs, is_shutdown_known):
     monkeypatch.setattr(execution, "_SHUTDOWN_QUERY_TIMEOUT_S", 0.01)
     answered = threading.Event()
 
@@ -62,8 +80,10 @@ def test_stop_gets_its_variables_although_the_service_manager_does_not_answer(mo
     async def scene(stage):
         await adopt_running_group(stage)
         monkeypatch.setattr(stage.smf, "states", fail)
+        if is_shutdown_known:
+            stage.execution.shutting_down.set()
         try:
-            assert await ask_cause(stage) == ("smf-restart", "RESOURCERESTART")
+            assert (await ask_cause(stage))[1] == ("SERVERSHUTDOWN" if is_shutdown_known else "RESOURCERESTART")
         finally:
             answered.set()
 
