@@ -35,13 +35,15 @@ class CgroupTracker(ProcessTracker):
     def stopped_pids(self, run: Run, name: str) -> tuple[int, ...]:
         stopped = []
         for pid in self.list_members(run, name):
-            # The command's name is in parentheses, and may contain anything.
-            state = _read_process_file(pid, "stat").rpartition(") ")[2][:1]
+            state = _read_state(pid)
             if state in ("T", "t"):
                 stopped.append(pid)
             elif state not in ("", "Z", "X"):
                 return ()
         return tuple(sorted(stopped))
+
+    def is_stopped(self, run: Run, pid: int) -> bool:
+        return _read_state(pid) in ("T", "t")
 
     def list_lingering(self, run: Run, names: Collection[str]) -> Mapping[str, Sequence[int]]:
         return {name: [pid for pid in self.list_members(run, name) if not _is_of_stop_command(pid)] for name in names}
@@ -99,6 +101,12 @@ def _is_threaded(directory: str) -> bool:
 def _is_of_stop_command(pid: int) -> bool:
     """systemd gives this variable only to the commands that stop a service (systemd.exec(5))."""
     return "\0SERVICE_RESULT=" in "\0" + _read_process_file(pid, "environ")
+
+
+def _read_state(pid: int) -> str:
+    """Return the letter of a process's state, or "" if it does not exist."""
+    # The command's name is in parentheses, and may contain anything.
+    return _read_process_file(pid, "stat").rpartition(") ")[2][:1]
 
 
 def _read_process_file(pid: int, name: str) -> str:

@@ -52,6 +52,10 @@ class ProcessTracker:
         """Return the sorted pids of a service if a signal or a debugger has stopped all of them, zombies aside."""
         raise NotImplementedError
 
+    def is_stopped(self, run: Run, pid: int) -> bool:
+        """Return whether a signal or a debugger has stopped this process."""
+        raise NotImplementedError
+
     def list_lingering(self, run: Run, names: Collection[str]) -> Mapping[str, Sequence[int]]:
         """Return, by service, the processes that a stop waits for: its members without those of its stop method."""
         raise NotImplementedError

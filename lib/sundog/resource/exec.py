@@ -453,7 +453,19 @@ def check_processes(host: Host, params: Params) -> State:
 
 
 def find_stopped(host: Host, params: Params) -> Optional[StoppedProcesses]:
-    return None if is_oneshot(params) else as_all_stopped(stopped_pids(host.run, host.fmri))
+    """A server cannot answer if all its processes are stopped, or its main process."""
+    if is_oneshot(params):
+        return None
+    stopped = as_all_stopped(stopped_pids(host.run, host.fmri))
+    path = _pidfile_of(params, host.fmri)
+    if stopped is not None or path is None:
+        return stopped
+    from sundog.resource.parts import pidfile
+
+    pid = pidfile.find_main_process(host.run, host.fmri, path).pid
+    if not pid or not platforms.current().processes.is_stopped(host.run, pid):
+        return None
+    return StoppedProcesses((pid,), f"its main process {pid} is stopped, by a signal or a debugger")
 
 
 def _state_of_oneshot(host: Host) -> State:

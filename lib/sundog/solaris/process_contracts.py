@@ -64,12 +64,17 @@ def stopped_pids(run: Run, fmri: str) -> tuple[int, ...]:
     pids = list_members(run, fmri)
     if not pids:
         return ()
+    rows = _read_states(run)
+    states = {pid: rows[str(pid)] for pid in pids if rows.get(str(pid), "Z")[0] != "Z"}
+    return tuple(sorted(states)) if all(state[0] in "Tt" for state in states.values()) else ()
+
+
+def _read_states(run: Run) -> dict[str, str]:
+    """Return the state of every process, by pid. Raises CommandFailed."""
     result = run([PS, "-e", "-o", "pid=", "-o", "s="], timeout_s=QUERY_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
-    rows = _parse_states(result.out)
-    states = {pid: rows[str(pid)] for pid in pids if rows.get(str(pid), "Z")[0] != "Z"}
-    return tuple(sorted(states)) if all(state[0] in "Tt" for state in states.values()) else ()
+    return _parse_states(result.out)
 
 
 @lru_cache(2)  # a monitor parses the same output for each of hundreds of instances
@@ -113,6 +118,9 @@ class ContractTracker(ProcessTracker):
 
     def stopped_pids(self, run: Run, name: str) -> tuple[int, ...]:
         return stopped_pids(run, name)
+
+    def is_stopped(self, run: Run, pid: int) -> bool:
+        return _read_states(run).get(str(pid), "Z")[0] in "Tt"
 
     def list_lingering(self, run: Run, names: Collection[str]) -> Mapping[str, Sequence[int]]:
         pids: dict[str, list[int]] = {name: [] for name in names}
