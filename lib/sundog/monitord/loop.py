@@ -14,11 +14,12 @@ from sundog.control.client import CONTROL
 from sundog.monitor.parts.connection_pool import GroupConnectionPools
 from sundog.monitord import coordinator_client, result_history, route_events
 from sundog.monitord.alertd_supervisor import AlertdSupervisor
+from sundog.monitord.check_order import CheckOrder
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.cpu_starvation import StarvationDetector
 from sundog.monitord.health_state import GOOD, INSPECT, UNKNOWN, ProbeResult
 from sundog.monitord.probe import KeepRunner, ProbeOutcome, run_check
-from sundog.monitord.scheduler import CheckOrder, CheckScheduler
+from sundog.monitord.scheduler import CheckScheduler
 from sundog.system import spawner
 from sundog.system.log import log
 

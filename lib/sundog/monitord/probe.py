@@ -16,9 +16,9 @@ from sundog.method_args import build_params, parse_args
 from sundog.monitor import SILENT, ask
 from sundog.monitor.parts.connection_pool import ConnectionPool
 from sundog.monitord import hang_inspection
+from sundog.monitord.check_order import CheckOrder, CheckSpec
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.health_state import BAD, GOOD, INSPECT, PROBE, SECONDARY, UNKNOWN, ProbeResult
-from sundog.monitord.scheduler import CheckOrder, CheckSpec
 from sundog.resource import module
 from sundog.solaris.host import Host
 from sundog.solaris.process_contracts import STOPPED

@@ -12,10 +12,10 @@ from binascii import crc32
 from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
 from sundog.core.messages.check_result import CheckResult, to_request
-from sundog.errors import SundogError
 from sundog.kinds import RESTART
 from sundog.monitor import PATIENT
 from sundog.monitord import result_history
+from sundog.monitord.check_order import CheckOrder, CheckSpec, parse_spec
 from sundog.monitord.health_state import (
     BAD,
     CONFIRM,
@@ -35,7 +35,7 @@ from sundog.monitord.health_state import (
     slow_check_warning,
     update_slowest,
 )
-from sundog.resource import hook, trait
+from sundog.resource import trait
 
 #: A check that is still running this long after its timeout is blocked by something other than its commands.
 GRACE_S = 3.0
@@ -61,71 +61,6 @@ EARLY_S = 0.25
 #: Checks that are spread over time share a command's result, such as the process list, for this fraction of their
 #: interval. A fault that occurs in that time is found one check later.
 SHARED_FRACTION = 0.2
-
-
-class CheckSpec(NamedTuple):
-    """The definition of a check, as the coordinator sends it.
-
-    For a resource, `params` are the properties of its SMF instance. A monitor has its resource in `needs`, and also has
-    `tries` and `start_wait_s`.
-    """
-
-    type: str
-    params: Mapping[str, str]
-    every_s: float
-    within_s: float
-    needs: tuple[str, ...]
-    tries: int = 2
-    start_wait_s: Optional[float] = None
-    zone: str = ""
-    unit: str = ""  # the host's name of the resource's unit; a coordinator of 0.1 sends none
-    question: str = ""  # the monitor's key (monitord/check_fingerprints.py); an earlier coordinator sends none
-    variables: Mapping[str, str] = {}  # for an operator's command
-    #: Where the processes of a monitor's resource are: in this zone, or else in this SMF instance.
-    resource_zone: str = ""
-    resource_instance: str = ""
-
-    @property
-    def subject(self) -> tuple[str, Mapping[str, str], str]:
-        """The part of the definition that determines what is checked, without the timing."""
-        return self.type, self.params, self.zone
-
-    @property
-    def is_monitor(self) -> bool:
-        return self.start_wait_s is not None
-
-    @property
-    def runs_alone(self) -> bool:
-        """Whether the check does its own work, and shares no command results with other checks."""
-        return self.is_monitor or bool(trait(self.type, "ASKS_ALONE"))
-
-    @property
-    def can_be_inspected(self) -> bool:
-        """Whether the processes of the checked server can be found."""
-        if self.is_monitor:
-            return bool(self.resource_zone or self.resource_instance)
-        try:
-            return hook(self.type, "find_stopped") is not None
-        except SundogError:  # the type is missing or defective, which its check reports
-            return False
-
-
-class CheckOrder(NamedTuple):
-    """A check to run now. A cached command result may be used if the command began later than `after`.
-
-    `identify` requests that the resource identity is read again, and `known` is its previous value.
-    """
-
-    group: str
-    resource: str
-    spec: CheckSpec
-    kind: str
-    after: float
-    at: float
-    identify: bool
-    identity: Mapping[str, str] = {}
-    overdue: bool = False
-    verified: bool = False
 
 
 class ScheduledCheck:
@@ -610,23 +545,3 @@ class CheckScheduler:
                 seen.add(name)
                 names += items[name].spec.needs
                 yield items[name]
-
-
-def parse_spec(definition: Mapping[str, Any]) -> CheckSpec:
-    """Parse the definition of a resource or monitor from the control operation `watched`."""
-    wait_s = definition.get("start_wait_s")
-    return CheckSpec(
-        str(definition["type"]),
-        dict(definition["params"]),
-        float(definition["every_s"]),
-        float(definition["within_s"]),
-        tuple(definition["needs"]),
-        int(definition.get("tries", 2)),
-        None if wait_s is None else float(wait_s),
-        str(definition.get("zone", "")),
-        str(definition.get("unit", "")),
-        str(definition.get("question", "")),
-        dict(definition.get("variables", {})),
-        str(definition.get("resource_zone", "")),
-        str(definition.get("resource_instance", "")),
-    )

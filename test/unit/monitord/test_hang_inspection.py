@@ -9,9 +9,9 @@ import sys
 import pytest
 
 from sundog.monitord import hang_inspection, probe
+from sundog.monitord.check_order import CheckOrder, CheckSpec
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.health_state import BAD, GOOD, INSPECT, PROBE, UNKNOWN, ProbeResult
-from sundog.monitord.scheduler import CheckOrder, CheckSpec
 from sundog.platforms.host_activity import ProcessActivity
 from sundog.solaris import process_activity
 from sundog.system.process_usage import Usage

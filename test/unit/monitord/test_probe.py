@@ -10,10 +10,10 @@ import pytest
 from sundog.errors import SundogError
 from sundog.kinds import Condition, State
 from sundog.monitord import hang_inspection
+from sundog.monitord.check_order import CheckOrder, CheckSpec
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.health_state import BAD, GOOD, PROBE, SECONDARY, UNKNOWN
 from sundog.monitord.probe import KeepRunner, run_check
-from sundog.monitord.scheduler import CheckOrder, CheckSpec
 from sundog.resource import exec as exec_
 from sundog.resource import nfs_share, zpool
 from sundog.solaris.storage import pool_disk_cache

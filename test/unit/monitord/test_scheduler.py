@@ -4,8 +4,9 @@ from typing import Any, Callable, Optional
 
 import pytest
 
+from sundog.monitord.check_order import CheckOrder
 from sundog.monitord.health_state import BAD, GOOD, PROBE, SECONDARY, UNKNOWN, ProbeResult
-from sundog.monitord.scheduler import CheckOrder, CheckScheduler
+from sundog.monitord.scheduler import CheckScheduler
 
 Answer = Callable[[CheckOrder], Optional[ProbeResult]]
 WELL = ProbeResult(GOOD, "fine")

@@ -8,10 +8,10 @@ from sundog.method_args import build_params
 from sundog.monitor import postgresql
 from sundog.monitor.parts.check_errors import ResponseStalled
 from sundog.monitor.parts.connection import CheckContext
+from sundog.monitord.check_order import CheckOrder, CheckSpec
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.health_state import BAD, SECONDARY, UNKNOWN, ProbeResult
 from sundog.monitord.probe import run_check
-from sundog.monitord.scheduler import CheckOrder, CheckSpec
 from sundog.net.tcp.certificate import create_certificate
 from unit.fake_servers import fake_server, stays_silent
 from unit.monitord.test_scheduler import WELL, World, resource

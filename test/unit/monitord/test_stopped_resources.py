@@ -9,11 +9,12 @@ from types import SimpleNamespace
 import pytest
 
 from sundog.monitord import hang_inspection, probe
+from sundog.monitord.check_order import CheckOrder, CheckSpec
 from sundog.monitord.command_cache import CommandCache
 from sundog.monitord.health_state import BAD, GOOD, INSPECT, PROBE, SECONDARY, UNKNOWN, ProbeResult
 from sundog.monitord.loop import CheckLoop
-from sundog.monitord.scheduler import CheckOrder, CheckSpec
 from sundog.resource import exec as exec_
+from sundog.resource.parts import unit_processes
 from sundog.solaris import process_activity, process_contracts
 from unit.monitord.test_scheduler import WELL, World, resource
 
@@ -59,6 +60,19 @@ def test_a_server_that_stays_stopped_is_hung_and_gets_no_startup_time(server, ki
     result = check(kind)
     assert (result.state, result.settles_s) == (BAD, 0.0)
     assert result.text.endswith(f"by a signal or a debugger: {server.process.pid}")
+
+
+@pytest.mark.parametrize("kind", [INSPECT, SECONDARY])
+def test_a_stopped_main_process_is_hung_although_another_process_runs(server, monkeypatch, tmp_path, kind):
+    for module in (process_contracts, exec_, unit_processes):
+        monkeypatch.setattr(module, "list_members", lambda run, fmri: [server.process.pid, os.getppid()])
+    server.pause()
+    pidfile = tmp_path / "pid"
+    pidfile.write_text(f"{os.getppid()}\n")
+    assert check(kind, pidfile=str(pidfile)).state != BAD
+    pidfile.write_text(f"{server.process.pid}\n")
+    result = check(kind, pidfile=str(pidfile))
+    assert result.state == BAD and f"its main process {server.process.pid} is stopped" in result.text
 
 
 def test_an_inspection_does_not_run_the_probe_again(server, tmp_path):

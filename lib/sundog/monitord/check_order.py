@@ -1,0 +1,91 @@
+"""The definition of a health check, and the order to run it once. Times and durations are monotonic seconds."""
+
+from typing import Any, Mapping, NamedTuple, Optional
+
+from sundog.errors import SundogError
+from sundog.resource import hook, trait
+
+
+class CheckSpec(NamedTuple):
+    """The definition of a check, as the coordinator sends it.
+
+    For a resource, `params` are the properties of its SMF instance. A monitor has its resource in `needs`, and also has
+    `tries` and `start_wait_s`.
+    """
+
+    type: str
+    params: Mapping[str, str]
+    every_s: float
+    within_s: float
+    needs: tuple[str, ...]
+    tries: int = 2
+    start_wait_s: Optional[float] = None
+    zone: str = ""
+    unit: str = ""  # the host's name of the resource's unit; a coordinator of 0.1 sends none
+    question: str = ""  # the monitor's key (monitord/check_fingerprints.py); an earlier coordinator sends none
+    variables: Mapping[str, str] = {}  # for an operator's command
+    #: Where the processes of a monitor's resource are: in this zone, or else in this SMF instance.
+    resource_zone: str = ""
+    resource_instance: str = ""
+
+    @property
+    def subject(self) -> tuple[str, Mapping[str, str], str]:
+        """The part of the definition that determines what is checked, without the timing."""
+        return self.type, self.params, self.zone
+
+    @property
+    def is_monitor(self) -> bool:
+        return self.start_wait_s is not None
+
+    @property
+    def runs_alone(self) -> bool:
+        """Whether the check does its own work, and shares no command results with other checks."""
+        return self.is_monitor or bool(trait(self.type, "ASKS_ALONE"))
+
+    @property
+    def can_be_inspected(self) -> bool:
+        """Whether the processes of the checked server can be found."""
+        if self.is_monitor:
+            return bool(self.resource_zone or self.resource_instance)
+        try:
+            return hook(self.type, "find_stopped") is not None
+        except SundogError:  # the type is missing or defective, which its check reports
+            return False
+
+
+class CheckOrder(NamedTuple):
+    """A check to run now. A cached command result may be used if the command began later than `after`.
+
+    `identify` requests that the resource identity is read again, and `known` is its previous value.
+    """
+
+    group: str
+    resource: str
+    spec: CheckSpec
+    kind: str
+    after: float
+    at: float
+    identify: bool
+    identity: Mapping[str, str] = {}
+    overdue: bool = False
+    verified: bool = False
+
+
+def parse_spec(definition: Mapping[str, Any]) -> CheckSpec:
+    """Parse the definition of a resource or monitor from the control operation `watched`."""
+    wait_s = definition.get("start_wait_s")
+    return CheckSpec(
+        str(definition["type"]),
+        dict(definition["params"]),
+        float(definition["every_s"]),
+        float(definition["within_s"]),
+        tuple(definition["needs"]),
+        int(definition.get("tries", 2)),
+        None if wait_s is None else float(wait_s),
+        str(definition.get("zone", "")),
+        str(definition.get("unit", "")),
+        str(definition.get("question", "")),
+        dict(definition.get("variables", {})),
+        str(definition.get("resource_zone", "")),
+        str(definition.get("resource_instance", "")),
+    )
