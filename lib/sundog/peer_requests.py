@@ -12,7 +12,7 @@ import contextlib
 import hashlib
 import json
 import os
-from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, TypeVar
+from typing import Any, Callable, Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.config.sections import heartbeat_links
@@ -22,6 +22,7 @@ from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.net.key_files import load_key
 from sundog.net.tcp import node_tls
+from sundog.system.async_wait import wait_for
 
 #: Sent in place of a configuration's digest. An earlier version answers that it has no such configuration.
 REQUEST = hashlib.sha256(b"sundog: a control request follows").digest()
@@ -37,7 +38,6 @@ _CONNECT_TIMEOUT_S = 10.0
 IDLE_S = 12.0
 _MAX_IDLE = 2
 
-T = TypeVar("T")
 Opened = tuple[node_tls.TlsStream, asyncio.StreamWriter]
 #: The errors of a connection that breaks or does not deliver a JSON object.
 CONNECTION_ERRORS = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, ValueError, RecursionError)
@@ -83,7 +83,7 @@ class IdleConnections:
         is_greeted = False
         try:
             with contextlib.suppress(*CONNECTION_ERRORS):
-                is_greeted = await asyncio.wait_for(_as_task(_ask_for_greeting(stream)), _NEXT_LINK_S)
+                is_greeted = await wait_for(_ask_for_greeting(stream), _NEXT_LINK_S)
         finally:
             if not is_greeted:
                 writer.close()
@@ -201,7 +201,7 @@ async def exchange(
     async def send_and_receive() -> Answer:
         connection = await idle.take() if idle else None
         if connection is None:
-            connection = await asyncio.wait_for(_as_task(_connect_first(peer_name, addresses, key)), _CONNECT_TIMEOUT_S)
+            connection = await wait_for(_connect_first(peer_name, addresses, key), _CONNECT_TIMEOUT_S)
         stream, writer = connection
         try:
             await write(stream, request)
@@ -216,22 +216,11 @@ async def exchange(
         return reply
 
     try:
-        return await asyncio.wait_for(_as_task(send_and_receive()), min(within_s, MAX_TIMEOUT_S))
+        return await wait_for(send_and_receive(), min(within_s, MAX_TIMEOUT_S))
     except CONNECTION_ERRORS as error:
         raise Unreachable(
             f"{peer_name} does not answer: {_describe_error(error)}", "check its coordinator and the network"
         ) from None
-
-
-def _as_task(work: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
-    """Start a task whose error counts as handled even if its caller has been cancelled.
-
-    Before Python 3.12, wait_for does not retrieve the error in that case, and the loop's exception handler would report
-    it.
-    """
-    task = asyncio.ensure_future(work)
-    task.add_done_callback(lambda done: done.cancelled() or done.exception())
-    return task
 
 
 async def _connect_first(peer_name: str, addresses: list[tuple[str, int]], key: bytes) -> Opened:
@@ -296,7 +285,7 @@ async def _ask_for_greeting(stream: node_tls.TlsStream) -> bool:
 async def await_next_request(stream: node_tls.TlsStream) -> bool:
     """Wait on the server side after a reply. Return whether the client has asked for a new greeting."""
     try:
-        return await asyncio.wait_for(_as_task(read(stream)), 2 * IDLE_S) == {}
+        return await wait_for(read(stream), 2 * IDLE_S) == {}
     except CONNECTION_ERRORS:
         return False
 

@@ -46,7 +46,7 @@ quorum:        config core net
 monitor:       config dns_messages linux net scripts system
 method:        control resource solaris system
 method_server: control method resource system
-peer_requests: config control net resource
+peer_requests: config control net resource system
 clusterpro:    config control resource secret system
 rehearsal:     config core incident resource
 trial:         config resource solaris system

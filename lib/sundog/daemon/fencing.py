@@ -27,6 +27,7 @@ from sundog.fence.parts.power_control import PowerOffResult, create_device, read
 from sundog.json_types import Plain
 from sundog.kinds import FENCES
 from sundog.solaris.bmc_address import find_bmc_address
+from sundog.system.async_wait import wait_for
 from sundog.system.run import run
 
 TEST_INTERVAL_S = 3600.0
@@ -175,7 +176,7 @@ class Fencer:
                     return call(device)
 
             timeout_s = level.timeout_s * (2 if device.resumes else 1) + _GRACE_S
-            return await asyncio.wait_for(in_thread(self.loop, use), timeout_s)
+            return await wait_for(in_thread(self.loop, use), timeout_s)
         except FenceFailed:
             raise
         except asyncio.TimeoutError:

@@ -17,6 +17,7 @@ from sundog.console.service_remedies import restart_command
 from sundog.directories import make_directory
 from sundog.errors import SundogError
 from sundog.solaris.rbac import peer_uid
+from sundog.system.async_wait import wait_for
 from sundog.system.log import log
 
 CHECK_TIMEOUT_S = 30
@@ -68,7 +69,7 @@ class PasswordChecker:
             reader, writer = await asyncio.open_unix_connection(self._path)
             with closing(writer):
                 writer.write(json.dumps([user, password, address]).encode() + b"\n")
-                return str(json.loads(await asyncio.wait_for(reader.readline(), CHECK_TIMEOUT_S)))
+                return str(json.loads(await wait_for(reader.readline(), CHECK_TIMEOUT_S)))
         except (OSError, ValueError, asyncio.TimeoutError):
             raise SundogError(
                 "PAM did not respond",

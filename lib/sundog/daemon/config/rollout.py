@@ -56,6 +56,7 @@ from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.json_types import Answer
 from sundog.platforms.service_manager import UnitSetupFailed
+from sundog.system.async_wait import wait_for
 from sundog.text import shorten_message
 
 _RETRY_S = 1.0
@@ -453,7 +454,7 @@ class ConfigRollout:
         while self.cluster.digest != digest and self.loop.time() < until:
             self._activated.clear()
             try:
-                await asyncio.wait_for(self._activated.wait(), until - self.loop.time())
+                await wait_for(self._activated.wait(), until - self.loop.time())
             except asyncio.TimeoutError:
                 break
         return self.ledger().config_version

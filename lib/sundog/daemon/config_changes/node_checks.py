@@ -24,6 +24,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.resource import RESOURCES
 from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem
 from sundog.resource.parts.platform_limits import describe_host_limits
+from sundog.system.async_wait import wait_for
 
 #: Listing the pools reads every disk of a host.
 CHECK_TIMEOUT_S = 60.0
@@ -142,7 +143,7 @@ async def dry_start(daemon: Daemon, cluster: Cluster, groups: list[Group]) -> di
 
 async def _run_with_timeout(daemon: Daemon, check: Callable[[], Any]) -> Any:
     try:
-        return await asyncio.wait_for(in_thread(daemon.loop, check), CHECK_TIMEOUT_S)
+        return await wait_for(in_thread(daemon.loop, check), CHECK_TIMEOUT_S)
     except asyncio.TimeoutError:
         raise SundogError(
             f"the checks on {daemon.name} did not finish within {CHECK_TIMEOUT_S:g} s",

@@ -48,6 +48,7 @@ from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import trait
 from sundog.resource.parts import config_change_checks
 from sundog.scripts.variables import RECONFIGURED, RESOURCE_RESTART, SMF_RESTART, UNKNOWN, ScriptVariables
+from sundog.system.async_wait import wait_for
 from sundog.units import Unit, UnitStates
 
 LogFunction = Callable[..., None]
@@ -313,7 +314,7 @@ class GroupExecutor:
         definition = track.group
         try:
             query = self._shutdown_query.is_stopped_by_shutdown(definition.unit)
-            is_shutdown = await asyncio.wait_for(query, _SHUTDOWN_QUERY_TIMEOUT_S)
+            is_shutdown = await wait_for(query, _SHUTDOWN_QUERY_TIMEOUT_S)
         except (SundogError, asyncio.TimeoutError):  # the stop matters more than its cause
             is_shutdown = self.shutting_down.is_set()
         if not is_shutdown:

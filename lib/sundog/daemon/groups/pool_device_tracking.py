@@ -17,6 +17,7 @@ from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.resource.parts.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
+from sundog.system.async_wait import wait_for
 from sundog.system.run import Run
 from sundog.units import RUNNING, Unit
 
@@ -88,7 +89,7 @@ class PoolDeviceRecorder:
         # A pool that stops may hang, so it shares no command with other pools. One that starts has just responded.
         check = self._join_check_of_started(unit) if self._execution.tracks[group].is_starting else self._check({unit})
         try:
-            pool = (await asyncio.wait_for(asyncio.shield(check), RECORD_TIMEOUT_S)).get(unit)
+            pool = (await wait_for(asyncio.shield(check), RECORD_TIMEOUT_S)).get(unit)
         except asyncio.TimeoutError:
             return
         while pool is not None and self._is_pending(pool) and self._loop.time() < deadline:

@@ -18,6 +18,7 @@ from sundog.core.messages.requests import HandOverGroup
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.handover.detach_leaving_groups_running import can_exit_detached, detach
 from sundog.errors import NotPermitted
+from sundog.system.async_wait import wait_for
 
 _REPLY_TIMEOUT_S = 5.0
 _LEDGER_LAG_S = 3.0  # after this time, a request that the leader has accepted is in this node's ledger
@@ -151,12 +152,12 @@ async def _request_handover(daemon: Coordinator, group: str) -> None:
     """Request a graceful handover, or a forced one if the host shuts down. Raises NotPermitted or TimeoutError."""
     if not daemon.execution.shutting_down.is_set():
         try:
-            await asyncio.wait_for(daemon.request(HandOverGroup(group)), _REPLY_TIMEOUT_S)
+            await wait_for(daemon.request(HandOverGroup(group)), _REPLY_TIMEOUT_S)
             return
         except NotPermitted as refused:
             if refused.code != codes.UNKNOWN_REQUEST:
                 raise  # otherwise the leader has an earlier version, which only knows the forced handover
-    await asyncio.wait_for(daemon.request(HandOverGroup(group, force=True)), _REPLY_TIMEOUT_S)
+    await wait_for(daemon.request(HandOverGroup(group, force=True)), _REPLY_TIMEOUT_S)
 
 
 def _suspension_reason(daemon: Coordinator, group: str) -> str:

@@ -7,6 +7,7 @@ from typing import Callable, Optional
 from sundog import platforms
 from sundog.failfast import sockets
 from sundog.failfast.host_reset import reset_host
+from sundog.system.async_wait import wait_for
 
 _RETRY_S = 0.25
 
@@ -114,7 +115,7 @@ class DeadlineKeeper:
         answer: "asyncio.Future[bool]" = self.loop.create_future()
         self._waiting.append(answer)
         try:
-            return await asyncio.wait_for(answer, wait_s)
+            return await wait_for(answer, wait_s)
         except asyncio.TimeoutError:
             return self.acknowledged
         finally:

@@ -14,6 +14,7 @@ from typing import Any, Mapping, NamedTuple
 
 from sundog.errors import SundogError
 from sundog.net.key_files import accepted_keys
+from sundog.system.async_wait import wait_for
 from sundog.text import clean
 
 #: The results of an event. After WAITING it is sent again.
@@ -77,7 +78,7 @@ def _parse_body(line: bytes) -> dict[str, Any]:
 async def send_event(address: str, port: int, key: bytes, event: RemoteEvent) -> EventResult:
     """Send an event and return its result. Raises SundogError if no signed result arrives."""
     try:
-        reader, writer = await asyncio.wait_for(
+        reader, writer = await wait_for(
             asyncio.open_connection(address, port, limit=MAX_LINE_BYTES), _CONNECT_TIMEOUT_S
         )
         try:
@@ -99,9 +100,9 @@ async def send_event(address: str, port: int, key: bytes, event: RemoteEvent) ->
 async def _exchange(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, event: RemoteEvent
 ) -> tuple[bytes, bytes]:
-    greeted = await asyncio.wait_for(reader.readline(), _CONNECT_TIMEOUT_S)
+    greeted = await wait_for(reader.readline(), _CONNECT_TIMEOUT_S)
     if not greeted.startswith(_GREETING):
         raise ValueError("the service on that port is not a Sundog cluster link")
     line = sign_message(key, greeted, {**event._asdict(), "nonce": os.urandom(16).hex()})
     writer.write(line)
-    return line, await asyncio.wait_for(reader.readline(), ACTION_TIMEOUT_S + 60)
+    return line, await wait_for(reader.readline(), ACTION_TIMEOUT_S + 60)

@@ -9,6 +9,7 @@ from sundog.control.operation_table import METHOD, MONITOR, OPERATIONS
 from sundog.errors import SundogError
 from sundog.json_types import Answer
 from sundog.net.tcp.node_tls import TlsStream
+from sundog.system.async_wait import wait_for
 
 MAX_CONCURRENT = 32
 _TRANSFER_TIMEOUT_S = 30.0
@@ -29,14 +30,14 @@ class PeerRelay:
                 *peer_requests.CONNECTION_ERRORS
             ):  # The requesting node reports a broken connection.
                 await peer_requests.write(connection, {"ok": True})
-                request = await asyncio.wait_for(peer_requests.read(connection), _TRANSFER_TIMEOUT_S)
+                request = await wait_for(peer_requests.read(connection), _TRANSFER_TIMEOUT_S)
                 refusal = self._refusal_reason(request)
                 reply = (
                     SundogError(refusal).answer()
                     if refusal
-                    else await asyncio.wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)
+                    else await wait_for(self._forward(request), peer_requests.MAX_TIMEOUT_S)
                 )
-                await asyncio.wait_for(peer_requests.write(connection, reply), _TRANSFER_TIMEOUT_S)
+                await wait_for(peer_requests.write(connection, reply), _TRANSFER_TIMEOUT_S)
                 return True
             return False
         finally:

@@ -17,6 +17,7 @@ from sundog.daemon.strays.probe_trust import probe_key
 from sundog.errors import NotPermitted
 from sundog.resource import trait
 from sundog.resource.parts.activity_checks import probe_command
+from sundog.system.async_wait import wait_for
 
 #: A server may still respond for a moment after its stop command has returned.
 GRACE_S = 3.0
@@ -58,7 +59,7 @@ class StopConfirmer:
         runs = False
         if one is not None and self._is_online_here(group) and self._probes.is_trusted(group, one):
             try:
-                is_positive = await asyncio.wait_for(self._stays_positive(one), _BEFORE_START_S)
+                is_positive = await wait_for(self._stays_positive(one), _BEFORE_START_S)
                 runs = self._probes.evaluate_after_stop(group, one, is_positive)
             except asyncio.TimeoutError:
                 runs = (group, name) in self._scanner.refused
@@ -98,7 +99,7 @@ class StopConfirmer:
         try:
             # A probe of the floating address may hang now that the address is gone, so only a proven one is awaited.
             within_s = None if self._probes.is_proven(group, one) else GRACE_S + _UNPROVEN_S
-            is_positive = await asyncio.wait_for(self._stays_positive(one), within_s)
+            is_positive = await wait_for(self._stays_positive(one), within_s)
             runs = self._probes.evaluate_after_stop(group, one, is_positive, gentle)
         except asyncio.TimeoutError:
             runs = False

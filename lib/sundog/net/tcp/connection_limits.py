@@ -5,6 +5,8 @@ import resource
 from collections import Counter
 from typing import Any, Awaitable, TypeVar
 
+from sundog.system.async_wait import wait_for
+
 T = TypeVar("T")
 
 AUTH_TIMEOUT_S = 5.0
@@ -33,7 +35,7 @@ class HandshakeLimiter:
         """Await the handshake and return its result. Raises asyncio.TimeoutError, or the handshake's own error."""
         self._pending[address] += 1
         try:
-            return await asyncio.wait_for(proof, AUTH_TIMEOUT_S)
+            return await wait_for(proof, AUTH_TIMEOUT_S)
         finally:
             self._pending -= Counter({address: 1})
 
