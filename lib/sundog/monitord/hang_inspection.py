@@ -82,7 +82,7 @@ def inspect_resource(
             if process.is_stopped and _has_run(first_seen.setdefault(pid, process), process):
                 return INCONCLUSIVE
     # As in a secondary check, there is no startup time, because a stopped server does not come up.
-    return ProbeResult(BAD, description)
+    return ProbeResult(BAD, description, is_load_independent=True)
 
 
 def inspect_server(server: MonitoredServer, within_s: float) -> ProbeResult:

@@ -3,7 +3,8 @@
 A check result is good, bad or unknown. A bad result counts when a confirming check is also bad. Unknown results count
 as a failure only after three in a row, and only if the type's secondary check is then bad: high load is not a failure.
 An inspection (monitord/hang_inspection.py) may show sooner that the resource hangs, and then counts as that check.
-A result obtained while monitord itself was starved of CPU never counts against a resource.
+A result obtained while monitord itself was starved of CPU never counts against a resource, unless it shows
+processes that stay stopped.
 """
 
 from typing import NamedTuple
@@ -39,6 +40,7 @@ class ProbeResult(NamedTuple):
 
     `starved` is true if monitord or its host stalled during the check. `settles_s` is the time after its start during
     which the resource may still be coming up. `may_hang` marks an unknown result that calls for an inspection.
+    `is_load_independent` marks a result that a stall cannot have caused, so it is never `starved`.
     """
 
     state: str
@@ -48,6 +50,7 @@ class ProbeResult(NamedTuple):
     starved: bool = False
     settles_s: float = 0.0
     may_hang: bool = False
+    is_load_independent: bool = False
 
 
 class HealthState(NamedTuple):

@@ -179,6 +179,7 @@ class CheckLoop:
         result = outcome.result
         if order.kind != INSPECT:
             self._checked.add(f"{order.group}.{order.resource}")
-        if (result.state != GOOD or now - order.at > TICK_S) and self._starvation.was_starved(order.at, now):
+        may_be_affected = (result.state != GOOD or now - order.at > TICK_S) and not result.is_load_independent
+        if may_be_affected and self._starvation.was_starved(order.at, now):
             result = result._replace(starved=True)
         self._scheduler.record_result(now, order, result, outcome.newest, outcome.identity)

@@ -191,7 +191,7 @@ def _confirm_stopped(answers: CommandCache, order: CheckOrder, result: ProbeResu
     """Return the result of a secondary check that found stopped processes, as unknown if they do not stay stopped."""
     take_sample = partial(_sample_stopped, answers, order)
     if hang_inspection.inspect_resource(take_sample, hang_inspection.MIN_STOPPED_S).state == BAD:
-        return result
+        return result._replace(is_load_independent=True)
     return result._replace(state=UNKNOWN, may_hang=False)
 
 

@@ -128,16 +128,29 @@ def test_samples_after_a_slow_one_are_spread_out_and_use_no_earlier_output(monke
         assert after >= previous_end and end >= previous_end + 0.5
 
 
-def test_an_inspection_does_not_renew_the_age_of_a_result():
+def handle_on_starved_host(kind, result):
+    """Return the result that the scheduler gets from the main loop, and the checks that count as completed."""
+    recorded = []
     loop = SimpleNamespace(
         _checked=set(),
-        _scheduler=SimpleNamespace(record_result=lambda *_: None),
-        _starvation=SimpleNamespace(was_starved=lambda *_: False),
+        _scheduler=SimpleNamespace(record_result=lambda now, order, result, *_: recorded.append(result)),
+        _starvation=SimpleNamespace(was_starved=lambda *_: True),
     )
-    outcome = probe.ProbeOutcome(hang_inspection.INCONCLUSIVE, 0.0, None)
-    for name, kind in (("inspected", INSPECT), ("checked", PROBE)):
-        CheckLoop._handle_outcome(loop, CheckOrder("web", name, None, kind, 0.0, 0.0, False), outcome, time.monotonic())
-    assert loop._checked == {"web.checked"}
+    order = CheckOrder("web", "db", None, kind, 0.0, 0.0, False)
+    CheckLoop._handle_outcome(loop, order, probe.ProbeOutcome(result, 0.0, None), time.monotonic())
+    return recorded[0], loop._checked
+
+
+def test_an_inspection_does_not_renew_the_age_of_a_result():
+    assert handle_on_starved_host(INSPECT, hang_inspection.INCONCLUSIVE)[1] == set()
+    assert handle_on_starved_host(PROBE, WELL)[1] == {"web.db"}
+
+
+@pytest.mark.parametrize("kind", [INSPECT, SECONDARY])
+def test_processes_that_stay_stopped_count_on_a_starved_host_but_a_timeout_does_not(server, kind):
+    server.pause()
+    assert not handle_on_starved_host(kind, check(kind))[0].starved
+    assert handle_on_starved_host(kind, ProbeResult(BAD, "no response"))[0].starved
 
 
 # ---- the schedule
