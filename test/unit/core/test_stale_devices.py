@@ -155,6 +155,19 @@ def test_the_record_follows_a_pool_to_another_group():
     assert (groups["old"].devices, groups[name].devices) == ({}, {thing: RECORD})
 
 
+def test_the_record_and_the_guid_follow_a_pool_to_a_renamed_group_until_that_is_removed():
+    cluster = large_cluster.cluster()
+    name = next(iter(cluster.groups))
+    thing = f"pool {name}"
+    old = GroupEntry(epoch=1, exclusive_resources=(thing,), identities={thing: "17"}, devices={thing: RECORD})
+    ledger = Ledger(config_digest=cluster.digest, groups={"old": old})
+    ledger = exclusive_resources.follow_configuration(cluster, ledger, True)
+    assert (ledger.groups[name].identities, ledger.groups[name].devices) == ({thing: "17"}, {thing: RECORD})
+    assert exclusive_resources.follow_configuration(cluster, ledger, True) is ledger
+    removed = exclusive_resources.follow_configuration(replace(cluster, groups={}), ledger, True).groups[name]
+    assert (removed.exclusive_resources, removed.devices) == ((), {})
+
+
 @pytest.mark.parametrize("copied", [{}, {"devices": PoolDevices(tags([A, B, C]))}])
 def test_the_last_record_and_the_guid_follow_a_pool_out_of_a_group_that_runs_on(copied):
     cluster = large_cluster.cluster()

@@ -161,7 +161,9 @@ def follow_configuration(cluster: Cluster, ledger: Ledger, agreed: bool) -> Ledg
         holds = cluster.groups[name].holds if name in cluster.groups else ()
         entry = groups.get(name, NEW_ENTRY)
         force = bool(orphaned.intersection(holds)) or (entry.force and not entry.exclusive_resources)
-        if entry.state == OFFLINE and (entry.changed or entry.epoch or force):
+        # A new or renamed group has never run, but its pool may have a record from another group.
+        inherits = force or any(key in identities or key in devices for key in holds)
+        if entry.state == OFFLINE and (entry.changed or entry.epoch or entry.exclusive_resources or inherits):
             entry = replace(
                 entry,
                 exclusive_resources=holds,
