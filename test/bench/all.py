@@ -37,7 +37,7 @@ BENCHMARKS = {
     "stopping": "test/bench/stopping.py",
     "busy": "test/bench/watch.py --busy 300",
     "replica-soak": "test/bench/replica_soak.py",
-    **{f"leader-{ms}": f"-m simulation.leader_deaths 1500 {ms / 1000}" for ms in (10, 25, 50, 100)},
+    **{f"leader-{ms}": f"-m simulation.leader_deaths 1500 {ms / 1000}" for ms in (50, 100)},
     "chaos": "test/lab/chaos.py --minutes 3 --seed 1",
 }
 
