@@ -1,4 +1,4 @@
-"""Record the public interface of a release in test/data/releases/NAME/.
+"""Record the public interface of a release in test/data/releases/NAME/ and modules-NAME.txt.
 
     .venv/bin/python test/unit/compatibility/record.py COMMIT NAME
 
@@ -7,6 +7,7 @@ The two builds of 0.1.0 have no collectors. Their lists were recorded by an earl
 """
 
 import argparse
+import ast
 import subprocess
 import sys
 import tempfile
@@ -35,6 +36,20 @@ def collect(tree: Path) -> dict[str, set[str]]:
     return lists
 
 
+def list_modules(library: Path, commit: str) -> str:
+    """Return the list that test_modules.py reads."""
+    lines = [
+        f"# Every Python module of lib/sundog and lib/sunlab in release {commit}. Do not edit.",
+        "# MODULE: the public functions and classes that it defines at its top level.",
+    ]
+    definitions = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)
+    for path in sorted(library.rglob("*.py")):
+        module = ".".join(path.relative_to(library).with_suffix("").parts).removesuffix(".__init__")
+        names = {node.name for node in ast.parse(path.read_bytes()).body if isinstance(node, definitions)}
+        lines.append(" ".join([f"{module}:", *sorted(name for name in names if not name.startswith("_"))]))
+    return "".join(f"{line}\n" for line in lines)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("commit", help="the released commit")
@@ -44,8 +59,10 @@ def main() -> None:
         archive = subprocess.run(["git", "archive", arguments.commit], cwd=TOP, stdout=subprocess.PIPE, check=True)
         subprocess.run(["tar", "-xf", "-"], cwd=tree, input=archive.stdout, check=True)
         lists = collect(Path(tree))
+        modules = list_modules(Path(tree) / "lib", arguments.commit)
     folder = TOP / "test/data/releases" / arguments.name
     folder.mkdir(parents=True, exist_ok=True)
+    folder.with_name(f"modules-{arguments.name}.txt").write_text(modules)
     for name, lines in lists.items():
         if lines:
             (folder / f"{name}.txt").write_text("".join(f"{line}\n" for line in sorted(lines)))

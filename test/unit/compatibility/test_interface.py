@@ -1,7 +1,7 @@
 """Everything in the recorded interface of a release is still there. Additions are allowed.
 
-record.py wrote the lists in test/data/releases/ from the code of each release. Both have the version 0.1.0:
-format-1 is commit 686187b, and format-2 is commit f176ad1.
+record.py wrote the lists in test/data/releases/ from the code of each release.
+format-1 is commit 686187b and format-2 is commit f176ad1, both of version 0.1.0. format-3 is b542f470, version 0.2.0.
 
     commands    programs, commands, options, and the number of arguments
     columns     the headings of the tables that the scenario in answers.py prints
@@ -88,8 +88,8 @@ def test_every_released_field_and_column_is_still_answered(tmp_path):
     assert not gone, "\n".join(gone)
 
 
-def test_both_releases_have_their_lists():
-    expected = {f"{release}-{name}" for release in ("format-1", "format-2") for name in DECLARED + ANSWERED}
+def test_all_releases_have_their_lists():
+    expected = {f"{release}-{name}" for release in ("format-1", "format-2", "format-3") for name in DECLARED + ANSWERED}
     without_console = {"format-1-routes", "format-1-metrics"}
     assert expected - without_console <= {label(path) for path in recorded_files(DECLARED + ANSWERED)}
 

@@ -1,4 +1,4 @@
-"""A daemon of release f176ad1 can still load the modules that it imports late, after pkg(1) has replaced its files."""
+"""A released daemon can still load the modules that it imports late, after pkg(1) has replaced its files."""
 
 import re
 import shutil
@@ -15,10 +15,10 @@ TOP = HERE.parents[2]
 
 
 @pytest.fixture(scope="module")
-def released_library(tmp_path_factory):
+def released_library(request, tmp_path_factory):
     directory = tmp_path_factory.mktemp("released")
     git = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]
-    archive = subprocess.run([*git, "archive", "f176ad1", "lib/sundog"], capture_output=True, check=False)
+    archive = subprocess.run([*git, "archive", request.param, "lib/sundog"], capture_output=True, check=False)
     if archive.returncode and (TOP / ".git/shallow").exists():
         pytest.skip("this clone is shallow and lacks the release: git fetch --unshallow")
     assert archive.returncode == 0, archive.stderr
@@ -37,8 +37,20 @@ def packaged_library(tmp_path_factory):
     return directory
 
 
-@pytest.mark.parametrize("daemon", ["sundog.daemon.main", "sundog.monitord.rounds", "sundog.alertd.main"])
-def test_late_imports_succeed_after_the_upgrade(daemon, released_library, packaged_library):
+@pytest.mark.parametrize(
+    "released_library, daemon, late_module",
+    [
+        ("f176ad1", "sundog.daemon.main", "sundog.resource.parts.holding"),
+        ("f176ad1", "sundog.monitord.rounds", "sundog.resource.parts.holding"),
+        ("f176ad1", "sundog.alertd.main", "sundog.resource.parts.holding"),
+        ("b542f470", "sundog.daemon.main", "sundog.resource.parts.stop_blockers"),
+        ("b542f470", "sundog.monitord.main", "sundog.resource.parts.stop_blockers"),
+        ("b542f470", "sundog.alertd.main", "sundog.resource.parts.stop_blockers"),
+        ("b542f470", "sundog.replicad.main", "sundog.resource.parts.stop_blockers"),
+    ],
+    indirect=["released_library"],
+)
+def test_late_imports_succeed_after_the_upgrade(released_library, daemon, late_module, packaged_library):
     done = subprocess.run(
         [sys.executable, "-I", HERE / "late_imports.py", released_library, packaged_library, daemon],
         capture_output=True,
@@ -46,7 +58,7 @@ def test_late_imports_succeed_after_the_upgrade(daemon, released_library, packag
         check=False,
     )
     assert (done.returncode, done.stderr) == (0, "")
-    assert "sundog.resource.parts.holding" in done.stdout.split()
+    assert late_module in done.stdout.split()
 
 
 def test_forwarding_modules_are_plain_aliases_for_new_processes(packaged_library):
