@@ -87,7 +87,7 @@ def site(tmp_path_factory):
         site.bring("n1", "n2", 60)
         for node in NODES[1:]:
             site.until_fit(node, "n2", 60)
-        site.until("all nodes know format 3", lambda: "format 3" in site.sh("n2", "sundog log -n 200", check=False), 60)
+        site.until("all nodes know format 4", lambda: "format 4" in site.sh("n2", "sundog log -n 200", check=False), 60)
         yield site
 
 

@@ -9,6 +9,7 @@ import pytest
 
 from lab.client import start_polling, stop_polling
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
+from sundog.core.ledger import formats
 from sundog.resource.parts.smf_instances import method_line
 from sundog.solaris.smf import unquote_value
 from sunlab import image
@@ -20,6 +21,7 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 TOP = Path(__file__).parents[3]
 FIRST = "686187b5c8fc1bf045db36af34c12ee2aba9879b"
 SECOND = "f176ad1b9b17b8b1fc03bf9baee842e5ba656a73"
+THIRD = "b542f470eea508587333fdb01588e778faf58f70"
 NET = 99
 NODES = ("n1", "n2", "n3")
 #: The services that the package restarts at an upgrade (pkg/build).
@@ -50,7 +52,7 @@ def extract_release(folder: Path, commit: str) -> Path:
 
 @pytest.fixture
 def old(commit: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
-    """Yield three hosts with the package of that release, and a group on n1. Its SMF instance names contain dots."""
+    """Yield three hosts with the package of that release, and a group on n1."""
     tree = extract_release(tmp_path / "released", commit)
     install = image.install_product
 
@@ -71,7 +73,7 @@ def old(commit: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
         platform="solaris11.4",
         more=SECOND_GROUP,
         files={incomplete_instances.FILE: incomplete_instances.PLAIN},
-    )  # those releases work on no other Solaris
+    )  # the first two releases work on no other Solaris
     monkeypatch.setattr(image, "install_product", install_old)
     with Lab.up(place) as lab:
         monkeypatch.setattr(image, "install_product", install)
@@ -120,8 +122,8 @@ def has_new_coordinator(site: Site, node: str, pid: str) -> bool:
     return site.pid(node) not in ("", pid) and bool(site.status(node).get("lease_s"))
 
 
-def has_new_methods(site: Site, node: str) -> bool:
-    running = site.sh(node, "svcprop -p start/exec sundog/resource/exec:tcp.server")
+def has_new_methods(site: Site, node: str, instance: str) -> bool:
+    running = site.sh(node, f"svcprop -p start/exec {instance}")
     return unquote_value(running.strip()) == method_line("exec", "start")
 
 
@@ -134,11 +136,12 @@ def missing_reports(site: Site) -> set:
     }
 
 
-@pytest.mark.parametrize("commit", [FIRST, SECOND], ids=["first", "second"])
+@pytest.mark.parametrize("commit", [FIRST, SECOND, THIRD], ids=["first", "second", "third"])
 def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_path: Path) -> None:
     package = tmp_path / "package"
     image.install_product(package)
-    server = old.sh("n1", "svcs -Hp sundog/resource/exec:tcp.server").split("\n")[1].split()[1]
+    instance = "sundog/resource/exec:" + ("tcp,server" if commit == THIRD else "tcp.server")
+    server = old.sh("n1", f"svcs -Hp {instance}").split("\n")[1].split()[1]
     booted = old.lab.init_pids()
     client = start_polling(old.lab, "n2", f"10.{NET}.0.100", 8000)
     assert ("monitor" in old.sh("n1", "svcs -a")) == (commit != FIRST), "the first release has none"
@@ -147,7 +150,7 @@ def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_pat
         upgrade(old, node, package)
         old.until(f"{node} is back", partial(has_new_coordinator, old, node, pid))
         assert old.owner(node) == "n1"
-        if node == "n3":
+        if node == "n3" and commit != THIRD:
             old.until(
                 "n3 shows the missing reports as planned", lambda: missing_reports(old) == {("n1", True), ("n2", True)}
             )
@@ -156,18 +159,19 @@ def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_pat
             assert "earlier version" in output, output
     old.until(
         "all nodes use the new format",
-        lambda: any("FORMAT" in old.lab.path(node, "/var/sundog/journal").read_text() for node in NODES),
+        lambda: all(old.control(node).quorum()["format"] == formats.NEWEST for node in NODES),
     )
     old.until("all nodes report", lambda: missing_reports(old) == set())
     assert "FORMAT" in old.sh("n1", "sundog log -n 100")
     for node in NODES:  # the first release's exec had no stop_timeout, and svccfg ignores its new manifest
-        old.until(f"{node} has the new methods", partial(has_new_methods, old, node))
+        old.until(f"{node} has the new methods", partial(has_new_methods, old, node, instance))
     assert old.lab.init_pids() == booted
     assert stop_polling(client) == ""
-    assert old.sh("n1", "svcs -Hp sundog/resource/exec:tcp.server").split("\n")[1].split()[1] == server
+    assert old.sh("n1", f"svcs -Hp {instance}").split("\n")[1].split()[1] == server
     old.sh("n1", "sundog group move tcp --node n3")
     old.until("the group is online on n3", lambda: old.owner("n1") == "n3")
-    check_instance_names_of_an_added_group(old)
+    if commit != THIRD:
+        check_instance_names_of_an_added_group(old)
 
 
 def check_instance_names_of_an_added_group(site: Site) -> None:

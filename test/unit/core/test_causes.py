@@ -38,7 +38,7 @@ LOOKALIKES = [
 ]
 
 
-@pytest.fixture(params=[formats.SECOND, formats.THIRD])
+@pytest.fixture(params=[formats.SECOND, formats.THIRD, formats.FOURTH])
 def ledger_format(request, monkeypatch):
     monkeypatch.setattr(formats, "SHOWN", {"/format": str(request.param)})
     return request.param
@@ -58,7 +58,7 @@ def test_the_reason_of_a_drain_does_not_make_a_group_unhealthy(cell, ledger_form
     assert cell.owners == ["big online n2", "mid online n2", "web online n2"]
     assert not {"GROUP-ILL", "GROUP-WELL"}.intersection(cell.codes())
     assert [(one.code, one.node) for one in cell.entry().causes] == [(codes.DRAINED, "n1")]
-    if ledger_format == formats.THIRD:
+    if ledger_format >= formats.THIRD:
         assert cell.entry().cause.detail == f"{reason} (ann on n1)"
     else:
         assert "; stays: " not in cell.entry().reason  # an earlier version would read this as a failed health check

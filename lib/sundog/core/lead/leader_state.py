@@ -229,8 +229,7 @@ class Leadership:
                     "FORMAT-WAITS",
                     "notice",
                     f"{nodes}: no heartbeat received yet, or running an earlier version of Sundog. Until all nodes "
-                    "run this "
-                    "version, pools are not identified by GUID, and a stop is not aborted for a group that is in use",
+                    "run this version, the cluster does not use the features and settings that earlier versions lack",
                     "",
                     self.me,
                 )

@@ -17,10 +17,12 @@ from sundog.version import VERSION
 FIRST = 1
 SECOND = 2
 THIRD = 3
-NEWEST = THIRD
+FOURTH = 4
+NEWEST = FOURTH
 #: Metadata for dataclasses.field that names the format which added the field. A field without it belongs to format 1.
 IN_SECOND: Mapping[str, int] = {"format": SECOND}
 IN_THIRD: Mapping[str, int] = {"format": THIRD}
+IN_FOURTH: Mapping[str, int] = {"format": FOURTH}
 
 #: A heartbeat advertises its sender's format and release among the groups that the sender is not ready to run. No group
 #: can have these names, so a leader that knows only format 1 ignores them.

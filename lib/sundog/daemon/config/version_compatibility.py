@@ -2,7 +2,7 @@
 
 from typing import Iterable, Iterator, Union
 
-from sundog.config.model import Alert, Cluster, ClusterproNames, Monitor, Steps
+from sundog.config.model import Alert, Cluster, ClusterproNames, Group, Monitor, Steps
 from sundog.config.sections import alerts
 from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
@@ -16,9 +16,16 @@ _LEGACY_MAX_SHUTDOWN_S = 29 * 60
 
 def check_readable_by_all_nodes(new: Cluster, ledger: Ledger) -> None:
     """Raise ConfigProblem if a member may run an earlier version, which would refuse the configuration."""
-    key = next(_new_keys(new), "") if ledger.format < formats.THIRD else ""
-    if key:
-        raise ConfigProblem(f"{key}: not every node is known to run a version that has this", VERSION_REFUSAL[1])
+    for needed_format, find_keys in ((formats.THIRD, _format_3_keys), (formats.FOURTH, _format_4_keys)):
+        key = next(find_keys(new), "") if ledger.format < needed_format else ""
+        if key:
+            raise ConfigProblem(f"{key}: not every node is known to run a version that has this", VERSION_REFUSAL[1])
+
+
+def _new_resource_keys(group: Group, hook: str) -> Iterator[str]:
+    for resource in group.resources:
+        for key in by_hook(resource.type, hook, resource.params) or ():
+            yield f"groups.{group.name}.resources.{resource.name}.{key}"
 
 
 def _new_type_keys(family: Family, section: str, items: Iterable[Union[Monitor, Alert]]) -> Iterator[str]:
@@ -43,7 +50,7 @@ def _new_script_keys(cluster: Cluster) -> Iterator[str]:
             yield f"recovery.{key}"
 
 
-def _new_keys(cluster: Cluster) -> Iterator[str]:
+def _format_3_keys(cluster: Cluster) -> Iterator[str]:
     yield from _new_script_keys(cluster)
     if cluster.protection.shutdown_s > _LEGACY_MAX_SHUTDOWN_S:
         yield "protection.shutdown above 29m"
@@ -54,7 +61,10 @@ def _new_keys(cluster: Cluster) -> Iterator[str]:
     yield from alerts.keys_needing_format_3(cluster.alerts)
     for group in cluster.groups.values():
         yield from _new_type_keys(MONITORS, f"groups.{group.name}.monitors", group.monitors)
-        for resource in group.resources:
-            for key in by_hook(resource.type, "newer_keys", resource.params) or ():
-                yield f"groups.{group.name}.resources.{resource.name}.{key}"
+        yield from _new_resource_keys(group, "newer_keys")
     yield from _new_type_keys(ALERTS, "alerts", cluster.alerts.values())
+
+
+def _format_4_keys(cluster: Cluster) -> Iterator[str]:
+    for group in cluster.groups.values():
+        yield from _new_resource_keys(group, "format_4_keys")

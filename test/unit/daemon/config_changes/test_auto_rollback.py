@@ -70,7 +70,7 @@ def test_failed_interactive_change_is_rolled_back_and_can_be_corrected(play, mon
 
 def test_later_change_by_another_operator_is_not_rolled_back(play, monkeypatch):  # noqa: F811
     async def scene(cluster, ann):
-        await wait_for_format(cluster, formats.THIRD)
+        await wait_for_format(cluster, formats.NEWEST)
         owner = cluster["n1"].smf
         text = cluster.text("/bin/other")
         app = next(unit for unit in owner.now if unit.resource == "app")
@@ -89,7 +89,7 @@ def test_later_change_by_another_operator_is_not_rolled_back(play, monkeypatch):
 
 def test_blocked_or_unstoppable_resource_leaves_configuration_unchanged(play):  # noqa: F811
     async def scene(cluster, ann):
-        await wait_for_format(cluster, formats.THIRD)
+        await wait_for_format(cluster, formats.NEWEST)
         owner = cluster["n1"].smf
         before = cluster.text().replace("  web2:", SIDE)
         assert (await ann.run_json("apply", ann.file(before)))["ok"]
@@ -118,7 +118,7 @@ def test_blocked_or_unstoppable_resource_leaves_configuration_unchanged(play):  
 
 def test_without_rollback_a_resource_that_does_not_start_again_fails_the_command(play):  # noqa: F811
     async def scene(cluster, ann):
-        await wait_for_format(cluster, formats.THIRD)
+        await wait_for_format(cluster, formats.NEWEST)
         before = cluster.text().replace("  web2:", SIDE)
         assert (await ann.run_json("apply", ann.file(before)))["ok"]
         await ann.wait_for_version(2)
