@@ -85,7 +85,7 @@ from sundog.resource.parts.platform_limits import require_cluster_mode
 from sundog.scripts.variables import ScriptVariables
 from sundog.secret.store import SecretStore
 from sundog.solaris.global_zone_check import require_global_zone
-from sundog.system import spawner
+from sundog.system import host_speed, spawner
 from sundog.system.lock import SingleInstanceLock
 from sundog.system.log import log
 from sundog.system.realtime import enter_realtime_class
@@ -584,6 +584,9 @@ def run_coordinator() -> int:
         log_line(
             f"warning: cannot enter the real-time class, so a busy host may delay the coordinator: {realtime_error}"
         )
+    slowness = host_speed.calibrate()
+    if slowness > 1:
+        log_line(f"this host is slow, so poll intervals and the time limits of SMF are {slowness} times as long")
     spawner.enable()  # after be_urgent, so that the spawner inherits the real-time class
     try:
         require_global_zone()

@@ -22,6 +22,7 @@ from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.groups.standby_warnings import StandbyWarnings
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.system import host_speed
 from sundog.text import shorten_message
 
 PREFLIGHT_INTERVAL_S = 30.0
@@ -104,7 +105,7 @@ class Readiness:
         self.report()
         if self._preflight_timer is not None:
             self._preflight_timer.cancel()
-        self._preflight_timer = self.loop.call_later(PREFLIGHT_INTERVAL_S, self.start_preflight)
+        self._preflight_timer = self.loop.call_later(host_speed.scale(PREFLIGHT_INTERVAL_S), self.start_preflight)
 
     def _config_without_adoptable(self) -> Cluster:
         """Return the configuration without the strays that a start would adopt, which a preflight would report as

@@ -4,6 +4,7 @@ import os
 from functools import lru_cache
 from typing import NamedTuple, Sequence
 
+from sundog.system import host_speed
 from sundog.system.run import CommandFailed, Run
 
 SVCS = "/usr/bin/svcs"
@@ -72,7 +73,7 @@ def read_restarter_properties(run: Run, fmris: Sequence[str]) -> dict[str, Resta
 
     Raises CommandFailed.
     """
-    result = run([SVCPROP, "-f", "-p", "restarter", *fmris], timeout_s=COMMAND_TIMEOUT_S)
+    result = run([SVCPROP, "-f", "-p", "restarter", *fmris], timeout_s=host_speed.scale(COMMAND_TIMEOUT_S))
     if not result.ok and not result.out:
         raise CommandFailed(result)
     properties: dict[str, dict[str, str]] = {}
@@ -88,7 +89,7 @@ def read_states(run: Run, *patterns: str) -> dict[str, InstanceState]:
 
     A pattern that matches nothing is not an error: a host without any group has no instances.
     """
-    result = run([SVCS, "-H", "-o", "state,nstate,fmri", *patterns], timeout_s=COMMAND_TIMEOUT_S)
+    result = run([SVCS, "-H", "-o", "state,nstate,fmri", *patterns], timeout_s=host_speed.scale(COMMAND_TIMEOUT_S))
     if not result.ok and not (result.rc == 1 and has_only_unmatched_patterns(result.err)):
         raise CommandFailed(result)
     return dict(_parse_states(result.out))
@@ -102,7 +103,7 @@ def _parse_states(text: str) -> dict[str, InstanceState]:
 
 def explain_states(run: Run, fmris: Sequence[str]) -> str:
     """Return the output of `svcs -x`, or its error message."""
-    result = run([SVCS, "-x", *fmris], timeout_s=COMMAND_TIMEOUT_S)
+    result = run([SVCS, "-x", *fmris], timeout_s=host_speed.scale(COMMAND_TIMEOUT_S))
     return (result.out or result.err).strip()
 
 
@@ -136,7 +137,7 @@ def run_svcadm(run: Run, subcommand: str, options: list[str], fmris: Sequence[st
     """Run an svcadm subcommand for these instances, if there are any. Raises CommandFailed."""
     if not fmris:
         return
-    result = run([SVCADM, subcommand, *options, *fmris], timeout_s=COMMAND_TIMEOUT_S)
+    result = run([SVCADM, subcommand, *options, *fmris], timeout_s=host_speed.scale(COMMAND_TIMEOUT_S))
     if not result.ok:
         raise CommandFailed(result)
 
@@ -146,7 +147,9 @@ def read_property(run: Run, fmri: str, prop: str, *, current: bool = False) -> s
 
     With `current`, read the current value instead of the one in the running snapshot.
     """
-    result = run([SVCPROP, *(["-c"] if current else []), "-p", prop, fmri], timeout_s=COMMAND_TIMEOUT_S)
+    result = run(
+        [SVCPROP, *(["-c"] if current else []), "-p", prop, fmri], timeout_s=host_speed.scale(COMMAND_TIMEOUT_S)
+    )
     if result.ok:
         return result.out.strip()
     if "Couldn't find property" in result.err:
@@ -156,7 +159,7 @@ def read_property(run: Run, fmri: str, prop: str, *, current: bool = False) -> s
 
 def read_property_of_instances(run: Run, prop: str, pattern: str) -> dict[str, str]:
     """Map each matching instance that has the single-valued property `prop` to its value. Raises CommandFailed."""
-    result = run([SVCPROP, "-f", "-p", prop, pattern], timeout_s=COMMAND_TIMEOUT_S)
+    result = run([SVCPROP, "-f", "-p", prop, pattern], timeout_s=host_speed.scale(COMMAND_TIMEOUT_S))
     if not result.ok and not result.out and "doesn't match any entities" not in result.err:
         raise CommandFailed(result)
     return dict(_parse_properties(result.out))
@@ -222,7 +225,7 @@ def run_svccfg(run: Run, batch: str) -> str:
         file.write(batch)
         file.flush()
         os.chmod(file.name, 0o600)
-        result = run([SVCCFG, "-f", file.name], timeout_s=BATCH_TIMEOUT_S)
+        result = run([SVCCFG, "-f", file.name], timeout_s=host_speed.scale(BATCH_TIMEOUT_S))
     if not result.ok:
         raise CommandFailed(
             result,

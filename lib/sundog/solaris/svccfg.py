@@ -5,6 +5,7 @@ from typing import AbstractSet, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris import smf
+from sundog.system import host_speed
 from sundog.system.run import CommandFailed, Run
 
 MAX_TOKEN_BYTES = 1024
@@ -28,7 +29,7 @@ class BatchFailed(CommandFailed):
         line_number = int(prefix[1]) if prefix and prefix[1] else 0
         self.said = message[prefix.end() :] if prefix else message or None
         if failed.done.timed_out:
-            self.what = f"svccfg did not finish within {smf.BATCH_TIMEOUT_S:g} s"
+            self.what = f"svccfg did not finish within {host_speed.scale(smf.BATCH_TIMEOUT_S):g} s"
         elif 0 < line_number <= len(lines):
             self.what = f"svccfg refused '{_without_value(lines[line_number - 1])}'"
         else:

@@ -12,7 +12,7 @@ import time
 from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
-from sundog.system import process, stuck_processes
+from sundog.system import host_speed, process, stuck_processes
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"}
 #: How often to check for the command's exit while another process, such as a daemon that it started, holds the pipes
@@ -231,11 +231,11 @@ class RunningCommand:
             and not self.is_cancelled()
             and (self.killed or not self.is_flooding)
         ):
-            if not self.transfer(min(EXIT_POLL_INTERVAL_S, remaining_s)):
+            if not self.transfer(min(host_speed.scale(EXIT_POLL_INTERVAL_S), remaining_s)):
                 self.reap()
             if not self.open_pipes and not self.has_exited:
                 # The command has closed its output, usually because it is about to exit.
-                self.reap(min(EXIT_POLL_INTERVAL_S, remaining_s))
+                self.reap(min(host_speed.scale(EXIT_POLL_INTERVAL_S), remaining_s))
             remaining_s = deadline - time.monotonic()
         if not self.has_exited:
             self.reap()

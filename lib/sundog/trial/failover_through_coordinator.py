@@ -18,6 +18,7 @@ from sundog.directories import RUN
 from sundog.errors import SundogError
 from sundog.resource.parts import smf_instances
 from sundog.solaris import smf
+from sundog.system import host_speed
 from sundog.system.run import CommandFailed, Run
 from sundog.trial.cleanup import NAME, TRIAL_DIRECTORY, CreatedObjects, TrialFailed
 from sundog.trial.command_recorder import CommandRecorder
@@ -49,6 +50,8 @@ SERVICE_TIMEOUT_S = 120.0
 #: A zone may take minutes to boot or to shut down.
 GROUP_TIMEOUT_S = 600.0
 POLL_S = 0.3
+#: `timing.timeout` on a host of normal speed. The trial has no failover that a short timeout would speed up.
+CLUSTER_TIMEOUT_S = 6.0
 
 
 def unavailable_reason(run: Run) -> str:
@@ -114,6 +117,7 @@ class TrialCoordinator:
         reason = unavailable_reason(self.run)
         if reason:
             raise TrialFailed(f"the trial cannot use the coordinator of this host: {reason}")
+        host_speed.calibrate()
         self.made.note("coordinator", json.dumps(removable_paths()))
         self._apply(empty_configuration())
         self._command(smf.SVCADM, "enable", "-rt", UMBRELLA)
@@ -123,7 +127,7 @@ class TrialCoordinator:
     def add_group(self) -> str:
         """Apply the group, including the zone and the address if they have passed their steps so far."""
         self._apply(configuration("zone" in self.made.things, self.made.things.get("address", "")))
-        self._command(SUNDOG, "group", "online", NAME, "--timeout", f"{GROUP_TIMEOUT_S:.0f}s")
+        self._command(SUNDOG, "group", "online", NAME, "--timeout", f"{host_speed.scale(GROUP_TIMEOUT_S):.0f}s")
         self._wait_for_group("online")
         return f"{len(smf.read_states(self.run, *INSTANCES))} SMF instances are online"
 
@@ -150,7 +154,7 @@ class TrialCoordinator:
         self._wait_for_group("online")
 
     def stop_group(self) -> None:
-        self._command(SUNDOG, "group", "offline", NAME, "--timeout", f"{GROUP_TIMEOUT_S:.0f}s")
+        self._command(SUNDOG, "group", "offline", NAME, "--timeout", f"{host_speed.scale(GROUP_TIMEOUT_S):.0f}s")
         self._wait_for_group("offline")
 
     def start_group_by_svcadm(self) -> None:
@@ -207,11 +211,11 @@ class TrialCoordinator:
 
     def _apply(self, text: str) -> None:
         with open(DRAFT, "w", encoding="utf-8") as file:
-            file.write(text)
+            file.write(f"{text}timing: {{timeout: {host_speed.scale(CLUSTER_TIMEOUT_S):g}s}}\n")
         self._command(SUNDOG, "apply", DRAFT, "--yes")
 
     def _command(self, *argv: str) -> None:
-        result = self.run(argv, timeout_s=COMMAND_TIMEOUT_S)
+        result = self.run(argv, timeout_s=host_speed.scale(COMMAND_TIMEOUT_S))
         if not result.ok:
             self._collect_evidence()
             raise CommandFailed(result)
@@ -253,13 +257,13 @@ class TrialCoordinator:
         self._wait(f"group {NAME} is not {state}", has_state, GROUP_TIMEOUT_S)
 
     def _wait(self, problem: str, is_done: Callable[[], bool], timeout_s: float) -> None:
-        deadline = time.monotonic() + timeout_s
+        deadline = time.monotonic() + host_speed.scale(timeout_s)
         first_poll = len(self.run.kept)
         while not is_done():
             if time.monotonic() > deadline:
                 self._collect_evidence()
-                raise TrialFailed(f"{problem} after {timeout_s:.0f} s", "the report has the logs")
-            time.sleep(POLL_S)
+                raise TrialFailed(f"{problem} after {host_speed.scale(timeout_s):.0f} s", "the report has the logs")
+            time.sleep(host_speed.scale(POLL_S))
             del self.run.kept[first_poll:]  # the report needs only the last poll
 
     def _collect_evidence(self) -> None:

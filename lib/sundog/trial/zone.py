@@ -41,7 +41,8 @@ class BrandRequirements(NamedTuple):
 
 #: The fastest brand comes first. Brands that need an image or a virtual machine require --zone-install.
 BRAND_REQUIREMENTS = {
-    "sparse": BrandRequirements("a minute or two, and needs the package repository", 2 << 30),
+    # Below 2 GiB, where pread(2) ends on a kernel without 32-bit support.
+    "sparse": BrandRequirements("a minute or two, and needs the package repository", 2000 << 20),
     "solaris": BrandRequirements("5 to 20 minutes, and needs the package repository", 8 << 30),
     "lipkg": BrandRequirements("some minutes, and needs the package repository", 8 << 30),
     "ipkg": BrandRequirements("some minutes, and needs the package repository", 8 << 30),

@@ -56,6 +56,7 @@ from sundog.daemon.tasks import TaskSet, in_thread
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.json_types import Answer
 from sundog.platforms.service_manager import UnitSetupFailed
+from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 from sundog.text import shorten_message
 
@@ -245,7 +246,7 @@ class ConfigRollout:
         began_at = self.loop.time()
         attempts = self._attempts
         self._retry_now = self._retry_now or bool(self._rollout_error)
-        while self.loop.time() < began_at + LAYOUT_TIMEOUT_S:
+        while self.loop.time() < began_at + host_speed.scale(LAYOUT_TIMEOUT_S):
             waited_s = self.loop.time() - began_at
             if self._rollout_error:
                 if waited_s >= _ERROR_GRACE_S:
@@ -256,8 +257,8 @@ class ConfigRollout:
                 self._retry_now = bool(self.layout_errors)
             elif self._task is None and waited_s >= _COMMIT_TIMEOUT_S:
                 return {}  # this node has not received the version, so it is treated like a node that is down
-            await asyncio.sleep(_POLL_S)
-        return {"": f"its {platforms.current().units_noun} were not set up within {LAYOUT_TIMEOUT_S:g} s"}
+            await asyncio.sleep(host_speed.scale(_POLL_S))
+        return {"": f"its {platforms.current().units_noun} were not set up within {self.loop.time() - began_at:.0f} s"}
 
     # ---- proposing an operator's change
 
@@ -542,7 +543,7 @@ class ConfigRollout:
         """Wait before the next attempt. Return early if an operator asks, or if the ledger names another version."""
         until = self.loop.time() + seconds
         while self.loop.time() < until and not self._retry_now and self.ledger().config_version == version:
-            await asyncio.sleep(4 * _POLL_S)
+            await asyncio.sleep(host_speed.scale(4 * _POLL_S))
         self._retry_now = False
 
     async def _run_exclusive(self, call: Callable[..., None], *args: Any) -> None:

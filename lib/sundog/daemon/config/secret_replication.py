@@ -14,6 +14,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.peer_requests import PeerClient
 from sundog.secret.store import SecretStore, SecretUpdate
+from sundog.system import host_speed
 
 _POLL_S = 0.5
 _RETRY_S = 5.0
@@ -68,7 +69,7 @@ class SecretReplicator:
         await self._has_secrets.wait()
         while True:
             await asyncio.gather(*(self.send(node) for node in self._peers.others() if self._is_due(node)))
-            await asyncio.sleep(_POLL_S)
+            await asyncio.sleep(host_speed.scale(_POLL_S))
 
     def _is_due(self, node: str) -> bool:
         offer = self._offers.get(node)

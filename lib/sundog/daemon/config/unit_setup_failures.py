@@ -10,6 +10,7 @@ from typing import Any, Callable, Collection, Coroutine, Mapping, NamedTuple, Op
 from sundog import platforms
 from sundog.daemon.config.rollout import LAYOUT_TIMEOUT_S, ConfigRollout
 from sundog.peer_requests import PeerClient
+from sundog.system import host_speed
 
 REPORT_INTERVAL_S = 10.0
 _REPORT_LIFETIME_S = 3.5 * REPORT_INTERVAL_S
@@ -92,7 +93,9 @@ class LayoutReports:
         others = [node for node in self._peers.up() if only is None or node in only]
         own, answers = await asyncio.gather(
             self._rollout.wait_for_layout(version),
-            self._peers.ask_all({"op": "layout", "version": version}, others, LAYOUT_TIMEOUT_S + _NETWORK_MARGIN_S),
+            self._peers.ask_all(
+                {"op": "layout", "version": version}, others, host_speed.scale(LAYOUT_TIMEOUT_S) + _NETWORK_MARGIN_S
+            ),
         )
         causes = {self._name: own}
         for node, answer in answers.items():

@@ -18,6 +18,7 @@ from sundog.daemon.event_loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
+from sundog.system import host_speed
 
 _POLL_S = 0.05
 #: The leader needs a heartbeat or two to learn that an owner has released a resource.
@@ -182,7 +183,7 @@ class ConfigChange:
             daemon.node.ledger.groups[name].exclusive_resources != self.plan.new.groups[name].holds
             for name in self.plan.resources_to_stop
         ):
-            await asyncio.sleep(_POLL_S)
+            await asyncio.sleep(host_speed.scale(_POLL_S))
 
     async def _start_and_verify(self, version: int) -> Answer:
         daemon = self.daemon

@@ -25,6 +25,7 @@ from sundog.core.messages.requests import (
 )
 from sundog.daemon.event_loop import Daemon
 from sundog.errors import NotPermitted, SundogError
+from sundog.system import host_speed
 
 RESTART_TIMEOUT_S = 900.0
 _ROLLOUT_TIMEOUT_S = 60.0
@@ -217,7 +218,7 @@ class GroupRestart:
                     name: reason or f"it is still {entries[name].state} after {timeout_s:g} s"
                     for name, reason in remaining.items()
                 }
-            await asyncio.sleep(_POLL_S)
+            await asyncio.sleep(host_speed.scale(_POLL_S))
 
     def _has_failed_everywhere(self, name: str, entry: GroupEntry) -> bool:
         """Return whether the group has new failures on all its nodes.

@@ -24,6 +24,7 @@ from sundog.errors import ConfigProblem, SundogError
 from sundog.resource import RESOURCES
 from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem
 from sundog.resource.parts.platform_limits import describe_host_limits
+from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 
 #: Listing the pools reads every disk of a host.
@@ -44,7 +45,9 @@ async def check_all_nodes(daemon: Daemon, new: Cluster) -> dict[str, NodeCheckRe
     own, others = await asyncio.gather(
         check_local_node(daemon, new.source, new.files),
         daemon.peers.ask_all(
-            request, [node for node in daemon.peers.up() if node in new.nodes], CHECK_TIMEOUT_S + _NETWORK_MARGIN_S
+            request,
+            [node for node in daemon.peers.up() if node in new.nodes],
+            host_speed.scale(CHECK_TIMEOUT_S) + _NETWORK_MARGIN_S,
         ),
     )
     replies = {**others, daemon.name: {"check": own}}
@@ -143,10 +146,10 @@ async def dry_start(daemon: Daemon, cluster: Cluster, groups: list[Group]) -> di
 
 async def _run_with_timeout(daemon: Daemon, check: Callable[[], Any]) -> Any:
     try:
-        return await wait_for(in_thread(daemon.loop, check), CHECK_TIMEOUT_S)
+        return await wait_for(in_thread(daemon.loop, check), host_speed.scale(CHECK_TIMEOUT_S))
     except asyncio.TimeoutError:
         raise SundogError(
-            f"the checks on {daemon.name} did not finish within {CHECK_TIMEOUT_S:g} s",
+            f"the checks on {daemon.name} did not finish within {host_speed.scale(CHECK_TIMEOUT_S):g} s",
             "check whether 'zpool import' hangs there",
         ) from None
 

@@ -9,6 +9,7 @@ from typing import Mapping
 from sundog.config import start_stop_timeouts
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.event_loop import Daemon
+from sundog.system import host_speed
 
 START_TIMEOUT_S = 300.0
 _POLL_S = 0.5
@@ -25,12 +26,12 @@ async def wait_for_resources(
     A group that is stopped in the meantime is left out. `failures` has each group's failures from before the change. A
     new failure counts as a failed start, because recovery may move the group before its owner is polled.
     """
-    timeout_s = START_TIMEOUT_S + start_stop_timeouts.ordered_restart_s(daemon.rollout.cluster, added)
+    timeout_s = host_speed.scale(START_TIMEOUT_S) + start_stop_timeouts.ordered_restart_s(daemon.rollout.cluster, added)
     failed = {}
     waiting = dict(added)
     until = daemon.loop.time() + timeout_s
     while waiting and daemon.loop.time() < until:
-        await asyncio.sleep(min(_POLL_S + _POLL_PER_GROUP_S * len(waiting), _MAX_POLL_S))
+        await asyncio.sleep(host_speed.scale(min(_POLL_S + _POLL_PER_GROUP_S * len(waiting), _MAX_POLL_S)))
         owners = {name: owner(daemon.node.ledger, name) or "" for name in waiting}
         replies = await daemon.peers.ask_all({"op": "status"}, sorted({*owners.values()} - {"", daemon.name}))
         for name, node in owners.items():

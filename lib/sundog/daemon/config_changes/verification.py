@@ -19,6 +19,7 @@ from sundog.core.messages.requests import BeginProbation, EndProbation
 from sundog.daemon.config_changes import group_health_verdict
 from sundog.daemon.event_loop import Daemon
 from sundog.errors import NotPermitted
+from sundog.system import host_speed
 
 VERIFY_TIMEOUT_S = 900.0
 #: A started group must stay healthy this long, because a server that rejects its new arguments exits shortly after its
@@ -129,7 +130,7 @@ class Verification:
                 poll_at = loop.time() + min(_OWNER_POLL_S + _POLL_PER_GROUP_S * len(self._progress), _MAX_POLL_S)
             if any(failed.values()):
                 return {name: reason for name, reason in failed.items() if reason}
-            await asyncio.sleep(_POLL_S)
+            await asyncio.sleep(host_speed.scale(_POLL_S))
         return {name: f"after {timeout_s:g} s {item.pending}" for name, item in self._progress.items()}
 
     def _entry(self, name: str) -> GroupEntry:
@@ -178,7 +179,7 @@ class Verification:
             progress.healthy_at = None
         elif progress.healthy_at is None:
             progress.healthy_at = now
-        elif now >= progress.healthy_at + (STEADY_S if has_started else 0.0):
+        elif now >= progress.healthy_at + (host_speed.scale(STEADY_S) if has_started else 0.0):
             del self._progress[group.name]
         return ""
 

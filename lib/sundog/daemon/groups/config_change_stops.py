@@ -10,6 +10,7 @@ from typing import Collection, Mapping, Optional, Sequence
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVE, HELD, IDLE, PAUSED
 from sundog.errors import ConfigProblem
+from sundog.system import host_speed
 
 _POLL_S = 0.02
 
@@ -58,7 +59,7 @@ class ResourcePauser:
 
     async def _wait_until_settled(self, group: str) -> None:
         while not self._execution.is_settled(group):
-            await asyncio.sleep(_POLL_S)
+            await asyncio.sleep(host_speed.scale(_POLL_S))
 
     async def wait_for_stops(self, groups: Collection[str]) -> None:
         """Wait for the paused groups that began a full stop.
@@ -66,4 +67,4 @@ class ResourcePauser:
         They must finish it with the configuration that started them.
         """
         while any(self._execution.tracks[name].phase not in (PAUSED, IDLE) for name in groups):
-            await asyncio.sleep(_POLL_S)
+            await asyncio.sleep(host_speed.scale(_POLL_S))

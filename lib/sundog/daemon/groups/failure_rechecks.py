@@ -16,6 +16,7 @@ from sundog.core.ledger.ledger import Failure, Ledger
 from sundog.core.messages.events import Event, Rechecked
 from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
+from sundog.system import host_speed
 
 CHECK_INTERVAL_S = 10.0
 _POLL_S = 0.25
@@ -77,7 +78,7 @@ class FailureRechecker:
                     await self._check(due)
                 now = self._loop.time()
                 self._next_at = min(self._next_at, now + max(CHECK_INTERVAL_S, _PAUSE_FACTOR * (now - began_at)))
-            await sleep_aligned(_POLL_S if due else _IDLE_POLL_S)
+            await sleep_aligned(host_speed.scale(_POLL_S if due else _IDLE_POLL_S))
 
     async def _check(self, due: Mapping[str, Failure]) -> None:
         cluster = self._cluster()

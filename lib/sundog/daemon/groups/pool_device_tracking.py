@@ -17,6 +17,7 @@ from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.tasks import in_thread, sleep_aligned
 from sundog.errors import SundogError
 from sundog.resource.parts.pool_device_survey import DeviceSurvey, PoolSurveyor, survey_pools
+from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 from sundog.system.run import Run
 from sundog.units import RUNNING, Unit
@@ -93,7 +94,7 @@ class PoolDeviceRecorder:
         except asyncio.TimeoutError:
             return
         while pool is not None and self._is_pending(pool) and self._loop.time() < deadline:
-            await asyncio.sleep(_POLL_S)
+            await asyncio.sleep(host_speed.scale(_POLL_S))
 
     def _join_check_of_started(self, unit: Unit) -> "asyncio.Task[dict[Unit, WatchedPool]]":
         """Return the next check that begins. All pools that start while another check runs share it."""

@@ -30,6 +30,7 @@ from sundog.daemon.groups.state_machine_types import (
     Wording,
     with_dependents,
 )
+from sundog.system import host_speed
 from sundog.units import RUNNING, STOPPED, Unit, UnitStates, UnitStatus
 
 IDLE = "idle"
@@ -351,7 +352,9 @@ class GroupStateMachine(PartialGroup):
             return self._report_once("operator-disabled", events.OperatorDisabled(name))
         self._enabled_seen = self._enabled_seen or group_unit.is_requested
         if self.is_stuck(now, STUCK_S):
-            return self._finish_start(False, f"stuck for {STUCK_S:g} s: {self.describe_not_in_state(RUNNING)}")
+            return self._finish_start(
+                False, f"stuck for {host_speed.scale(STUCK_S):g} s: {self.describe_not_in_state(RUNNING)}"
+            )
         return []
 
     def _finish_start(self, ok: bool, reason: str = "", resource: str = "") -> list[GroupAction]:

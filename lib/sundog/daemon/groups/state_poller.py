@@ -12,6 +12,7 @@ from sundog.daemon.groups.state_machine import ACTIVE, IDLE, GroupStateMachine
 from sundog.daemon.tasks import TaskSet
 from sundog.errors import SundogError
 from sundog.platforms.service_manager import ServiceManager
+from sundog.system import host_speed
 from sundog.units import UnitStates
 
 POLL_INTERVAL_S = 1.0
@@ -69,7 +70,7 @@ class StatePoller:
 
     def begin_fast_polls(self) -> None:
         """Poll often for a moment, because a change is expected that no method will report."""
-        self._fast_until = self._loop.time() + _FAST_POLL_PERIOD_S
+        self._fast_until = self._loop.time() + host_speed.scale(_FAST_POLL_PERIOD_S)
         self._schedule(_AFTER_OUTCOME_S)
 
     def end_fast_polls(self) -> None:
@@ -91,7 +92,7 @@ class StatePoller:
         if self._is_polling:
             self._poll_again = self._poll_again or delay_s < POLL_INTERVAL_S
             return
-        at = max(self._loop.time() + delay_s, self._not_before)
+        at = max(self._loop.time() + host_speed.scale(delay_s), self._not_before)
         if self._timer is not None:
             if self._timer.when() <= at:
                 return
@@ -121,7 +122,7 @@ class StatePoller:
             self._last_error = ""
             self._apply_states(began_at, states)
         self._is_polling = False
-        self._not_before = self._loop.time() + min(self._loop.time() - began_at, POLL_INTERVAL_S)
+        self._not_before = self._loop.time() + min(self._loop.time() - began_at, host_speed.scale(POLL_INTERVAL_S))
         self._schedule(self._next_delay_s())
         self._polled_at = began_at
         then = self._after_poll

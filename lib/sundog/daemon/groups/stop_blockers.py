@@ -12,6 +12,7 @@ from sundog.kinds import defect
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import hook, trait
 from sundog.solaris.host import Host
+from sundog.system import host_speed
 
 QUERY_TIMEOUT_S = 10.0  # timeout of a pool query: while one pool hangs, all queries wait
 _MAX_LISTED = 5  # processes listed by name; the rest are counted
@@ -51,7 +52,9 @@ def find_unstoppable(host: Host, group: Group) -> str:
     Neither that resource nor its dependents can stop. Raises SundogError.
     """
     limited_host = Host(
-        lambda argv, *, timeout_s, **more: host.run(argv, timeout_s=min(timeout_s, QUERY_TIMEOUT_S), **more)
+        lambda argv, *, timeout_s, **more: host.run(
+            argv, timeout_s=min(timeout_s, host_speed.scale(QUERY_TIMEOUT_S)), **more
+        )
     )
     for resource in group.resources:
         reason = _call_hook(limited_host, resource, "lost")

@@ -10,6 +10,7 @@ from typing import Any, Callable, NamedTuple
 from sundog.config.model import Group
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.system import host_speed
 
 CHECK_TIMEOUT_S = 5.0
 #: A stop that finishes within this time is not checked.
@@ -57,7 +58,7 @@ class StopChecker:
         """
         lost = self._begin_check(partial(self.queries.lost, group))
         checks = [self._begin_check(partial(self.queries.holders, group, one.name)) for one in group.resources]
-        await asyncio.wait([lost, *checks], timeout=CHECK_TIMEOUT_S)
+        await asyncio.wait([lost, *checks], timeout=host_speed.scale(CHECK_TIMEOUT_S))
         processes = [process for one in checks for process in _result_or_default(one, [])]
         return StopObstacles(_result_or_default(lost, ""), list(dict.fromkeys(processes)))
 
@@ -78,7 +79,7 @@ class StopChecker:
                 lost = _result_or_default(checks[0], "")
                 if lost and is_stopping():
                     on_hopeless(lost)
-                await asyncio.sleep(CHECK_INTERVAL_S)
+                await asyncio.sleep(host_speed.scale(CHECK_INTERVAL_S))
         finally:
             self.lingering.pop(group.name, None)
 

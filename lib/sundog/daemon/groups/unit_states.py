@@ -5,6 +5,7 @@ from typing import Mapping, Optional
 from sundog.config.model import Group
 from sundog.daemon.groups import progress
 from sundog.daemon.groups.state_machine_types import Wording
+from sundog.system import host_speed
 from sundog.units import FAILED, RUNNING, STOPPED, WAITING, Unit, UnitState, UnitStates, UnitStatus
 
 
@@ -48,7 +49,7 @@ class GroupUnits:
         return {unit: states.get(unit, UnitStatus(STOPPED)) for unit in self._units}
 
     def is_stuck(self, now: float, after_s: float) -> bool:
-        return self.unchanged_since is not None and now - self.unchanged_since >= after_s
+        return self.unchanged_since is not None and now - self.unchanged_since >= host_speed.scale(after_s)
 
     def failed_units(self) -> list[Unit]:
         return [unit for unit, status in self.states.items() if status == UnitStatus(FAILED)]

@@ -23,6 +23,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.directories import PRIVATE
 from sundog.errors import SundogError
 from sundog.peer_requests import PeerClient
+from sundog.system import host_speed
 
 _POLL_S = 0.2
 _RETRY_S = 1.0
@@ -124,7 +125,7 @@ class HostShutdown:
             entry.state not in (OFFLINE, STOP_FAILED) or entry.wanted == "online"
             for entry in daemon.node.ledger.groups.values()
         ):
-            await asyncio.sleep(_POLL_S)
+            await asyncio.sleep(host_speed.scale(_POLL_S))
 
     def _epochs(self) -> dict[str, int]:
         return {name: entry.epoch for name, entry in self._daemon.node.ledger.groups.items()}

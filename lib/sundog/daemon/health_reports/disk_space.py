@@ -5,6 +5,7 @@ import os
 
 from sundog.daemon.protection.host_probes import ProbeThread
 from sundog.daemon.tasks import sleep_aligned
+from sundog.system import host_speed
 
 FULL = "full"
 LOW = "low"
@@ -38,9 +39,9 @@ class DiskSpaceMonitor:
     async def run(self) -> None:
         try:
             while True:
-                state = await self._prober.run_check(CHECK_INTERVAL_S)
+                state = await self._prober.run_check(host_speed.scale(CHECK_INTERVAL_S))
                 if state is not None:
                     self.state = state
-                await sleep_aligned(CHECK_INTERVAL_S)
+                await sleep_aligned(host_speed.scale(CHECK_INTERVAL_S))
         finally:
             self._prober.close()

@@ -17,6 +17,7 @@ from sundog.daemon.tasks import sleep_aligned
 from sundog.health import evidence_codec
 from sundog.health.problem import Problem
 from sundog.peer_requests import PeerClient
+from sundog.system import host_speed
 
 OPERATION = "health-exchange"
 #: The health is assessed at this interval, or less often if that would take more than `_CPU_SHARE` of the time.
@@ -68,7 +69,8 @@ class HealthExchange:
             with self._defects.suppress(HEALTH):
                 await self._begin_exchanges()
             pause_s = min(took_s / _CPU_SHARE, _MAX_ASSESS_INTERVAL_S)
-            await (asyncio.sleep(pause_s) if pause_s > _ASSESS_INTERVAL_S else sleep_aligned(_ASSESS_INTERVAL_S))
+            interval_s = host_speed.scale(_ASSESS_INTERVAL_S)
+            await (asyncio.sleep(pause_s) if pause_s > interval_s else sleep_aligned(interval_s))
 
     async def _begin_exchanges(self) -> None:
         for peer in self._partners():

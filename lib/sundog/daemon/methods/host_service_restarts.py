@@ -18,6 +18,7 @@ from sundog.errors import SundogError
 from sundog.platforms.hold_files import HoldFiles
 from sundog.platforms.service_manager import StartRecord
 from sundog.resource import by_hook
+from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 from sundog.units import DEGRADED, FAILED, RUNNING, STOPPED, WAITING, UnitStatus
 
@@ -99,7 +100,7 @@ class HostServices:
             self._read_at = began_at
             for callback in callbacks:
                 callback()
-            timer = loop.call_later(READ_INTERVAL_S, self._woken.set)
+            timer = loop.call_later(host_speed.scale(READ_INTERVAL_S), self._woken.set)
             await self._woken.wait()
             timer.cancel()
         self._is_reading = False

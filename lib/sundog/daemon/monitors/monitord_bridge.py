@@ -44,6 +44,7 @@ from sundog.kinds import MONITORS
 from sundog.monitord.check_fingerprints import monitor_key
 from sundog.peer_requests import PeerClient
 from sundog.resource import trait
+from sundog.system import host_speed
 
 MONITORD_MISSING = "health checks are not running on this node"
 #: Delay before a missing monitord is logged. One that was killed, or is not enabled yet, connects sooner.
@@ -363,7 +364,7 @@ class HealthTracker:
                 self._missing_timer.cancel()
             self._missing_timer = None
         elif self._missing_timer is None and not self._is_missing:
-            self._missing_timer = self._loop.call_later(MISSING_AFTER_S, self._warn_missing)
+            self._missing_timer = self._loop.call_later(host_speed.scale(MISSING_AFTER_S), self._warn_missing)
 
     def _warn_missing(self) -> None:
         self._missing_timer = None
@@ -528,7 +529,7 @@ class HealthTracker:
             return False
         failed_at = self._last_result(online, check)[1]
         failed_for_s = self._loop.time() - failed_at
-        if failed_for_s < SVCS_GRACE_S and self._poll_if_older(failed_at, self._evaluate_deferred):
+        if failed_for_s < host_speed.scale(SVCS_GRACE_S) and self._poll_if_older(failed_at, self._evaluate_deferred):
             return True
         moving = {track.names.get(unit) for unit, seen in track.states.items() if seen.in_transition}
         moving |= track.starts.services_in_transition

@@ -8,6 +8,7 @@ from typing import Any, Callable, Iterable, Optional
 
 from sundog.core.messages.check_result import UNKNOWN
 from sundog.daemon.monitors.specs_and_status_rows import OFF
+from sundog.system import host_speed
 
 #: monitord sends a keepalive every 2 s.
 SILENT_AFTER_S = 10.0
@@ -45,7 +46,7 @@ class MonitordLiveness:
 
     @property
     def is_hung(self) -> bool:
-        return self.is_connected and (self.age_s or 0.0) > SILENT_AFTER_S
+        return self.is_connected and (self.age_s or 0.0) > host_speed.scale(SILENT_AFTER_S)
 
     def add_age(self, group: str, name: str, row: dict[str, Any]) -> dict[str, Any]:
         """Add the age of the result to a row of the status. The results of a hung monitord become unknown."""
@@ -57,6 +58,6 @@ class MonitordLiveness:
             row.update(
                 state=UNKNOWN,
                 said=f"monitord does not respond; its last result was {row['state']}",
-                for_s=round((self.age_s or 0.0) - SILENT_AFTER_S, 1),
+                for_s=round((self.age_s or 0.0) - host_speed.scale(SILENT_AFTER_S), 1),
             )
         return row

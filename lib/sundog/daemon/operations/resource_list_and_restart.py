@@ -22,6 +22,7 @@ from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.status.resource_settings import public_settings
 from sundog.errors import NotPermitted
+from sundog.system import host_speed
 
 #: The time that the owner's reply may take in addition to the requested wait.
 _FORWARDING_MARGIN_S = 25.0
@@ -156,7 +157,7 @@ async def _await_suspension(daemon: Daemon, part: Group) -> None:
     while daemon.loop.time() < deadline and not names.issubset(
         maintenance.suspended_parts(daemon.node.ledger.maintenance, part.name)
     ):
-        await asyncio.sleep(_POLL_S)
+        await asyncio.sleep(host_speed.scale(_POLL_S))
 
 
 async def _await_result(daemon: Daemon, ended: "asyncio.Future[str]", affected: Group, wait_s: int) -> Answer:

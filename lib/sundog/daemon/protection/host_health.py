@@ -17,6 +17,7 @@ from sundog.daemon.protection.host_probes import (
     check_process_start,
 )
 from sundog.daemon.tasks import TaskSet
+from sundog.system import host_speed
 
 #: The number of times that a probe runs within its `within` period.
 CHECKS_PER_PERIOD = 6
@@ -113,7 +114,7 @@ class HostHealth:
 
     async def _watch(self, name: str) -> None:
         while True:
-            interval_s = self._spec(name).within_s / CHECKS_PER_PERIOD
+            interval_s = host_speed.scale(self._spec(name).within_s) / CHECKS_PER_PERIOD
             began_at = self.loop.time()
             if self._spec(name).action != "ignore":
                 error = await self._probers[name].run_check(interval_s)
@@ -127,7 +128,7 @@ class HostHealth:
         if (
             spec.action == "reset"
             and not isinstance(error, PersistentProblem)
-            and problem.has_lasted(self.loop.time(), spec.within_s)
+            and problem.has_lasted(self.loop.time(), host_speed.scale(spec.within_s))
             and self.active()
         ):
             self._reset_host(problem)

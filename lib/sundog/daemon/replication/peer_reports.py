@@ -14,6 +14,7 @@ from sundog.daemon.tasks import sleep_aligned
 from sundog.peer_requests import PeerClient
 from sundog.records import dataclass
 from sundog.replication.duties import ReplicaReport, decode_message, encode_message
+from sundog.system import host_speed
 
 OPERATION = "replica-exchange"
 _CHECK_INTERVAL_S = 0.5
@@ -71,7 +72,7 @@ class ReplicaReportExchange:
         """Send this node's message when it changes, and at intervals. `on_change` is called at each such change."""
         previous: object = None
         while True:
-            await sleep_aligned(_CHECK_INTERVAL_S)
+            await sleep_aligned(host_speed.scale(_CHECK_INTERVAL_S))
             if not self._bridge.configured_datasets():
                 continue
             summary = self._summary()

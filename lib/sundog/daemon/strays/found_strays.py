@@ -14,6 +14,7 @@ from sundog.core.ledger.ledger import truncate_reason
 from sundog.core.messages.frames import StrayReport
 from sundog.daemon.groups.state_machine_types import stop_order
 from sundog.kinds import Activity
+from sundog.system import host_speed
 
 #: A stray that no check has confirmed for this long no longer blocks its group, unless it is writable storage: a pool
 #: whose disks hang cannot be checked, and writes again when they are back.
@@ -86,13 +87,13 @@ class StrayRegister:
 
     def expire(self, now: float) -> None:
         for (group, name), one in list(self.sightings.items()):
-            if now >= one.seen_at + UNCONFIRMED_S and not one.activity.writes:
+            if now >= one.seen_at + host_speed.scale(UNCONFIRMED_S) and not one.activity.writes:
                 del self.sightings[group, name]
                 self._log(
                     "STRAY-EXPIRED",
                     "warning",
                     f"{self._node} has been unable to check {name} for "
-                    f"{UNCONFIRMED_S:g} s, so it no longer blocks group {group}; last seen: {one}",
+                    f"{host_speed.scale(UNCONFIRMED_S):g} s, so it no longer blocks group {group}; last seen: {one}",
                     group,
                 )
 

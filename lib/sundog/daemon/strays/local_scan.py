@@ -27,6 +27,7 @@ from sundog.errors import SundogError
 from sundog.kinds import Activity
 from sundog.resource import trait
 from sundog.resource.parts.activity_checks import has_activity_check, probe_command
+from sundog.system import host_speed
 
 TICK_S = 1.0
 # Intervals, in ticks.
@@ -66,7 +67,7 @@ class StrayScanner:
             self._begin_checks(due)
             self.probes.notice_suspended_ends()
             await self.probes.save()
-            await sleep_aligned(TICK_S)
+            await sleep_aligned(host_speed.scale(TICK_S))
 
     async def check(self, targets: list[Target], within_s: float) -> bool:
         """Check these resources now, and report. Return False if a check is still running after `within_s`."""
