@@ -15,7 +15,7 @@ from sundog.config.model import Cluster, Resource
 from sundog.core.lead import vote_handover
 from sundog.core.messages.events import PreflightChecked
 from sundog.daemon.config.node_name_and_key import NodeIdentity
-from sundog.daemon.config.rollout import MAX_REASON
+from sundog.daemon.config.unit_setup import MAX_REASON
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.groups.failure_rechecks import FailureRechecker
 from sundog.daemon.groups.host_operations import HostOperations

@@ -13,7 +13,7 @@ from sundog.config.load import parse
 from sundog.config.membership_edits import without_node
 from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.messages.effects import FetchConfig
-from sundog.daemon.config import rollout
+from sundog.daemon.config import retries, rollout
 from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore
 from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes.plan import make_plan, submit
@@ -408,10 +408,10 @@ def test_smf_failures_back_off_until_an_operator_asks(tmp_path: Path, monkeypatc
             if len(pauses) == 13:
                 await real(3600.0, version)
 
-        real = here.settlement._back_off
-        monkeypatch.setattr(here.settlement, "_back_off", back_off)
-        monkeypatch.setattr(rollout, "_ERROR_GRACE_S", 0.0)
-        insisting = asyncio.ensure_future(here.settlement._retry_until_done("configuration 3", attempt))
+        real = here.settlement._retrier._back_off
+        monkeypatch.setattr(here.settlement._retrier, "_back_off", back_off)
+        monkeypatch.setattr(retries, "ERROR_GRACE_S", 0.0)
+        insisting = asyncio.ensure_future(here.settlement._retrier.retry_until_done("configuration 3", attempt))
         await here.until(lambda: len(pauses) == 13)
         assert pauses[:3] == [0.02, 0.04, 0.08] and pauses[-2:] == [30.0, 30.0] and not insisting.done()
         await here.settlement.wait_for_layout(3)

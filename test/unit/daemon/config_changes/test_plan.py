@@ -7,7 +7,7 @@ import pytest
 
 from sundog.config import diff as diff_module
 from sundog.core.ledger.ledger import Ledger, Member
-from sundog.daemon.config import rollout
+from sundog.daemon.config import change_validation, rollout
 from sundog.daemon.config_changes.plan import make_plan, submit
 from sundog.errors import ConfigProblem
 from unit.daemon.config import test_rollout
@@ -56,7 +56,7 @@ def test_a_plan_is_validated_once_while_nothing_changes(tmp_path, monkeypatch, d
 @pytest.mark.parametrize(
     "meanwhile, error",
     [
-        ({"config_version": 2, "config_digest": "other"}, rollout.OutdatedChange),
+        ({"config_version": 2, "config_digest": "other"}, change_validation.OutdatedChange),
         ({"members": {"n3": Member("b", 1, "h")}}, ConfigProblem),
     ],
 )

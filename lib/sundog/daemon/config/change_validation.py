@@ -1,0 +1,148 @@
+"""Refuses a valid configuration to which the running cluster cannot change."""
+
+from dataclasses import replace
+from typing import Optional
+
+from sundog.config import size_limits
+from sundog.config.diff import ConfigDiff
+from sundog.config.model import Cluster
+from sundog.config.sections.placement import uses_placement_rules
+from sundog.config.smf_values import length_problem
+from sundog.core.lead.maintenance import VERSION_REFUSAL
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import Ledger
+from sundog.daemon.config.heartbeat_change_checks import LinkStates, check_heartbeat_change
+from sundog.daemon.config.version_compatibility import check_readable_by_all_nodes
+from sundog.errors import ConfigProblem, SundogError
+
+
+class OutdatedChange(SundogError):
+    """A change is based on a configuration that is no longer active."""
+
+
+def check_base_version(version: Optional[int], new: Cluster, ledger: Ledger) -> None:
+    """Raise OutdatedChange unless `version` is the active version, or None.
+
+    Another change can still come first. The leader detects that by the digest that this node has when it sends the
+    request.
+    """
+    if version not in (None, ledger.config_version) and new.digest != ledger.config_digest:
+        raise OutdatedChange(
+            f"the change is based on configuration {version}, but {ledger.config_version} is active",
+            "'sundog rollback --list' shows what has changed; make your change again in a new 'sundog export', or "
+            f"overwrite the other changes with --base {ledger.config_version}",
+        )
+
+
+def validate_change(
+    node: str, active: Cluster, new: Cluster, change: ConfigDiff, ledger: Ledger, link_states: LinkStates
+) -> None:
+    """Raise ConfigProblem if the running cluster cannot change to `new`, which an operator applies on `node`."""
+    if new.name != active.name:
+        raise ConfigProblem(
+            f"the file is for cluster {new.name}, and this is cluster {active.name}",
+            f"apply it on a node of {new.name}; a cluster cannot be renamed while it runs",
+        )
+    _check_members(node, active, new, ledger)
+    if change.fixed:
+        raise ConfigProblem(
+            f"{', '.join(change.fixed)}: cannot change while the cluster runs",
+            "disable the coordinator on every node, install the file, then enable the coordinator again",
+        )
+    _check_smf_value_lengths(new, active)
+    check_size_limits(new, active, ledger)
+    check_readable_by_all_nodes(new, ledger)
+    check_heartbeat_change(active, new, change, ledger, link_states)
+    _check_ledger_format(new, ledger)
+    _check_quorum_device_names(active, new, ledger)
+
+
+def _check_members(node: str, active: Cluster, new: Cluster, ledger: Ledger) -> None:
+    if node not in new.nodes:
+        raise ConfigProblem(f"this node, {node}, is not in the new configuration", "apply it on a node that stays")
+    unknown = [
+        name
+        for name, member in ledger.members.items()
+        if member.joined and name not in active.nodes and name not in new.nodes
+    ]
+    if unknown:
+        # This node's configuration does not list them, so they would be removed without a check of their groups and
+        # votes.
+        raise ConfigProblem(
+            f"{unknown[0]} is a member of the cluster, but is in neither configuration: the one on this node is "
+            "out of date, or was edited by hand",
+            f"apply it on a node that has the active configuration; to remove {unknown[0]}, run 'sundog node "
+            f"remove {unknown[0]}' there",
+        )
+
+
+def _check_ledger_format(new: Cluster, ledger: Ledger) -> None:
+    feature = _second_format_feature(new)
+    if feature and ledger.format < formats.SECOND:
+        raise ConfigProblem(
+            f"{feature}, and not every node is known to run a version that has them", VERSION_REFUSAL[1]
+        )
+    if ledger.format < formats.THIRD and any(
+        not resource.watch.standby for group in new.groups.values() for resource in group.resources
+    ):
+        raise ConfigProblem(
+            "watch.standby is set, and not every node is known to run a version that has it", VERSION_REFUSAL[1]
+        )
+
+
+def _second_format_feature(cluster: Cluster) -> str:
+    """Describe the first feature of the configuration that needs ledger format 2, or return ""."""
+    if cluster.alerts:
+        return "there are alerts"
+    if any(group.monitors for group in cluster.groups.values()):
+        return "groups have monitors"
+    if cluster.monitors:
+        return "hosts have monitors"
+    if cluster.cluster_links:
+        return "there are cluster links"
+    return "there are placement rules" if uses_placement_rules(cluster) else ""
+
+
+def _check_quorum_device_names(active: Cluster, new: Cluster, ledger: Ledger) -> None:
+    for old in {**active.retired, **active.holders}.values():
+        new_name = next(
+            (
+                device.name
+                for device in new.holders.values()
+                if device.name != old.name and replace(device, name=old.name) == old
+            ),
+            None,
+        )
+        if new_name is not None and old.name in ledger.voters:
+            raise ConfigProblem(
+                f"quorum device {new_name} is the same device as {old.name}, which still votes, and a device can "
+                "have only one name",
+                f"keep the name {old.name}; or first apply a configuration without it, and add {new_name} when "
+                f"'sundog quorum status' no longer shows {old.name}",
+            )
+
+
+def check_size_limits(new: Cluster, old: Cluster, ledger: Ledger) -> None:
+    """Enforce the size limits that `parse` cannot apply, because they depend on the running cluster."""
+    after, before = (size_limits.all_texts(config.source, config.files) for config in (new, old))
+    size_limits.require_total_fits(after, before)
+    refusal = size_limits.refusal_for_old_versions(after, before) if ledger.format < formats.THIRD else None
+    if refusal is not None:
+        raise refusal
+
+
+def _check_smf_value_lengths(new: Cluster, old: Cluster) -> None:
+    """Refuse a new or changed resource with a value that is too long for SMF.
+
+    `parse` only warns of such a value, because the active configuration may have one.
+    """
+    for group in new.groups.values():
+        before = old.groups[group.name].resources if group.name in old.groups else ()
+        for resource in group.resources:
+            keys = () if resource in before else type(resource.params).__annotations__
+            for key in keys:
+                problem = length_problem(
+                    f"groups.{group.name}.resources.{resource.name}.{key}", getattr(resource.params, key)
+                )
+                if problem is not None:
+                    raise ConfigProblem(*problem)
