@@ -18,9 +18,8 @@ from __future__ import annotations
 import gc
 import os
 import sys
-import time
 
-from sundog import platforms
+from sundog import platforms, runtime
 from sundog.control.connection import CONTROL, TIMEOUT_MULTIPLIER_FILE, Connection
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
 from sundog.method_args import build_params, parse_args
@@ -73,7 +72,7 @@ class CoordinatorClient:
 
         Wait up to `within_s` for the coordinator to become available, then raise CoordinatorUnavailable.
         """
-        deadline = time.monotonic() + within_s
+        deadline = runtime.current().monotonic() + within_s
         while True:
             try:
                 return self.exchange(request)
@@ -82,13 +81,13 @@ class CoordinatorClient:
             except OSError as error:
                 # The coordinator has not started yet, or has just exited. Its successor can serve the request too.
                 self.close()
-                if time.monotonic() >= deadline:
+                if runtime.current().monotonic() >= deadline:
                     commands = platforms.current().commands
                     raise CoordinatorUnavailable(
                         f"the coordinator does not respond on {self.path}: {error}",
                         commands.explain(commands.daemon_name("coordinator")),
                     ) from None
-            time.sleep(RECONNECT_INTERVAL_S)
+            runtime.current().sleep(RECONNECT_INTERVAL_S)
 
     def exchange(self, request: dict[str, Any]) -> dict[str, Any]:
         if self.connection is None:
@@ -211,7 +210,7 @@ class MethodCall:
             if reply["running"] != waited_for:
                 waited_for = reply["running"]
                 log_line(f"waiting for {', '.join(waited_for)} to stop first")
-            time.sleep(DEPENDENTS_POLL_INTERVAL_S)
+            runtime.current().sleep(DEPENDENTS_POLL_INTERVAL_S)
 
     def probe(self) -> None:
         """Print the resource's state. Raises NotOnline unless it is online, and SundogError if the probe fails."""

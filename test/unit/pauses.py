@@ -53,7 +53,7 @@ def without_pauses() -> Iterator[None]:
     clock = PauselessClock(loop)
     with (
         patch.object(loop, "time", clock.time),
-        patch("sundog.daemon.event_loop.time", SimpleNamespace(time=clock.wall)),
+        patch("sundog.daemon.event_loop.runtime", SimpleNamespace(current=lambda: SimpleNamespace(time=clock.wall))),
     ):
         clock.tick()
         try:

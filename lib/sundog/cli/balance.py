@@ -1,11 +1,11 @@
 """`sundog balance`: plans the switchovers that even out the load, and runs them one at a time."""
 
 import sys
-import time
 from typing import Any, Mapping
 
 import click
 
+from sundog import runtime
 from sundog.cli.group import continues_after_interrupt, wait_for
 from sundog.cli.parts.command_context import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
@@ -93,7 +93,7 @@ def run_switchover(session: Session, move: Mapping[str, Any], timeout: float) ->
 
     Return its duration in seconds. Raises Failed, TimedOut.
     """
-    begin = time.monotonic()
+    begin = runtime.current().monotonic()
     with session.control.open(op="watch") as lines:
         before = session.control.status()["groups"]
         if not before.keys() >= set(moved_groups(move)) or before[move["group"]]["owner"] != move["from"]:
@@ -105,4 +105,4 @@ def run_switchover(session: Session, move: Mapping[str, Any], timeout: float) ->
                 end = wait_for(session, GroupGoal("move", name, move["to"], before[name]), lines, begin + timeout)
             if not end.ok:
                 raise Failed(end.text, _RETRY_HINT)
-    return time.monotonic() - begin
+    return runtime.current().monotonic() - begin

@@ -1,11 +1,11 @@
 """`sundog cluster`: stops all groups on all nodes, and starts them again."""
 
 import sys
-import time
 from typing import Any, Mapping
 
 import click
 
+from sundog import runtime
 from sundog.cli.group import continues_after_interrupt, force_option, wait_for, wait_options
 from sundog.cli.parts.cause_codes import has_older_leader, require_supported
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut
@@ -111,7 +111,7 @@ def describe_stops(groups: Groups) -> str:
 
 def run_request(session: Session, request: str, groups: Groups, timeout: "float | None", changed: bool) -> None:
     """Send the request and, unless `timeout` (seconds) is None, wait for each group. Raises Failed, TimedOut."""
-    begin = time.monotonic()
+    begin = runtime.current().monotonic()
     stops = request != "start-cluster"
     with session.control.open(op="watch") as lines:
         text = send_request(session, request)
@@ -136,14 +136,14 @@ def run_request(session: Session, request: str, groups: Groups, timeout: "float 
                 message = error.what
                 remedy = error.remedy
                 timed_out = True
-            took = round(time.monotonic() - begin, 3)
+            took = round(runtime.current().monotonic() - begin, 3)
             outcomes[name] = {"ok": ok, "text": message, "elapsed_s": took}
             errors += [] if ok else [(message, remedy)]
             print_progress(session, f"{message}, after {took:.1f} s")
     if errors:
         remedy = "; ".join(dict.fromkeys(remedy for _, remedy in errors if remedy)) or "see 'sundog status'"
         raise (TimedOut if timed_out else Failed)("; ".join(message for message, _ in errors), remedy)
-    took = time.monotonic() - begin
+    took = runtime.current().monotonic() - begin
     state = "stopped" if stops else "started"
     session.print_result(
         f"the cluster is {state}, after {took:.1f} s",

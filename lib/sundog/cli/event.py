@@ -1,9 +1,8 @@
 """`sundog event`: sends events to remote clusters, and lists the events that were exchanged."""
 
-import time
-
 import click
 
+from sundog import runtime
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.progress import Progress
 from sundog.control.audit_user_name import current_user_label
@@ -91,7 +90,11 @@ def send(session: Session, cluster: str, event: str, name: str, timeout: float, 
     name = session.facts["id"] = answer["id"]
     session.record_change(answer.get("changed", True))  # A coordinator of an earlier version omits `changed`.
     try:
-        text = "queued" if no_wait else _wait_for_result(session, cluster, event, name, time.monotonic() + timeout)
+        text = (
+            "queued"
+            if no_wait
+            else _wait_for_result(session, cluster, event, name, runtime.current().monotonic() + timeout)
+        )
     except KeyboardInterrupt:
         raise Failed("interrupted", RETRY_NOTICE) from None
     session.print_result(f"{cluster}: {text}", {"ok": True, "id": name, "text": text})
@@ -114,10 +117,10 @@ def _wait_for_result(session: Session, cluster: str, event: str, name: str, unti
             if row["state"] == "done":
                 return str(row["text"])
             step = f"event {event} waits: {row['text'] or _find_delay_reason(session, cluster)}"
-            if time.monotonic() >= until:
+            if runtime.current().monotonic() >= until:
                 raise TimedOut(step, RETRY_NOTICE)
             progress.step(step)
-            time.sleep(_POLL_S)
+            runtime.current().sleep(_POLL_S)
 
 
 def _find_delay_reason(session: Session, cluster: str) -> str:

@@ -1,11 +1,11 @@
 """`sundog group`: lists, starts, stops, switches over and suspends groups, and clears their failures."""
 
-import time
 from contextlib import contextmanager
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 import click
 
+from sundog import runtime
 from sundog.cli.parts import accept_loss_option, cause_codes, completion, maintenance
 from sundog.cli.parts.cause_codes import code_of, has_older_leader
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
@@ -180,7 +180,7 @@ def start_with_loss(session: Session, group: str, node: str, dry_run: bool, time
     if timeout is not None and not dry_run:
         goal = GroupGoal("online", group, loss.node, before)
         with session.control.open(op="watch") as changes, continues_after_interrupt(f"{group}: online"):
-            outcome = wait_for(session, goal, changes, time.monotonic() + timeout)
+            outcome = wait_for(session, goal, changes, runtime.current().monotonic() + timeout)
         if not outcome.ok:
             raise Failed(outcome.text, outcome.remedy or f"see 'sundog explain {group}' and 'sundog log'")
         session.facts.update(state="online", owner=loss.node)
@@ -431,7 +431,7 @@ def run_requests(session: Session, goals: Sequence[GroupGoal], timeout: Optional
 
     Raises TimedOut if timeouts are the only failures, and otherwise Failed.
     """
-    deadline = time.monotonic() + (timeout or 0.0)
+    deadline = runtime.current().monotonic() + (timeout or 0.0)
     late = []
     outcomes = submit_all(session, goals, anyway)
     status: Mapping[str, Any] = {}
@@ -520,7 +520,7 @@ def run_request(
     """Send the request and, unless `timeout` (seconds) is None, wait for its outcome. Raises Failed, TimedOut."""
     if request != "online":
         warn_of_unverified_monitors(session, [group], request, node)
-    begin = time.monotonic()
+    begin = runtime.current().monotonic()
     session.facts["group"] = group
     if timeout is None:
         before = session.control.status()["groups"].get(group) if session.json else None
@@ -538,7 +538,7 @@ def run_request(
         session.record_change(is_change(goal, anyway))
         with continues_after_interrupt(f"{group}: {request}"):
             outcome = wait_for(session, goal, lines, begin + timeout)
-    took = time.monotonic() - begin
+    took = runtime.current().monotonic() - begin
     if not outcome.ok:
         raise Failed(
             outcome.text, outcome.remedy or f"see 'sundog explain {group}' and 'sundog log'", code=outcome.code
@@ -578,15 +578,15 @@ def follow_status(
     session: Session, goal: GroupGoal, lines: ReplyStream, deadline: float, progress: Progress
 ) -> GoalOutcome:
     now = find_group(session.control.status(), goal)
-    recheck_at = time.monotonic() + QUIET_S
-    visible_at = time.monotonic() + PROPAGATION_S
-    reports_due_at = time.monotonic() + REPLICA_REPORTS_S
+    recheck_at = runtime.current().monotonic() + QUIET_S
+    visible_at = runtime.current().monotonic() + PROPAGATION_S
+    reports_due_at = runtime.current().monotonic() + REPLICA_REPORTS_S
     while True:
         outcome = find_outcome(goal, now)
         if outcome is not None:
             return outcome
         progress.step(describe_step(goal, now))
-        if time.monotonic() >= deadline:
+        if runtime.current().monotonic() >= deadline:
             if now is None:
                 state = "unknown"
             elif has_lost_owner(now):
@@ -597,24 +597,24 @@ def follow_status(
                 f"{goal.group} is {state} after the timeout; the operation continues",
                 f"see 'sundog explain {goal.group}', 'sundog status --watch'",
             )
-        if time.monotonic() >= recheck_at:
+        if runtime.current().monotonic() >= recheck_at:
             # The group has not changed for a while. Check whether the request can still succeed, and reread the status
             # in case an update crossed with the request.
             if is_waiting_for_node(goal, now):
-                if time.monotonic() >= reports_due_at or not awaits_replica_reports(now):
+                if runtime.current().monotonic() >= reports_due_at or not awaits_replica_reports(now):
                     outcome = placement_failure(session.control.explain(goal.group))
-            elif time.monotonic() >= visible_at:
+            elif runtime.current().monotonic() >= visible_at:
                 outcome = aborted_stop(goal, now)
             if outcome is not None:
                 return outcome
             latest = find_group(session.control.status(), goal)
-            recheck_at = time.monotonic() + QUIET_S
+            recheck_at = runtime.current().monotonic() + QUIET_S
         else:
-            answer = lines.next(max(min(deadline, recheck_at) - time.monotonic(), 0.001))
+            answer = lines.next(max(min(deadline, recheck_at) - runtime.current().monotonic(), 0.001))
             latest = find_group(answer["status"], goal) if answer and "status" in answer else now
         if latest != now:
             now = latest
-            recheck_at = time.monotonic() + QUIET_S
+            recheck_at = runtime.current().monotonic() + QUIET_S
 
 
 def describe_step(goal: GroupGoal, now: Optional[Entry]) -> str:

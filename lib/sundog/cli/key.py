@@ -2,12 +2,12 @@
 
 import asyncio
 import os
-import time
 from pathlib import Path
 from typing import Sequence
 
 import click
 
+from sundog import runtime
 from sundog.cli.local.config_file import read
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.config.install import DIRECTORY, write_atomically, write_synced
@@ -189,15 +189,15 @@ def restart_coordinator(
         if key.also
         else (old.also[0], key_rotation.REFUSES)
     )
-    until = time.monotonic() + _RESTART_TIMEOUT_S
+    until = runtime.current().monotonic() + _RESTART_TIMEOUT_S
     while asyncio.run(key_rotation.query_key_state(endpoints, key, shown)) != wanted or not has_lease(session):
-        if time.monotonic() > until:
+        if runtime.current().monotonic() > until:
             raise TimedOut(
                 "the coordinator on this node has restarted, but has no lease yet",
                 "see 'sundog status' for the reason; continue with the next node when it has a lease",
             )
         session.step("waiting for the restarted coordinator to get a lease")
-        time.sleep(_POLL_S)
+        runtime.current().sleep(_POLL_S)
 
 
 def has_lease(session: Session) -> bool:

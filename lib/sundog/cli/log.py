@@ -2,12 +2,12 @@
 
 import os
 from contextlib import suppress
-from datetime import datetime
 from itertools import chain
 from typing import Collection, Iterator, Optional, Sequence
 
 import click
 
+from sundog import runtime
 from sundog.cli.parts import completion
 from sundog.cli.parts.command_context import EXITS, Session, json_option, pass_session, until_interrupted
 from sundog.config.fields import BadValue
@@ -23,7 +23,7 @@ _MAX_NAMES = 10000
 
 def parse_time_option(context: click.Context, option: click.Parameter, value: str) -> str:
     try:
-        return journal_entries.parse_time_argument(value, datetime.now().astimezone()) if value else ""
+        return journal_entries.parse_time_argument(value, runtime.current().utc_now().astimezone()) if value else ""
     except BadValue as error:
         raise click.BadParameter(str(error), context, option) from error
 

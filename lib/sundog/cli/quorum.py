@@ -1,10 +1,10 @@
 """`sundog quorum`: shows the voters, adds and removes quorum devices, and forces quorum."""
 
-import time
 from typing import Any, Callable, Optional
 
 import click
 
+from sundog import runtime
 from sundog.cli.parts import forced_quorum
 from sundog.cli.parts.command_context import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.comment_option import comment_option
@@ -182,20 +182,20 @@ def change_quorum_devices(
     require_coordinator_accepts(new.source, new.files, session.control.quorum)
     session.control.apply(new.source, dict(new.files), comment)
     session.record_change(new.source != old.source)
-    until = time.monotonic() + _CHANGE_TIMEOUT_S
+    until = runtime.current().monotonic() + _CHANGE_TIMEOUT_S
     while True:
         answer = session.control.quorum()
         names = {name for name, voter in answer["holders"].items() if voter["votes"]}
         if set(added) <= names and not set(removed) & names and not answer["changing"]:
             break
-        if time.monotonic() > until:
+        if runtime.current().monotonic() > until:
             reason = answer["waits"] or "no reason given"
             raise TimedOut(
                 f"applied, but the ledger's voters have not changed yet: {reason}",
                 "'sundog quorum status' shows when they have",
             )
         session.step(answer["waits"] or "the voters are changing")
-        time.sleep(_POLL_S)
+        runtime.current().sleep(_POLL_S)
     warnings = new_warnings(old, new)
     session.print_result(
         "\n".join((f"the voters are {', '.join(sorted(names))}", *warnings)),

@@ -1,11 +1,11 @@
 """`sundog replica`: shows, synchronises, verifies and pauses replicated datasets, and discards kept data."""
 
 import math
-import time
 from typing import Any, Callable, Mapping, Sequence
 
 import click
 
+from sundog import runtime
 from sundog.cli.fence import require_confirmation
 from sundog.cli.parts import completion, resource_table
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
@@ -282,7 +282,7 @@ def run_task(session: Session, task: str, group: str, node: str, wait_s: float, 
     display = FullCopyDisplay(session, group, node, f"{group}: waiting for the replication service")
     control = Control(session.path, wait_s + REPLY_TIMEOUT_S, display.refresh)
     request = {"op": f"replica-{task}", "group": group, "node": node, "wait_s": math.ceil(wait_s), **fields}
-    begin = time.monotonic()
+    begin = runtime.current().monotonic()
     try:
         reply = control.ask(**request, by=current_user_label())
     except KeyboardInterrupt:
@@ -294,7 +294,7 @@ def run_task(session: Session, task: str, group: str, node: str, wait_s: float, 
         node=reply["node"],
         result=reply["result"],
         outcomes=reply["outcomes"],
-        elapsed_s=round(time.monotonic() - begin, 3),
+        elapsed_s=round(runtime.current().monotonic() - begin, 3),
     )
     return reply
 

@@ -1,11 +1,11 @@
 """`sundog resource`: lists resources, and restarts or suspends one while the rest of its group keeps running."""
 
 import math
-import time
 from typing import Sequence
 
 import click
 
+from sundog import runtime
 from sundog.cli.group import continues_after_interrupt, wait_options
 from sundog.cli.parts import completion, recovery_suspension, resource_table
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
@@ -78,7 +78,7 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
     if wait:
         timeout = min(timeout + timeout_extension_s([session.control.status()["groups"][group]]), MAX_RESTART_WAIT_S)
     label = recovery_suspension.label(group, name)
-    begin = time.monotonic()
+    begin = runtime.current().monotonic()
     with continues_after_interrupt(f"the restart of {label}"):
         answer = resource_table.send_request(
             session,
@@ -89,7 +89,7 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
             resource=name,
             by=current_user_label(),
         )
-    took = time.monotonic() - begin
+    took = runtime.current().monotonic() - begin
     node = answer["node"]
     session.record_change()
     session.facts.update(group=group, resource=name, node=node, resources=answer["resources"], result=answer["result"])

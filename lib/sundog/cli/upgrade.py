@@ -3,13 +3,12 @@
 import shlex
 import subprocess
 import sys
-import time
 from contextlib import contextmanager, suppress
 from typing import Any, Iterator, Mapping, Optional, Sequence
 
 import click
 
-from sundog import platforms
+from sundog import platforms, runtime
 from sundog.cli.parts import cause_codes, completion
 from sundog.cli.parts.cause_codes import cause_of
 from sundog.cli.parts.command_context import EXITS, Failed, Session, TimedOut, json_option, pass_session
@@ -212,7 +211,7 @@ def _upgrade_node(
     session: Session, node: str, call: Sequence[str], within_s: float, continue_hint: str
 ) -> dict[str, Any]:
     before = session.control.status()
-    began = time.monotonic()
+    began = runtime.current().monotonic()
     _print_progress(session, f"{node}: upgrading")
     try:
         exit_status = subprocess.run(call, stdout=_STDERR, check=False).returncode
@@ -229,7 +228,7 @@ def _upgrade_node(
     upgraded = exit_status == 0
     session.record_change(upgraded)
     after = _wait_until_healthy(session, node, before, within_s, continue_hint) if upgraded else before
-    took_s = time.monotonic() - began
+    took_s = runtime.current().monotonic() - began
     _print_progress(
         session,
         f"{node}: {_version(before, node)} -> {_version(after, node)}, healthy after {took_s:.1f} s"
@@ -249,13 +248,13 @@ def _wait_until_healthy(session: Session, node: str, before: Status, within_s: f
 
     Return the status at that time.
     """
-    healthy_since = time.monotonic()
+    healthy_since = runtime.current().monotonic()
     run = before["nodes"][node]["run"]
     until = healthy_since + within_s
     old = run
     while True:
         last = run
-        now = time.monotonic()
+        now = runtime.current().monotonic()
         try:
             status = session.control.status()
             run = status["nodes"][node]["run"]
@@ -275,4 +274,4 @@ def _wait_until_healthy(session: Session, node: str, before: Status, within_s: f
         elif now >= healthy_since + 2 * timeouts_of(status)["timeout_s"]:
             return status
         session.step(f"{node}: {'; '.join(problems) or 'watching its new coordinator'}")
-        time.sleep(_POLL_S)
+        runtime.current().sleep(_POLL_S)

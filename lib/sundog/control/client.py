@@ -4,11 +4,10 @@ A `Control` holds only the socket's path. Every request opens its own connection
 """
 
 import os
-import time
 from _socket import timeout
 from typing import Any, Callable, Iterator, Mapping, Optional
 
-from sundog import platforms
+from sundog import platforms, runtime
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.connection import CONTROL as CONTROL
 from sundog.control.connection import Connection, ConnectionClosed, MalformedReply
@@ -127,12 +126,12 @@ class Control:
 
     def ask(self, **request: Any) -> dict[str, Any]:
         """Send a request, and return its single reply."""
-        deadline = time.monotonic() + self.answer_s
+        deadline = runtime.current().monotonic() + self.answer_s
         with self.open(**request) as lines:
             reply = lines.next(min(PROGRESS_INTERVAL_S, self.answer_s))
-            while reply is None and time.monotonic() < deadline:
+            while reply is None and runtime.current().monotonic() < deadline:
                 self.waits()
-                reply = lines.next(min(PROGRESS_INTERVAL_S, max(deadline - time.monotonic(), 0.001)))
+                reply = lines.next(min(PROGRESS_INTERVAL_S, max(deadline - runtime.current().monotonic(), 0.001)))
         if reply is None:
             raise NoDaemon(f"the coordinator on this host did not answer within {self.answer_s:g} s")
         return reply

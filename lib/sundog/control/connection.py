@@ -6,7 +6,7 @@ twice as long.
 
 from __future__ import annotations
 
-import _socket
+from sundog import runtime
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -72,7 +72,7 @@ class Connection:
 
     def __init__(self, path: str, within_s: float | None) -> None:
         self._rest = b""
-        self._socket = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
+        self._socket = runtime.current().create_control_socket()
         self._socket.settimeout(within_s)
         try:
             self._socket.connect(path)

@@ -10,6 +10,7 @@ from binascii import hexlify
 from dataclasses import replace
 from typing import Optional
 
+from sundog import runtime
 from sundog.config.install import sync_directory, temp_path, write_atomically, write_synced
 from sundog.core.ledger import incarnation
 from sundog.core.messages.effects import VoteState
@@ -26,7 +27,7 @@ def load_boot_id(path: str) -> str:
     """
     if not os.path.exists(path):
         temporary = temp_path(path)
-        write_synced(temporary, hexlify(os.urandom(16)), 0o600)
+        write_synced(temporary, hexlify(runtime.current().random_bytes(16)), 0o600)
         with contextlib.suppress(FileExistsError):
             os.link(temporary, path)
         os.unlink(temporary)
@@ -118,7 +119,7 @@ def _write_incarnation(path: str, text: bytes) -> None:
 
 def new_store_id() -> str:
     """Return a random store ID for a voter."""
-    return hexlify(os.urandom(8)).decode()
+    return hexlify(runtime.current().random_bytes(8)).decode()
 
 
 def _read_text(path: str) -> Optional[str]:

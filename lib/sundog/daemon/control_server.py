@@ -9,12 +9,12 @@ import asyncio
 import json
 import os
 import resource
-import time
 import traceback
 from collections import Counter
 from contextlib import contextmanager
 from typing import Any, Collection, Iterator, Optional
 
+from sundog import runtime
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
 from sundog.control.operation_table import MANAGE, OPERATIONS, READ, BadRequest, parse_request, required_right
 from sundog.control.rights import (
@@ -126,9 +126,9 @@ class ControlServer:
     @contextmanager
     def measure_status_cost(self) -> Iterator[None]:
         """Measure the CPU time that a watcher needs to build the status."""
-        began = time.thread_time()
+        began = runtime.current().thread_time()
         yield
-        self._status_cpu_s = time.thread_time() - began
+        self._status_cpu_s = runtime.current().thread_time() - began
         self._status_built_at = self.loop.time()
 
     @contextmanager

@@ -12,11 +12,11 @@ import asyncio
 import errno
 import itertools
 import os
-import time
 from contextlib import suppress
 from functools import partial
 from typing import Callable, TypeVar
 
+from sundog import runtime
 from sundog.config.install import PRIVATE_MODE, write_synced
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -53,7 +53,7 @@ class DiskReserve:
                     raise
                 if tries_left:
                     tries_left -= 1
-                    time.sleep(_PAUSE_S)
+                    runtime.current().sleep(_PAUSE_S)
                 elif self._release_piece():
                     tries_left = _RETRIES_PER_PIECE
                 else:
@@ -86,7 +86,9 @@ class DiskReserve:
             free = os.statvfs(self._directory)
             if free.f_bavail * free.f_frsize < 2 * PIECE_COUNT * PIECE_BYTES:
                 return
-            write_synced(path, os.urandom(PIECE_BYTES), PRIVATE_MODE)  # ZFS would compress zeros to nothing
+            write_synced(
+                path, runtime.current().random_bytes(PIECE_BYTES), PRIVATE_MODE
+            )  # ZFS would compress zeros to nothing
 
     async def keep_filled(self) -> None:
         """Refill the reserve periodically until the daemon ends."""

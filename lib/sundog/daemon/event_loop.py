@@ -8,10 +8,10 @@ monotonic.
 import asyncio
 import dataclasses
 import os
-import time
 from collections import deque
 from typing import Any, Callable, Coroutine, Mapping, Optional
 
+from sundog import runtime
 from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
 from sundog.control.replies.groups import GroupExplanation
@@ -276,7 +276,7 @@ class Daemon:
         if self.deadline.expire_if_passed(now):
             return
         self.reservations.before_step(isinstance(event, events.FrameReceived))
-        jump_s = self._clocks.check_for_jump(now, time.time())
+        jump_s = self._clocks.check_for_jump(now, runtime.current().time())
         if jump_s:
             self.permits.clock_jumps += 1
             self._queue.appendleft(event)

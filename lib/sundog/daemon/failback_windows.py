@@ -2,6 +2,7 @@
 
 import time
 
+from sundog import runtime
 from sundog.config.sections.placement import is_window_open
 from sundog.core.lead import failback
 from sundog.core.ledger.ledger import ONLINE
@@ -20,7 +21,7 @@ class FailbackWindows:
         if now < self._next_check_at or daemon.node.leader != daemon.name:
             return
         self._next_check_at = now + daemon.cluster.timing.timeout_s
-        local_time = time.localtime()
+        local_time = time.localtime(runtime.current().time())
         groups = daemon.cluster.groups
         due = [
             name

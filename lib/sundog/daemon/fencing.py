@@ -9,11 +9,11 @@ a lease is read more often.
 import asyncio
 import contextlib
 import math
-import random
 import time
 import traceback
 from typing import Any, Callable, Coroutine, Mapping, NamedTuple, Optional
 
+from sundog import runtime
 from sundog.config.model import Cluster, FenceLevel
 from sundog.config.sections.fencing import cuts_power, level_label
 from sundog.control.replies.common import FenceDeviceStatus
@@ -101,7 +101,7 @@ class Fencer:
         self._refusals: dict[tuple[str, FenceLevel], str] = {}  # the errors of devices that may have refused the login
         self._recheck_timer: Optional[asyncio.TimerHandle] = None
         self._last_logged: dict[tuple[str, int], tuple[str, str]] = {}  # (node, level) -> boot ID and last logged text
-        self._timer = loop.call_later(random.uniform(*FIRST_TEST_DELAY_S), self._test_others)
+        self._timer = loop.call_later(runtime.current().uniform(*FIRST_TEST_DELAY_S), self._test_others)
 
     def close(self) -> None:
         self._timer.cancel()
@@ -242,7 +242,7 @@ class Fencer:
 
     def _schedule_recheck(self) -> None:
         if self._recheck_timer is None and self._believed_until:
-            delay_s = random.uniform(*RECHECK_DELAY_S)
+            delay_s = runtime.current().uniform(*RECHECK_DELAY_S)
             self._recheck_timer = self.loop.call_later(delay_s, lambda: self.start_task(self.recheck_controllers()))
 
     async def recheck_controllers(self) -> None:
@@ -289,7 +289,7 @@ class Fencer:
     def test_soon(self) -> None:
         """Test the devices soon instead of at the next hourly test, because something has changed."""
         self._timer.cancel()
-        self._timer = self.loop.call_later(random.uniform(*FIRST_TEST_DELAY_S), self._test_others)
+        self._timer = self.loop.call_later(runtime.current().uniform(*FIRST_TEST_DELAY_S), self._test_others)
 
     def _test_others(self) -> None:
         self._timer = self.loop.call_later(TEST_INTERVAL_S, self._test_others)
@@ -319,7 +319,7 @@ class Fencer:
 
     async def _test_device(self, node: str, level: FenceLevel) -> None:
         before = self._test_results.get((node, level), DeviceTestResult())
-        at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+        at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(runtime.current().time()))
         try:
             state = await self._read_for_test(node, level)
             # A node that has no reservation keys yet can still be heard.

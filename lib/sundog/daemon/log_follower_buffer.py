@@ -2,8 +2,8 @@
 
 import asyncio
 from collections import deque
-from datetime import datetime, timezone
 
+from sundog import runtime
 from sundog.journal.writer import Entry
 
 MAX_BUFFERED = 1000
@@ -35,7 +35,7 @@ class LogBacklog:
     def _make_gap_entry(self) -> Entry:
         dropped = self._dropped
         self._dropped = 0
-        now = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+        now = runtime.current().utc_now().isoformat(timespec="milliseconds").replace("+00:00", "Z")
         return {
             "time": now,
             "code": "LOG-LOST",

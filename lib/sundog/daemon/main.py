@@ -11,12 +11,10 @@ import functools
 import os
 import signal
 import sys
-import threading
 import traceback
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Mapping, Optional
 
-from sundog import platforms, resource
+from sundog import platforms, resource, runtime
 from sundog.alert.syslog import Syslog
 from sundog.config.install import restrict_permissions, write_atomically
 from sundog.config.model import Cluster
@@ -118,13 +116,6 @@ def log_line(text: str) -> None:
     log(f"sundogd: {text}")
 
 
-def start_pool_threads(pool: ThreadPoolExecutor, count: int) -> None:
-    """Start all threads of the pool now, because the process table may be full later."""
-    barrier = threading.Barrier(count)
-    for _ in range(count):
-        pool.submit(barrier.wait)
-
-
 def reset_host(how: str) -> None:
     """Reset this host. `DaemonRun` has loaded the platform's part, because the disk may be gone by now."""
     platforms.current().host_control.reset(how)
@@ -175,9 +166,8 @@ class DaemonRun:
         self.cluster = self.racks.with_retired(self.cluster)
         self.node = Node(self.cluster, self.name, self.boot, stored)
         self.journal = AuditedJournal(os.path.join(paths.var, "journal"), log_line)
-        self.manager_pool = ThreadPoolExecutor(_MANAGER_THREADS, thread_name_prefix="manager")
-        self.slow_pool = ThreadPoolExecutor(1, thread_name_prefix="slow")
-        start_pool_threads(self.manager_pool, _MANAGER_THREADS)
+        self.manager_pool = runtime.current().create_pool(_MANAGER_THREADS, "manager")
+        self.slow_pool = runtime.current().create_pool(1, "slow")
         self.exit_reason: Optional[SundogError] = None
         self.crash: Optional[BaseException] = None
         self._accept_logged_at = float("-inf")

@@ -4,10 +4,10 @@ The clocks of hosts can differ, and can be set. The period then ends earlier or 
 clock.
 """
 
-import time
 from contextlib import suppress
 from typing import Awaitable, Callable, Iterator, Union
 
+from sundog import runtime
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.requests import EndMaintenance, ResetTimeouts
 from sundog.daemon.coordinator_interface import Coordinator
@@ -37,7 +37,7 @@ class MaintenanceExpiry:
     def end_expired(self) -> None:
         daemon = self._daemon
         for expiry in list_expiries(daemon.node.ledger) if daemon.node.leader == daemon.name else ():
-            if time.time() >= expiry[-1] and expiry not in self._requested:
+            if runtime.current().time() >= expiry[-1] and expiry not in self._requested:
                 self._requested.add(expiry)
                 daemon.start_task(self._request_end(expiry))
 

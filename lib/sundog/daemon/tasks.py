@@ -1,9 +1,9 @@
 """Background work of the event loop: tasks whose failures are reported, and calls that run in threads."""
 
 import asyncio
-import threading
 from typing import Any, Callable, Coroutine, Mapping
 
+from sundog import runtime
 from sundog.errors import NoThread, SundogError
 
 #: Errors that a peer, a client or a host command can cause at any time.
@@ -90,7 +90,7 @@ def in_thread(loop: asyncio.AbstractEventLoop, call: Callable[[], Any]) -> "asyn
             return
 
     try:
-        threading.Thread(target=run, daemon=True, name="task").start()
+        runtime.current().start_thread(run, "task")
     except RuntimeError as error:
         future.set_exception(NoThread(error))
     return future

@@ -13,17 +13,23 @@ import stat
 
 from sundog.directories import make_run_directory
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Callable
+
 COORDINATOR = "coordinator"
 
 
-def bind_privately(path: str) -> tuple[socket.socket, str]:
+def bind_privately(
+    path: str, create_socket: Callable[[int, int], socket.socket] = socket.socket
+) -> tuple[socket.socket, str]:
     """Bind a socket with the name of `path` in the private directory beside it. Return the socket and its path.
 
     Raises OSError.
     """
     private_path = _private_path(path)
     remove_if_exists(private_path)
-    sock = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    sock = create_socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     sock.setblocking(False)
     try:
         sock.bind(private_path)

@@ -3,6 +3,7 @@
 import time
 from typing import Iterable, Iterator, Optional, Sequence
 
+from sundog import runtime
 from sundog.incident import history_files
 from sundog.incident.correlate import build_incidents, parse_timestamp
 from sundog.incident.downtime_statistics import count_failovers
@@ -20,7 +21,7 @@ _COLD_START_S = 600.0
 
 def read_availability(folder: str, groups: Sequence[str]) -> Plain:
     """Return the figures of these groups from the history in a directory. Raises ConfigProblem."""
-    now = time.time()
+    now = runtime.current().time()
     history = history_files.read_history(folder)
     figures = compute_availability(groups, history, build_incidents(history, now), now)
     return {"groups": figures, "skipped": history.skipped}

@@ -8,9 +8,9 @@ clock.
 import contextlib
 import json
 import os
-import time
 from typing import Callable, Optional
 
+from sundog import runtime
 from sundog.incident.timestamps import ClusterClockReading
 
 #: The file is in a directory that is emptied at boot, when the monotonic clock restarts too.
@@ -26,14 +26,17 @@ class ClusterClock:
     """
 
     def __init__(
-        self, path: str = "", monotonic: Callable[[], float] = time.monotonic, wall: Callable[[], float] = time.time
+        self,
+        path: str = "",
+        monotonic: Callable[[], float] = lambda: runtime.current().monotonic(),
+        wall: Callable[[], float] = lambda: runtime.current().time(),
     ) -> None:
         self._path = path
         self._monotonic = monotonic
         self._wall = wall
         self._leader_wall_offset: Optional[float] = None
         kept = _load_offset(path)
-        self._offset = kept or ClusterClockReading(os.urandom(4).hex(), wall() - monotonic())
+        self._offset = kept or ClusterClockReading(runtime.current().random_bytes(4).hex(), wall() - monotonic())
         if kept is None:
             self._save_offset()
 
@@ -73,7 +76,7 @@ class ClusterClock:
 def read_cluster_clock(path: str) -> Optional[ClusterClockReading]:
     """Return the current reading for a process other than the coordinator, or None if it is unknown."""
     offset = _load_offset(path)
-    return offset and ClusterClockReading(offset.id, time.monotonic() + offset.seconds)
+    return offset and ClusterClockReading(offset.id, runtime.current().monotonic() + offset.seconds)
 
 
 def _load_offset(path: str) -> Optional[ClusterClockReading]:

@@ -1,9 +1,9 @@
 """Counts the failovers and the downtime of each group, from the cluster history."""
 
-import time
 from collections import Counter
 from typing import Iterable
 
+from sundog import runtime
 from sundog.incident import history_files
 from sundog.incident.correlate import OFF, SERVES, Incident, build_incidents, parse_timestamp
 from sundog.json_types import Answer
@@ -41,7 +41,7 @@ def read_outages(folder: str) -> Answer:
 
     `gaps` is true if the history has the result of an outage, but not its duration.
     """
-    now = time.time()
+    now = runtime.current().time()
     found = build_incidents(history_files.read_history(folder), now)
     return {
         "outages": sum_outages(found, now),

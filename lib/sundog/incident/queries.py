@@ -4,10 +4,10 @@ Commands and the coordinator use the results as plain values.
 """
 
 import os
-import time
 from collections import deque
 from typing import Any, Iterable, Mapping, Optional, Sequence
 
+from sundog import runtime
 from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
 from sundog.incident import correlate, history_files, id_lookup, journal_entries, render
@@ -39,7 +39,7 @@ def incidents(
     With `visible`, the result tells only of these groups. `skipped` describes damaged data. Raises ConfigProblem.
     """
     history = history_files.read_history(folder)
-    now = time.time()
+    now = runtime.current().time()
     every = correlate.build_incidents(history, now, warnings=bool(wanted))
     every = [*_incidents_of_earlier_ledger(history, now, {one.id for one in every}), *every]
     every = restrict_to_groups(every, visible)

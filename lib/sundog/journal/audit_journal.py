@@ -3,11 +3,11 @@
 incident/audit_files.py defines the copies.
 """
 
-import os
 from collections import Counter
 from contextlib import suppress
 from typing import Callable
 
+from sundog import runtime
 from sundog.incident import audit_files, entry_parser
 from sundog.incident.audit_files import AuditFile
 from sundog.incident.journal_order import seq_of
@@ -27,7 +27,7 @@ class AuditedJournal(JournalWriter):
         self._copies: dict[AuditFile, JournalWriter] = {}
         super().__init__(path, log_line, largest, recent)
         self._first_seq = self.seq
-        self._run_id = os.urandom(4).hex()
+        self._run_id = runtime.current().random_bytes(4).hex()
         self._bytes_used = self._measure_shares()
 
     def _read(self, count: int) -> tuple[list[Entry], bool]:

@@ -3,13 +3,12 @@
 import errno
 import json
 import os
-import time
 from collections import deque
 from contextlib import suppress
-from datetime import datetime, timezone
 from io import FileIO
 from typing import Any, Callable, Mapping, Optional
 
+from sundog import runtime
 from sundog.incident import entry_parser
 from sundog.text import masked, printable, shorten_message
 
@@ -146,7 +145,7 @@ def make_entry(code: str, severity: str, text: str, group: str, node: str, field
     `fields` holds the facts of the text for programs, as JSON values: `resource`, `monitor`, `cause`. An entry without
     fields has no such key, like all entries of earlier versions.
     """
-    now = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    now = runtime.current().utc_now().isoformat(timespec="milliseconds").replace("+00:00", "Z")
     entry = {
         "time": now,
         "code": code,
@@ -154,7 +153,7 @@ def make_entry(code: str, severity: str, text: str, group: str, node: str, field
         "group": printable(group),
         "node": printable(node),
         "text": _sanitise(text),
-        "at": round(time.monotonic(), 6),
+        "at": round(runtime.current().monotonic(), 6),
     }
     return {**entry, "fields": _sanitise(fields)} if fields else entry
 

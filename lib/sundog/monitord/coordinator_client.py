@@ -5,10 +5,9 @@ Each connection has its own thread, so that a stalled coordinator delays no chec
 """
 
 import queue
-import threading
-import time
 from typing import Any, Callable, Optional
 
+from sundog import runtime
 from sundog.control.connection import Connection, ConnectionClosed
 
 REPLY_TIMEOUT_S = 30.0
@@ -28,7 +27,7 @@ def listen(path: str, on_checks: Callable[[bool, dict[str, Any]], None], log: Ca
     """
     logged_error = ""
     failures = 0
-    contact_at = time.monotonic()
+    contact_at = runtime.current().monotonic()
     while True:
         first = True
         try:
@@ -44,15 +43,15 @@ def listen(path: str, on_checks: Callable[[bool, dict[str, Any]], None], log: Ca
                     logged_error = ""
                     failures = 0
             finally:
-                contact_at = contact_at if first else time.monotonic()
+                contact_at = contact_at if first else runtime.current().monotonic()
                 connection.close()
         except OSError as error:
             if str(error) != logged_error and failures:
                 logged_error = str(error)
                 log(f"cannot get the list of health checks from the coordinator: {error}")
-        time.sleep(PAUSES_S[min(failures, len(PAUSES_S) - 1)])
+        runtime.current().sleep(PAUSES_S[min(failures, len(PAUSES_S) - 1)])
         failures += 1
-        if time.monotonic() >= contact_at + GONE_S:
+        if runtime.current().monotonic() >= contact_at + GONE_S:
             contact_at = float("inf")
             on_checks(True, {"groups": {}})
 
@@ -62,10 +61,10 @@ class ResultSender:
 
     def __init__(self, path: str) -> None:
         self._path = path
-        self._waiting: "queue.SimpleQueue[tuple[int, dict[str, Any]]]" = queue.SimpleQueue()
+        self._waiting: "queue.SimpleQueue[tuple[int, dict[str, Any]]]" = runtime.current().create_queue()
         self._generation = 0  # counts coordinators; identifies the one for which new requests are meant
         self._connection: Optional[Connection] = None
-        threading.Thread(target=self._work, daemon=True, name="teller").start()
+        runtime.current().start_thread(self._work, "teller")
 
     def send(self, requests: list[dict[str, Any]]) -> None:
         """Queue these requests. Never blocks."""
@@ -85,7 +84,7 @@ class ResultSender:
         while True:
             generation, request = self._waiting.get()
             while generation == self._generation and not self._try_send(request):
-                time.sleep(RETRY_S)
+                runtime.current().sleep(RETRY_S)
 
     def _try_send(self, request: dict[str, Any]) -> bool:
         try:

@@ -6,10 +6,9 @@ One thread schedules the checks and evaluates their results. Each check and each
 import os
 import queue
 import threading
-import time
 from typing import Any, Callable
 
-from sundog import version
+from sundog import runtime, version
 from sundog.control.client import CONTROL
 from sundog.monitor.parts.connection_pool import GroupConnectionPools
 from sundog.monitord import coordinator_client, result_history, route_events
@@ -61,7 +60,7 @@ class CheckLoop:
         self._keepalive_fd = keepalive_fd
         self._route = route
         self._control = control
-        self._events: "queue.SimpleQueue[Callable[[float], None]]" = queue.SimpleQueue()
+        self._events: "queue.SimpleQueue[Callable[[float], None]]" = runtime.current().create_queue()
         self._cache = CommandCache()
         self._scheduler = CheckScheduler()
         self._starvation = StarvationDetector()
@@ -91,10 +90,10 @@ class CheckLoop:
             lambda: coordinator_client.listen(self._control, self._receive_checks, log_line),
             listen_to_routes,
         ):
-            threading.Thread(target=work, daemon=True).start()
-        tick_at = time.monotonic()
+            runtime.current().start_thread(work, "service")
+        tick_at = runtime.current().monotonic()
         while not self._is_old:
-            now = time.monotonic()
+            now = runtime.current().monotonic()
             if now >= tick_at:
                 os.write(self._keepalive_fd, b".")
                 self._alertd.tick()
@@ -104,7 +103,7 @@ class CheckLoop:
                 event = self._events.get(timeout=max(at - now, 0.0))
             except queue.Empty:
                 event = None
-            now = time.monotonic()
+            now = runtime.current().monotonic()
             self._starvation.record_delay(now, now - at)
             if event is not None:
                 event(now)
@@ -132,7 +131,7 @@ class CheckLoop:
 
     def _store_samples(self, now: float) -> None:
         for name, sample in self._scheduler.samples:
-            self._history.add(name, sample._replace(at=time.time()))
+            self._history.add(name, sample._replace(at=runtime.current().time()))
         self._scheduler.samples.clear()
         if now >= self._timings_at:
             self._timings_at = now + TIMINGS_INTERVAL_S
@@ -161,7 +160,7 @@ class CheckLoop:
     def _begin_check(self, order: CheckOrder) -> None:
         spawner.prepare()  # before the first check, which may hang on a disk
         try:
-            threading.Thread(target=self._run_check, args=(order,), daemon=True).start()
+            runtime.current().start_thread(lambda: self._run_check(order), "check")
         except RuntimeError:
             unable = ProbeOutcome(
                 ProbeResult(UNKNOWN, "this host cannot create a thread for the health check", starved=True),

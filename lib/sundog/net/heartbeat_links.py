@@ -6,12 +6,12 @@ nodes share. Dropped frames are counted by reason: key, stale, garbage or unknow
 
 import asyncio
 import errno
-import os
 import socket
 import sys
 from collections import Counter
 from typing import Any, Callable, Iterator, Mapping, Optional
 
+from sundog import runtime
 from sundog.config.model import Cluster, NodeSpec, SerialLink
 from sundog.config.sections import heartbeat_links
 from sundog.core.messages.events import FrameReceived
@@ -70,7 +70,7 @@ class HeartbeatLinks:
         self.deliver = deliver
         self.log = tell
         self.ids = ClusterIdSelector(cluster)
-        self.replay_filter = ReplayFilter(os.urandom(8))
+        self.replay_filter = ReplayFilter(runtime.current().random_bytes(8))
         self.on_final_log: Callable[[str, bytes], None] = lambda sender, packed: None
         self.received = 0
         self.sent = 0
@@ -176,7 +176,7 @@ class HeartbeatLinks:
         self._retries.pop(link, None)
         address, port = endpoint
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
-        sock = socket.socket(family, socket.SOCK_DGRAM)
+        sock = runtime.current().create_socket(family, socket.SOCK_DGRAM)
         sock.setblocking(False)
         try:
             if sys.platform.startswith("sunos"):

@@ -11,9 +11,9 @@ import json
 import os
 import stat
 import threading
-import time
 from typing import Any, Mapping, NamedTuple, Optional
 
+from sundog import runtime
 from sundog.config.install import (
     DIRECTORY,
     PRIVATE_MODE,
@@ -62,8 +62,8 @@ class SecretUpdate(NamedTuple):
 
 def new_update(value: Optional[str], author: str, after: int) -> SecretUpdate:
     """Create an update that is newer than the stamp `after`, even if this host's clock is behind."""
-    salt = os.urandom(16).hex()
-    stamp = max(time.time_ns() // 1000, after + 1)
+    salt = runtime.current().random_bytes(16).hex()
+    stamp = max(int(runtime.current().time() * 1_000_000), after + 1)
     return SecretUpdate(SecretVersion(stamp, salt, "" if value is None else _digest(salt, value), author), value)
 
 

@@ -4,8 +4,6 @@ import asyncio
 import json
 import os
 import time
-from datetime import datetime, timedelta
-from types import SimpleNamespace
 
 import pytest
 
@@ -13,11 +11,9 @@ from sundog import peer_requests
 from sundog.cli.main import run
 from sundog.cli.parts.command_context import Session
 from sundog.core.ledger import formats
-from sundog.daemon.operations import history
 from sundog.incident import journal_entries
 from sundog.incident.correlate import format_timestamp
 from sundog.incident.failover_timeline import STARTED, GroupMove, TimelinePhase, with_steps
-from sundog.journal import writer as journal
 from sundog.support import direct_peer_queries, fetch_journal_entries
 from unit.daemon.test_three_nodes import run_on_three_nodes
 
@@ -137,11 +133,6 @@ def test_merged_log_is_truncated_where_one_nodes_entries_would_be_missing():
 
 
 def test_log_continues_after_the_clocks_are_set_back(tmp_path, sundog, monkeypatch):
-    class SetBack(datetime):
-        @classmethod
-        def now(cls, zone=None):
-            return datetime.now(zone) - timedelta(hours=3)
-
     async def scene(cluster):
         await wait_until_settled(cluster)
         one, two, _ = cluster.machines
@@ -151,10 +142,7 @@ def test_log_continues_after_the_clocks_are_set_back(tmp_path, sundog, monkeypat
             Session(one.smf.control), 1, True, journal_entries.EntryFilter(codes=("NOTE",))
         )
         before = await asyncio.to_thread(next, followed)
-        monkeypatch.setattr(journal, "datetime", SetBack)
-        monkeypatch.setattr(
-            history, "time", SimpleNamespace(time=lambda: time.time() - 3 * 3600, monotonic=time.monotonic)
-        )
+        monkeypatch.setattr("sundog.runtime.Runtime.time", lambda _: time.time() - 3 * 3600)
         for machine in (two, one):
             await machine.ask(op="note", text=f"after, on {machine.name}")
             entry = await asyncio.to_thread(next, followed)

@@ -2,7 +2,6 @@
 
 import asyncio
 import time
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -27,7 +26,7 @@ def test_drain_ends_when_its_time_expires(tmp_path: Any, monkeypatch: pytest.Mon
         await cluster.until(lambda: cluster.owner() == "n2")
         rows = (await cluster["n1"].ask(op="status"))["status"]["maintenance"]
         assert [(row["what"], row["done"], row["by"]) for row in rows] == [("node n1", "drained", "ann")]
-        monkeypatch.setattr("sundog.daemon.maintenance_expiry.time", SimpleNamespace(time=lambda: time.time() + 300))
+        monkeypatch.setattr("sundog.runtime.Runtime.time", lambda _: time.time() + 300)
         await cluster.until(lambda: not three.run.node.ledger.maintenance)
         assert cluster.owner() == "n2"
 

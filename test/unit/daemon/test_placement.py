@@ -62,7 +62,7 @@ def test_group_fails_back_when_its_window_opens(tmp_path, monkeypatch):
     hours = [1]
     checks = []
 
-    def localtime():
+    def localtime(seconds):
         checks.append(hours[-1])
         return time.gmtime(3600 * hours[-1])
 

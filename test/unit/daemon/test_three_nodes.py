@@ -359,7 +359,7 @@ def test_group_fails_over_after_a_power_cut_and_the_node_rejoins_without_it(tmp_
 def test_wall_clock_steps_on_all_nodes_move_no_group(tmp_path, monkeypatch):
     step_s = [0.0]
     real = time.time
-    monkeypatch.setattr("sundog.daemon.event_loop.time.time", lambda: real() + step_s[0])
+    monkeypatch.setattr("time.time", lambda: real() + step_s[0])
 
     async def scene(cluster: ThreeNodes) -> None:
         await cluster.until(lambda: cluster.owner() == "n1")

@@ -1,8 +1,9 @@
 """The request and the messages of `sundog group online --accept-loss`."""
 
-from datetime import datetime, timezone
+from datetime import datetime
 from typing import Any, Mapping, NamedTuple, Optional
 
+from sundog import runtime
 from sundog.cli.parts.command_context import Session
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control
@@ -57,4 +58,4 @@ def _describe_replica(replica: Mapping[str, Any]) -> str:
 
 def _age(instant: str) -> str:
     at = datetime.fromisoformat(instant.replace("Z", "+00:00"))
-    return formatting.format_age(max((datetime.now(timezone.utc) - at).total_seconds(), 0))
+    return formatting.format_age(max((runtime.current().utc_now() - at).total_seconds(), 0))

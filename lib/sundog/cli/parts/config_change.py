@@ -1,12 +1,12 @@
 """Previews, confirms and applies a configuration change, for `sundog diff`, `apply` and `rollback`."""
 
 import sys
-import time
 from dataclasses import replace
 from typing import Any, Callable, Mapping, Optional
 
 import click
 
+from sundog import runtime
 from sundog.cli.parts import export_version_comment
 from sundog.cli.parts.command_context import FAILED, Failed, Session, TimedOut
 from sundog.cli.parts.dry_run import format_estimate
@@ -183,7 +183,7 @@ def submit_change(session: Session, **request: Any) -> Plain:
     if not request.get("comment"):
         request.pop("comment", None)
     require_coordinator_accepts(request.get("source", ""), request.get("files", {}), session.control.quorum)
-    until = time.monotonic() + _NODE_REMOVAL_TIMEOUT_S
+    until = runtime.current().monotonic() + _NODE_REMOVAL_TIMEOUT_S
     while True:
         try:
             answer = session.ask(_APPLY_TIMEOUT_S, by=current_user_label(), **request)
@@ -191,14 +191,14 @@ def submit_change(session: Session, **request: Any) -> Plain:
             raise Failed("the change continues in the background", "follow it with 'sundog status --watch'") from None
         if not answer.get("leaving"):
             return answer
-        if time.monotonic() > until:
+        if runtime.current().monotonic() > until:
             raise TimedOut(
                 "not applied yet: " + "; ".join(answer["leaving"].values()),
                 "the node stays in the cluster; remove the cause and repeat this command",
             )
         session.step("; ".join(answer["leaving"].values()))
         request["base_version"] = answer.get("version")
-        time.sleep(_POLL_S)
+        runtime.current().sleep(_POLL_S)
 
 
 def report_result(session: Session, answer: Plain) -> None:

@@ -1,11 +1,11 @@
 """The steps and messages of `sundog quorum force`."""
 
 import sys
-import time
 from typing import Any, Optional
 
 import click
 
+from sundog import runtime
 from sundog.cli.parts.command_context import Failed, Session, TimedOut
 from sundog.control.audit_user_name import current_user_label
 from sundog.terminal import formatting
@@ -36,7 +36,7 @@ def request_plan(session: Session, dry_run: bool, lost: Optional[list[str]] = No
             plan: ForcedQuorumPlan = answer["force"]
             return plan
         session.step(f"listening for the other nodes for {answer['wait_s']:.0f} s more")
-        time.sleep(min(answer["wait_s"], 1.0))
+        runtime.current().sleep(min(answer["wait_s"], 1.0))
 
 
 def confirm(session: Session, plan: ForcedQuorumPlan) -> None:
@@ -54,18 +54,18 @@ def confirm(session: Session, plan: ForcedQuorumPlan) -> None:
 
 def wait_for_leader(session: Session, plan: ForcedQuorumPlan) -> str:
     """Wait until the survivors have elected a leader, and return its name. Raises TimedOut."""
-    until = time.monotonic() + _ELECTION_S + 2 * plan["wait_s"]
+    until = runtime.current().monotonic() + _ELECTION_S + 2 * plan["wait_s"]
     while True:
         leader = session.control.status()["leader"]
         if leader:
             return str(leader)
-        if time.monotonic() > until:
+        if runtime.current().monotonic() > until:
             raise TimedOut(
                 f"quorum was forced, but {', '.join(plan['voters'])} have not elected a leader yet",
                 "'sundog link list' shows whether they reach each other",
             )
         session.step("the surviving nodes are electing a leader")
-        time.sleep(_POLL_S)
+        runtime.current().sleep(_POLL_S)
 
 
 def format_plan(plan: ForcedQuorumPlan) -> str:

@@ -1,11 +1,11 @@
 """Shows the progress of a group's full copies while a command waits: a bar at a terminal, otherwise plain lines."""
 
 import sys
-import time
 from typing import Any, Mapping, Optional
 
 import click
 
+from sundog import runtime
 from sundog.cli.parts.command_context import Session
 from sundog.control.client import Control
 from sundog.errors import SundogError
@@ -31,7 +31,7 @@ class FullCopyDisplay:
     def refresh(self) -> None:
         if self._session.json:
             return
-        now = time.monotonic()
+        now = runtime.current().monotonic()
         is_terminal = sys.stderr.isatty()
         if not is_terminal and now < self._next_line_at:
             return

@@ -1,10 +1,10 @@
 """The options and requests of `suspend`, `resume`, `node drain` and related commands, and the wait for a drain."""
 
-import time
 from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional
 
 import click
 
+from sundog import runtime
 from sundog.cli.parts.cause_codes import has_older_leader
 from sundog.cli.parts.command_context import Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.dry_run import warn_of_unverified_monitors
@@ -126,12 +126,12 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
         session.print_result(text, {"ok": True, "text": text})
         return
     timeout += timeout_extension_s(status["groups"][name] for name in initial_groups)
-    begin = quiet_since = time.monotonic()
+    begin = quiet_since = runtime.current().monotonic()
     remaining = before = remaining_groups(session.control.status(), node, initial_groups)
     with session.control.open(op="watch") as lines, Progress() as progress:
         while remaining:
             progress.step(f"still to move: {', '.join(remaining)}")
-            now = time.monotonic()
+            now = runtime.current().monotonic()
             if now >= begin + timeout:
                 first = [
                     text
@@ -157,8 +157,8 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
             )
             if remaining != before:
                 before = remaining
-                quiet_since = time.monotonic()
-    took = time.monotonic() - begin
+                quiet_since = runtime.current().monotonic()
+    took = runtime.current().monotonic() - begin
     end = f"for {format_age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
     lines_on_power, verdict = check_switch_off(session, node)
     session.print_result(

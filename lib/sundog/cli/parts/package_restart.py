@@ -6,10 +6,10 @@ even if that fails, because they must not keep running with the files of another
 """
 
 import math
-import time
 from contextlib import suppress
 from typing import Any, Callable, Mapping, Optional
 
+from sundog import runtime
 from sundog.cli.parts.command_context import Session
 from sundog.cli.parts.timeout_multiplier import find_multiplier, set_multiplier, timeouts_of
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
@@ -68,7 +68,9 @@ def _lengthen_leases(session: Session, status: Status) -> Optional[Stretch]:
         return None
     timeout_s = timeouts_of(status)["timeout_s"]
     earlier = find_multiplier(status)
-    if timeout_s >= LEASE_S or (earlier is not None and earlier["until"] > time.time() + MULTIPLIER_DURATION_S):
+    if timeout_s >= LEASE_S or (
+        earlier is not None and earlier["until"] > runtime.current().time() + MULTIPLIER_DURATION_S
+    ):
         return None
     factor = min(math.ceil(LEASE_S / timeout_s), MAX_MULTIPLIER)
     if earlier is not None:
@@ -85,13 +87,13 @@ def _coordinator_run_id(status: Status) -> Any:
 
 def _wait_for(session: Session, condition: Callable[[Status], bool], within_s: float) -> Optional[Status]:
     """Return the first status that meets the condition, or None if there is none in time."""
-    deadline = time.monotonic() + within_s
-    while time.monotonic() < deadline:
+    deadline = runtime.current().monotonic() + within_s
+    while runtime.current().monotonic() < deadline:
         with suppress(SundogError):
             status = session.control.status()
             if condition(status):
                 return status
-        time.sleep(_POLL_S)
+        runtime.current().sleep(_POLL_S)
     return None
 
 

@@ -1,9 +1,9 @@
 """A progress line for operations that take more than a second. It is erased when the operation ends."""
 
 import sys
-import time
 from typing import Any
 
+from sundog import runtime
 from sundog.terminal.formatting import printable, truncate
 
 SHOW_AFTER_S = 1.0
@@ -14,12 +14,12 @@ class Progress:
     """Shows the current step on standard error, if that is a terminal."""
 
     def __init__(self, after_s: float = SHOW_AFTER_S) -> None:
-        self._begin = time.monotonic()
+        self._begin = runtime.current().monotonic()
         self._after_s = after_s
         self._shown = False
 
     def step(self, text: str) -> None:
-        took_s = time.monotonic() - self._begin
+        took_s = runtime.current().monotonic() - self._begin
         if took_s >= self._after_s and sys.stderr.isatty():
             import shutil
 

@@ -1,13 +1,12 @@
 """`sundog init --single` and `sundog init --as-witness`: configure this host, and start its services."""
 
 import os
-import time
 from dataclasses import asdict
 from typing import Any, Mapping, Optional, Sequence
 
 import click
 
-from sundog import platforms
+from sundog import platforms, runtime
 from sundog.cli.parts.command_context import Session, TimedOut
 from sundog.config import witness_config
 from sundog.config.fields import BadValue
@@ -52,7 +51,7 @@ def set_up_single(session: Session, places: NodePaths, name: Optional[str], with
 
 
 def _wait_for_coordinator(session: Session) -> None:
-    deadline = time.monotonic() + _START_TIMEOUT_S
+    deadline = runtime.current().monotonic() + _START_TIMEOUT_S
     while True:
         try:
             status = session.control.status()
@@ -61,10 +60,10 @@ def _wait_for_coordinator(session: Session) -> None:
         platforms.current().installation.require_node_running(run)
         if status.get("leader"):
             return
-        if time.monotonic() > deadline:
+        if runtime.current().monotonic() > deadline:
             raise TimedOut(f"the coordinator is not ready after {_START_TIMEOUT_S:g} s", "see 'sundog status'")
         session.step("waiting for the coordinator")
-        time.sleep(_POLL_S)
+        runtime.current().sleep(_POLL_S)
 
 
 def set_up_witness(

@@ -1,10 +1,10 @@
 """Sets a timeout multiplier, and waits until the nodes have the longer leases."""
 
-import time
 from typing import Any, Mapping, Optional
 
 import click
 
+from sundog import runtime
 from sundog.cli.parts.cause_codes import require_supported
 from sundog.cli.parts.command_context import Failed, Session, TimedOut
 from sundog.core.ledger.timeouts import MAX_MULTIPLIER
@@ -35,14 +35,14 @@ def find_multiplier(status: Mapping[str, Any], group: str = "") -> Optional[Mapp
 def set_multiplier(session: Session, factor: float, for_s: int, group: str = "", reason: str = "") -> str:
     """Set the multiplier, and return the text of the leader's reply. Raises Refused, TimedOut."""
     text = session.control.stretch(factor, for_s, group, reason)
-    until = time.monotonic() + _ACTIVATION_TIMEOUT_S
+    until = runtime.current().monotonic() + _ACTIVATION_TIMEOUT_S
     while factor > 1 and not group:
         now = timeouts_of(session.control.status())
         if now["lease_s"] >= now["timeout_s"] * factor:
-            time.sleep(_RENEWED_AFTER * now["timeout_s"])
+            runtime.current().sleep(_RENEWED_AFTER * now["timeout_s"])
             break
-        if time.monotonic() >= until:
+        if runtime.current().monotonic() >= until:
             raise TimedOut("the timeout multiplier is accepted, but leases are not longer yet", "sundog timeouts show")
         session.step("leases are not longer yet")
-        time.sleep(_POLL_S)
+        runtime.current().sleep(_POLL_S)
     return text

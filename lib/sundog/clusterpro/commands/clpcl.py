@@ -5,8 +5,8 @@ The coordinators keep running, so that any node can undo a stop. A stopped serve
 
 import os
 import sys
-import time
 
+from sundog import runtime
 from sundog.clusterpro.commands.command_line import (
     FLAG,
     SUCCEEDED,
@@ -72,11 +72,11 @@ def _stop(control: Control, node: str, timeout_s: float) -> None:
     else:
         control.maintain("suspend", node=node, reason="clpcl -t")
     outcomes = GroupOutcomes(before.status)
-    check_at = time.monotonic() + _DRAIN_CHECK_S
+    check_at = runtime.current().monotonic() + _DRAIN_CHECK_S
 
     def is_done(states: ClusterStates) -> bool:
         remaining = [name for name in groups if not outcomes.has_stopped(states, name)]
-        if remaining and node and states.is_drained(node) and time.monotonic() >= check_at:
+        if remaining and node and states.is_drained(node) and runtime.current().monotonic() >= check_at:
             for name, reason in control.standbys().items():
                 if name in remaining and states.status["groups"][name]["state"] == "online":
                     raise SundogError(f"group {name} stays on {node}: {reason}", f"stop it with 'clpgrp -t {name} -f'")
@@ -116,11 +116,11 @@ def _start_coordinator(control: Control) -> None:
     result = run([f"/usr/sbin/{program}", *words], timeout_s=_SVCADM_TIMEOUT_S)
     if not result.ok:
         raise CommandFailed(result)
-    deadline = time.monotonic() + _JOIN_TIMEOUT_S
+    deadline = runtime.current().monotonic() + _JOIN_TIMEOUT_S
     while not (control.running() or {}).get("leader"):
-        if time.monotonic() >= deadline:
+        if runtime.current().monotonic() >= deadline:
             raise SundogError("the coordinator has no quorum yet", f"run '{START_COMMAND}' on the other servers")
-        time.sleep(_POLL_S)
+        runtime.current().sleep(_POLL_S)
 
 
 COMMAND = ClpCommand(

@@ -5,8 +5,8 @@ A remote cluster receives an event, and its own configuration decides what runs.
 
 import re
 import sys
-import time
 
+from sundog import runtime
 from sundog.clusterpro.commands.clpgrp import change_groups
 from sundog.clusterpro.commands.command_line import (
     SUCCEEDED,
@@ -58,16 +58,16 @@ def request(arguments: Arguments, control: Control) -> None:
 
 
 def _send_event(control: Control, cluster: str, event: str, timeout_s: float) -> None:
-    deadline = time.monotonic() + timeout_s
+    deadline = runtime.current().monotonic() + timeout_s
     sent = control.ask(op="event-send", link=cluster, event=event, by=current_user_label())["id"]
-    while time.monotonic() < deadline:
+    while runtime.current().monotonic() < deadline:
         for row in control.ask(op="events", id=sent)["events"]:
             if row["state"] == "failed":
                 raise SundogError(f"cluster {cluster}, event {event}: {row['text']}", "see 'sundog event list'")
             if row["state"] == "done":
                 write_lines([SUCCEEDED])
                 return
-        time.sleep(_POLL_S)
+        runtime.current().sleep(_POLL_S)
     raise SundogError(
         f"cluster {cluster} has not replied within {timeout_s:g} s; event {event} stays queued",
         "see 'sundog event list'",

@@ -1,9 +1,9 @@
 """Waits for the result of a request, unless the caller is a script that the request itself has to wait for."""
 
 import os
-import time
 from typing import Callable, Iterable
 
+from sundog import runtime
 from sundog.clusterpro.commands.command_line import SUCCEEDED, write_lines
 from sundog.clusterpro.commands.states import ClusterStates, Status, is_active
 from sundog.control.client import Control
@@ -25,7 +25,7 @@ def wait_until(
 ) -> None:
     """Wait for a change of these groups, and report it. Raises SundogError; `is_done` may raise it too."""
     names = list(groups)
-    deadline = time.monotonic() + timeout_s
+    deadline = runtime.current().monotonic() + timeout_s
     with control.open(op="watch") as changes:
         status = control.status()
         while not is_done(ClusterStates(status)):
@@ -34,7 +34,7 @@ def wait_until(
                     [f"The request is accepted, and continues when this script of {calling_group()} has ended."]
                 )
                 return
-            if time.monotonic() >= deadline:
+            if runtime.current().monotonic() >= deadline:
                 raise SundogError(f"no result within {timeout_s:g} s; the operation continues", "see 'sundog status'")
             change = changes.next(_QUIET_S)
             status = change["status"] if change and "status" in change else control.status()
@@ -53,7 +53,7 @@ class GroupOutcomes:
 
     def __init__(self, before: Status) -> None:
         self._before = before["groups"]
-        self._settled_at = time.monotonic() + _PROPAGATION_S
+        self._settled_at = runtime.current().monotonic() + _PROPAGATION_S
 
     def has_stopped(self, states: ClusterStates, name: str) -> bool:
         """Return whether the group has left the node on which it was. Raises SundogError if it cannot."""
@@ -81,7 +81,7 @@ class GroupOutcomes:
     def _is_new(self, name: str, group: Status) -> bool:
         """Return whether the group's cause follows from this request, and not from an earlier one."""
         has_changed = any(group[key] != self._before[name][key] for key in ("cause", "epoch"))
-        return has_changed or time.monotonic() >= self._settled_at
+        return has_changed or runtime.current().monotonic() >= self._settled_at
 
 
 def _failure(name: str, problem: str, group: Status) -> SundogError:

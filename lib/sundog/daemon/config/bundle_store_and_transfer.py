@@ -16,7 +16,7 @@ from dataclasses import field
 from functools import cached_property
 from typing import Awaitable, Callable, Collection, Mapping, Optional, Union
 
-from sundog import platforms
+from sundog import platforms, runtime
 from sundog.config.install import file_mode, install, path_inside, write_atomically
 from sundog.config.model import Cluster
 from sundog.config.script_files import file_bytes
@@ -226,7 +226,9 @@ class BundleServer:
         Raises FetchFailed.
         """
         certificate = await asyncio.shield(self._certificate_future())
-        challenge = os.urandom(node_tls.SIZE) if certificate is None else node_tls.build_challenge(self.key)
+        challenge = (
+            runtime.current().random_bytes(node_tls.SIZE) if certificate is None else node_tls.build_challenge(self.key)
+        )
         writer.write(challenge)
         digest = await self._read_signed_digest(reader, challenge)
         if certificate is None or digest != node_tls.TLS_REQUEST:

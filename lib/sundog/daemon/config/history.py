@@ -9,9 +9,9 @@ import contextlib
 import json
 import os
 import threading
-import time
 from typing import Any, Callable, Mapping, NamedTuple, Optional
 
+from sundog import runtime
 from sundog.config.install import PRIVATE_MODE, sync_directory, write_atomically
 from sundog.config.model import Cluster
 
@@ -80,7 +80,7 @@ class ConfigHistory:
             if stored is not None and all(stored[key] == text for key, text in texts.items()):
                 return
             os.makedirs(self._directory, 0o700, exist_ok=True)
-            now = int(time.time())
+            now = int(runtime.current().time())
             record = {"version": version, "time": now, "change": change, **texts}
             write_atomically(self._path(version), json.dumps(record).encode(), PRIVATE_MODE)
             summary = self._read_summary(version)

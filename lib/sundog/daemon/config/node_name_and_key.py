@@ -9,7 +9,7 @@ import contextlib
 import os
 from typing import Callable, Optional, TypeVar
 
-from sundog import platforms
+from sundog import platforms, runtime
 from sundog.config.install import write_atomically
 from sundog.config.model import Cluster
 from sundog.errors import ConfigProblem
@@ -46,7 +46,9 @@ class NodeIdentity:
         key_path = os.path.join(folder, "key")
         self.name = _choose_value(lambda: self._current_name(cluster), _read_saved_name(name_path, cluster), runs)
         if cluster.single and not os.path.lexists(cluster.key_file):
-            write_atomically(cluster.key_file, format_key_file(os.urandom(32)), 0o600)  # no other host has to share it
+            write_atomically(
+                cluster.key_file, format_key_file(runtime.current().random_bytes(32)), 0o600
+            )  # no other host has to share it
         # A new key that also accepts the saved one is the next step of a cluster-wide key change.
         self.key = _choose_value(
             lambda: load_key(cluster.key_file),

@@ -5,11 +5,10 @@ instances, and checks each resource and monitor. Nothing is powered off, importe
 """
 
 import asyncio
-import time
 from datetime import datetime, timedelta
 from typing import Any, Mapping, Sequence
 
-from sundog import platforms
+from sundog import platforms, runtime
 from sundog.config.model import Group
 from sundog.daemon.config_changes.impact import owner
 from sundog.daemon.config_changes.node_checks import dry_start
@@ -96,11 +95,11 @@ def night_number(now: float, minutes: int) -> int:
 async def run_nightly(daemon: Daemon) -> None:
     """Run the preflight every night. The nodes start a minute apart, because a fence device has few sessions."""
     position = list(daemon.cluster.nodes).index(daemon.name)
-    last = night_number(time.time(), position)
+    last = night_number(runtime.current().time(), position)
     while True:
         await asyncio.sleep(_POLL_S)
         before = last
-        last = night_number(time.time(), position)
+        last = night_number(runtime.current().time(), position)
         if last > before:
             log_results(daemon, await run_local_preflight(daemon, list(daemon.rollout.cluster.groups)))
 

@@ -1,10 +1,10 @@
 """Keeps the list of configuration versions, with author and comment, the same on all nodes."""
 
-import time
 from contextlib import suppress
 from functools import partial
 from typing import Any, NamedTuple
 
+from sundog import runtime
 from sundog.daemon.config.history import MAX_VERSIONS, VersionRecord, VersionSummary, parse_summary
 from sundog.daemon.event_loop import Daemon
 from sundog.daemon.tasks import in_thread
@@ -23,7 +23,14 @@ class ChangeOrigin(NamedTuple):
 async def record_version(daemon: Daemon, version: int, digest: str, change: str, origin: ChangeOrigin) -> None:
     """Write the summary of a version that this coordinator has applied, and send it to the other nodes."""
     summary = VersionSummary(
-        version, int(time.time()), change, origin.author, origin.comment, digest, original=True, undoes=origin.undoes
+        version,
+        int(runtime.current().time()),
+        change,
+        origin.author,
+        origin.comment,
+        digest,
+        original=True,
+        undoes=origin.undoes,
     )
     await store_summary(daemon, summary)
     await daemon.peers.ask_all({"op": "version-summary", **summary._asdict()}, daemon.peers.up(), _PEER_TIMEOUT_S)

@@ -2,12 +2,10 @@
 
 import copy
 import threading
-import time
-from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Callable, Mapping, Optional, Sequence
 
-from sundog import platforms, resource
+from sundog import platforms, resource, runtime
 from sundog.config.fields import Cidr, PoolName
 from sundog.config.model import Cluster, Group, Resource
 from sundog.config.sections import scsi_fencing
@@ -130,9 +128,9 @@ class LocalHostOperations(HostOperations):
 
     def _caching_host(self) -> Host:
         """Return a host that caches command output, so that groups which stop together share one list of processes."""
-        if time.monotonic() >= self._shared_until:
+        if runtime.current().monotonic() >= self._shared_until:
             self._shared = Host(cache_commands(self.host.run))
-            self._shared_until = time.monotonic() + _COMMAND_CACHE_S
+            self._shared_until = runtime.current().monotonic() + _COMMAND_CACHE_S
         return self._shared
 
     def came_up(self, cluster: Cluster) -> tuple[str, ...]:
@@ -146,7 +144,7 @@ class LocalHostOperations(HostOperations):
             return ()
         host = Host(cache_commands(self.host.run, lambda: False))
         # Check in parallel: a check that hangs takes its whole timeout, and the coordinator waits for all of them.
-        with ThreadPoolExecutor(min(len(candidates), _MAX_PARALLEL_CHECKS)) as executor:
+        with runtime.current().create_pool(min(len(candidates), _MAX_PARALLEL_CHECKS), "boot") as executor:
             results = executor.map(partial(_was_started_at_boot, host), [one for _, one in candidates])
             return tuple(dict.fromkeys(name for (name, _), is_active in zip(candidates, results) if is_active))
 

@@ -4,10 +4,10 @@ It is part of the coordinator, so it works without the monitor, with `watch: off
 """
 
 import asyncio
-import time
 from functools import partial
 from typing import Callable, Collection, Iterator, Optional
 
+from sundog import runtime
 from sundog.core.group import pool_device_records
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, GroupEntry, Ledger
@@ -179,7 +179,10 @@ class PoolDeviceRecorder:
                 self._warn(pool, error.what)
 
     def _apply_survey(self, pool: WatchedPool, survey: DeviceSurvey) -> None:
-        pool.stale, pool.stale_since = survey.stale, (pool.stale_since or int(time.time())) if survey.stale else 0
+        pool.stale, pool.stale_since = (
+            survey.stale,
+            (pool.stale_since or int(runtime.current().time())) if survey.stale else 0,
+        )
         devices = PoolDevices(survey.current, pool.stale_since)
         if not survey.current:
             self._warn(pool, "none of its device labels can be read")

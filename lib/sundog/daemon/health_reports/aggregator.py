@@ -5,10 +5,10 @@ nodes send it their reports. They get back all reports, the collector's view of 
 problem began. Each node then runs the same model on the same evidence. Times are seconds of the event loop's clock.
 """
 
-import time
 from dataclasses import replace
 from typing import Any, Mapping, NamedTuple, Optional, cast
 
+from sundog import runtime
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
 from sundog.core.ledger.ledger import Ledger
@@ -117,7 +117,7 @@ class HealthAggregator:
         if defects:
             problems = sort_worst_first([*problems, *defects])
         is_complete = node.leader is not None and not any(item.code == "health-failed" for item in problems)
-        self._onsets.follow((item.key for item in problems), Onset(now, int(time.time())), is_complete)
+        self._onsets.follow((item.key for item in problems), Onset(now, int(runtime.current().time())), is_complete)
         self._latest = Assessment(evidence, problems)
         return self._latest
 

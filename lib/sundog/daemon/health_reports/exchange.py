@@ -6,9 +6,9 @@ lease depends on them. A node of an earlier version refuses them, and is then li
 
 import asyncio
 import json
-import time
 from typing import Any, Callable, NamedTuple
 
+from sundog import runtime
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.health_reports.aggregator import REFRESH_S, HealthAggregator
@@ -60,9 +60,9 @@ class HealthExchange:
     async def run(self) -> None:
         previous: list[Problem] = []
         while True:
-            began = time.thread_time()
+            began = runtime.current().thread_time()
             problems = self._aggregator.assess().problems
-            took_s = time.thread_time() - began
+            took_s = runtime.current().thread_time() - began
             if problems != previous:
                 previous = problems
                 self._changed()

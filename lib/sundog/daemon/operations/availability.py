@@ -1,9 +1,9 @@
 """Operations that report the downtime of each group, and the readiness of its standbys."""
 
 import os
-import time
 from typing import Optional
 
+from sundog import runtime
 from sundog.config.model import Group
 from sundog.core.lead import ledger_planner
 from sundog.core.ledger.ledger import NEW_ENTRY, Ledger
@@ -26,7 +26,7 @@ async def report_availability(call: ClientCall) -> Answer:
     standbys = await _query_standbys(call)
     return {
         "ok": True,
-        "until": time.time(),
+        "until": runtime.current().time(),
         "groups": [{"group": name, **past["groups"][name], "standbys": standbys.get(name)} for name in groups],
         "skipped": past["skipped"],
     }

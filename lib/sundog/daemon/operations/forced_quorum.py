@@ -7,9 +7,9 @@ heartbeats.
 
 import base64
 import math
-import time
 from typing import Optional, Sequence
 
+from sundog import runtime
 from sundog.core.lead import forced_quorum
 from sundog.core.lead.forced_quorum import ForceRefusal, Survivor
 from sundog.core.ledger import maintenance
@@ -52,7 +52,9 @@ async def force_quorum(call: ClientCall, dry_run: bool, lost: Optional[list[str]
             "run 'sundog quorum force' again",
         )
     operator = clean(by, _MAX_NAME_LENGTH) or "a program"
-    ledger = forced_quorum.build_first_ledger(daemon.cluster, survivors, time.time_ns() // 1000, operator)
+    ledger = forced_quorum.build_first_ledger(
+        daemon.cluster, survivors, int(runtime.current().time() * 1_000_000), operator
+    )
     plan = _describe_plan(daemon, survivors, ledger, lost_now)
     if not dry_run:
         daemon.submit(events.QuorumForced(ledger))

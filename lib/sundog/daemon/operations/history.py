@@ -2,11 +2,10 @@
 
 import asyncio
 import os
-import time
 from dataclasses import asdict, replace
-from datetime import datetime
 from typing import Mapping
 
+from sundog import runtime
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
@@ -45,7 +44,7 @@ async def read_journal(
 ) -> Answer:
     _check_range("lines", lines, 0, MAX_LINES)
     severity = "" if severity == journal_entries.SEVERITIES[0] else severity
-    now = datetime.now().astimezone()
+    now = runtime.current().utc_now().astimezone()
     choice = EntryFilter(
         (group,) if group else _split_names(groups),
         _split_names(nodes),
@@ -56,7 +55,7 @@ async def read_journal(
         text[:200],
         _split_names(hosts),
     )
-    behind_s = min(clock - time.time(), journal_order.LARGEST_STEP_S)
+    behind_s = min(clock - runtime.current().time(), journal_order.LARGEST_STEP_S)
     if choice.since and behind_s > journal_entries.OTHER_CLOCK_S:
         choice = replace(
             choice, since=journal_order.format_entry_time(journal_order.parse_entry_time(choice.since) - behind_s)
@@ -174,7 +173,13 @@ async def _gather_entries(
     peers = call.daemon.peers
     others, up = ([], []) if here else (peers.others(), peers.up())
     each = min(lines, MAX_MERGED_ENTRIES // (len(others) + 1))
-    request = {**choice.request(each), "after": after, "cursors": dict(cursors), "clock": time.time(), "here": True}
+    request = {
+        **choice.request(each),
+        "after": after,
+        "cursors": dict(cursors),
+        "clock": runtime.current().time(),
+        "here": True,
+    }
     local, members, absent = await asyncio.gather(
         _read_local_entries(call, each, choice, after, cursors),
         peers.ask_all(request, up, _MEMBER_TIMEOUT_S),
@@ -227,7 +232,7 @@ async def _read_local_entries(
                 return error.answer()
     both = [*choice.last(final_lines, lines), *({"host": daemon.name, **entry} for entry in selected)]
     both = list(filter(replace(choice, since="").fits, both))
-    reply = {"ok": True, "entries": both, "clock": time.time(), "at": time.monotonic()}
+    reply = {"ok": True, "entries": both, "clock": runtime.current().time(), "at": runtime.current().monotonic()}
     return {
         **reply,
         "entries": journal_entries.merge_node_replies({daemon.name: reply}, lines, lines)["entries"],

@@ -6,10 +6,10 @@ A host monitor has "" as its group.
 import asyncio
 import math
 import os
-import time
 from dataclasses import replace
 from typing import Any, Awaitable, Iterable, Sequence
 
+from sundog import runtime
 from sundog.config.fields import quoted
 from sundog.config.model import Monitor
 from sundog.config.sections.monitors import MAX_TRIES
@@ -280,7 +280,7 @@ async def change_suspension(
     if request == "suspend" and not one_line(reason):
         raise BadRequest("the reason is missing", "give a reason, which the status shows during the suspension")
     call.log_request(by, f"{request} {maintenance.describe_subject(maintenance.record_key(f'{group}.{name}'))}", group)
-    now = int(time.time())
+    now = int(runtime.current().time())
     entry = maintenance.MaintenanceRecord(one_line(reason), one_line(by) or "a program", now, now + for_s)
     if group:
         await call.daemon.check_strays_before(request, group)

@@ -1,7 +1,6 @@
 """Operations with which an operator changes the cluster."""
 
-import time
-
+from sundog import runtime
 from sundog.control.operation_table import EXPLAIN_REQUEST, BadRequest
 from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages.query_replies import Findings, encode_findings
@@ -40,7 +39,7 @@ async def change_maintenance(
 ) -> Answer:
     verb = "drain" if node and request == "suspend" else request
     call.log_request(by, f"{verb} {f'node {node}' if node else group or 'the cluster'}", group)
-    now = int(time.time())
+    now = int(runtime.current().time())
     entry = MaintenanceRecord(
         one_line(reason), one_line(by) or "a program", now, now + for_s if for_s else 0, fail_over
     )

@@ -1,8 +1,6 @@
 """Operations on the events that are exchanged with remote clusters (daemon/remote_events/)."""
 
-import os
-import time
-
+from sundog import runtime
 from sundog.config.fields import Name
 from sundog.control.operation_table import BadRequest
 from sundog.daemon.operations import Answer, ClientCall
@@ -41,7 +39,7 @@ async def send_event(call: ClientCall, link: str, event: str, id: str, by: str) 
             f"{MAX_WAITING} events are already waiting for cluster {link}", "run 'sundog event list' to see why"
         )
     call.log_request(by, f"send event {event} to cluster {link}")
-    record = EventRecord(link, event, id or os.urandom(8).hex(), "", time.time())
+    record = EventRecord(link, event, id or runtime.current().random_bytes(8).hex(), "", runtime.current().time())
     is_new = outbox.records.find(record) is None
     await outbox.add(record, at_once=True)
     await daemon.peers.ask_all(
@@ -54,7 +52,7 @@ async def run_event_step(
     call: ClientCall, step: str, link: str, event: str, id: str, group: str, state: str, text: str
 ) -> Answer:
     links = call.daemon.cluster_links
-    record = EventRecord(link, event, id, group, time.time(), state, text)
+    record = EventRecord(link, event, id, group, runtime.current().time(), state, text)
     if step == "find":
         return {"ok": True, "record": links.inbox.records.find(record)}
     if step == "carry-out":

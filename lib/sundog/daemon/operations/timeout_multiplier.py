@@ -1,7 +1,6 @@
 """The operation that sets or resets a timeout multiplier."""
 
-import time
-
+from sundog import runtime
 from sundog.control.operation_table import BadRequest
 from sundog.core.lead.maintenance import VERSION_REFUSAL
 from sundog.core.ledger import formats
@@ -29,7 +28,7 @@ async def set_timeout_multiplier(
     call.log_request(by, f"reset {subject}" if factor == 1 else f"stretch {subject} {factor:g} times", group)
     if factor == 1:
         return await call.daemon.request(ResetTimeouts(group))
-    now = int(time.time())
+    now = int(runtime.current().time())
     multiplier = TimeoutMultiplier(
         float(factor), one_line(reason) or "no reason given", one_line(by) or "a program", now, now + for_s
     )

@@ -1,10 +1,9 @@
 """Sends the lease deadline to failfast, and tracks whether failfast has acknowledged the current one."""
 
 import asyncio
-import select
 from typing import Callable, Optional
 
-from sundog import platforms
+from sundog import platforms, runtime
 from sundog.failfast import sockets
 from sundog.failfast.host_reset import reset_host
 from sundog.system.async_wait import wait_for
@@ -48,7 +47,7 @@ class DeadlineKeeper:
         self._is_listening = False
         self._retry: Optional[asyncio.TimerHandle] = None
         self._waiting: list["asyncio.Future[bool]"] = []
-        self._sock, _ = sockets.bind_privately(own)
+        self._sock, _ = sockets.bind_privately(own, runtime.current().create_socket)
         sockets.remove_if_exists(own)  # an earlier release bound the socket there
         sockets.hide_legacy_socket(peer)
 
@@ -81,9 +80,7 @@ class DeadlineKeeper:
         self._read_replies()
         if not self.send(f"final final {at:.6f}".encode()):
             return False
-        poller = select.poll()
-        poller.register(self._sock, select.POLLIN)
-        while self._is_final is None and poller.poll(max(0.0, at - self.loop.time()) * 1000):
+        while self._is_final is None and runtime.current().wait_readable(self._sock, at - self.loop.time()):
             self._read_replies()
         return bool(self._is_final)
 

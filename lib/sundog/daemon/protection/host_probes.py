@@ -9,10 +9,9 @@ import errno
 import mmap
 import os
 import queue
-import threading
 from typing import Callable, Optional
 
-from sundog import platforms
+from sundog import platforms, runtime
 from sundog.system import process
 
 TRUE = "/usr/bin/true"
@@ -57,7 +56,7 @@ def check_memory(size: int) -> str:
 
 def check_disk_write(path: str) -> str:
     """Write one block to the root disk, sync it, and read it back."""
-    block = os.urandom(_BLOCK)
+    block = runtime.current().random_bytes(_BLOCK)
     try:
         fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         try:
@@ -78,10 +77,10 @@ class ProbeThread:
     def __init__(self, loop: asyncio.AbstractEventLoop, name: str, check: Check) -> None:
         self._loop = loop
         self._check = check
-        self._requests: "queue.SimpleQueue[Optional[asyncio.Future[str]]]" = queue.SimpleQueue()
+        self._requests: "queue.SimpleQueue[Optional[asyncio.Future[str]]]" = runtime.current().create_queue()
         self._running: "Optional[asyncio.Future[str]]" = None
         # A daemon thread, so that a thread that hangs on a disk cannot keep the process from exiting.
-        threading.Thread(target=self._work, name=name, daemon=True).start()
+        runtime.current().start_thread(self._work, name)
 
     async def run_check(self, wait_s: float) -> Optional[str]:
         """Return the result of the check, or None if it is still running after `wait_s`."""

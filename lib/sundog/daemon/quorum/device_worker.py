@@ -11,9 +11,9 @@ an older one (paxos.merge_blocks).
 
 import asyncio
 import queue
-import threading
 from typing import Callable, Optional
 
+from sundog import runtime
 from sundog.core.messages.effects import WriteDisk
 from sundog.core.messages.events import DiskReplied
 from sundog.core.messages.frames import Block
@@ -59,7 +59,7 @@ class QuorumDeviceWorker:
         self.log = tell
         self._own_block: Optional[Block] = None  # this node's block, as the device has it
         self._has_read = False
-        self._orders: "queue.SimpleQueue[Optional[WriteDisk]]" = queue.SimpleQueue()
+        self._orders: "queue.SimpleQueue[Optional[WriteDisk]]" = runtime.current().create_queue()
         self._running: Optional[WriteDisk] = None  # the write that the thread is working on
         self._timed_out = False  # the running write has already been reported as failed
         self._timer: Optional[asyncio.TimerHandle] = None
@@ -67,8 +67,7 @@ class QuorumDeviceWorker:
         self._last_error = ""
         self._store_id = ""
         self._closed = False
-        self._thread = threading.Thread(target=self._work, name=f"{kind}-{holder}", daemon=True)
-        self._thread.start()
+        self._thread = runtime.current().start_thread(self._work, f"{kind}-{holder}")
 
     @property
     def has_ended(self) -> bool:

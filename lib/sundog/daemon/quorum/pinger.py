@@ -8,11 +8,11 @@ each address.
 
 import asyncio
 import ipaddress
-import os
 import socket
 import struct
 from typing import Callable, Iterable, Mapping, Optional
 
+from sundog import runtime
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ArbiterStatus
@@ -88,8 +88,8 @@ class Pinger:
         self.replied_at: dict[str, float] = {}  # by address: time of its last reply
         self.reached_at: Optional[float] = None  # the newest round that reached enough targets
         self._sockets: dict[int, socket.socket] = {}
-        self._identifier = struct.unpack(">H", os.urandom(2))[0]
-        self._nonce = os.urandom(_NONCE_BYTES)
+        self._identifier = struct.unpack(">H", runtime.current().random_bytes(2))[0]
+        self._nonce = runtime.current().random_bytes(_NONCE_BYTES)
         self._sequence = 0
         self._rounds: dict[int, tuple[float, set[str]]] = {}  # by sequence: start time, and the targets that replied
         self._timer: Optional[asyncio.TimerHandle] = None
@@ -154,7 +154,7 @@ class Pinger:
 
     def _open(self, family: socket.AddressFamily) -> Optional[socket.socket]:
         try:
-            sock = socket.socket(family, socket.SOCK_RAW, _FAMILIES[family][0])
+            sock = runtime.current().create_socket(family, socket.SOCK_RAW, _FAMILIES[family][0])
         except OSError as error:
             if str(error) != self._last_error:
                 self._last_error = str(error)

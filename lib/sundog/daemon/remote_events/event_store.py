@@ -8,10 +8,10 @@ import contextlib
 import hashlib
 import json
 import os
-import time
 from functools import partial
 from typing import NamedTuple, Optional
 
+from sundog import runtime
 from sundog.config.install import write_atomically
 from sundog.daemon.remote_events.protocol import WAITING
 from sundog.daemon.tasks import in_thread
@@ -61,7 +61,10 @@ class EventStore:
             excess = [other for other in records if other.state != WAITING][: max(len(records) - MAX_RECORDS, 0)]
             expired = {
                 other.key
-                for other in (*excess, *(other for other in records if other.time < time.time() - RETENTION_S))
+                for other in (
+                    *excess,
+                    *(other for other in records if other.time < runtime.current().time() - RETENTION_S),
+                )
             }
             try:
                 await in_thread(asyncio.get_running_loop(), partial(self._write, record, sorted(expired)))

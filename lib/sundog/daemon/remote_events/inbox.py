@@ -5,11 +5,11 @@ that a crash interrupts is reported and not repeated.
 """
 
 import asyncio
-import time
 from collections import defaultdict
 from functools import partial
 from typing import Optional
 
+from sundog import runtime
 from sundog.config.model import Reaction
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
@@ -43,7 +43,7 @@ class EventInbox:
             )
         results = await asyncio.gather(
             *(
-                self._forward(EventRecord(event.sender, event.name, event.id, group, time.time()))
+                self._forward(EventRecord(event.sender, event.name, event.id, group, runtime.current().time()))
                 for group in reaction.groups
             )
         )

@@ -5,9 +5,9 @@ loses no event. The receiver recognises the duplicates.
 """
 
 import asyncio
-import time
 from typing import Iterator, Mapping, Optional
 
+from sundog import runtime
 from sundog.config.model import ClusterLink
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.daemon.coordinator_interface import Coordinator
@@ -102,7 +102,7 @@ class EventOutbox:
     async def _deliver(self, record: EventRecord, link: Optional[ClusterLink]) -> EventResult:
         if link is None or not link.addresses:
             return EventResult(FAILED, "the link was removed from the configuration")
-        if time.time() - record.time > GIVE_UP_AFTER_S:
+        if runtime.current().time() - record.time > GIVE_UP_AFTER_S:
             return EventResult(FAILED, f"given up after a day: {record.text}")
         event = protocol.RemoteEvent(self._daemon.cluster.name, link.name, record.event, record.id)
         deferred = None

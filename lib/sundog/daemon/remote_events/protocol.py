@@ -12,6 +12,7 @@ import os
 import re
 from typing import Any, Mapping, NamedTuple
 
+from sundog import runtime
 from sundog.errors import SundogError
 from sundog.net.key_files import accepted_keys
 from sundog.system.async_wait import wait_for
@@ -42,7 +43,7 @@ class RemoteEvent(NamedTuple):
 
 
 def make_greeting() -> bytes:
-    return _GREETING + os.urandom(16).hex().encode() + b"\n"
+    return _GREETING + runtime.current().random_bytes(16).hex().encode() + b"\n"
 
 
 def sign_message(key: bytes, before: bytes, body: Mapping[str, Any]) -> bytes:
@@ -103,6 +104,6 @@ async def _exchange(
     greeted = await wait_for(reader.readline(), _CONNECT_TIMEOUT_S)
     if not greeted.startswith(_GREETING):
         raise ValueError("the service on that port is not a Sundog cluster link")
-    line = sign_message(key, greeted, {**event._asdict(), "nonce": os.urandom(16).hex()})
+    line = sign_message(key, greeted, {**event._asdict(), "nonce": runtime.current().random_bytes(16).hex()})
     writer.write(line)
     return line, await wait_for(reader.readline(), ACTION_TIMEOUT_S + 60)

@@ -1,8 +1,8 @@
 """Connects the inbox, the outbox and the listener to the coordinator's events and to its ledger."""
 
 import os
-import time
 
+from sundog import runtime
 from sundog.core.member.join import is_member
 from sundog.core.messages import events
 from sundog.daemon.coordinator_interface import Coordinator
@@ -36,5 +36,7 @@ class RemoteEventService:
             return
         # A node that rejoins sees old changes, whose events the other nodes have already sent.
         if all(is_member(daemon.name, daemon.boot.boot_id, ledger) for ledger in (before, self._ledger)):
-            for record in triggered_events(daemon.cluster.cluster_links, before, self._ledger, time.time()):
+            for record in triggered_events(
+                daemon.cluster.cluster_links, before, self._ledger, runtime.current().time()
+            ):
                 daemon.start_task(self.outbox.add(record, at_once=daemon.node.leader == daemon.name))

@@ -1,9 +1,9 @@
 """Finds the copy on which `--accept-loss` starts a replicated group, and bounds what that start loses."""
 
 import math
-import time
 from typing import Mapping, Optional
 
+from sundog import runtime
 from sundog.config.model import Group
 from sundog.control.replies.groups import ReplicaLoss
 from sundog.core.ledger.ledger import GroupEntry
@@ -33,7 +33,7 @@ async def find_loss(
         "dataset": entry.replica.dataset,
         "source": entry.replica.source or None,
         # The source may have been writing until now.
-        "at_most_s": float(max(math.ceil(time.time() - created), 1)) if created else None,
+        "at_most_s": float(max(math.ceil(runtime.current().time() - created), 1)) if created else None,
     }
 
 

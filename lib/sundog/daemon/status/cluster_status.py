@@ -3,7 +3,7 @@
 import time
 from typing import Callable, Mapping, Optional, cast
 
-from sundog import platforms
+from sundog import platforms, runtime
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Group
 from sundog.control.replies.common import LayoutFailure, StateCause
@@ -238,7 +238,7 @@ def _stale_pools(entry: GroupEntry) -> GroupStalePools:
         {
             "pool": identity_key.removeprefix("pool "),
             "since": format_utc(record.stale_since),
-            "since_s": max(int(time.time()) - record.stale_since, 0),
+            "since_s": max(int(runtime.current().time()) - record.stale_since, 0),
             "loss_accepted": bool(record.accepted),
         }
         for identity_key, record in entry.devices.items()

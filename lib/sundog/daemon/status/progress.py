@@ -3,6 +3,7 @@
 import time
 from typing import Mapping
 
+from sundog import runtime
 from sundog.control.replies.groups import GroupProgress
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import ACTIVATING, DEACTIVATING, RESTARTING, RETURNING
@@ -24,6 +25,6 @@ def describe_progress(execution: GroupExecutor, group: str) -> GroupProgress:
     for name, processes in execution.lingering(group).items():
         killed_at = track.killed_at(name)
         if killed_at is not None:
-            clock = time.localtime(time.time() + killed_at - execution.loop.time())
+            clock = time.localtime(runtime.current().time() + killed_at - execution.loop.time())
             waits.append(f"{processes} of {name} still running, to be killed at {time.strftime('%H:%M:%S', clock)}")
     return {"doing": _PHASE_LABELS[track.phase], "waits_for": "; ".join(filter(None, waits))}

@@ -8,6 +8,7 @@ import os
 import time
 from typing import Any, Mapping, NamedTuple
 
+from sundog import runtime
 from sundog.control.replies.groups import GroupTimes
 from sundog.core.ledger.ledger import GroupEntry
 
@@ -41,7 +42,7 @@ class GroupTimestamps:
             return
         before = self._groups
         self._groups = groups
-        clock = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+        clock = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(runtime.current().time()))
         rows: dict[str, GroupTimestamp] = {}
         for name, entry in groups.items():
             if entry is before.get(name):

@@ -1,9 +1,9 @@
 """Powers a node off or on, and verifies the result by reading the device. Calls block, and durations are in seconds."""
 
 import contextlib
-import time
 from typing import Callable, NamedTuple, Optional
 
+from sundog import runtime
 from sundog.config.model import FenceLevel
 from sundog.errors import SundogError
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, NoAnswer
@@ -45,8 +45,8 @@ def read_power_state(device: Device) -> str:
 
 def switch_off(
     device: Device,
-    clock: Callable[[], float] = time.monotonic,
-    sleep: Callable[[float], None] = time.sleep,
+    clock: Callable[[], float] = lambda: runtime.current().monotonic(),
+    sleep: Callable[[float], None] = lambda seconds: runtime.current().sleep(seconds),
     wanted: Callable[[], bool] = lambda: True,
     doubted: bool = False,
 ) -> PowerOffResult:
@@ -93,7 +93,9 @@ def switch_off(
 
 
 def switch_on(
-    device: Device, clock: Callable[[], float] = time.monotonic, sleep: Callable[[float], None] = time.sleep
+    device: Device,
+    clock: Callable[[], float] = lambda: runtime.current().monotonic(),
+    sleep: Callable[[float], None] = lambda seconds: runtime.current().sleep(seconds),
 ) -> None:
     """Power the node on within the level's timeout. Raises FenceFailed, CommandNotRun.
 

@@ -3,7 +3,6 @@
 import io
 import sys
 import time
-from types import SimpleNamespace
 
 import pytest
 
@@ -101,7 +100,7 @@ def test_progress_is_reported_while_waiting_for_a_reply(tmp_path, monkeypatch):
     monkeypatch.setattr("sundog.control.client.PROGRESS_INTERVAL_S", 0.01)
     path = str(tmp_path / "control")
     words = []
-    monkeypatch.setattr("sundog.control.client.time", SimpleNamespace(monotonic=lambda: 0.1 * len(words)))
+    monkeypatch.setattr("sundog.runtime.Runtime.monotonic", lambda _: 0.1 * len(words))
     with socket.socket(socket.AF_UNIX) as silent:
         silent.bind(path)
         silent.listen()
