@@ -96,6 +96,9 @@ def _pip() -> list[str]:
 
 
 if __name__ == "__main__":
+    if {"-h", "--help"} & set(sys.argv):
+        print(__doc__)
+        sys.exit()
     try:
         fetch()
     except FetchError as error:

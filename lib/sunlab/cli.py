@@ -10,13 +10,13 @@ import os
 import subprocess
 import sys
 from pathlib import Path
-from typing import Callable, Optional
+from typing import Callable, Optional, Sequence
 
 from sunlab.demo import SUMMARY, add_options
 from sunlab.disks.fault import FORM
 from sunlab.lab import Lab, LabError, list_labs, take_down
 from sunlab.network import HostCommandFailed
-from sunlab.spec import SpecError
+from sunlab.spec import Spec, SpecError, read
 
 EXAMPLE_HELP = """example:
   sunlab up lab.yaml
@@ -54,23 +54,37 @@ def selected_lab(options: argparse.Namespace) -> Lab:
     return Lab(name)
 
 
-def install_packages() -> None:
-    """Install the Debian packages that a lab needs, if any are missing. Raises LabError."""
-    if subprocess.run(["/bin/bash", str(Path(__file__).with_name("packages"))], check=False).returncode:
+def list_package_sets(spec: Spec) -> list[str]:
+    """Return the sets of Debian packages that a lab needs, as the script `packages` names them."""
+    uses = {
+        "lab": True,
+        "bmc": any(node.bmc for node in spec.nodes.values()),
+        "linux": any(node.is_linux for node in spec.nodes.values()),
+        "nas": spec.nas,
+        "array": spec.arrays,
+        "file-servers": spec.file_servers,
+    }
+    return [name for name, is_used in uses.items() if is_used]
+
+
+def install_packages(sets: Sequence[str] = ("run",)) -> None:
+    """Install the missing Debian packages of these sets. Raises LabError."""
+    script = Path(__file__).with_name("packages")
+    if subprocess.run(["/bin/bash", str(script), ",".join(sets)], check=False).returncode:
         raise LabError("could not install all the packages that a lab needs")
 
 
 def demo(options: argparse.Namespace) -> int:
     if os.geteuid() != 0:
         raise LabError("the demo must run as root, because it creates namespaces and mounts")
-    install_packages()
+    install_packages(["lab"])
     from sunlab.demo.main import run_demo
 
     return run_demo(options)
 
 
 def up(options: argparse.Namespace) -> int:
-    install_packages()
+    install_packages(list_package_sets(read(Path(options.file).resolve())))
     lab = Lab.up(options.file)
     if not options.no_wait:
         for node in lab.spec.nodes:

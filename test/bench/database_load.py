@@ -41,7 +41,7 @@ def main():
     parser.add_argument("--idle", action="store_true", help="run server and pgbench at idle CPU weight")
     parser.add_argument("--hangs", nargs="*", choices=list(HANGS), default=["all", "postmaster", "all"])
     options = parser.parse_args()
-    subprocess.run([TOP / "lib/sunlab/packages", "test", "postgresql"], check=True)
+    subprocess.run([TOP / "lib/sunlab/packages", "lab", "postgresql"], check=True)
     programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
     # A smart shutdown waits for every client, so it shows that the monitor closes its connection.
     server = (

@@ -253,7 +253,7 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
     sys.stdout.reconfigure(line_buffering=True)
-    subprocess.run([TOP / "lib/sunlab/packages", "test", "postgresql"], check=True)
+    subprocess.run([TOP / "lib/sunlab/packages", "lab", "postgresql"], check=True)
     storage = {"shop": "type: zfs-replica, dataset: tank/shop, link: data"}
     if options.max_loss:
         storage["shop"] += f", max_loss: {options.max_loss}s"

@@ -1,7 +1,7 @@
 """Measures the replication service beside other ways to copy a dataset. usage: test/bench/replication.py
 
 Run it as root. Two services and two pools in memory share one zfs-fuse, and talk over loopback. Debian's syncoid is
-included if it is installed (lib/sunlab/packages test sanoid). It copies between local pools, without ssh or TLS.
+included if it is installed (lib/sunlab/packages lab sanoid). It copies between local pools, without ssh or TLS.
 """
 
 import argparse

@@ -1,6 +1,6 @@
 """Runs each monitor against a real server in five states, and prints the check result and its duration.
 
-usage: python test/bench/servers.py [NAME…]        as root, after bin/bootstrap test
+usage: python test/bench/servers.py [NAME…]        as root, after bin/bootstrap unit
 It installs Debian's servers without starting them as services, and runs each on a private loopback.
 The exit status is 1 if a result is not the expected one.
 """
@@ -15,7 +15,11 @@ from pathlib import Path
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 PACKAGES = ["mariadb-server", "postfix", "dovecot-imapd", "dovecot-pop3d", "bind9", "tomcat10", "tomcat10-admin"]
-subprocess.run([TOP / "lib/sunlab/packages", "test", *PACKAGES], check=True)
+PACKAGES += ["nginx-light|nginx", "vsftpd", "slapd", "postgresql", "odbc-postgresql", "libodbc2"]
+if {"-h", "--help"} & set(sys.argv):
+    print(__doc__)
+    sys.exit()
+subprocess.run([TOP / "lib/sunlab/packages", "lab,file-servers", *PACKAGES], check=True)
 
 from sundog.kinds import Condition  # noqa: E402
 from sundog.monitor.parts import zone_shell  # noqa: E402

@@ -193,7 +193,7 @@ def times(names: list[str], rounds: int) -> None:
 def busy(seconds: int) -> None:
     """Load each core with 16 queries, so that the health check exceeds its timeout of one second."""
     if not Path(POSTGRES).exists():
-        subprocess.run([str(TOP / "lib/sunlab/packages"), "test", "postgresql"], check=True)
+        subprocess.run([str(TOP / "lib/sunlab/packages"), "lab", "postgresql"], check=True)
     server = (
         f"type: exec, user: postgres, start: {POSTGRES}/pg_ctl -w -D /var/tmp/pg -l /var/tmp/pg.log start, "
         f"stop: {POSTGRES}/pg_ctl -w -m fast -D /var/tmp/pg stop, "

@@ -11,6 +11,7 @@ program on a real client would get.
 """
 
 import ctypes
+import ctypes.util
 import itertools
 import os
 import socket
@@ -42,7 +43,7 @@ class Libnfs:
     """A client of NFS version 3, by libnfs."""
 
     def __init__(self):
-        self.library = ctypes.CDLL("libnfs.so.13")
+        self.library = ctypes.CDLL(ctypes.util.find_library("nfs"))
         self.library.nfs_init_context.restype = ctypes.c_void_p
         self.library.nfs_get_error.restype = ctypes.c_char_p
         self.context = ctypes.c_void_p(self.library.nfs_init_context())

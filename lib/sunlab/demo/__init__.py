@@ -5,6 +5,12 @@ import argparse
 SUMMARY = "run a cluster on this machine and measure a failover"
 
 
+def build_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="bin/demo", description=SUMMARY, epilog="example: bin/demo --json out.json")
+    add_options(parser)
+    return parser
+
+
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--replicated",

@@ -14,7 +14,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, Optional, Union
 
-from sunlab.demo import SUMMARY, add_options, console, shop
+from sunlab.demo import build_parser, console, shop
 from sunlab.demo.polling import SETTLE_S, PolledDemo, log_step
 from sunlab.demo.replicated import ReplicatedDemo
 from sunlab.demo.report import Report
@@ -147,9 +147,7 @@ class Demo(PolledDemo):
 
 
 def main(argv: Optional[list[str]] = None) -> int:
-    parser = argparse.ArgumentParser(prog="bin/demo", description=SUMMARY, epilog="example: bin/demo --json out.json")
-    add_options(parser)
-    return run_demo(parser.parse_args(argv))
+    return run_demo(build_parser().parse_args(argv))
 
 
 def run_demo(options: argparse.Namespace) -> int:

@@ -34,34 +34,8 @@ PACKAGES = ("pacemaker", "pacemaker-cli-utils", "corosync", "resource-agents", "
 
 
 def install() -> None:
-    """Install the missing Debian packages. A temporary policy-rc.d keeps their services from starting."""
-    missing = [
-        name
-        for name in PACKAGES
-        if "install ok installed"
-        not in subprocess.run(
-            ["dpkg-query", "-W", "-f", "${Status}", name], capture_output=True, text=True, check=False
-        ).stdout
-    ]
-    if not missing:
-        return
-    policy = Path("/usr/sbin/policy-rc.d")
-    ours = not policy.exists()
-    if ours:
-        policy.write_text("#!/bin/sh\nexit 101\n")
-        policy.chmod(0o755)
-    try:
-        environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-        subprocess.run(["apt-get", "update", "-qq"], env=environment, check=True)
-        subprocess.run(
-            ["apt-get", "install", "-y", "-qq", "--no-install-recommends", *missing],
-            env=environment,
-            check=True,
-            stdout=subprocess.DEVNULL,
-        )
-    finally:
-        if ours:
-            policy.unlink()
+    """Install the missing Debian packages, with their services disabled."""
+    subprocess.run([Path(__file__).parents[3] / "lib/sunlab/packages", "lab", *PACKAGES], check=True)
 
 
 class Host:

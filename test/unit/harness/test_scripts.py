@@ -1,0 +1,79 @@
+"""The scripts of a fresh checkout install nothing for a request for help, a wrong option or an unsupported system."""
+
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from sunlab.cli import list_package_sets
+from sunlab.spec import read
+
+TOP = Path(__file__).parents[3]
+SCRIPTS = [
+    *(f"bin/{name}" for name in ("bootstrap", "demo", "sundog", "sundogd", "sundog-failfast", "sunlab")),
+    *("pkg/generate", "test/openzfs/build", "test/openzfs/run"),
+]
+
+
+@pytest.fixture
+def run(tmp_path):
+    """Return a function that runs a command in a checkout without a venv, and checks that it installs nothing."""
+    checkout = tmp_path / "checkout"
+    for name in (*SCRIPTS, "bin/common.sh"):
+        (checkout / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(TOP / name, checkout / name)
+    for name in ("lib", "docs"):
+        (checkout / name).symlink_to(TOP / name)
+    before = set(checkout.iterdir())
+
+    def run_command(line, system="Linux"):
+        fakes = {
+            "uname": f"echo {system}",
+            "dpkg-query": "exit 1",
+            "apt-get": f"touch '{checkout}/apt-was-called'; exit 1",
+            "python3": f'exec "{sys.executable}" -S "$@"',
+        }
+        for name, script in fakes.items():
+            (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+            (tmp_path / name).chmod(0o755)
+        environment = {"PATH": f"{tmp_path}:{os.environ['PATH']}"}
+        result = subprocess.run(line.split(), cwd=checkout, env=environment, capture_output=True, text=True)
+        assert set(checkout.iterdir()) == before
+        return result
+
+    return run_command
+
+
+@pytest.mark.parametrize("command", [*SCRIPTS, "bin/sunlab up", "lib/sunlab/packages test"])
+def test_help_installs_nothing(run, command):
+    result = run(f"{command} --help")
+    assert result.returncode == 0, result.stderr
+    assert "usage: " in result.stdout.lower()
+
+
+def test_sundog_has_help_for_its_commands_without_a_venv(run):
+    assert "\n  sundog group\n" in run("bin/sundog --help").stdout
+    assert run("bin/sundog group move web --help").stdout.startswith("Usage: sundog group move ")
+
+
+@pytest.mark.parametrize("command", ["bin/demo --wrong", "bin/bootstrap wrong", "lib/sunlab/packages lab,wrong"])
+def test_a_wrong_argument_installs_nothing(run, command):
+    result = run(command)
+    assert (result.returncode, "wrong" in result.stderr) == (2, True)
+
+
+@pytest.mark.parametrize("command", ["bin/demo", "bin/bootstrap test"])
+def test_another_system_is_named_in_the_refusal(run, command):
+    result = run(command, system="Darwin")
+    assert result.returncode != 0
+    assert "this is Darwin" in result.stderr
+
+
+def test_a_lab_gets_only_the_packages_that_its_file_needs(run):
+    sets = list_package_sets(read(TOP / "test/lab/scenario-lab.yaml"))
+    packages = set(run(f"lib/sunlab/packages --list {','.join(sets)}").stdout.split())
+    assert "zfs-fuse" in packages
+    assert not packages & {"openipmi", "samba", "tgt", "systemd"}
