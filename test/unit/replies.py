@@ -10,7 +10,7 @@ from functools import lru_cache
 
 import pytest
 
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.components import Daemon
 from sundog.daemon.operations import ClientCall
 
 #: Hashes of the validated replies, ignoring their numbers. A test that polls gets the same reply many times.

@@ -28,7 +28,7 @@ from sundog.control.rights import (
 )
 from sundog.core.ledger.maintenance import record_key
 from sundog.daemon.caller_rights import CallerDirectory, is_root
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.components import Daemon
 from sundog.daemon.health_reports.exception_guard import InternalError
 from sundog.daemon.operations import Answer, ClientCall, load_handlers, one_line
 from sundog.daemon.tasks import TaskSet

@@ -1,34 +1,16 @@
-"""The interface of the coordinator that its components use. `Daemon` in daemon/event_loop.py is the only
-implementation.
+"""The services that every component of the coordinator may use.
+
+A component that needs other components extends `Coordinator` with a protocol of its own, such as `PermitContext`. That
+protocol lists exactly what the component uses, and mypy refuses any other access.
 """
 
 import asyncio
-from typing import Any, Callable, Coroutine, Mapping, Optional, Protocol
+from typing import Any, Coroutine, Mapping, Protocol
 
-from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
-from sundog.control.replies.replicas import ReplicaInfo
 from sundog.core.messages import events
-from sundog.core.messages.effects import SetReplicaOrders
 from sundog.core.messages.requests import LeaderRequest
 from sundog.core.node import Node
-from sundog.daemon.config.rollout import ConfigRollout
-from sundog.daemon.config.unit_setup_failures import LayoutReports
-from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups.execution import GroupExecutor
-from sundog.daemon.groups.requested_restarts import RequestedRestarts
-from sundog.daemon.monitors.monitord_bridge import HealthTracker
-from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
-from sundog.daemon.protection.failfast_settings import FailfastSettings
-from sundog.daemon.protection.host_health import HostHealth
-from sundog.daemon.quorum.pinger import Pinger
-from sundog.daemon.quorum.worker_manager import QuorumDevices
-from sundog.daemon.scsi_reservations import ScsiReservations
-from sundog.daemon.timestamps.group_state_times import GroupTimestamps
-from sundog.daemon.timestamps.node_state_times import NodeTimestamps
-from sundog.daemon.vote_store import VoteStore
-from sundog.errors import SundogError
-from sundog.net.heartbeat_links import HeartbeatLinks
 
 
 class ControlSocket(Protocol):
@@ -44,36 +26,16 @@ class ControlSocket(Protocol):
 
 
 class Coordinator(Protocol):
-    """The state and the services of one node's coordinator."""
+    """A node's identity and core, and the ways to the journal and the leader."""
 
     loop: asyncio.AbstractEventLoop
     name: str
     boot: events.Boot
-    cluster: Cluster
     node: Node
 
-    alerting: LatestReport
-    requested_restarts: RequestedRestarts
-    deadline: DeadlineKeeper
-    quorum_devices: QuorumDevices
-    execution: GroupExecutor
-    fencer: Fencer
-    host_health: HostHealth
-    lan: HeartbeatLinks
-    layouts: LayoutReports
-    failfast_settings: FailfastSettings
-    pinger: Pinger
-    node_timestamps: NodeTimestamps
-    reservations: ScsiReservations
-    rollout: ConfigRollout
-    group_timestamps: GroupTimestamps
-    store: VoteStore
-    health_tracker: HealthTracker
-
-    is_shutting_down: bool
-    identity_problem: str
-    shutdown_wait_reason: str
-    terminate: Callable[[Optional[SundogError]], None]
+    @property
+    def cluster(self) -> Cluster:
+        """The configuration that the core uses."""
 
     def log(
         self,
@@ -92,12 +54,6 @@ class Coordinator(Protocol):
 
     def members(self) -> list[str]:
         """Return the nodes that have joined the cluster."""
-
-    def replica_statuses(self) -> Mapping[str, ReplicaInfo]:
-        """Return the status of every replica, by group."""
-
-    def set_replica_orders(self, orders: SetReplicaOrders) -> None:
-        """Pass the core's orders on to the replication service."""
 
     def start_task(self, work: Coroutine[Any, Any, None]) -> None:
         """Run a coroutine as a background task."""

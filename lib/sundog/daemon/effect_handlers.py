@@ -1,15 +1,32 @@
 """Carries out the core's effects, by passing each one to the responsible component of the coordinator."""
 
-from typing import Any, Callable
+from typing import Any, Callable, Optional, Protocol
 
 from sundog.core.messages import effects, events
+from sundog.core.messages.effects import SetReplicaOrders
 from sundog.core.messages.frames import Body
-from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.fencing import Fencer
+from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.methods.permits import Permits
-from sundog.daemon.reset_announcement import announce_reset
+from sundog.daemon.quorum.worker_manager import QuorumDevices
+from sundog.daemon.reset_announcement import ResetContext, announce_reset
 from sundog.daemon.rpc.leader_requests import LeaderClient
+from sundog.daemon.vote_store import VoteStore
 from sundog.errors import NotPermitted, SundogError
 from sundog.net.fragments import FrameTooLarge
+
+
+class EffectContext(ResetContext, Protocol):
+    execution: GroupExecutor
+    fencer: Fencer
+    is_shutting_down: bool
+    quorum_devices: QuorumDevices
+    rollout: ConfigRollout
+    store: VoteStore
+    terminate: Callable[[Optional[SundogError]], None]
+
+    def set_replica_orders(self, orders: SetReplicaOrders) -> None: ...
 
 
 class SplitBrainLost(SundogError):
@@ -19,7 +36,7 @@ class SplitBrainLost(SundogError):
 class EffectRunner:
     """Maps each class of effect to the method that carries it out."""
 
-    def __init__(self, daemon: Coordinator, permits: Permits, requests: LeaderClient) -> None:
+    def __init__(self, daemon: EffectContext, permits: Permits, requests: LeaderClient) -> None:
         self._daemon = daemon
         self.is_disarmed = False  # the coordinator has stopped all groups, so later leases must not arm failfast
         self._oversized_frames: set[str] = set()

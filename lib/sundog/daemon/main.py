@@ -23,6 +23,7 @@ from sundog.core.member.join import is_member
 from sundog.core.messages.events import Boot
 from sundog.core.node import Node
 from sundog.daemon.boot_identity import load_boot_id, load_stored_state, set_aside_cloned_vote_file
+from sundog.daemon.components import Daemon
 from sundog.daemon.config import manual_edits
 from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore, ConfigStoreError
 from sundog.daemon.config.node_name_and_key import NodeIdentity
@@ -32,7 +33,6 @@ from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes import preflight
 from sundog.daemon.control_server import ControlServer
 from sundog.daemon.effect_handlers import SplitBrainLost
-from sundog.daemon.event_loop import Daemon
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.host_operations import HostOperations, LocalHostOperations

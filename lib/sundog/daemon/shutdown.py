@@ -5,11 +5,14 @@ Its groups keep running if it is restarted, and are handed over if it is disable
 
 import asyncio
 from concurrent.futures import Executor
+from typing import Callable, Optional, Protocol
 
 from sundog.config import start_stop_timeouts
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.cluster_history import HistoryRecorder
+from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.groups.host_operations import HostOperations
-from sundog.daemon.handover.move_groups_at_shutdown import await_current_ledger, run_unless_reenabled
+from sundog.daemon.handover.move_groups_at_shutdown import HandoverContext, await_current_ledger, run_unless_reenabled
+from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.standby_readiness import Readiness
 from sundog.errors import SundogError
 
@@ -17,11 +20,20 @@ _POLL_S = 1.0
 _FAILFAST_TIMEOUT_S = 1.0
 
 
+class ShutdownContext(HandoverContext, Protocol):
+    history: HistorySync
+    history_recorder: HistoryRecorder
+    rollout: ConfigRollout
+    terminate: Callable[[Optional[SundogError]], None]
+
+    async def shut_down_gracefully(self) -> None: ...
+
+
 class Shutdown:
     """Drives the shutdown. `begun` is set once the daemon has adopted the groups that run on this node."""
 
     def __init__(
-        self, daemon: Daemon, host: HostOperations, readiness: Readiness, fast: Executor, begun: asyncio.Event
+        self, daemon: ShutdownContext, host: HostOperations, readiness: Readiness, fast: Executor, begun: asyncio.Event
     ) -> None:
         self.daemon = daemon
         self.host = host

@@ -8,18 +8,24 @@ import contextlib
 from concurrent.futures import Executor
 from dataclasses import replace
 from functools import partial
-from typing import Mapping, Optional, Sequence
+from typing import Mapping, Optional, Protocol, Sequence
 
 from sundog import platforms
 from sundog.config.model import Cluster, Resource
 from sundog.core.lead import vote_handover
 from sundog.core.messages.events import PreflightChecked
 from sundog.daemon.config.node_name_and_key import NodeIdentity
+from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config.unit_setup import MAX_REASON
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.failure_rechecks import FailureRechecker
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.groups.standby_warnings import StandbyWarnings
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.protection.failfast_settings import FailfastSettings
+from sundog.daemon.protection.host_health import HostHealth
+from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.system import host_speed
@@ -29,10 +35,22 @@ PREFLIGHT_INTERVAL_S = 30.0
 _FIRST_PREFLIGHT_DELAY_S = 1.0
 
 
+class ReadinessContext(Coordinator, Protocol):
+    execution: GroupExecutor
+    failfast_settings: FailfastSettings
+    health_tracker: HealthTracker
+    host_health: HostHealth
+    identity_problem: str
+    rollout: ConfigRollout
+    strays: StrayScanner
+
+
 class Readiness:
     """Runs the preflights of this node. They use the slow thread, which a hanging ZFS pool may block."""
 
-    def __init__(self, daemon: Daemon, host: HostOperations, identity: NodeIdentity, slow_pool: Executor) -> None:
+    def __init__(
+        self, daemon: ReadinessContext, host: HostOperations, identity: NodeIdentity, slow_pool: Executor
+    ) -> None:
         self.daemon = daemon
         self.host = host
         self.identity = identity

@@ -6,8 +6,8 @@ from typing import Any, Awaitable, Callable, Collection, NamedTuple, Optional, c
 
 from sundog.control.operation_table import OPERATIONS, BadRequest
 from sundog.control.rights import check_affected_groups, check_group_suspension
+from sundog.daemon.components import Daemon
 from sundog.daemon.control_server import ControlServer
-from sundog.daemon.event_loop import Daemon
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.errors import SundogError
 from sundog.pacemaker.agent import PacemakerAgent

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-# as daemon/event_loop.py waits for the leader's replies, and daemon/handover/keep_quorum_at_shutdown.py for the ledger
+# as daemon/local_node.py waits for the leader's replies, and daemon/handover/keep_quorum_at_shutdown.py for the ledger
 _TIMEOUT_S = 5.0
 _POLL_S = 0.05
 _REPLY_TIMEOUTS = 2  # in L, as in daemon/handover/keep_quorum_at_shutdown.py

@@ -11,7 +11,7 @@ import pytest
 from sundog.control.operation_table import OPERATIONS
 from sundog.control.replies.schema import build_components, find_records, list_fields
 from sundog.control.replies.table import REPLY_TYPES, TOP_LEVEL_TYPES
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.components import Daemon
 from sundog.daemon.operations import ClientCall
 from unit.replies import checked_replies, reply_errors
 

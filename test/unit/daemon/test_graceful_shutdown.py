@@ -12,8 +12,8 @@ from sundog.config.model import Protection, Timing
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.messages.effects import SetDeadline
 from sundog.daemon.effect_handlers import EffectRunner
-from sundog.daemon.event_loop import Daemon
 from sundog.daemon.handover import move_groups_at_shutdown
+from sundog.daemon.handover.graceful_shutdown import shut_down_gracefully
 from sundog.errors import SundogError
 from sundog.fmris import fmri_of
 from sundog.units import Unit
@@ -59,15 +59,12 @@ class FakeComponents:
 def shut_down_with_late_lease(unsure: bool) -> FakeComponents:
     """Shut down a daemon whose lease ends at 5, grant it another lease, and return what failfast has received."""
     parts: Any = FakeComponents()
-    daemon = Daemon.__new__(Daemon)
-    daemon.execution = daemon.deadline = daemon.failfast_settings = parts
-    daemon.is_shutting_down, daemon._effects = False, EffectRunner(daemon, parts, parts)
-    daemon._may_have_unknown_groups = unsure
-    daemon.node = daemon.boot = daemon.loop = daemon.cluster = parts  # type: ignore[assignment]
-    daemon.name = "n1"
-    daemon._effects._set_deadline(SetDeadline(5.0))
-    asyncio.run(daemon.shut_down_gracefully())
-    daemon._effects._set_deadline(SetDeadline(9.0))
+    components = dict.fromkeys(("execution", "deadline", "failfast_settings", "node", "boot", "loop", "cluster"), parts)
+    daemon = SimpleNamespace(name="n1", is_shutting_down=False, **components)
+    effects = EffectRunner(daemon, parts, parts)
+    effects.handlers[SetDeadline](SetDeadline(5.0))
+    asyncio.run(shut_down_gracefully(daemon, effects, SimpleNamespace(may_exist=unsure)))
+    effects.handlers[SetDeadline](SetDeadline(9.0))
     return parts
 
 

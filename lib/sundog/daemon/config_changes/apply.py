@@ -4,17 +4,17 @@ starts.
 
 import asyncio
 from functools import partial
-from typing import Collection, Mapping, Optional
+from typing import Collection, Mapping, Optional, Protocol
 
 from sundog.core.lead import config_change_probation, operator_requests
 from sundog.daemon.config import unit_setup_failures
+from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.config_changes import group_request_preview, impact, version_list_sync
-from sundog.daemon.config_changes.group_restart import GroupRestart
+from sundog.daemon.config_changes.group_restart import GroupRestart, GroupRestartContext
 from sundog.daemon.config_changes.plan import ChangePlan, submit
-from sundog.daemon.config_changes.resource_starts import wait_for_resources
-from sundog.daemon.config_changes.verification import Verification
+from sundog.daemon.config_changes.resource_starts import ResourceStartContext, wait_for_resources
+from sundog.daemon.config_changes.verification import Verification, VerificationContext
 from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
-from sundog.daemon.event_loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
@@ -23,6 +23,10 @@ from sundog.system import host_speed
 _POLL_S = 0.05
 #: The leader needs a heartbeat or two to learn that an owner has released a resource.
 _RELEASE_TIMEOUTS = 3  # multiples of timing.timeout
+
+
+class ChangeContext(GroupRestartContext, ResourceStartContext, VerificationContext, Protocol):
+    layouts: LayoutReports
 
 
 class ConfigChange:
@@ -34,7 +38,7 @@ class ConfigChange:
 
     def __init__(
         self,
-        daemon: Daemon,
+        daemon: ChangeContext,
         plan: ChangePlan,
         stop: bool,
         in_steps: bool = False,

@@ -3,9 +3,10 @@
 import asyncio
 from dataclasses import replace
 from graphlib import TopologicalSorter
-from typing import Any, Collection, Optional, Sequence
+from typing import Any, Collection, Optional, Protocol, Sequence
 
 from sundog.config.model import Cluster, Group
+from sundog.control.replies.groups import GroupExplanation
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.lead import maintenance, operator_requests
@@ -18,18 +19,32 @@ from sundog.core.placement.group_placement import ELIGIBLE_VERDICTS, NodeConditi
 from sundog.core.placement.node_load import LoadIndex
 from sundog.daemon.config_changes import past_versions_and_durations
 from sundog.daemon.config_changes.impact import owner
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.config_changes.past_versions_and_durations import PastVersionContext
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.stop_checks import CHECK_TIMEOUT_S, StopChecker
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.start_stop_durations import GroupDurations
+from sundog.peer_requests import PeerClient
 
 PreviewFields = dict[str, Any]
 #: Each search for blocking processes starts processes on the group's node.
 _MAX_CONCURRENT = 4
 
 
-async def preview_request(daemon: Daemon, group: Group, request: str, node: str) -> PreviewFields:
+class BlockerContext(Coordinator, Protocol):
+    execution: GroupExecutor
+    peers: PeerClient
+
+
+class PreviewContext(BlockerContext, PastVersionContext, Protocol):
+    forecast_lock: asyncio.Lock
+
+    async def explain(self, group: str) -> GroupExplanation: ...
+
+
+async def preview_request(daemon: PreviewContext, group: Group, request: str, node: str) -> PreviewFields:
     """Preview a request by running the leader's rules on this node's ledger, with the leader's view of the nodes."""
     verdicts = {item["node"]: item["verdict"] for item in (await daemon.explain(group.name))["candidates"]}
     cluster = daemon.rollout.cluster
@@ -74,7 +89,7 @@ def _group_request(name: str, group: str, node: str) -> GroupRequest:
     return OnlineGroup(group, node) if name == "online" else MoveGroup(group, node)
 
 
-async def preview_drain(daemon: Daemon, node: str, nodes: NodeConditions) -> list[PreviewFields]:
+async def preview_drain(daemon: PreviewContext, node: str, nodes: NodeConditions) -> list[PreviewFields]:
     """Preview a drain. Return the node's groups in the order in which they would leave, then those that would stay."""
     cluster = daemon.rollout.cluster
     ledger = daemon.node.ledger
@@ -138,7 +153,7 @@ def _describe_move(
 
 
 async def _blockers_by_group(
-    daemon: Daemon, cluster: Cluster, ledger: Ledger, names: Collection[str]
+    daemon: PreviewContext, cluster: Cluster, ledger: Ledger, names: Collection[str]
 ) -> dict[str, list[str]]:
     semaphore = asyncio.Semaphore(_MAX_CONCURRENT)
 
@@ -149,7 +164,7 @@ async def _blockers_by_group(
     return dict(zip(names, await asyncio.gather(*map(blockers_of, names))))
 
 
-async def local_blockers(daemon: Daemon, group: Group, only: Sequence[str] = ()) -> list[str]:
+async def local_blockers(daemon: BlockerContext, group: Group, only: Sequence[str] = ()) -> list[str]:
     """Return the processes that would block the stop of the group on this node, or of `only` these resources."""
     if group.name not in daemon.execution.active():
         return []
@@ -159,7 +174,9 @@ async def local_blockers(daemon: Daemon, group: Group, only: Sequence[str] = ())
     return [*filter(None, [result.lost]), *result.holders]
 
 
-async def blockers_on_node(daemon: Daemon, group: Group, node: Optional[str], only: Sequence[str] = ()) -> list[str]:
+async def blockers_on_node(
+    daemon: BlockerContext, group: Group, node: Optional[str], only: Sequence[str] = ()
+) -> list[str]:
     """Return the blocking processes of the group on `node`. An unreachable node counts as a blocker."""
     if node is None or node == daemon.name:
         return await local_blockers(daemon, group, only)

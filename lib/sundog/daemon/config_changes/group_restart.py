@@ -6,7 +6,7 @@ coordinator dies, the leader starts the groups (core/placement/pending_restart_m
 
 import asyncio
 from contextlib import suppress
-from typing import Awaitable, Callable, Collection, Iterable, Mapping, Optional, Sequence
+from typing import Awaitable, Callable, Collection, Iterable, Mapping, Optional, Protocol, Sequence
 
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster
@@ -23,8 +23,10 @@ from sundog.core.messages.requests import (
     OnlineGroup,
     OnlineGroups,
 )
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.coordinator_interface import Coordinator
 from sundog.errors import NotPermitted, SundogError
+from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
 
 RESTART_TIMEOUT_S = 900.0
@@ -42,6 +44,11 @@ _CONFIRM_TIMEOUTS = 3
 StateCheck = Callable[[GroupEntry], Optional[str]]
 
 
+class GroupRestartContext(Coordinator, Protocol):
+    peers: PeerClient
+    rollout: ConfigRollout
+
+
 class GroupRestart:
     """Stops a set of groups, and starts them again.
 
@@ -49,7 +56,9 @@ class GroupRestart:
     failed change.
     """
 
-    def __init__(self, daemon: Daemon, groups: Sequence[str], old: Cluster, homes: Mapping[str, str] = {}) -> None:
+    def __init__(
+        self, daemon: GroupRestartContext, groups: Sequence[str], old: Cluster, homes: Mapping[str, str] = {}
+    ) -> None:
         self._daemon = daemon
         # The leader refuses to place a group on a node until the groups that it is ordered after have been requested.
         ordered = sorted(groups, key=lambda name: old.groups[name].rules.depth)

@@ -7,7 +7,7 @@ coordinator from starting. Any other problem is a warning.
 import asyncio
 from dataclasses import replace
 from functools import partial
-from typing import Any, Callable, Mapping
+from typing import Any, Callable, Mapping, Protocol
 
 from sundog import alert
 from sundog.config.fault_tolerance import no_redundancy_warnings
@@ -16,11 +16,14 @@ from sundog.core.cause import legacy
 from sundog.core.lead import cluster_stop
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.recovery.local import transitive_dependencies
+from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes.impact import changed_resources, owner
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
+from sundog.peer_requests import PeerClient
 from sundog.resource import RESOURCES
 from sundog.resource.parts.config_change_checks import PlannedResource, PrecheckProblem
 from sundog.resource.parts.platform_limits import describe_host_limits
@@ -36,7 +39,13 @@ _BASE_RESOURCE_PREFIXES = ("pool ", "dataset ", "mountpoint ", "vnic ")
 NodeCheckResult = dict[str, Any]
 
 
-async def check_all_nodes(daemon: Daemon, new: Cluster) -> dict[str, NodeCheckResult]:
+class NodeCheckContext(Coordinator, Protocol):
+    execution: GroupExecutor
+    peers: PeerClient
+    rollout: ConfigRollout
+
+
+async def check_all_nodes(daemon: NodeCheckContext, new: Cluster) -> dict[str, NodeCheckResult]:
     """Check `new` on all its nodes. Return `checked`, `errors` and `warnings` for each node.
 
     A node that is down is not checked. It gets the configuration when it returns.
@@ -68,7 +77,7 @@ async def check_all_nodes(daemon: Daemon, new: Cluster) -> dict[str, NodeCheckRe
     return results
 
 
-async def check_local_node(daemon: Daemon, source: str, files: Mapping[str, str]) -> NodeCheckResult:
+async def check_local_node(daemon: NodeCheckContext, source: str, files: Mapping[str, str]) -> NodeCheckResult:
     """Check a configuration on this node. The keys of the result are sent to other nodes."""
     try:
         new = await daemon.rollout.parse_config(source, files)
@@ -134,7 +143,7 @@ def _describe_adoption(finding: PrecheckProblem) -> str:
     )
 
 
-async def dry_start(daemon: Daemon, cluster: Cluster, groups: list[Group]) -> dict[str, list[str]]:
+async def dry_start(daemon: NodeCheckContext, cluster: Cluster, groups: list[Group]) -> dict[str, list[str]]:
     """Return, by group, the problems that would keep it from starting on this node. Raises SundogError."""
     identities = {group.name: daemon.node.resource_identities(group.name) for group in groups}
     return dict(
@@ -144,7 +153,7 @@ async def dry_start(daemon: Daemon, cluster: Cluster, groups: list[Group]) -> di
     )
 
 
-async def _run_with_timeout(daemon: Daemon, check: Callable[[], Any]) -> Any:
+async def _run_with_timeout(daemon: NodeCheckContext, check: Callable[[], Any]) -> Any:
     try:
         return await wait_for(in_thread(daemon.loop, check), host_speed.scale(CHECK_TIMEOUT_S))
     except asyncio.TimeoutError:
@@ -175,7 +184,7 @@ def _groups_new_to_node(old: Cluster, new: Cluster, node: str) -> list[Group]:
     return groups
 
 
-def _plan_checks(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[PlannedResource]:
+def _plan_checks(daemon: NodeCheckContext, new: Cluster, groups: list[Group]) -> list[PlannedResource]:
     """Decide which checks can run on this node for each resource of `groups`."""
     old = daemon.rollout.cluster
     active = daemon.execution.active()
@@ -234,7 +243,7 @@ def _filter_for_preflight(groups: list[Group], plans: list[PlannedResource]) -> 
     return [group for group in reduced if group.resources or group.monitors]
 
 
-def _refuse_unstartable_groups(daemon: Daemon, new: Cluster, results: Mapping[str, NodeCheckResult]) -> None:
+def _refuse_unstartable_groups(daemon: NodeCheckContext, new: Cluster, results: Mapping[str, NodeCheckResult]) -> None:
     """Add an error for each group that is meant to start, but could start on none of its nodes."""
     ledger = daemon.node.ledger
     for name, group in new.groups.items():

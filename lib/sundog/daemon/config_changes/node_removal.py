@@ -6,7 +6,7 @@ The coordinator does this, so that an operator's control-C or a lost connection 
 
 import asyncio
 from contextlib import suppress
-from typing import Optional, Sequence
+from typing import Optional, Protocol, Sequence
 
 from sundog.config import start_stop_timeouts
 from sundog.config.diff import ConfigDiff
@@ -16,7 +16,8 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import STARTING, STOPPING, Ledger
 from sundog.core.messages.requests import CancelRemoval, PrepareRemoval
 from sundog.core.vote import voters
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.coordinator_interface import Coordinator
 from sundog.errors import ConfigProblem, NotPermitted
 
 #: The first timeout applies while a group is in use or a vote remains, the second while a group is stopping or
@@ -27,7 +28,11 @@ _POLL_S = 0.2
 _RENEW_S = 1.0
 
 
-async def has_current_leader(daemon: Daemon) -> bool:
+class RemovalContext(Coordinator, Protocol):
+    rollout: ConfigRollout
+
+
+async def has_current_leader(daemon: RemovalContext) -> bool:
     """Return whether the leader's version supports node removal and replacement.
 
     Raises NotPermitted without a leader.
@@ -53,7 +58,7 @@ def check_fenced(going: Sequence[str], ledger: Ledger) -> None:
 class RemovalDeadline:
     """How long the coordinator waits for the nodes in `going` to give up their groups and votes."""
 
-    def __init__(self, daemon: Daemon, going: Sequence[str]) -> None:
+    def __init__(self, daemon: RemovalContext, going: Sequence[str]) -> None:
         self._daemon = daemon
         self._groups = [name for name, entry in daemon.node.ledger.groups.items() if entry.owner in going]
         self._began_at = daemon.loop.time()
@@ -69,7 +74,7 @@ class RemovalDeadline:
 class NodeRemoval:
     """A context during which the nodes to be removed get no groups and no votes. Raises NotPermitted."""
 
-    def __init__(self, daemon: Daemon, new: Cluster, change: ConfigDiff) -> None:
+    def __init__(self, daemon: RemovalContext, new: Cluster, change: ConfigDiff) -> None:
         self._daemon = daemon
         self._new = new
         self._removed_nodes = change.going

@@ -2,18 +2,25 @@
 
 import os
 from functools import partial
-from typing import Iterable
+from typing import Iterable, Protocol
 
 from sundog.config.membership_edits import nodes_removed_by_step
 from sundog.daemon.config.history import MAX_VERSIONS, VersionRecord
 from sundog.daemon.config_changes import version_list_sync
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.config_changes.version_list_sync import VersionListContext
+from sundog.daemon.offload.child_process import ChildRunner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.start_stop_durations import GroupDurations
+from sundog.journal.audit_journal import AuditedJournal
 
 
-async def group_durations(daemon: Daemon, groups: Iterable[str]) -> dict[str, GroupDurations]:
+class PastVersionContext(VersionListContext, Protocol):
+    child_runner: ChildRunner
+    journal: AuditedJournal
+
+
+async def group_durations(daemon: PastVersionContext, groups: Iterable[str]) -> dict[str, GroupDurations]:
     """Return how long each group took to stop and start, according to the cluster history."""
     try:
         durations = await daemon.child_runner.call(
@@ -26,7 +33,7 @@ async def group_durations(daemon: Daemon, groups: Iterable[str]) -> dict[str, Gr
     return {name: GroupDurations(*durations.get(name, ())) for name in groups}
 
 
-async def get_configuration(daemon: Daemon, version: int, here: bool = False) -> VersionRecord:
+async def get_configuration(daemon: PastVersionContext, version: int, here: bool = False) -> VersionRecord:
     """Return `version`, `source` and `files` of a configuration. Raises SundogError.
 
     Version 0 means the active configuration. If `here` is true, no other node is asked.
@@ -50,7 +57,7 @@ async def get_configuration(daemon: Daemon, version: int, here: bool = False) ->
     return {key: record[key] for key in ("version", "source", "files")}
 
 
-async def rollback_target(daemon: Daemon, version: int, base: int) -> int:
+async def rollback_target(daemon: PastVersionContext, version: int, base: int) -> int:
     """Return `version`, or for 0 the version before `base`, but never an intermediate step. Raises SundogError."""
     target = version or base - 1
     if not version and await _was_rolled_back(daemon, target):
@@ -67,12 +74,12 @@ async def rollback_target(daemon: Daemon, version: int, base: int) -> int:
     return target - 1 if removed else target
 
 
-async def _was_rolled_back(daemon: Daemon, version: int) -> bool:
+async def _was_rolled_back(daemon: PastVersionContext, version: int) -> bool:
     summaries = await version_list_sync.list_versions(daemon, daemon.node.ledger.config_version, here=False)
     return any(summary["undoes"] == version for summary in summaries)
 
 
-async def _nodes_removed_after(daemon: Daemon, version: int) -> list[str]:
+async def _nodes_removed_after(daemon: PastVersionContext, version: int) -> list[str]:
     """Return the nodes being removed if `version` is the intermediate step of a removal, and otherwise [].
 
     Earlier versions of Sundog remove a node with two configurations.

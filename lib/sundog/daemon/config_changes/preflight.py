@@ -6,13 +6,15 @@ instances, and checks each resource and monitor. Nothing is powered off, importe
 
 import asyncio
 from datetime import datetime, timedelta
-from typing import Any, Mapping, Sequence
+from typing import Any, Mapping, Protocol, Sequence
 
 from sundog import platforms, runtime
 from sundog.config.model import Group
 from sundog.daemon.config_changes.impact import owner
-from sundog.daemon.config_changes.node_checks import dry_start
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.config_changes.node_checks import NodeCheckContext, dry_start
+from sundog.daemon.fencing import Fencer
+from sundog.daemon.protection.host_health import HostHealth
+from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.platforms.service_manager import ServiceManager
@@ -28,11 +30,18 @@ _POLL_S = 30.0
 ResultRow = dict[str, Any]
 
 
+class PreflightContext(NodeCheckContext, Protocol):
+    fencer: Fencer
+    host_health: HostHealth
+    identity_problem: str
+    strays: StrayScanner
+
+
 def make_row(group: str, node: str, state: str, problems: Sequence[str] = ()) -> ResultRow:
     return {"group": group, "node": node, "state": state, "problems": list(problems)}
 
 
-async def run_local_preflight(daemon: Daemon, names: Sequence[str]) -> list[ResultRow]:
+async def run_local_preflight(daemon: PreflightContext, names: Sequence[str]) -> list[ResultRow]:
     """Return one result for each of the named groups that may run on this node."""
     cluster = daemon.rollout.cluster
     active = set(daemon.execution.active())
@@ -92,7 +101,7 @@ def night_number(now: float, minutes: int) -> int:
     return (datetime.fromtimestamp(now) - timedelta(hours=NIGHTLY_HOUR, minutes=minutes)).toordinal()
 
 
-async def run_nightly(daemon: Daemon) -> None:
+async def run_nightly(daemon: PreflightContext) -> None:
     """Run the preflight every night. The nodes start a minute apart, because a fence device has few sessions."""
     position = list(daemon.cluster.nodes).index(daemon.name)
     last = night_number(runtime.current().time(), position)
@@ -104,7 +113,7 @@ async def run_nightly(daemon: Daemon) -> None:
             log_results(daemon, await run_local_preflight(daemon, list(daemon.rollout.cluster.groups)))
 
 
-def log_results(daemon: Daemon, rows: Sequence[ResultRow]) -> None:
+def log_results(daemon: PreflightContext, rows: Sequence[ResultRow]) -> None:
     """Log each group's problems, and a summary, to the journal."""
     for result in rows:
         if result["problems"]:

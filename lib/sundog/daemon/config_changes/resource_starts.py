@@ -4,11 +4,14 @@ Only their owners know their states.
 """
 
 import asyncio
-from typing import Mapping
+from typing import Mapping, Protocol
 
 from sundog.config import start_stop_timeouts
+from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.config_changes.impact import owner
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
 
 START_TIMEOUT_S = 300.0
@@ -18,8 +21,14 @@ _POLL_PER_GROUP_S = 0.02
 _MAX_POLL_S = 3.0
 
 
+class ResourceStartContext(Coordinator, Protocol):
+    execution: GroupExecutor
+    peers: PeerClient
+    rollout: ConfigRollout
+
+
 async def wait_for_resources(
-    daemon: Daemon, added: Mapping[str, list[str]], failures: Mapping[str, set[tuple[str, int]]]
+    daemon: ResourceStartContext, added: Mapping[str, list[str]], failures: Mapping[str, set[tuple[str, int]]]
 ) -> dict[str, str]:
     """Wait for the resources in `added`. Return, by group, why one of them has not started.
 

@@ -6,10 +6,11 @@ neither restarted nor moved.
 
 import asyncio
 from dataclasses import dataclass, field
-from typing import Any, Collection, Iterable, Mapping, Optional
+from typing import Any, Collection, Iterable, Mapping, Optional, Protocol
 
 from sundog.config import start_stop_timeouts
 from sundog.config.model import Cluster, Group
+from sundog.control.replies.status import ClusterStatus
 from sundog.core.cause import codes
 from sundog.core.lead import config_change_probation
 from sundog.core.ledger import formats, state_change_causes
@@ -17,8 +18,9 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, STOP_FAILED, G
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import BeginProbation, EndProbation
 from sundog.daemon.config_changes import group_health_verdict
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.coordinator_interface import Coordinator
 from sundog.errors import NotPermitted
+from sundog.peer_requests import PeerClient
 from sundog.system import host_speed
 
 VERIFY_TIMEOUT_S = 900.0
@@ -35,6 +37,12 @@ _MAX_POLL_S = 3.0
 _CONFIRM_TIMEOUTS = 3
 
 
+class VerificationContext(Coordinator, Protocol):
+    peers: PeerClient
+
+    def status(self) -> ClusterStatus: ...
+
+
 @dataclass
 class VerificationProgress:
     """The state of one group's verification. Times are from the event loop's clock."""
@@ -48,7 +56,7 @@ class VerificationProgress:
 
 
 class Verification:
-    def __init__(self, daemon: Daemon, ignored: Mapping[str, set[str]]) -> None:
+    def __init__(self, daemon: VerificationContext, ignored: Mapping[str, set[str]]) -> None:
         """`ignored` maps each group to verify to the checks that do not count."""
         self._daemon = daemon
         self.ignored = ignored
@@ -57,7 +65,7 @@ class Verification:
 
     @classmethod
     async def for_healthy_groups(
-        cls, daemon: Daemon, old: Cluster, new: Cluster, groups: Iterable[str]
+        cls, daemon: VerificationContext, old: Cluster, new: Cluster, groups: Iterable[str]
     ) -> "Verification":
         """Create a verification for those of `groups` that are healthy now."""
         ledger = daemon.node.ledger
@@ -184,7 +192,9 @@ class Verification:
         return ""
 
 
-async def _fetch_owner_statuses(daemon: Daemon, groups: Iterable[str]) -> dict[str, group_health_verdict.OwnerStatus]:
+async def _fetch_owner_statuses(
+    daemon: VerificationContext, groups: Iterable[str]
+) -> dict[str, group_health_verdict.OwnerStatus]:
     """Return the owner's status of each online group whose owner replies.
 
     It is empty if the owner's version is too old.

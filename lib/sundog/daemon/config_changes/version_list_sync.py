@@ -2,14 +2,21 @@
 
 from contextlib import suppress
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from sundog import runtime
 from sundog.daemon.config.history import MAX_VERSIONS, VersionRecord, VersionSummary, parse_summary
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.config.rollout import ConfigRollout
+from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.tasks import in_thread
+from sundog.peer_requests import PeerClient
 
 _PEER_TIMEOUT_S = 3.0
+
+
+class VersionListContext(Coordinator, Protocol):
+    peers: PeerClient
+    rollout: ConfigRollout
 
 
 class ChangeOrigin(NamedTuple):
@@ -20,7 +27,9 @@ class ChangeOrigin(NamedTuple):
     undoes: int = 0  # as in Summary
 
 
-async def record_version(daemon: Daemon, version: int, digest: str, change: str, origin: ChangeOrigin) -> None:
+async def record_version(
+    daemon: VersionListContext, version: int, digest: str, change: str, origin: ChangeOrigin
+) -> None:
     """Write the summary of a version that this coordinator has applied, and send it to the other nodes."""
     summary = VersionSummary(
         version,
@@ -36,7 +45,7 @@ async def record_version(daemon: Daemon, version: int, digest: str, change: str,
     await daemon.peers.ask_all({"op": "version-summary", **summary._asdict()}, daemon.peers.up(), _PEER_TIMEOUT_S)
 
 
-async def store_summary(daemon: Daemon, summary: VersionSummary) -> None:
+async def store_summary(daemon: VersionListContext, summary: VersionSummary) -> None:
     """Store a summary. A write error does not fail the change, because the next listing gets the summary from another
     node.
     """
@@ -44,7 +53,7 @@ async def store_summary(daemon: Daemon, summary: VersionSummary) -> None:
         await in_thread(daemon.loop, partial(daemon.rollout.history.save_summary, summary))
 
 
-async def list_versions(daemon: Daemon, newest: int, here: bool) -> list[VersionRecord]:
+async def list_versions(daemon: VersionListContext, newest: int, here: bool) -> list[VersionRecord]:
     """Return the summaries, oldest first. Unless `here`, the other nodes supply what this one has missed."""
     own: list[VersionRecord] = await in_thread(daemon.loop, partial(daemon.rollout.history.versions, newest))
     if here:

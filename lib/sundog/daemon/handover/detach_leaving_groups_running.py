@@ -4,17 +4,25 @@
 
 import asyncio
 from contextlib import suppress
-from typing import Union
+from typing import Protocol, Union
 
 from sundog.core.lead import coordinator_detach
 from sundog.core.messages.requests import AttachNode, DetachNode
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.errors import NotPermitted
 
 _FAILFAST_TIMEOUT_S = 1.0
 
 
-def can_exit_detached(daemon: Coordinator) -> bool:
+class DetachContext(Coordinator, Protocol):
+    deadline: DeadlineKeeper
+    execution: GroupExecutor
+    is_shutting_down: bool
+
+
+def can_exit_detached(daemon: DetachContext) -> bool:
     """Return whether this coordinator may exit without stopping its groups.
 
     A coordinator that never had a lease leaves failfast as it was.
@@ -27,7 +35,7 @@ def can_exit_detached(daemon: Coordinator) -> bool:
     )
 
 
-async def detach(daemon: Coordinator) -> None:
+async def detach(daemon: DetachContext) -> None:
     """Ask to detach this node if all its groups allow that, and wait until the ledger confirms it."""
     if (
         daemon.is_shutting_down
@@ -41,7 +49,7 @@ async def detach(daemon: Coordinator) -> None:
         await asyncio.sleep(daemon.cluster.timing.beat_s / 4)
 
 
-async def _send_request(daemon: Coordinator, kind: type[Union[DetachNode, AttachNode]]) -> None:
+async def _send_request(daemon: DetachContext, kind: type[Union[DetachNode, AttachNode]]) -> None:
     with suppress(NotPermitted):  # the ledger shows the outcome, and the request is repeated
         await daemon.request(kind(daemon.name, daemon.boot.boot_id, daemon.boot.incarnation))
 
@@ -49,7 +57,7 @@ async def _send_request(daemon: Coordinator, kind: type[Union[DetachNode, Attach
 class Reattacher:
     """Informs the leader once failfast has a deadline again for the groups that an earlier coordinator left running."""
 
-    def __init__(self, daemon: Coordinator) -> None:
+    def __init__(self, daemon: DetachContext) -> None:
         self._daemon = daemon
         self._in_progress = False
 

@@ -15,8 +15,7 @@ from sundog.core.lead.vote_handover import pending_final_rounds
 from sundog.core.ledger.ledger import OFFLINE
 from sundog.core.messages.requests import QueryShutdown
 from sundog.core.vote import voters
-from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.handover.move_groups_at_shutdown import hand_over_groups
+from sundog.daemon.handover.move_groups_at_shutdown import HandoverContext, hand_over_groups
 from sundog.errors import NotPermitted
 from sundog.system.async_wait import wait_for
 
@@ -61,7 +60,7 @@ def shutdown_round(view: ShutdownView) -> int:
     return leaving.index(view.name) // max(1, spare)
 
 
-async def keep_voting_while_needed(daemon: Coordinator) -> None:
+async def keep_voting_while_needed(daemon: HandoverContext) -> None:
     """Return when no node needs this node's vote or its part in a final round, or at the latest after half of
     `protection.shutdown`.
     """
@@ -84,7 +83,7 @@ async def keep_voting_while_needed(daemon: Coordinator) -> None:
         await asyncio.sleep(daemon.cluster.timing.beat_s)
 
 
-async def _query_leader(daemon: Coordinator) -> Optional[str]:
+async def _query_leader(daemon: HandoverContext) -> Optional[str]:
     """Return why the leader wants this node to wait, if it does.
 
     Raises NotPermitted if the leader has an earlier version.
@@ -100,7 +99,7 @@ async def _query_leader(daemon: Coordinator) -> Optional[str]:
                 return None
 
 
-async def _wait_by_local_view(daemon: Coordinator, until: float) -> None:
+async def _wait_by_local_view(daemon: HandoverContext, until: float) -> None:
     """Wait for this node's round, and then until its own view shows that its vote is not needed."""
     await _poll_until(
         daemon,
@@ -117,7 +116,7 @@ async def _wait_by_local_view(daemon: Coordinator, until: float) -> None:
         await _poll_until(daemon, lambda: not is_vote_needed(_shutdown_view(daemon)), until - daemon.loop.time())
 
 
-def _shutdown_view(daemon: Coordinator) -> ShutdownView:
+def _shutdown_view(daemon: HandoverContext) -> ShutdownView:
     since = daemon.loop.time() - daemon.cluster.timing.timeout_s
     silent = {
         name
@@ -128,7 +127,7 @@ def _shutdown_view(daemon: Coordinator) -> ShutdownView:
     return ShutdownView(daemon.name, set(daemon.cluster.nodes), daemon.node.voting.electorate(), silent, owners)
 
 
-async def _poll_until(daemon: Coordinator, condition: Callable[[], bool], timeout_s: float) -> None:
+async def _poll_until(daemon: HandoverContext, condition: Callable[[], bool], timeout_s: float) -> None:
     """Poll `condition` several times per heartbeat interval. Incoming frames change it without any notification."""
     until = daemon.loop.time() + timeout_s
     while not condition() and daemon.loop.time() < until:

@@ -6,7 +6,7 @@ running without a coordinator (detach_leaving_groups_running.py).
 """
 
 import asyncio
-from typing import Any, Awaitable, Callable, Coroutine
+from typing import Any, Awaitable, Callable, Coroutine, Protocol
 
 from sundog.config import start_stop_timeouts
 from sundog.core.cause import codes
@@ -15,8 +15,8 @@ from sundog.core.ledger import state_change_causes
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension
 from sundog.core.messages.requests import HandOverGroup
-from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.handover.detach_leaving_groups_running import can_exit_detached, detach
+from sundog.daemon.handover.detach_leaving_groups_running import DetachContext, can_exit_detached, detach
+from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.errors import NotPermitted
 from sundog.system.async_wait import wait_for
 
@@ -28,8 +28,13 @@ _POLL_S = 1.0
 _LEDGER_SYNC_HEARTBEATS = 4
 
 
+class HandoverContext(DetachContext, Protocol):
+    failfast_settings: FailfastSettings
+    shutdown_wait_reason: str
+
+
 async def run_unless_reenabled(
-    daemon: Coordinator, end: Coroutine[Any, Any, None], disabled: Callable[[], Awaitable[bool]]
+    daemon: HandoverContext, end: Coroutine[Any, Any, None], disabled: Callable[[], Awaitable[bool]]
 ) -> None:
     """Run the shutdown `end`. Cancel it if the coordinator is enabled again while it waits for blocking processes."""
     task = asyncio.ensure_future(end)
@@ -47,7 +52,7 @@ async def run_unless_reenabled(
         task.cancel()
 
 
-async def hand_over_groups(daemon: Coordinator) -> None:
+async def hand_over_groups(daemon: HandoverContext) -> None:
     """Hand over groups until the ledger assigns none to this boot, or no leader accepts requests.
 
     The daemon itself stops any group that is left.
@@ -89,7 +94,7 @@ async def hand_over_groups(daemon: Coordinator) -> None:
     daemon.shutdown_wait_reason = ""
 
 
-async def await_current_ledger(daemon: Coordinator) -> None:
+async def await_current_ledger(daemon: HandoverContext) -> None:
     """Wait for the leader's answer to a new heartbeat, which brings this node's ledger up to date.
 
     An operator may have suspended the groups on another node a moment ago. They must then keep running.
@@ -104,14 +109,14 @@ async def await_current_ledger(daemon: Coordinator) -> None:
         await asyncio.sleep(beat_s / 10)
 
 
-async def _wait_for_retry(daemon: Coordinator, pause_s: float) -> None:
+async def _wait_for_retry(daemon: HandoverContext, pause_s: float) -> None:
     """Wait for `pause_s`, or until the host begins to shut down."""
     host_shutdown = asyncio.ensure_future(daemon.execution.shutting_down.wait())
     await asyncio.wait({host_shutdown}, timeout=pause_s)
     host_shutdown.cancel()
 
 
-async def _hand_over_group(daemon: Coordinator, group: str) -> bool:
+async def _hand_over_group(daemon: HandoverContext, group: str) -> bool:
     """Request the group's move or stop, and wait until that has finished or was aborted.
 
     Return False if no leader accepts the request.
@@ -148,7 +153,7 @@ async def _hand_over_group(daemon: Coordinator, group: str) -> bool:
         await asyncio.sleep(daemon.cluster.timing.beat_s / 4)
 
 
-async def _request_handover(daemon: Coordinator, group: str) -> None:
+async def _request_handover(daemon: HandoverContext, group: str) -> None:
     """Request a graceful handover, or a forced one if the host shuts down. Raises NotPermitted or TimeoutError."""
     if not daemon.execution.shutting_down.is_set():
         try:
@@ -160,7 +165,7 @@ async def _request_handover(daemon: Coordinator, group: str) -> None:
     await wait_for(daemon.request(HandOverGroup(group, force=True)), _REPLY_TIMEOUT_S)
 
 
-def _suspension_reason(daemon: Coordinator, group: str) -> str:
+def _suspension_reason(daemon: HandoverContext, group: str) -> str:
     """Return the suspension that keeps a group running here, or "". It does not count if the host shuts down."""
     suspension = find_suspension(daemon.node.ledger.maintenance, group)
     if suspension is None or daemon.is_shutting_down or daemon.execution.shutting_down.is_set():
@@ -168,5 +173,5 @@ def _suspension_reason(daemon: Coordinator, group: str) -> str:
     return state_change_causes.render_unplaced(Cause(codes.SUSPENDED, detail=str(suspension)))
 
 
-def _entry(daemon: Coordinator, group: str) -> GroupEntry:
+def _entry(daemon: HandoverContext, group: str) -> GroupEntry:
     return daemon.node.ledger.groups.get(group, GroupEntry())

@@ -6,18 +6,18 @@ problem began. Each node then runs the same model on the same evidence. Times ar
 """
 
 from dataclasses import replace
-from typing import Any, Mapping, NamedTuple, Optional, cast
+from typing import Any, Mapping, NamedTuple, Optional, Protocol, cast
 
 from sundog import runtime
 from sundog.config.model import Cluster
 from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.placement.constraints import NodeConditions
-from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.config.unit_setup_failures import LayoutReports
 from sundog.daemon.health_reports.exception_guard import HEALTH, InternalErrors
 from sundog.daemon.health_reports.groups_without_standby_cache import StandbySearch
 from sundog.daemon.health_reports.local_report import LocalReportBuilder
-from sundog.daemon.status.quorum import explain_no_leader
+from sundog.daemon.status.quorum import QuorumContext, explain_no_leader
 from sundog.health import assessment, core_evidence, evidence_codec
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import ClusterView, Evidence, NodeReport
@@ -30,6 +30,10 @@ REFRESH_S = 10.0
 REPORT_LIFETIME_S = 3.5 * REFRESH_S
 #: The leader's view is the most expensive part, so status requests in quick succession share it.
 _VIEW_CACHE_S = 0.2
+
+
+class AggregatorContext(QuorumContext, Protocol):
+    layouts: LayoutReports
 
 
 class ReceivedReport(NamedTuple):
@@ -63,7 +67,7 @@ class HealthAggregator:
     `older` names the nodes that have refused an exchange because of their version.
     """
 
-    def __init__(self, daemon: Coordinator, own: LocalReportBuilder, defects: InternalErrors) -> None:
+    def __init__(self, daemon: AggregatorContext, own: LocalReportBuilder, defects: InternalErrors) -> None:
         self._daemon = daemon
         self._own = own
         self._name = daemon.name

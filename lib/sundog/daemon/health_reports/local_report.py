@@ -1,14 +1,26 @@
 """Builds this node's health report from its core, its host probes, its daemons and its health checks."""
 
-from typing import Iterator, Optional
+from typing import Iterator, Mapping, Optional, Protocol
 
 from sundog import platforms
 from sundog.alertd import status_report
+from sundog.alertd.status_report import LatestReport
+from sundog.control.replies.replicas import ReplicaInfo
 from sundog.core.ledger.ledger import ONLINE
 from sundog.core.vote import voters
+from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.fencing import Fencer
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.requested_restarts import RequestedRestarts
 from sundog.daemon.groups.state_machine import ACTIVE, RESTARTING
 from sundog.daemon.health_reports import disk_space
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.protection.failfast_settings import FailfastSettings
+from sundog.daemon.protection.host_health import HostHealth
+from sundog.daemon.quorum.pinger import Pinger
+from sundog.daemon.scsi_reservations import ScsiReservations
+from sundog.daemon.timestamps.group_state_times import GroupTimestamps
 from sundog.health import core_evidence, health_check_problems, replica_problems
 from sundog.health.evidence import FenceTest, NodeReport
 from sundog.health.problem import Problem, sort_worst_first
@@ -22,8 +34,26 @@ _MAX_MESSAGE_CHARS = 400
 _MAX_ERROR_CHARS = 200
 
 
+class LocalReportContext(Coordinator, Protocol):
+    alerting: LatestReport
+    execution: GroupExecutor
+    failfast_settings: FailfastSettings
+    fencer: Fencer
+    group_timestamps: GroupTimestamps
+    health_tracker: HealthTracker
+    host_health: HostHealth
+    identity_problem: str
+    pinger: Pinger
+    requested_restarts: RequestedRestarts
+    reservations: ScsiReservations
+    rollout: ConfigRollout
+    shutdown_wait_reason: str
+
+    def replica_statuses(self) -> Mapping[str, ReplicaInfo]: ...
+
+
 class LocalReportBuilder:
-    def __init__(self, daemon: Coordinator, space_watch: disk_space.DiskSpaceMonitor) -> None:
+    def __init__(self, daemon: LocalReportContext, space_watch: disk_space.DiskSpaceMonitor) -> None:
         self._daemon = daemon
         self._space = space_watch
         self._name = daemon.name

@@ -7,13 +7,15 @@ counts restarts afterwards. While the resource is suspended, a hold file keeps t
 
 import asyncio
 import contextlib
-from typing import Callable, NamedTuple, Optional
+from typing import Callable, NamedTuple, Optional, Protocol
 
 from sundog.config.model import Cluster
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED
 from sundog.daemon.groups.state_machine import ACTIVE, GroupStateMachine
 from sundog.daemon.methods.restart_gate import RestartGate
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.errors import SundogError
 from sundog.platforms.hold_files import HoldFiles
 from sundog.platforms.service_manager import StartRecord
@@ -25,6 +27,11 @@ from sundog.units import DEGRADED, FAILED, RUNNING, STOPPED, WAITING, UnitStatus
 READ_INTERVAL_S = 1.0
 #: A request waits at most this long for a new reading.
 _CATCH_UP_S = 3.0
+
+
+class HostServiceContext(Coordinator, Protocol):
+    execution: GroupExecutor
+    health_tracker: HealthTracker
 
 
 class HostService(NamedTuple):
@@ -43,7 +50,7 @@ class ServiceReading(NamedTuple):
 
 
 class HostServices:
-    def __init__(self, daemon: Coordinator, gate: RestartGate, holds: HoldFiles) -> None:
+    def __init__(self, daemon: HostServiceContext, gate: RestartGate, holds: HoldFiles) -> None:
         self._daemon = daemon
         self._gate = gate
         self._holds = holds

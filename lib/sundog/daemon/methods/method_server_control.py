@@ -6,7 +6,7 @@ The server only saves time, so a wrong guess or a failure to start it does no ha
 import contextlib
 import os
 from functools import partial
-from typing import Collection, Iterable
+from typing import Collection, Iterable, Protocol
 
 from sundog import resource
 from sundog.config.model import Group
@@ -14,6 +14,7 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, STARTING, STOPPING, Le
 from sundog.core.member.power_readings import SILENT_BEATS
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.tasks import in_thread
+from sundog.daemon.timestamps.node_state_times import NodeTimestamps
 from sundog.errors import SundogError
 from sundog.method_server import starter
 
@@ -26,8 +27,13 @@ _FEWEST_RESOURCES_WITHOUT_NOTICE = 2
 _GROUP_REQUESTS = ("online", "offline", "move", "restart")
 
 
+class MethodServerContext(Coordinator, Protocol):
+    is_shutting_down: bool
+    node_timestamps: NodeTimestamps
+
+
 class MethodServerControl:
-    def __init__(self, daemon: Coordinator) -> None:
+    def __init__(self, daemon: MethodServerContext) -> None:
         self._daemon = daemon
         self._is_available = starter.is_available()
         self._started_at = float("-inf")

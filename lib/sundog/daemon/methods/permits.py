@@ -1,19 +1,27 @@
 """Grants permits to start methods, once the core agrees, the disks are reserved and failfast holds a deadline."""
 
 import asyncio
+from typing import Protocol
 
 from sundog import platforms
 from sundog.core.messages import effects, events
-from sundog.daemon.coordinator_interface import Coordinator
-from sundog.daemon.methods.restart_gate import RestartGate
+from sundog.daemon.methods.restart_gate import RestartGate, RestartGateContext
+from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
+from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.errors import NotPermitted
 
 _FAILFAST_TIMEOUT_S = 10.0  # failfast may be restarted while a group starts; a method waits longer than this
 _PERMIT_MAX_AGE_S = 1.0
 
 
+class PermitContext(RestartGateContext, Protocol):
+    deadline: DeadlineKeeper
+    is_shutting_down: bool
+    reservations: ScsiReservations
+
+
 class Permits:
-    def __init__(self, daemon: Coordinator) -> None:
+    def __init__(self, daemon: PermitContext) -> None:
         self._daemon = daemon
         self.restart_gate = RestartGate(daemon)
         self.clock_jumps = 0  # clock jumps since the daemon started

@@ -8,14 +8,16 @@ Three kinds of start are not counted: those that the coordinator has ordered, th
 and those that an operator requests from the service manager.
 """
 
-from typing import Mapping, Optional
+from typing import Mapping, Optional, Protocol
 
 from sundog import platforms
 from sundog.core.ledger import formats
 from sundog.core.messages import effects, events
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.restart_tracking import HAS_STOPPED, RESTARTS_USED_UP
 from sundog.daemon.groups.state_machine import GroupStateMachine
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.errors import NotPermitted, SundogError
 from sundog.platforms.service_manager import StartRecord
 from sundog.resource import by_hook
@@ -24,8 +26,13 @@ from sundog.units import STOPPED, UnitStatus
 _REASONS = {effects.SUSPENDED: HAS_STOPPED, effects.RESTART_LIMIT_REACHED: RESTARTS_USED_UP}
 
 
+class RestartGateContext(Coordinator, Protocol):
+    execution: GroupExecutor
+    health_tracker: HealthTracker
+
+
 class RestartGate:
-    def __init__(self, daemon: Coordinator) -> None:
+    def __init__(self, daemon: RestartGateContext) -> None:
         self._daemon = daemon
         self._answer: Optional[effects.AnswerRestart] = None
         self._asked_in: dict[tuple[str, str], str] = {}  # the occasion of the last request

@@ -1,21 +1,26 @@
 """Applies the ledger's suspensions to this host's groups and hold files (platforms/hold_files.py)."""
 
-from typing import Optional
+from typing import Optional, Protocol
 
 from sundog import platforms
 from sundog.config.model import Cluster, Group
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import ONLINE, STOPPING, Ledger
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
 from sundog.platforms.hold_files import HoldFiles
 from sundog.platforms.service_manager import ServiceManager
 from sundog.resource import by_hook
 
 
+class SuspensionContext(Coordinator, Protocol):
+    execution: GroupExecutor
+
+
 class Suspensions:
     """`run` is the runtime directory of this boot. An earlier coordinator may have left hold files in it."""
 
-    def __init__(self, daemon: Coordinator, run: str) -> None:
+    def __init__(self, daemon: SuspensionContext, run: str) -> None:
         self._daemon = daemon
         self.holds = HoldFiles(run)
         self._ledger: Optional[Ledger] = None

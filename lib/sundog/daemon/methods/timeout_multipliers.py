@@ -3,7 +3,7 @@
 import asyncio
 import os
 from concurrent.futures import Executor
-from typing import Optional
+from typing import Optional, Protocol
 
 from sundog import platforms
 from sundog.config.install import write_atomically
@@ -11,6 +11,8 @@ from sundog.config.model import Cluster
 from sundog.control.connection import TIMEOUT_MULTIPLIER_FILE
 from sundog.core.ledger.timeouts import effective_factor
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
 from sundog.errors import SundogError
 from sundog.platforms.service_manager import ServiceManager
 
@@ -21,10 +23,15 @@ Limits = tuple[str, dict[str, float]]
 _NO_MULTIPLIERS: Limits = ("", {})
 
 
+class MultiplierContext(Coordinator, Protocol):
+    execution: GroupExecutor
+    health_tracker: HealthTracker
+
+
 class TimeoutMultipliers:
     """Keeps the host's timeouts in line with the ledger. `pool` is the single thread that defines units."""
 
-    def __init__(self, daemon: Coordinator, manager: ServiceManager, pool: Executor, run: str, var: str) -> None:
+    def __init__(self, daemon: MultiplierContext, manager: ServiceManager, pool: Executor, run: str, var: str) -> None:
         self._daemon = daemon
         self._manager = manager
         self._pool = pool

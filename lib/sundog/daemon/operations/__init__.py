@@ -14,8 +14,8 @@ from sundog.control.client import MAX_COMMENT_LENGTH
 from sundog.control.operation_table import BadRequest
 from sundog.control.rights import Rights, filter_reply
 from sundog.daemon.caller_rights import Caller, CallerDirectory
+from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
-from sundog.daemon.event_loop import Daemon
 from sundog.journal.writer import JournalWriter
 from sundog.json_types import Answer as Answer
 from sundog.text import clean

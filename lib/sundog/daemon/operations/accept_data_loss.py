@@ -8,7 +8,7 @@ from sundog.config.model import Group
 from sundog.core.group import pool_device_records, stale_pool_devices
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.requests import AcceptDataLoss
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall, one_line
 from sundog.daemon.replication import accept_replica_loss
 from sundog.daemon.status.cluster_status import UnknownGroup, format_utc

@@ -4,13 +4,13 @@ import asyncio
 from functools import partial
 from typing import Optional
 
+from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import impact, node_checks, past_versions_and_durations
 from sundog.daemon.config_changes.apply import ConfigChange
 from sundog.daemon.config_changes.auto_rollback import roll_back_change
 from sundog.daemon.config_changes.node_removal import NodeRemoval, RemovalDeadline
 from sundog.daemon.config_changes.plan import ChangePlan, make_plan
 from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
-from sundog.daemon.event_loop import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError

@@ -4,7 +4,7 @@ import asyncio
 
 from sundog.control.operation_table import UNKNOWN_OP
 from sundog.core.cause import legacy
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.errors import SundogError
 

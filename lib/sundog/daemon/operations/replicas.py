@@ -9,7 +9,7 @@ from sundog.config.model import Group, ReplicaSpec
 from sundog.control.operation_table import MAX_RESTART_WAIT_S, BadRequest
 from sundog.core.ledger.ledger import NEW_ENTRY
 from sundog.core.messages.requests import PauseReplica
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.replication.replica_status import describe_fault_on, silent_service_fault
 from sundog.daemon.status.cluster_status import UnknownGroup

@@ -14,8 +14,8 @@ from sundog.core.cause import codes, legacy
 from sundog.core.ledger import maintenance
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.messages.check_result import GOOD
+from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes import group_request_preview
-from sundog.daemon.event_loop import Daemon
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.groups.state_machine_types import with_dependents
 from sundog.daemon.operations import Answer, ClientCall

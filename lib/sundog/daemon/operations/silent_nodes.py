@@ -7,7 +7,7 @@ import asyncio
 from typing import Optional
 
 from sundog.control.operation_table import MAX_SILENCE_WAIT_S, BadRequest
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.components import Daemon
 from sundog.daemon.operations import Answer, ClientCall
 from sundog.daemon.status.silent_nodes import digest_of, find_silent_nodes
 

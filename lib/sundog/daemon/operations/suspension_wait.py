@@ -3,7 +3,7 @@
 import asyncio
 
 from sundog.core.ledger import maintenance
-from sundog.daemon.event_loop import Daemon
+from sundog.daemon.components import Daemon
 
 #: An owner receives a new ledger at the latest with the reply to its next heartbeat.
 _MAX_HEARTBEATS = 3

@@ -7,13 +7,15 @@ that a crash interrupts is reported and not repeated.
 import asyncio
 from collections import defaultdict
 from functools import partial
-from typing import Optional
+from typing import Optional, Protocol
 
 from sundog import runtime
 from sundog.config.model import Reaction
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.maintenance import find_suspension, suspended_parts
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.groups.requested_restarts import RequestedRestarts
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.remote_events.event_store import EventRecord, EventStore
 from sundog.daemon.remote_events.protocol import ACTION_TIMEOUT_S, DONE, FAILED, WAITING, EventResult, RemoteEvent
@@ -27,8 +29,14 @@ from sundog.text import clean, shorten_message
 BEGUN = "begun"
 
 
+class InboxContext(Coordinator, Protocol):
+    execution: GroupExecutor
+    is_shutting_down: bool
+    requested_restarts: RequestedRestarts
+
+
 class EventInbox:
-    def __init__(self, daemon: Coordinator, peers: PeerClient, records: EventStore) -> None:
+    def __init__(self, daemon: InboxContext, peers: PeerClient, records: EventStore) -> None:
         self._daemon = daemon
         self._peers = peers
         self.records = records

@@ -5,16 +5,15 @@ import os
 from sundog import runtime
 from sundog.core.member.join import is_member
 from sundog.core.messages import events
-from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.remote_events.event_store import EventStore
-from sundog.daemon.remote_events.inbox import EventInbox
+from sundog.daemon.remote_events.inbox import EventInbox, InboxContext
 from sundog.daemon.remote_events.listener import EventListener
 from sundog.daemon.remote_events.outbox import EventOutbox, triggered_events
 from sundog.peer_requests import PeerClient
 
 
 class RemoteEventService:
-    def __init__(self, daemon: Coordinator, peers: PeerClient, var: str) -> None:
+    def __init__(self, daemon: InboxContext, peers: PeerClient, var: str) -> None:
         self._daemon = daemon
         self._ledger = daemon.node.ledger
         self.outbox = EventOutbox(daemon, EventStore(os.path.join(var, "events-sent")))

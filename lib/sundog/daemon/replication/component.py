@@ -1,10 +1,11 @@
 """Replication as one component of the coordinator."""
 
 import os
-from typing import Callable
+from typing import Callable, Protocol
 
 from sundog.control.replies.replicas import ReplicaInfo
 from sundog.core.ledger.ledger import NEW_ENTRY
+from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.replication import replica_status
 from sundog.daemon.replication.peer_reports import ReplicaReportExchange
@@ -15,10 +16,16 @@ from sundog.peer_requests import PeerClient
 DATASETS_FILE = "replicated-datasets"
 
 
+class ReplicationContext(Coordinator, Protocol):
+    rollout: ConfigRollout
+
+
 class ReplicationComponent:
     """`set_enabled` enables or disables the replication service. `var` is the coordinator's directory."""
 
-    def __init__(self, daemon: Coordinator, peers: PeerClient, set_enabled: Callable[[bool], None], var: str) -> None:
+    def __init__(
+        self, daemon: ReplicationContext, peers: PeerClient, set_enabled: Callable[[bool], None], var: str
+    ) -> None:
         self._daemon = daemon
         self.bridge = ReplicationBridge(daemon, set_enabled, os.path.join(var, DATASETS_FILE))
         self.exchange = ReplicaReportExchange(daemon, self.bridge, peers)

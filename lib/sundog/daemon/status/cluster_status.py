@@ -1,7 +1,7 @@
 """Builds the replies for `sundog status` and `sundog explain`."""
 
 import time
-from typing import Callable, Mapping, Optional, cast
+from typing import Callable, Mapping, Optional, Protocol, cast
 
 from sundog import platforms, runtime
 from sundog.config import start_stop_timeouts
@@ -28,15 +28,38 @@ from sundog.core.placement.constraints import violated_constraint
 from sundog.core.placement.group_placement import Candidate, with_current_owner
 from sundog.core.placement.node_load import LoadIndex
 from sundog.core.vote import voters
-from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.config.unit_setup_failures import LayoutReports
+from sundog.daemon.fencing import Fencer
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.protection.failfast_settings import FailfastSettings
+from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.status import disk_heartbeats, maintenance
 from sundog.daemon.status.progress import describe_progress
-from sundog.daemon.status.quorum import explain_no_leader
-from sundog.daemon.timestamps.node_state_times import was_proven_off
+from sundog.daemon.status.quorum import QuorumContext, explain_no_leader
+from sundog.daemon.timestamps.group_state_times import GroupTimestamps
+from sundog.daemon.timestamps.node_state_times import NodeTimestamps, was_proven_off
 from sundog.errors import NotPermitted, SundogError
 from sundog.health import group_problems
 from sundog.health.assessment import Assessment
 from sundog.health.evidence import Evidence, NodeReport
+from sundog.net.heartbeat_links import HeartbeatLinks
+
+
+class StatusContext(QuorumContext, Protocol):
+    execution: GroupExecutor
+    failfast_settings: FailfastSettings
+    fencer: Fencer
+    group_timestamps: GroupTimestamps
+    health_tracker: HealthTracker
+    host_health: HostHealth
+    identity_problem: str
+    lan: HeartbeatLinks
+    layouts: LayoutReports
+    node_timestamps: NodeTimestamps
+    shutdown_wait_reason: str
+
+    def replica_statuses(self) -> Mapping[str, ReplicaInfo]: ...
 
 
 class UnknownGroup(SundogError):
@@ -46,7 +69,7 @@ class UnknownGroup(SundogError):
 
 
 def build_status(
-    daemon: Coordinator,
+    daemon: StatusContext,
     assessment: Assessment,
     untrusted_probes: Callable[[Group], list[str]],
     replicas: Mapping[str, ReplicaInfo],
@@ -106,7 +129,7 @@ def build_status(
     }
 
 
-def _node_status(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
+def _node_status(daemon: StatusContext, name: str, now: float) -> NodeLiveness:
     timeout_s = daemon.cluster.timing.timeout_s
     member = daemon.node.ledger.members.get(name)
     boot, hostid = (member.boot_id, member.hostid) if member is not None else ("", "")
@@ -157,7 +180,7 @@ def _node_status(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
 
 
 def _group_status(
-    daemon: Coordinator,
+    daemon: StatusContext,
     group: Group,
     load: LoadIndex,
     evidence: Evidence,
@@ -211,7 +234,7 @@ def _cause_as_json(cause: Cause) -> StateCause:
     return cast(StateCause, cause.as_json())
 
 
-def _resource_states(daemon: Coordinator, group: Group, entry: GroupEntry, evidence: Evidence) -> dict[str, str]:
+def _resource_states(daemon: StatusContext, group: Group, entry: GroupEntry, evidence: Evidence) -> dict[str, str]:
     """Return the state of each resource of the group.
 
     For a group on another node, the ledger implies the states, and the owner reports the exceptions.
@@ -251,7 +274,7 @@ def format_utc(seconds: int) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
 
 
-async def explain_group(daemon: Coordinator, group: str) -> GroupExplanation:
+async def explain_group(daemon: StatusContext, group: str) -> GroupExplanation:
     """Explain the placement of a group for each node, as the leader sees it. Raises UnknownGroup.
 
     Only the leader knows which nodes are alive and ready. Without a leader, this node's copy of the ledger is used.

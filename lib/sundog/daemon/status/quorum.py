@@ -1,7 +1,7 @@
 """Builds the reply for `sundog quorum status`: the voters, their states, and any change of voters in progress."""
 
 import time
-from typing import Optional
+from typing import Optional, Protocol
 
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness_config import DIRECTORY
@@ -9,13 +9,22 @@ from sundog.control.replies.quorum import ForcedQuorumStatus, QuorumStatus, Vote
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.messages.requests import QueryQuorum
 from sundog.core.vote import voters
+from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.quorum.pinger import Pinger
+from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.errors import NotPermitted
 
 _OUTDATED_STORE = "cannot vote: its stored data is older than the data that it acknowledged"
 
 
-async def build_quorum_status(daemon: Coordinator) -> QuorumStatus:
+class QuorumContext(Coordinator, Protocol):
+    pinger: Pinger
+    quorum_devices: QuorumDevices
+    rollout: ConfigRollout
+
+
+async def build_quorum_status(daemon: QuorumContext) -> QuorumStatus:
     """Return the voters in this node's ledger, with the leader's view of their responses. Ages are in seconds.
 
     Without a leader the responses are unknown, and `answered_s` is null for every voter.
@@ -67,7 +76,7 @@ def _forced_quorum_status(ledger: Ledger) -> Optional[ForcedQuorumStatus]:
     }
 
 
-def explain_no_leader(daemon: Coordinator) -> str:
+def explain_no_leader(daemon: QuorumContext) -> str:
     """Explain what a cluster without a leader is waiting for. Return "" if it waits for no host.
 
     A new cluster waits for all voters, because a missing voter might be the one that remembers an earlier cluster.
@@ -89,7 +98,7 @@ def explain_no_leader(daemon: Coordinator) -> str:
     )
 
 
-def _explain_missing_votes(daemon: Coordinator) -> str:
+def _explain_missing_votes(daemon: QuorumContext) -> str:
     votes = daemon.node.ledger.voters
     since = daemon.loop.time() - daemon.cluster.timing.timeout_s
     silent = [
@@ -108,7 +117,7 @@ def _explain_missing_votes(daemon: Coordinator) -> str:
 
 
 def _voter_status(
-    daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]
+    daemon: QuorumContext, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]
 ) -> VoterStatus:
     ledger = daemon.node.ledger
     ledger_store_id = ledger.next_voters.get(name, ledger.voters.get(name, ""))
@@ -132,7 +141,7 @@ def _voter_status(
     }
 
 
-def _voter_kind(daemon: Coordinator, name: str) -> str:
+def _voter_kind(daemon: QuorumContext, name: str) -> str:
     """Return node, ping, disk, witness or zookeeper, or unknown if no configuration on this node has named
     the voter.
     """
@@ -144,7 +153,7 @@ def _voter_kind(daemon: Coordinator, name: str) -> str:
     return "unknown" if device is None else device.kind
 
 
-def _outdated_store_remedy(daemon: Coordinator, name: str) -> str:
+def _outdated_store_remedy(daemon: QuorumContext, name: str) -> str:
     """Return the steps that give a new store ID to a voter whose stored data is outdated."""
     device = daemon.quorum_devices.registry.devices.get(name)
     cluster = daemon.cluster.name
@@ -163,7 +172,7 @@ def _outdated_store_remedy(daemon: Coordinator, name: str) -> str:
     )
 
 
-def _tie_breaker_state(daemon: Coordinator) -> tuple[bool, str]:
+def _tie_breaker_state(daemon: QuorumContext) -> tuple[bool, str]:
     """Return whether the tie-breaker can vote on this node, and its state. Each node casts that vote for itself."""
     # A console of an earlier version takes a state that begins with "stands by:" or "votes" as a working vote.
     if not daemon.pinger.state().get("reached"):
@@ -179,7 +188,7 @@ def _tie_breaker_state(daemon: Coordinator) -> tuple[bool, str]:
 
 
 def _voter_state(
-    daemon: Coordinator,
+    daemon: QuorumContext,
     name: str,
     ledger_store_id: str,
     seen_store_id: str,

@@ -1,10 +1,11 @@
 """Has all nodes check for strays before a request starts groups that an operator may have worked on."""
 
 import asyncio
-from typing import Any, Mapping
+from typing import Any, Mapping, Protocol
 
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE
+from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.peer_requests import PeerClient
@@ -17,8 +18,12 @@ _POLL_S = 0.05
 _MAX_LISTED = 3
 
 
+class SurveyContext(Coordinator, Protocol):
+    rollout: ConfigRollout
+
+
 class StraySurvey:
-    def __init__(self, daemon: Coordinator, scanner: StrayScanner, peers: PeerClient) -> None:
+    def __init__(self, daemon: SurveyContext, scanner: StrayScanner, peers: PeerClient) -> None:
         self._daemon = daemon
         self._scanner = scanner
         self._peers = peers

@@ -8,7 +8,7 @@ import asyncio
 import contextlib
 from functools import partial
 from itertools import count
-from typing import Any, Callable, Collection, Coroutine, Iterable, Optional
+from typing import Any, Callable, Collection, Coroutine, Iterable, Optional, Protocol
 
 from sundog.config.model import Group, Resource
 from sundog.core.group import pool_device_records
@@ -16,7 +16,9 @@ from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE
 from sundog.core.messages.events import StraysFound
 from sundog.core.messages.frames import StrayReport
 from sundog.core.placement.constraints import is_owner_lost
+from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.groups.state_machine import IDLE
 from sundog.daemon.strays.found_strays import Key, StrayRegister
@@ -39,10 +41,15 @@ _LEARNING_AT = (0, 1, 3, 6)
 Target = tuple[str, Resource]  # with the name of its group
 
 
+class ScanContext(Coordinator, Protocol):
+    execution: GroupExecutor
+    rollout: ConfigRollout
+
+
 class StrayScanner:
     """`changed` is called when the reports change."""
 
-    def __init__(self, daemon: Coordinator, host: HostOperations, probes: StandbyProbes, path: str) -> None:
+    def __init__(self, daemon: ScanContext, host: HostOperations, probes: StandbyProbes, path: str) -> None:
         self._daemon = daemon
         self._host = host
         self.probes = probes

@@ -7,11 +7,13 @@ A probe is positive if it reports that the resource runs.
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Iterable, Optional
+from typing import Any, Iterable, Optional, Protocol
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.ledger import NEW_ENTRY, OFFLINE, ONLINE, GroupEntry
+from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.host_operations import HostOperations
 from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.strays.probe_trust import LOCAL, ProbeTrust, is_file_test_probe, mentions_floating_address, probe_key
@@ -35,8 +37,13 @@ LINGERING_WARNING = (
 )
 
 
+class StandbyProbeContext(Coordinator, Protocol):
+    execution: GroupExecutor
+    rollout: ConfigRollout
+
+
 class StandbyProbes:
-    def __init__(self, daemon: Coordinator, host: HostOperations, peers: PeerClient, path: str) -> None:
+    def __init__(self, daemon: StandbyProbeContext, host: HostOperations, peers: PeerClient, path: str) -> None:
         self._daemon = daemon
         self._host = host
         self._peers = peers

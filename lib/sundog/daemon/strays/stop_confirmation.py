@@ -4,13 +4,15 @@ The service manager knows only its own processes. A server that an operator has 
 """
 
 import asyncio
-from typing import Any, Coroutine, Optional
+from typing import Any, Coroutine, Optional, Protocol
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.ledger import NEW_ENTRY, ONLINE
 from sundog.core.placement import state_transitions
+from sundog.daemon.config.rollout import ConfigRollout
 from sundog.daemon.coordinator_interface import Coordinator
 from sundog.daemon.groups import progress
+from sundog.daemon.groups.execution import GroupExecutor
 from sundog.daemon.groups.state_machine import IDLE
 from sundog.daemon.strays.local_scan import StrayScanner
 from sundog.daemon.strays.probe_trust import probe_key
@@ -30,8 +32,14 @@ _CHECK_S = 5.0
 _UNPROVEN_S = 3.0
 
 
+class StopConfirmationContext(Coordinator, Protocol):
+    execution: GroupExecutor
+    is_shutting_down: bool
+    rollout: ConfigRollout
+
+
 class StopConfirmer:
-    def __init__(self, daemon: Coordinator, scanner: StrayScanner) -> None:
+    def __init__(self, daemon: StopConfirmationContext, scanner: StrayScanner) -> None:
         self._daemon = daemon
         self._scanner = scanner
         self._probes = scanner.probes

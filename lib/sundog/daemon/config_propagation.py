@@ -1,0 +1,41 @@
+"""Passes the core's active configuration and timeouts on to the components that keep a copy of them."""
+
+from typing import Protocol
+
+from sundog.config.model import Cluster
+from sundog.daemon.coordinator_interface import Coordinator
+from sundog.daemon.methods.host_service_restarts import HostServices
+from sundog.daemon.methods.suspensions import Suspensions
+from sundog.daemon.methods.timeout_multipliers import TimeoutMultipliers
+from sundog.daemon.quorum.pinger import Pinger
+from sundog.daemon.quorum.worker_manager import QuorumDevices
+from sundog.daemon.replication.component import ReplicationComponent
+from sundog.daemon.timestamps.node_state_times import NodeTimestamps
+from sundog.net.heartbeat_links import HeartbeatLinks
+
+
+class PropagationContext(Coordinator, Protocol):
+    host_services: HostServices
+    lan: HeartbeatLinks
+    node_timestamps: NodeTimestamps
+    pinger: Pinger
+    quorum_devices: QuorumDevices
+    replication: ReplicationComponent
+    suspensions: Suspensions
+    timeout_multipliers: TimeoutMultipliers
+
+
+def propagate_config(daemon: PropagationContext, old: Cluster) -> None:
+    """Follow a change of the ledger or of the configuration, which was `old` before."""
+    daemon.lan.ids.by_ledger = daemon.node.ledger.timeouts is not None
+    daemon.timeout_multipliers.follow()
+    daemon.suspensions.follow()
+    daemon.host_services.follow()
+    if daemon.cluster is not old:
+        daemon.pinger.configure(daemon.cluster)
+        daemon.replication.bridge.follow_configuration()
+    timing = daemon.cluster.timing
+    if timing != old.timing:
+        daemon.node_timestamps.timeout_s = timing.timeout_s
+        daemon.lan.retime(timing.beat_s)
+        daemon.quorum_devices.close()

@@ -1,0 +1,99 @@
+"""This node's identity and core, and the services that all components of its coordinator share."""
+
+import asyncio
+from typing import Any, Coroutine, Mapping, Optional
+
+from sundog.config.model import Cluster
+from sundog.core.member import join
+from sundog.core.messages import events
+from sundog.core.messages.requests import ConfirmFence, FenceNode, LeaderRequest, QueryStandbys
+from sundog.core.node import Node
+from sundog.daemon.event_loop import EventLoop
+from sundog.daemon.groups.durations import MethodDurations
+from sundog.daemon.rpc.leader_requests import LeaderClient
+from sundog.daemon.tasks import TaskSet
+from sundog.journal.audit_journal import AuditedJournal
+from sundog.json_types import Answer
+
+
+class LocalNode:
+    """Implements `Coordinator`. It knows none of the components."""
+
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        node: Node,
+        cluster: Cluster,
+        name: str,
+        boot: events.Boot,
+        journal: AuditedJournal,
+    ) -> None:
+        self.loop = loop
+        self.node = node
+        self.name = name
+        self.boot = boot
+        self.journal = journal
+        self.event_loop = EventLoop(loop, node, cluster, self.log)
+        self.requests = LeaderClient(loop, name, boot, self.submit)
+        self.durations = MethodDurations(loop.time)
+        self._tasks = TaskSet(loop, "a task of the daemon")
+
+    @property
+    def cluster(self) -> Cluster:
+        return self.event_loop.cluster
+
+    def log(
+        self,
+        code: str,
+        severity: str,
+        text: str,
+        group: str = "",
+        node: str = "",
+        more: Mapping[str, Any] = {},
+        fields: Mapping[str, Any] = {},
+    ) -> None:
+        """Write an entry to the journal, and copy warnings and errors to the service's log."""
+        more = more or self.durations.extra_fields(code, group)
+        entry = self.journal.add(code, severity, text, group, node or self.name, more, fields)
+        if severity in ("warning", "error"):
+            # The log of this service is where an operator looks first when it has failed.
+            self.journal.log_line(f"{code}: {entry['text']}")
+
+    def submit(self, *new_events: events.Event) -> None:
+        self.event_loop.submit(*new_events)
+
+    def start_task(self, work: Coroutine[Any, Any, None]) -> None:
+        """Run a coroutine as a background task. If it fails, the daemon ends."""
+        self._tasks.start_task(work)
+
+    def lease(self) -> Optional[float]:
+        """Return when this node's lease ends, or None if this node's ledger does not list this boot as a member."""
+        return self.node.lease_until if join.is_member(self.name, self.boot.boot_id, self.node.ledger) else None
+
+    def members(self) -> list[str]:
+        """Return the nodes that have joined the cluster, according to this node's ledger."""
+        return [name for name, member in self.node.ledger.members.items() if member.joined]
+
+    async def request(self, request: LeaderRequest) -> Answer:
+        """Send a request to the leader and return the reply. Raises NotPermitted if the leader refuses."""
+        reply = await self.requests.request(request)
+        return {"ok": True, "text": reply.text, **(vars(reply.findings) if reply.findings else {})}
+
+    async def standbys(self) -> Answer:
+        """Return the groups that no other node could take over, each with the reason."""
+        return dict((await self.request(QueryStandbys()))["verdicts"])
+
+    async def fence(self, request: str, node: str) -> Answer:
+        """Fence `node` for an operator, or confirm that it is off.
+
+        The request applies to the boot of `node` that this node's ledger names now, and to no later boot.
+        """
+        member = self.node.ledger.members.get(node)
+        boot_id = member.boot_id if member is not None else ""
+        if request == "fence-confirm":
+            return await self.request(ConfirmFence(node, boot_id))
+        return await self.request(FenceNode(node, boot_id, force=request == "fence-forced"))
+
+    async def close(self) -> None:
+        self.event_loop.close()
+        self._tasks.cancel()

@@ -1,0 +1,65 @@
+"""Answers the start and stop methods of resources, which ask for permits and report their outcomes."""
+
+import dataclasses
+from typing import Protocol
+
+from sundog.daemon.coordinator_interface import ControlSocket, Coordinator
+from sundog.daemon.groups.durations import MethodDurations
+from sundog.daemon.groups.execution import GroupExecutor
+from sundog.daemon.methods.permits import Permits
+from sundog.daemon.monitors.monitord_bridge import HealthTracker
+from sundog.daemon.strays.local_scan import StrayScanner
+from sundog.daemon.strays.stop_confirmation import StopConfirmer
+from sundog.json_types import Answer
+
+
+class MethodRequestContext(Coordinator, Protocol):
+    confirmer: StopConfirmer
+    control: ControlSocket
+    durations: MethodDurations
+    execution: GroupExecutor
+    health_tracker: HealthTracker
+    permits: Permits
+    strays: StrayScanner
+
+
+async def grant_permit(daemon: MethodRequestContext, group: str, resource: str) -> Answer:
+    """Return the permit to start a resource, or a refusal if its restart is withheld. Raises SundogError."""
+    withheld = await daemon.permits.restart_gate.refusal(group, resource)
+    if withheld:
+        daemon.strays.probes.notice_suspended_ends()
+        return {
+            "ok": False,
+            "code": "withheld",
+            "withheld": True,
+            "error": f"{resource} is not restarted: {withheld}",
+            "remedy": f"see 'sundog status {group}'",
+        }
+    await daemon.confirmer.before_start(group, resource)
+    permit = await daemon.permits.permit(group, resource)
+    daemon.execution.record_permit(group, resource)
+    daemon.durations.record_begin(group, resource)
+    daemon.health_tracker.record_start(group, resource)
+    return {
+        "ok": True,
+        "epoch": permit.epoch,
+        "force": permit.force,
+        "why": permit.reason,
+        "known": dict(permit.identities),
+        **({} if permit.replica is None else {"replica": dataclasses.asdict(permit.replica)}),
+    }
+
+
+def record_outcome(
+    daemon: MethodRequestContext, unit_name: str, group: str, method: str, ok: bool, error: str, refused: bool
+) -> bool:
+    """Record the result of a method. Return False if a failed method must not be retried."""
+    if not ok:
+        daemon.log("METHOD-FAILED", "warning", f"{unit_name}: {method} method: {error}", group=group)
+    unit = daemon.execution.find_unit(unit_name)
+    if method == "start":
+        daemon.health_tracker.reset_checks(group, unit.resource)
+    daemon.durations.record_end(group, unit)
+    may_retry = daemon.execution.record_outcome(unit, group, method, ok, error, refused)
+    daemon.control.notify_watchers()
+    return may_retry
