@@ -10,9 +10,10 @@ import json
 import os
 import resource
 import traceback
+from abc import ABC, abstractmethod
 from collections import Counter
 from contextlib import contextmanager
-from typing import Any, Collection, Iterator, Optional
+from typing import Any, Collection, Iterator, Mapping, Optional
 
 from sundog import runtime
 from sundog.config.size_limits import MAX_MESSAGE_BYTES
@@ -29,8 +30,9 @@ from sundog.control.rights import (
 from sundog.core.ledger.maintenance import record_key
 from sundog.daemon.caller_rights import CallerDirectory, is_root
 from sundog.daemon.components import Daemon
+from sundog.daemon.control_backend import ControlBackend
 from sundog.daemon.health_reports.exception_guard import InternalError
-from sundog.daemon.operations import Answer, ClientCall, load_handlers, one_line
+from sundog.daemon.operations import Answer, ClientCall, Handler, SharedCall, load_handlers, one_line
 from sundog.daemon.tasks import TaskSet
 from sundog.daemon.user_request_rate_limits import RateLimited, RateLimiter
 from sundog.errors import SundogError
@@ -50,16 +52,22 @@ _MAX_BATCH_DELAY_S = 2.0
 _THROTTLE_DELAY_S = 0.003
 
 
-class ControlServer:
-    """Serves the control socket at `path`."""
+class BaseControlServer(ABC):
+    """Serves the control socket at `path`, for any daemon. `handlers` has an entry for each operation."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, path: str, daemon: Daemon, journal: JournalWriter) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        path: str,
+        daemon: ControlBackend,
+        journal: JournalWriter,
+        handlers: Mapping[str, Handler],
+    ) -> None:
         self.loop = loop
         self.path = path
         self.daemon = daemon
         self.journal = journal
         self.callers = CallerDirectory(loop, self.zones_by_group)
-        self.unfinished_source = ""  # text of a configuration whose apply still waits for nodes to be removed
         self._server: Optional[asyncio.AbstractServer] = None
         self._clients = TaskSet(loop, "a client of the control socket")
         self._watchers: "list[asyncio.Event]" = []
@@ -74,13 +82,20 @@ class ControlServer:
         self._rate_limiter = RateLimiter(loop.time)
         self._throttle_lock = asyncio.Lock()
         self._is_full = False  # CLIENTS-FULL has been logged
-        self._handlers = load_handlers()
+        self._handlers = dict(handlers)
 
-    def group_names(self) -> Collection[str]:
-        return self.daemon.rollout.cluster.groups.keys()
+    @abstractmethod
+    def group_names(self) -> Collection[str]: ...
 
-    def zones_by_group(self) -> dict[str, list[str]]:
-        return {name: group_zones(group) for name, group in self.daemon.cluster.groups.items()}
+    @abstractmethod
+    def zones_by_group(self) -> dict[str, list[str]]: ...
+
+    @abstractmethod
+    def check_group_rights(self, call: SharedCall) -> None:
+        """Raise Denied if the request of a group's administrator affects other groups or another user's suspension."""
+
+    def _create_call(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, uid: int) -> SharedCall:
+        return SharedCall(self, reader, writer, uid)
 
     async def open(self) -> None:
         if os.path.exists(self.path):
@@ -132,7 +147,7 @@ class ControlServer:
         self._status_built_at = self.loop.time()
 
     @contextmanager
-    def register_watcher(self, call: ClientCall) -> Iterator[asyncio.Event]:
+    def register_watcher(self, call: SharedCall) -> Iterator[asyncio.Event]:
         """Provide an event that is set when the status may have changed. Raises BadRequest."""
         changed = asyncio.Event()
         with self.register_follower(call):
@@ -143,7 +158,7 @@ class ControlServer:
                 self._watchers.remove(changed)
 
     @contextmanager
-    def register_follower(self, call: ClientCall) -> Iterator[None]:
+    def register_follower(self, call: SharedCall) -> Iterator[None]:
         """Count a client that stays connected to follow changes. Raises BadRequest if there are too many."""
         if self._followers >= (MAX_FOLLOWERS if is_root(call.uid) else MAX_FOLLOWERS // 2):
             raise BadRequest(
@@ -192,9 +207,9 @@ class ControlServer:
         self._connected += 1
         self._users[uid] += not is_root(uid)
         # Use our own task: before Python 3.12, asyncio reports the error of a client task only at garbage collection.
-        self._clients.start_task(self._serve_client(ClientCall(self, reader, writer, uid)))
+        self._clients.start_task(self._serve_client(self._create_call(reader, writer, uid)))
 
-    async def _serve_client(self, call: ClientCall) -> None:
+    async def _serve_client(self, call: SharedCall) -> None:
         try:
             # Check for each line: before Python 3.12, wait_for may lose a cancellation that arrives with its result.
             while not self._closing:
@@ -224,13 +239,13 @@ class ControlServer:
             self._users[call.uid] -= not is_root(call.uid)
             call.writer.close()
 
-    async def throttle(self, call: ClientCall) -> None:
+    async def throttle(self, call: SharedCall) -> None:
         """Serve users other than root one at a time, with a pause, so that their requests cannot delay heartbeats."""
         if not is_root(call.uid):
             async with self._throttle_lock:
                 await asyncio.sleep(_THROTTLE_DELAY_S)
 
-    async def _read_line(self, call: ClientCall) -> bytes:
+    async def _read_line(self, call: SharedCall) -> bytes:
         """Return the next line, or b"" at the end of the input. Raises SundogError."""
         line = bytearray()
         is_complete = False
@@ -253,7 +268,7 @@ class ControlServer:
                 raise BadRequest(f"the line is longer than {MAX_LINE_BYTES} bytes")
         return bytes(line)
 
-    async def _handle_request(self, line: bytes, call: ClientCall) -> None:
+    async def _handle_request(self, line: bytes, call: SharedCall) -> None:
         try:
             call.request = _parse_request(line)
             call.name, call.params = parse_request(call.request)
@@ -285,7 +300,7 @@ class ControlServer:
                 self.daemon.log("REQUEST-FAILED", "error", message)
             await call.send_reply(error_reply(InternalError(message, "this is a bug in Sundog; please report it")))
 
-    async def authorise(self, call: ClientCall) -> None:
+    async def authorise(self, call: SharedCall) -> None:
         """Look up the caller's current rights. Raises Denied if they do not cover the request, or SundogError."""
         call.caller = await self.callers.identify(call.uid, call.request)
         try:
@@ -297,14 +312,7 @@ class ControlServer:
                 self._log_refusal(call, error)
             raise
 
-    def check_group_rights(self, call: ClientCall) -> None:
-        """Raise Denied if the request of a group's administrator affects other groups or another user's suspension."""
-        check_affected_groups(call.caller.user, call.caller.rights, call.params, self.daemon.cluster.groups)
-        if call.name == "maintain":
-            record = self.daemon.node.ledger.maintenance.get(record_key(call.params["group"]))
-            check_group_suspension(call.caller.user, call.params, record.by if record else None)
-
-    def _apply_rate_limit(self, call: ClientCall) -> None:
+    def _apply_rate_limit(self, call: SharedCall) -> None:
         """Count the request against the caller's rate limit. Raises RateLimited."""
         try:
             self._rate_limiter.count_request(call.caller.user, call.caller.rights, call.name)
@@ -312,14 +320,14 @@ class ControlServer:
             self._log_refusal(call, error)
             raise
 
-    def _log_refusal(self, call: ClientCall, error: SundogError) -> None:
+    def _log_refusal(self, call: SharedCall, error: SundogError) -> None:
         if self._take_log_quota(call):
             text = one_line(error.what.replace(call.caller.user, call.caller.by, 1))
             self.daemon.log(
                 "DENIED", "notice", text, fields={"user": call.caller.user, "op": call.name, "error": error.code}
             )
 
-    def _take_log_quota(self, call: ClientCall) -> bool:
+    def _take_log_quota(self, call: SharedCall) -> bool:
         """Count one log entry for the user, and return whether it may be written.
 
         The quota keeps one user's mistakes from pushing everything else out of the journal.
@@ -329,6 +337,31 @@ class ControlServer:
             self._denials = minute, Counter()
         self._denials[1][call.caller.user] += 1
         return self._denials[1][call.caller.user] <= MAX_DENIALS_PER_MINUTE
+
+
+class ControlServer(BaseControlServer):
+    """Serves all operations, for a coordinator."""
+
+    daemon: Daemon
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, path: str, daemon: Daemon, journal: JournalWriter) -> None:
+        super().__init__(loop, path, daemon, journal, load_handlers())
+        self.unfinished_source = ""  # text of a configuration whose apply still waits for nodes to be removed
+
+    def group_names(self) -> Collection[str]:
+        return self.daemon.rollout.cluster.groups.keys()
+
+    def zones_by_group(self) -> dict[str, list[str]]:
+        return {name: group_zones(group) for name, group in self.daemon.cluster.groups.items()}
+
+    def check_group_rights(self, call: SharedCall) -> None:
+        check_affected_groups(call.caller.user, call.caller.rights, call.params, self.daemon.cluster.groups)
+        if call.name == "maintain":
+            record = self.daemon.node.ledger.maintenance.get(record_key(call.params["group"]))
+            check_group_suspension(call.caller.user, call.params, record.by if record else None)
+
+    def _create_call(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, uid: int) -> ClientCall:
+        return ClientCall(self, reader, writer, uid)
 
 
 def max_connections() -> int:

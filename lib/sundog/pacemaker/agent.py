@@ -5,7 +5,7 @@ import contextlib
 import os
 import time
 import traceback
-from typing import Any, Callable, Mapping, Optional, Sequence, cast
+from typing import Any, Callable, Iterable, Mapping, Optional, cast
 
 from sundog.alertd.status_report import LatestReport
 from sundog.config.model import Cluster
@@ -54,12 +54,14 @@ class NoPeers:
     def stored_entries(self) -> list[Entry]:
         return []
 
-    async def ask_all(self, request: Answer, nodes: Sequence[str] = (), within_s: float = 0.0) -> dict[str, Answer]:
+    async def ask_all(
+        self, request: Mapping[str, Any], nodes: Optional[Iterable[str]] = None, within_s: float = 0.0
+    ) -> dict[str, Answer]:
         return {}
 
 
 class PacemakerAgent:
-    """The agent, with those members of a coordinator that the shared operations use (server.py)."""
+    """The agent. It is the `ControlBackend` of its control socket (server.py)."""
 
     def __init__(self, tools: PacemakerTools, settings: SettingsReader, var: str) -> None:
         self.loop = asyncio.get_running_loop()

@@ -2,13 +2,23 @@
 
 import os
 import time
-from typing import Any, Awaitable, Callable, Collection, NamedTuple, Optional, cast
+from typing import Any, Awaitable, Callable, Collection, Mapping, NamedTuple, Optional
 
 from sundog.control.operation_table import OPERATIONS, BadRequest
 from sundog.control.rights import check_affected_groups, check_group_suspension
-from sundog.daemon.components import Daemon
-from sundog.daemon.control_server import ControlServer
-from sundog.daemon.operations import Answer, ClientCall, one_line
+from sundog.daemon.control_server import BaseControlServer
+from sundog.daemon.operations import (
+    Answer,
+    Handler,
+    SharedCall,
+    SharedHandler,
+    alert_list_and_test,
+    history,
+    one_line,
+    operator_actions,
+    status,
+    user_rights,
+)
 from sundog.errors import SundogError
 from sundog.pacemaker.agent import PacemakerAgent
 from sundog.pacemaker.changes import ClusterChanger
@@ -20,6 +30,20 @@ from sundog.pacemaker.queries import ClusterQueries
 MAX_MAINTENANCE_S = 366 * 86400
 _ALERT_TEST_TIMEOUT_S = 120.0
 
+#: The operations that the agent answers as a coordinator does.
+_SHARED_HANDLERS: dict[str, SharedHandler] = {
+    "status": status.get_status,
+    "watch": status.watch_status,
+    "log": status.stream_journal,
+    "journal": history.read_journal,
+    "note": operator_actions.write_note,
+    "rights": user_rights.get_rights,
+    "allow": user_rights.change_rights,
+    "alerts": alert_list_and_test.list_alerts,
+    "alert-report": alert_list_and_test.receive_report,
+    "alert-receipts": alert_list_and_test.get_receipts,
+}
+
 
 class _GroupRules(NamedTuple):
     """A group, as control/rights.py reads it."""
@@ -27,16 +51,15 @@ class _GroupRules(NamedTuple):
     rules: LinkedGroups
 
 
-class AgentServer(ControlServer):
-    """Serves the agent. The operations that `OFFERED` has and this class does not define are the coordinator's."""
+class AgentServer(BaseControlServer):
+    """Serves the operations in `OFFERED`, and refuses the others with a reason."""
 
     def __init__(self, path: str, agent: PacemakerAgent, changer: ClusterChanger) -> None:
-        super().__init__(agent.loop, path, cast(Daemon, agent), agent.journal)
         self._agent = agent
         self._changer = changer
         self._queries = ClusterQueries(agent)
-        handlers = {
-            **self._handlers,
+        handlers: dict[str, SharedHandler] = {
+            **_SHARED_HANDLERS,
             "explain": self._explain,
             "resources": self._list_resources,
             "drain-status": self._describe_drain,
@@ -44,7 +67,7 @@ class AgentServer(ControlServer):
             "maintain": self._change_maintenance,
             "alert-test": self._send_test_alerts,
         }
-        self._handlers = {name: _guard(name, handlers[name]) for name in OPERATIONS}
+        super().__init__(agent.loop, path, agent, agent.journal, {name: _guard(name, handlers) for name in OPERATIONS})
 
     def group_names(self) -> Collection[str]:
         return self._agent.view.groups.keys()
@@ -52,7 +75,7 @@ class AgentServer(ControlServer):
     def zones_by_group(self) -> dict[str, list[str]]:
         return {name: [] for name in self._agent.view.groups}
 
-    def check_group_rights(self, call: ClientCall) -> None:
+    def check_group_rights(self, call: SharedCall) -> None:
         view = self._agent.view
         links = view.reading.cib.find_links() if view.reading else {}
         groups = {name: _GroupRules(linked) for name, linked in links.items()}
@@ -63,16 +86,16 @@ class AgentServer(ControlServer):
             author = note.by if note else "a user of Pacemaker"
             check_group_suspension(call.caller.user, call.params, author if subject in view.maintenance else None)
 
-    async def _explain(self, call: ClientCall, group: str) -> Answer:
+    async def _explain(self, call: SharedCall, group: str) -> Answer:
         return await self._queries.explain(group)
 
-    async def _list_resources(self, call: ClientCall, group: str) -> Answer:
+    async def _list_resources(self, call: SharedCall, group: str) -> Answer:
         return self._queries.list_resources(group)
 
-    async def _describe_drain(self, call: ClientCall, node: str) -> Answer:
+    async def _describe_drain(self, call: SharedCall, node: str) -> Answer:
         return await self._queries.describe_drain(node)
 
-    async def _submit_request(self, call: ClientCall, request: str, group: str, node: str, by: str) -> Answer:
+    async def _submit_request(self, call: SharedCall, request: str, group: str, node: str, by: str) -> Answer:
         call.log_request(by, f"{request} {group} {node}", group)
         changer = self._changer
         if request == "offline":
@@ -81,7 +104,7 @@ class AgentServer(ControlServer):
         return await self._change(lambda: action(group, node), group)
 
     async def _change_maintenance(
-        self, call: ClientCall, request: str, group: str, node: str, reason: str, by: str, for_s: int, fail_over: bool
+        self, call: SharedCall, request: str, group: str, node: str, reason: str, by: str, for_s: int, fail_over: bool
     ) -> Answer:
         if not 0 <= for_s <= MAX_MAINTENANCE_S:
             raise BadRequest(f"for_s must be from 0 to {MAX_MAINTENANCE_S}")
@@ -102,7 +125,7 @@ class AgentServer(ControlServer):
                 self._agent.log("PCMK-REFUSED", "warning", text, one_line(group), fields={"error": error.code})
                 raise
 
-    async def _send_test_alerts(self, call: ClientCall, alert: str, by: str) -> Answer:
+    async def _send_test_alerts(self, call: SharedCall, alert: str, by: str) -> Answer:
         call.log_request(by, f"test alert {alert}" if alert else "test all alerts")
         results = await self._agent.child_runner.call(
             "sundog.pacemaker.alertd_main:send_tests",
@@ -115,11 +138,9 @@ class AgentServer(ControlServer):
         return {"ok": True, **results}
 
 
-def _guard(
-    name: str, handler: Callable[..., Awaitable[Optional[Answer]]]
-) -> Callable[..., Awaitable[Optional[Answer]]]:
-    async def handle_if_offered(call: ClientCall, **fields: Any) -> Optional[Answer]:
+def _guard(name: str, handlers: Mapping[str, SharedHandler]) -> Handler:
+    async def handle_if_offered(call: SharedCall, **fields: Any) -> Optional[Answer]:
         check_offered(name, fields)
-        return await handler(call, **fields)
+        return await handlers[name](call, **fields)
 
     return handle_if_offered

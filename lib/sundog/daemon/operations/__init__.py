@@ -2,6 +2,8 @@
 
 Each module here exports HANDLERS, which maps an operation to `async def handler(call, **fields)`. The parameters of a
 handler are named after the fields of its request. A handler refuses a request by raising SundogError.
+
+A handler that takes a `SharedCall` in place of a `ClientCall` also serves the Pacemaker agent.
 """
 
 import asyncio
@@ -16,6 +18,7 @@ from sundog.control.rights import Rights, filter_reply
 from sundog.daemon.caller_rights import Caller, CallerDirectory
 from sundog.daemon.components import Daemon
 from sundog.daemon.config_changes.version_list_sync import ChangeOrigin
+from sundog.daemon.control_backend import ControlBackend
 from sundog.journal.writer import JournalWriter
 from sundog.json_types import Answer as Answer
 from sundog.text import clean
@@ -25,34 +28,35 @@ MAX_NOTE_LENGTH = 1000
 Handler = Callable[..., Awaitable[Optional[Answer]]]
 
 
-class HandlerServices(Protocol):
-    """The parts of the control socket's server (daemon/control_server.py) that handlers use."""
+class SharedServices(Protocol):
+    """The parts of the control socket's server (daemon/control_server.py) that all handlers may use."""
 
     loop: asyncio.AbstractEventLoop
     path: str
-    daemon: Daemon
     journal: JournalWriter
     callers: CallerDirectory
-    unfinished_source: str
+
+    @property
+    def daemon(self) -> ControlBackend: ...
 
     def group_names(self) -> Collection[str]: ...
 
-    def register_follower(self, call: "ClientCall") -> ContextManager[None]: ...
+    def register_follower(self, call: "SharedCall") -> ContextManager[None]: ...
 
-    def register_watcher(self, call: "ClientCall") -> ContextManager[asyncio.Event]: ...
+    def register_watcher(self, call: "SharedCall") -> ContextManager[asyncio.Event]: ...
 
     def measure_status_cost(self) -> ContextManager[None]: ...
 
-    async def authorise(self, call: "ClientCall") -> None: ...
+    async def authorise(self, call: "SharedCall") -> None: ...
 
-    async def throttle(self, call: "ClientCall") -> None: ...
+    async def throttle(self, call: "SharedCall") -> None: ...
 
 
-class ClientCall:
+class SharedCall:
     """One client's connection, as a handler sees it."""
 
     def __init__(
-        self, control: HandlerServices, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, uid: int
+        self, control: SharedServices, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, uid: int
     ) -> None:
         self.control = control
         self.reader = reader
@@ -106,6 +110,33 @@ class ClientCall:
         # The caller may have lost the right meanwhile.
         await self.control.authorise(self)
         return result
+
+
+class SharedHandler(Protocol):
+    """A handler that needs no more than a `ControlBackend`."""
+
+    def __call__(self, call: SharedCall, /, *args: Any, **kwargs: Any) -> Awaitable[Optional[Answer]]: ...
+
+
+class HandlerServices(SharedServices, Protocol):
+    """The server of a coordinator."""
+
+    unfinished_source: str
+
+    @property
+    def daemon(self) -> Daemon: ...
+
+
+class ClientCall(SharedCall):
+    """A connection to a coordinator, whose handlers may use all of its components."""
+
+    control: HandlerServices
+    daemon: Daemon
+
+    def __init__(
+        self, control: HandlerServices, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, uid: int
+    ) -> None:
+        super().__init__(control, reader, writer, uid)
 
 
 def load_handlers() -> dict[str, Handler]:

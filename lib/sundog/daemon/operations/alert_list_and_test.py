@@ -9,7 +9,7 @@ from sundog.alertd import legacy_receipts, queue
 from sundog.alertd.sender_election import STALE_S
 from sundog.alertd.status_report import SILENT, UNUSED
 from sundog.control.operation_table import BadRequest
-from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.daemon.tasks import in_thread
 
 _TEST_TIMEOUT_S = 120.0
@@ -17,7 +17,7 @@ _PEER_TIMEOUT_S = 3.0
 _POLL_S = 0.2
 
 
-async def list_alerts(call: ClientCall, here: bool, fresh: bool) -> Answer:
+async def list_alerts(call: SharedCall, here: bool, fresh: bool) -> Answer:
     daemon = call.daemon
     state, replies = await asyncio.gather(
         _sender_state(call, fresh),
@@ -49,7 +49,7 @@ async def list_alerts(call: ClientCall, here: bool, fresh: bool) -> Answer:
     }
 
 
-async def _sender_state(call: ClientCall, fresh: bool) -> str:
+async def _sender_state(call: SharedCall, fresh: bool) -> str:
     """Return the state of alertd.
 
     With `fresh`, wait for its next report, because it may have hung since the last one.
@@ -91,7 +91,7 @@ async def send_test_alerts(call: ClientCall, alert: str, by: str) -> Answer:
     }
 
 
-async def get_receipts(call: ClientCall, nodes: list[str], keys: list[str]) -> Answer:
+async def get_receipts(call: SharedCall, nodes: list[str], keys: list[str]) -> Answer:
     daemon = call.daemon
     if not nodes:
         local = await in_thread(daemon.loop, partial(legacy_receipts.read_receipts, _queue_directory(call)))
@@ -111,7 +111,7 @@ async def get_receipts(call: ClientCall, nodes: list[str], keys: list[str]) -> A
     return merged
 
 
-async def receive_report(call: ClientCall, report: str) -> Answer:
+async def receive_report(call: SharedCall, report: str) -> Answer:
     try:
         parsed = json.loads(report)
         channels = [*parsed["channels"].values(), *parsed.get("deliveries", {}).values()]
@@ -123,7 +123,7 @@ async def receive_report(call: ClientCall, report: str) -> Answer:
     return {"ok": True}
 
 
-def _queue_directory(call: ClientCall) -> str:
+def _queue_directory(call: SharedCall) -> str:
     return os.path.join(os.path.dirname(call.daemon.journal.path), queue.QUEUE_DIRECTORY)
 
 

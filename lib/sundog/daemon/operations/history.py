@@ -7,7 +7,7 @@ from typing import Mapping
 
 from sundog import runtime
 from sundog.control.operation_table import BadRequest
-from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.operations import Answer, ClientCall, SharedCall
 from sundog.errors import SundogError
 from sundog.incident import journal_entries, journal_order
 from sundog.incident.journal_entries import MAX_LINES, EntryFilter
@@ -25,7 +25,7 @@ _QUERY_MODULE = "sundog.incident.queries"
 
 
 async def read_journal(
-    call: ClientCall,
+    call: SharedCall,
     lines: int,
     group: str,
     groups: str,
@@ -163,7 +163,7 @@ def merge_moves(local: list[Answer], theirs: list[Answer]) -> list[Answer]:
 
 
 async def _gather_entries(
-    call: ClientCall,
+    call: SharedCall,
     lines: int,
     choice: EntryFilter,
     after: dict[str, str],
@@ -189,7 +189,7 @@ async def _gather_entries(
 
 
 async def _read_local_entries(
-    call: ClientCall, lines: int, choice: EntryFilter, after: dict[str, str], cursors: Mapping[str, str]
+    call: SharedCall, lines: int, choice: EntryFilter, after: dict[str, str], cursors: Mapping[str, str]
 ) -> Answer:
     """Return this node's entries, and the final log lines that it has received from other nodes.
 

@@ -6,12 +6,12 @@ from sundog.core.ledger.maintenance import MaintenanceRecord
 from sundog.core.messages.query_replies import Findings, encode_findings
 from sundog.core.messages.request_codec import parse_command
 from sundog.core.messages.requests import AcceptIdentity, BeginMaintenance, EndMaintenance, QueryPlacement
-from sundog.daemon.operations import Answer, ClientCall, one_line
+from sundog.daemon.operations import Answer, ClientCall, SharedCall, one_line
 from sundog.daemon.operations.backup_and_restore_support import accept_pools_on_all_nodes
 from sundog.daemon.operations.suspension_wait import await_owners
 
 
-async def write_note(call: ClientCall, text: str, severity: str, group: str, by: str) -> Answer:
+async def write_note(call: SharedCall, text: str, severity: str, group: str, by: str) -> Answer:
     if not one_line(text):
         raise BadRequest("there is no text to write")
     message = f"{one_line(by) or 'a program'}: {one_line(text)}"

@@ -6,10 +6,10 @@ from typing import Any, Mapping, Optional
 
 from sundog.control.replies.status import ClusterStatus
 from sundog.daemon.log_follower_buffer import LogBacklog
-from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.operations import Answer, ClientCall, SharedCall
 
 
-async def get_status(call: ClientCall) -> Answer:
+async def get_status(call: SharedCall) -> Answer:
     return {"ok": True, "status": call.daemon.status()}
 
 
@@ -29,7 +29,7 @@ async def get_standbys(call: ClientCall) -> Answer:
     return {"ok": True, "alone": await call.daemon.standbys()}
 
 
-async def watch_status(call: ClientCall) -> None:
+async def watch_status(call: SharedCall) -> None:
     """Send the status now, and again at every change other than the passing of time."""
     last: Optional[str] = None
     with call.control.register_watcher(call) as changed:
@@ -45,7 +45,7 @@ async def watch_status(call: ClientCall) -> None:
             changed.clear()
 
 
-async def stream_journal(call: ClientCall, lines: int, follow: bool) -> Answer:
+async def stream_journal(call: SharedCall, lines: int, follow: bool) -> Answer:
     last = call.control.journal.last(lines)
     entries = LogBacklog()
     with call.control.register_follower(call) if follow else nullcontext():

@@ -5,7 +5,7 @@ import pwd
 from sundog import platforms
 from sundog.control.operation_table import MANAGE, BadRequest
 from sundog.control.rights import AUTHORISATIONS
-from sundog.daemon.operations import Answer, ClientCall
+from sundog.daemon.operations import Answer, SharedCall
 from sundog.daemon.status.cluster_status import UnknownGroup
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
@@ -16,12 +16,12 @@ from sundog.text import clean, shorten
 _PEER_TIMEOUT_S = 20.0
 
 
-async def get_rights(call: ClientCall) -> Answer:
+async def get_rights(call: SharedCall) -> Answer:
     return {"ok": True, "user": call.caller.user, "rights": call.caller.rights.plain()}
 
 
 async def change_rights(
-    call: ClientCall, user: str, groups: list[str], rights: list[str], remove: bool, here: bool, by: str
+    call: SharedCall, user: str, groups: list[str], rights: list[str], remove: bool, here: bool, by: str
 ) -> Answer:
     daemon = call.daemon
     if not rbac.is_user_name(user):
@@ -54,7 +54,7 @@ async def change_rights(
     return {"ok": True, "user": user, "hosts": dict(sorted(hosts.items())), "changed": changed}
 
 
-async def _change_local_rights(call: ClientCall, user: str, names: list[str], remove: bool) -> tuple[Answer, bool]:
+async def _change_local_rights(call: SharedCall, user: str, names: list[str], remove: bool) -> tuple[Answer, bool]:
     """Change a user's authorisations on this host. Return the resulting rights, and whether anything changed."""
 
     def change() -> bool:
