@@ -39,7 +39,7 @@ def extract_release(folder: Path, commit: str) -> Path:
             ["git", "-c", f"safe.directory={TOP}", "-C", str(TOP), *words], capture_output=True, check=False
         )
 
-    tree = git("archive", commit, "LICENSE", "bin", "lib/sundog", "manifests", "pkg", "smf")
+    tree = git("archive", commit, ":!test", ":!lib/sunlab")
     if tree.returncode:
         shallow = git("rev-parse", "--is-shallow-repository").stdout.strip() == b"true"
         if shallow:
