@@ -64,6 +64,10 @@ class Zone:
         if state == "incomplete":
             self.host.do(f"zoneadm -z {self.name} uninstall -F; zoneadm -z {self.name} install")
 
+    def wait_for_smf(self) -> None:
+        """Wait until the booting zone can be shut down. Its init loses an earlier request."""
+        self.host.until(f"zlogin -S {self.name} svcs -Ho state milestone/single-user | grep online")
+
     def adm(self, command: str) -> str:
         return self.host.do(f"zoneadm -z {self.name} {command}")
 

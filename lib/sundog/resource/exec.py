@@ -20,7 +20,7 @@ from sundog.config.script_files import CLUSTERPRO, ScriptCommand, ScriptEnvironm
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus, Condition, Permit, Problem, State
 from sundog.platforms.processes import StoppedProcesses, as_all_stopped, wait_for_exit
-from sundog.resource.parts import exec_environment
+from sundog.resource.parts import exec_environment, host_dependencies
 from sundog.resource.parts.unit_processes import (
     kill_all,
     list_members,
@@ -183,6 +183,7 @@ def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
 
     command = ":kill" if _is_stopped_by_smf(params) else method_line("exec", "stop")
     return {
+        **(host_dependencies.stop_before(*host_dependencies.ACCOUNT_SERVICES) if params.user else {}),
         "start method": {"timeout_seconds": f"count: {started_within_s(params)}"},
         "stop method": {
             "type": "astring: method",

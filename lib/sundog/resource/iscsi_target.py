@@ -13,6 +13,7 @@ from sundog.config.fields import Field, Fmri, Word, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State, accept
 from sundog.resource import service
+from sundog.resource.parts import host_dependencies
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.storage import comstar, zfs
@@ -130,6 +131,10 @@ def with_retries(host: Host) -> Host:
         return host.run(argv, timeout_s=timeout_s)
 
     return Host(run)
+
+
+def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
+    return host_dependencies.stop_before(*SERVICES)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

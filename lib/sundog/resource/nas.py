@@ -10,7 +10,7 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.kinds import MOVE, Condition, Permit, Problem, State
-from sundog.resource.parts import mount_operations
+from sundog.resource.parts import host_dependencies, mount_operations
 from sundog.resource.parts.mount_operations import MountOptions, Mountpoint
 from sundog.solaris.host import Host
 from sundog.system.run import CommandFailed
@@ -57,6 +57,11 @@ class Params(NamedTuple):
     source: Annotated[NfsExport, "the server and the exported path"]
     mountpoint: Annotated[Mountpoint, "the mount point"]
     options: Annotated[Optional[MountOptions], "options of mount(8)", "hard, interruptible"] = None
+
+
+def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
+    """The stop of the NFS client unmounts every NFS file system."""
+    return host_dependencies.stop_before("svc:/network/nfs/client:default")
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

@@ -17,7 +17,7 @@ from sundog.config.fields import AbsPath, Fmri
 from sundog.errors import SundogError
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.resource import service
-from sundog.resource.parts import share_operations, smb_server_state
+from sundog.resource.parts import host_dependencies, share_operations, smb_server_state
 from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
 from sundog.solaris import smf
 from sundog.solaris.host import Host
@@ -81,6 +81,11 @@ class Params(NamedTuple):
         "the directory for the NFSv4 client records",
         "`.nfs-clients` in the shared directory",
     ] = None
+
+
+def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
+    """The stop of the server removes all shares, which clients must not see while their address is up."""
+    return host_dependencies.stop_before(SERVER)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

@@ -18,6 +18,7 @@ from sundog.config.ocf_fields import (
     OcfValidation,
 )
 from sundog.kinds import MOVE, RESTART, Condition, Permit, Problem, State
+from sundog.resource.parts import host_dependencies
 from sundog.resource.parts.ocf.agent import OcfAgent
 from sundog.resource.parts.ocf.exit_codes import PERMANENT_ERRORS, REFUSALS, OcfCode
 from sundog.resource.parts.ocf.meta_data import LONGEST_TIMEOUT_S, read_meta_data
@@ -148,6 +149,7 @@ def started_within_s(params: Params) -> int:
 
 def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
     return {
+        **host_dependencies.stop_before(*host_dependencies.ACCOUNT_SERVICES),
         "start method": {"timeout_seconds": f"count: {started_within_s(params)}"},
         "stop method": {"timeout_seconds": f"count: {stopped_within_s(params)}"},
     }

@@ -10,7 +10,7 @@ from sundog.config.fields import Field, Fmri
 from sundog.errors import ConfigProblem
 from sundog.kinds import Activity, Condition, Permit, Problem, State
 from sundog.resource import nfs_share, service
-from sundog.resource.parts import share_operations, smb_server_state
+from sundog.resource.parts import host_dependencies, share_operations, smb_server_state
 from sundog.resource.parts.share_operations import SharedDirectory, ShareOptions
 from sundog.solaris.host import Host
 from sundog.solaris.storage import shares
@@ -58,6 +58,10 @@ class Params(NamedTuple):
     path: Annotated[SmbDirectory, "the directory to share"]
     name: Annotated[ShareName, "the share name that clients use"]
     options: Annotated[Optional[ShareOptions], "options of share_smb(8)", "none"] = None
+
+
+def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
+    return host_dependencies.stop_before(SERVER)
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:

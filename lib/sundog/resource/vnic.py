@@ -1,7 +1,8 @@
 """Resource type vnic: a virtual network interface, optionally with a MAC address that moves with the group.
 
-The VNIC is temporary, so a reboot removes it. With a fixed MAC address, clients need not learn a new one after a
-switchover or failover, but the VNIC may then be up on only one host.
+With a fixed MAC address, clients need not learn a new one after a switchover or failover, but the VNIC may then be up
+on only one host. It is therefore temporary, so that a reboot removes it. The exception is a VNIC that a zone borrows,
+because a zone configures IP only on a persistent link (ipadm_ngz.c). The coordinator deletes that one after a boot.
 """
 
 from typing import Annotated, Mapping, NamedTuple, Optional
@@ -9,6 +10,7 @@ from typing import Annotated, Mapping, NamedTuple, Optional
 from sundog.config.fields import Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import MOVE, Activity, Condition, Permit, Problem, State
+from sundog.method_args import decode_value
 from sundog.resource.floating_ip import InterfaceName, address_label
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
@@ -100,19 +102,45 @@ def start(host: Host, params: Params, permit: Permit) -> None:
             "give the VNIC a name that no host has yet",
         )
     if existing is None:
-        result = run_dladm(
-            host,
-            "create-vnic",
-            "-t",
-            "-l",
-            params.over,
-            *(["-m", params.mac] if params.mac else []),
-            *(["-v", params.vlan] if params.vlan else []),
-            params.vnic,
-        )
+        result = create_vnic(host, params, is_persistent=is_borrowed(host, params))
+        if not result.ok and "temporary object" in result.said:  # the underlying link is temporary
+            result = create_vnic(host, params, is_persistent=False)
         # Only the attempt shows whether a zone's link of that name is this VNIC.
         if not result.ok and not ("already exists" in result.said and find_vnic(listed, params)):
             raise CommandFailed(result, "dladm show-link; dladm show-vnic: is the MAC address in use?")
+
+
+def create_vnic(host: Host, params: Params, is_persistent: bool) -> CommandResult:
+    return run_dladm(
+        host,
+        "create-vnic",
+        *([] if is_persistent else ["-t"]),
+        "-l",
+        params.over,
+        *(["-m", params.mac] if params.mac else []),
+        *(["-v", params.vlan] if params.vlan else []),
+        params.vnic,
+    )
+
+
+def is_borrowed(host: Host, params: Params) -> bool:
+    """Return whether an exclusive-IP zone of the cluster takes the VNIC. Raises CommandFailed."""
+    from sundog.resource.parts import stop_blockers, zone_file
+    from sundog.solaris import smf
+
+    paths = smf.read_property_of_instances(host.run, "sundog/config", stop_blockers.ZONE_INSTANCES).values()
+    texts = (zone_file.normalize(zone_file.read_text(decode_value(path)) or "") for path in paths)
+    return any(params.vnic in zone_file.exclusive_links(text) for text in texts)
+
+
+def came_up(host: Host, params: Params) -> bool:
+    """Delete a persistent VNIC that a crash has left, and return False. Raises SundogError.
+
+    While it exists, this host cannot reach the same MAC address on the group's new owner.
+    """
+    if params.vnic in list_links(host) and is_borrowed(host, params):
+        stop(host, params)
+    return False
 
 
 def stop(host: Host, params: Params) -> None:
@@ -125,7 +153,7 @@ def stop(host: Host, params: Params) -> None:
     blockers = holders(host, params, everybody=True)
     if not blockers and params.vnic in ipadm.list_interfaces(host.run):
         ipadm.delete_interface(host.run, params.vnic)
-    result = run_dladm(host, "delete-vnic", "-t", params.vnic)
+    result = run_dladm(host, "delete-vnic", params.vnic)
     if not result.ok and "busy" in result.said:
         raise VnicInUse(
             f"{params.vnic} is in use: {', '.join(blockers) or 'a zone may have it'}",

@@ -3,6 +3,7 @@
 The zone's zonecfg file is distributed with the cluster's configuration.
 """
 
+import contextlib
 import os
 import time
 from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
@@ -10,7 +11,7 @@ from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CARRIED, Activity, Condition, Permit, Problem, State
-from sundog.resource.parts import manual_zonecfg_edits, zone_file, zone_vnic_cleanup
+from sundog.resource.parts import host_dependencies, manual_zonecfg_edits, zone_file, zone_vnic_cleanup
 from sundog.resource.parts.zone_attach import (
     ATTACH_TIMEOUT_S,
     MARK_TIMEOUT_S,
@@ -35,7 +36,7 @@ METHODS_S = (2400, 1800)
 STARTING = "is booting"
 STOPPING = "is shutting down"
 USES_METHOD_SERVER = True
-LATE_IMPORTS = ("sundog.resource.parts.zone_address", "sundog.solaris.smf")
+LATE_IMPORTS = ("sundog.resource.parts.zone_address", "sundog.resource.parts.zone_shutdown_retry", "sundog.solaris.smf")
 
 CONFIG_COPIES_DIR = "/var/sundog/zones"  # copies of the files from which this host's zones were configured
 LOCK_DIR = "/var/run/sundog"
@@ -62,6 +63,11 @@ MULTI_USER = "svc:/milestone/multi-user:default"
 class Params(NamedTuple):
     zone: Annotated[ZoneName, "the zone's name"]
     config: Annotated[ZoneFile, "a file of zonecfg subcommands, which is distributed with the configuration"]
+
+
+def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
+    """On Solaris 11.4, each zone also has an instance of its own, whose stop shuts the zone down."""
+    return host_dependencies.stop_before(ZONES_SERVICE, f"svc:/system/zones/zone:{params.zone}")
 
 
 def start(host: Host, params: Params, permit: Permit) -> None:
@@ -242,13 +248,12 @@ def stop(host: Host, params: Params) -> None:
 
 def take_down(host: Host, params: Params, existing: zones.Zone) -> None:
     rules = get_brand(existing.brand)
-    if existing.state == "running":
-        shut_down(host, params.zone, rules)
+    is_halted = shut_down(host, params.zone, rules) if existing.state == "running" else existing.state == "installed"
     empty = rules.files and not has_files(existing.path)
-    if existing.state != "installed" or not empty:
+    # A zone counts as installed before its brand's last script has ended (zoneadmd.c). Its zoneadmd exits after that
+    # script, and until then a halt waits for the script.
+    if not is_halted or zones.has_zoneadmd(params.zone):
         try:
-            # Halt even after a shutdown: a zone counts as installed before its brand's last script has ended
-            # (zoneadmd.c).
             retry_while_busy(host, params, existing.path, "halt", HALT_TIMEOUT_S)
         except ZoneFailed:
             if is_up(host, params.zone):
@@ -265,23 +270,27 @@ def take_down(host: Host, params: Params, existing: zones.Zone) -> None:
         release_zone(host, params.zone, rules)
 
 
-def shut_down(host: Host, zone: str, rules: Brand) -> None:
-    """Give the zone time to shut down, even if its shutdown was started elsewhere.
+def shut_down(host: Host, zone: str, rules: Brand) -> bool:
+    """Give the zone time to shut down, even if its shutdown was started elsewhere. Return whether zoneadm succeeded.
 
     After that time the caller may halt it, because the group must be able to move.
     """
+    from sundog.resource.parts.zone_shutdown_retry import repeating_lost_requests
+
     service_timeout_s = zones_stop_timeout_s(host)
     timeout_s = min(rules.stop_timeout_s + max(service_timeout_s - DEFAULT_ZONES_STOP_TIMEOUT_S, 0), MAX_SHUTDOWN_S)
     deadline = time.monotonic() + timeout_s * host.stretch
     try:
-        zones.run_zoneadm(host.run, zone, "shutdown", timeout_s=timeout_s)
-        return
+        with repeating_lost_requests(host.run, zone) if rules.smf else contextlib.nullcontext():
+            zones.run_zoneadm(host.run, zone, "shutdown", timeout_s=timeout_s)
+        return True
     except ZoneFailed as failed:
         # svc:/system/zones shuts all zones down with the host. If its timeout is 0, zoneadmd does not wait at all.
         while (failed.is_shutting_down or not service_timeout_s) and time.monotonic() < deadline and is_up(host, zone):
             time.sleep(POLL_INTERVAL_S)
     if rules.vm_process and is_up(host, zone):
         host.run([PKILL, "-KILL", "-z", zone, rules.vm_process], timeout_s=MARK_TIMEOUT_S)
+    return False
 
 
 def zones_stop_timeout_s(host: Host) -> int:

@@ -9,7 +9,9 @@ import os
 import pwd
 import sys
 
+from sunlab.commands.pkill import pids_in_zone
 from sunlab.fs import mount_table
+from sunlab.zones import registry
 
 USAGE = "Usage:  fuser [-[k|s sig]un[c|f|d]] files [-[[k|s sig]un[c|f|d]] files]..\n"
 LINKS = (("c", "cwd"), ("r", "root"), ("t", "exe"))
@@ -32,13 +34,16 @@ def mount_point_of(path: str, mounted: list[str]) -> str:
     )
 
 
-def mounts_used_by(pid: str, mounted: list[str]) -> dict[str, set[str]]:
-    """Return, for each mount point that the process uses, fuser's letters for the kinds of use."""
+def mounts_used_by(pid: str, mounted: list[str], root: str = "") -> dict[str, set[str]]:
+    """Return, for each mount point that the process uses, fuser's letters for the kinds of use.
+
+    `root` is the root directory of the process's zone.
+    """
     usage: dict[str, set[str]] = {}
 
     def record_use(letter: str, path: str) -> None:
-        if path.startswith("/") and not (letter == "r" and path == "/"):
-            usage.setdefault(mount_point_of(path, mounted), set()).add(letter)
+        if path.startswith("/") and not (letter == "r" and root + path == "/"):
+            usage.setdefault(mount_point_of(root + path, mounted), set()).add(letter)
 
     for letter, name in LINKS:
         record_use(letter, os.readlink(f"/proc/{pid}/{name}"))
@@ -50,16 +55,24 @@ def mounts_used_by(pid: str, mounted: list[str]) -> dict[str, set[str]]:
     return usage
 
 
+def name_user(uid: int) -> str:
+    try:
+        return pwd.getpwuid(uid).pw_name
+    except KeyError:  # a user of a zone
+        return str(uid)
+
+
 def main(argv: list[str]) -> int:
     if len(argv) < 2 or argv[0] not in ("-c", "-cu", "-uc") or any(arg.startswith("-") for arg in argv[1:]):
         sys.stderr.write(f"fuser: sunlab: only -c and -cu are modelled in this lab\n{USAGE}")
         return 1
     mounted = read_mount_points()
+    roots = {pid: f"{zone.path}/root" for name, zone in registry.index().items() for pid in pids_in_zone(name)}
     users = {}
     for pid in sorted(filter(str.isdigit, os.listdir("/proc")), key=int):
         try:
             if int(pid) != os.getpid() and os.readlink(f"/proc/{pid}/exe") not in KERNEL_SERVERS:
-                users[int(pid)] = mounts_used_by(pid, mounted), os.stat(f"/proc/{pid}").st_uid
+                users[int(pid)] = mounts_used_by(pid, mounted, roots.get(int(pid), "")), os.stat(f"/proc/{pid}").st_uid
         except OSError:
             continue  # the process has exited, or is a kernel thread
     status = 0
@@ -75,7 +88,7 @@ def main(argv: list[str]) -> int:
                 sys.stdout.write(f" {pid_:7d}")
                 sys.stderr.write(
                     "".join(letter for letter in LETTER_ORDER if letter in usage[mount_point])
-                    + (f"({pwd.getpwuid(uid).pw_name})" if "u" in argv[0] else "")
+                    + (f"({name_user(uid)})" if "u" in argv[0] else "")
                 )
         sys.stderr.write("\n")
     return status

@@ -66,7 +66,7 @@ def check_arguments(opts: dict[str, str], operands: list[str]) -> None:
 def print_mounts(long: bool, as_vfstab: bool) -> None:
     """Print the mount table: in the format of -v if `long`, and in that of -p if `as_vfstab`."""
     remote = vfstab.remote_types()
-    for mounted in mount_table.read():
+    for mounted in [*mount_table.read(), *mount_table.read_zone_mounts()]:
         when = time.strftime("%a %b %e %H:%M:%S %Y", time.localtime(mounted.time))
         remote_flag = "remote/" if mounted.kind in remote else ""
         if as_vfstab:

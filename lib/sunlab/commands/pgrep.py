@@ -1,4 +1,4 @@
-"""pgrep(1) with -z ZONE, for use in the global zone. The machine's own pgrep does the matching."""
+"""pgrep(1) with -z ZONE, for use in the global zone, or with -c CONTRACTS. The machine's own pgrep does the rest."""
 
 from __future__ import annotations
 
@@ -8,7 +8,18 @@ import sys
 from sunlab.commands.pkill import PROCPS, pids_in_zone
 
 
+def list_contracts(contracts: list[str]) -> int:
+    from sunlab.zones.login_contracts import contract_of
+
+    pids = [pid for pid in os.listdir("/proc") if pid.isdigit() and int(pid) != os.getpid()]
+    members = [pid for pid in pids if contract_of(pid) in contracts]
+    sys.stdout.write("".join(f"{pid}\n" for pid in members))
+    return 0 if members else 1
+
+
 def main(argv: list[str]) -> int:
+    if len(argv) == 2 and argv[0] == "-c" and argv[1].replace(",", "").isdigit():
+        return list_contracts(argv[1].split(","))
     if "-z" not in argv[:-1]:
         os.execv(PROCPS, ["pgrep", *argv])
     import subprocess

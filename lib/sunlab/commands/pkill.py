@@ -17,7 +17,7 @@ def pids_in_zone(zone: str) -> list[int]:
 
     pids = []
     for directory, _, _ in os.walk(zone_cgroup(zone)):
-        with open(f"{directory}/cgroup.procs") as file:
+        with contextlib.suppress(OSError), open(f"{directory}/cgroup.procs") as file:  # a contract may end
             pids += [int(line) for line in file]
     return pids
 

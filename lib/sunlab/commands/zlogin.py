@@ -74,19 +74,21 @@ def main(argv: list[str]) -> int:
 
 def enter_zone(zone: str, init: int, opts: dict[str, str], command: list[str]) -> int:
     """Run a command or a login session in the zone whose init has the pid `init`. Return the exit status."""
-    from sunlab.zones import zoneadmd
+    from sunlab.zones import login_contracts
     from sunlab.zones.boot import processes
     from sunlab.zones.login import Login
 
     login = Login(
         opts.get("l", "root"), " ".join(command) if command else None, os.environ.get("TERM", "dumb"), "S" in opts
     )
-    group = zoneadmd.zone_cgroup(zone, "init")
+    group = login_contracts.create(zone)
     if command or not os.isatty(0):
         if "n" in opts:
             os.dup2(os.open("/dev/null", os.O_RDONLY), 0)
+        status = processes.run_in_zone(init, group, login)
+        login_contracts.remove_if_empty(group)
         # zlogin.c applies WEXITSTATUS in every case, so a command that was killed by a signal gives status 0.
-        return processes.run_in_zone(init, group, login) >> 8 & 0xFF
+        return status >> 8 & 0xFF
     from sunlab.zones import terminal
 
     master, slave, name = processes.open_terminal(init)  # both stay open until the session has ended
@@ -97,6 +99,7 @@ def enter_zone(zone: str, init: int, opts: dict[str, str], command: list[str]) -
     os.close(slave)
     os.close(master)  # hangs up the remaining processes of the session
     os.waitpid(child, 0)
+    login_contracts.remove_if_empty(group)
     write_unless_quiet(
         opts, f"\n[Connection to zone '{zone}' {name.removeprefix('/dev/')} closed]\n", sys.stderr.fileno()
     )

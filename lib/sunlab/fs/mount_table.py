@@ -127,6 +127,28 @@ def read() -> list[MnttabEntry]:
         return parse_mountinfo(file.read(), notes, int(os.stat("/proc/1").st_ctime))
 
 
+def read_zone_mounts() -> list[MnttabEntry]:
+    """Return the mounts of the running zones, as the global zone lists them.
+
+    zoneadmd mounts /dev and each `add fs` from the global zone, so these lack the option `zone` (mount_one in vplat.c).
+    """
+    from sunlab.zones import config, registry
+
+    entries = []
+    for name, zone in registry.index().items():
+        zone_config = config.load(name) if registry.running(name) else None
+        if zone_config is None:
+            continue
+        mounts = [("/dev", "/dev", "dev", "rw"), ("proc", "/proc", "proc", f"nodevices,zone={name}")]
+        mounts += [
+            (fs.get("special"), fs.get("dir"), fs.get("type"), "rw") for fs in zone_config.resources_of_kind("fs")
+        ]
+        for special, directory, kind, options in mounts:
+            point = f"{zone.path}/root{directory}"
+            entries.append(MnttabEntry(special, point, kind, f"{options},dev=0", 0, 0, point, ""))
+    return entries
+
+
 def devices_in_zones() -> set[int]:
     """Return the devices of the file systems that running zones have mounted: their roots and their lofs mounts."""
     from sunlab.zones import registry

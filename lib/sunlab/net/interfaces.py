@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 
-from sunlab.net import address_objects, ipmp_groups, netlink, persistent, vnic
+from sunlab.net import address_objects, allowed_addresses, ipmp_groups, netlink, persistent, vnic
 from sunlab.net.command_line import NetCommandError, NetUsageError, parse_options, print_table
 
 #: A directory with a file for each link whose IP interface was deleted or not yet created. The link itself remains.
@@ -174,6 +174,8 @@ def create_ip(args: list[str]) -> None:
         raise NetCommandError(f"Could not create {name} : Interface already exists")
     if name not in links:
         raise NetCommandError(f"Could not create {name} : {NO_LINK}")
+    if not temporary and allowed_addresses.is_temporary(name):
+        raise NetCommandError(f"Could not create {name} : Persistent operation on temporary object")
     plumb(name, links)
     if not temporary:
         persistent.put("if", name)
@@ -233,6 +235,9 @@ def enable_if(args: list[str]) -> None:
         raise NetCommandError(f"Could not enable {name} : Interface does not exist")
     plumb(name, links)
     restore_addresses(name)
+    for allowed in allowed_addresses.list_allowed(name):
+        address, _, prefix = allowed.partition("/")
+        address_objects.add_to_link(links[name], address, int(prefix or (128 if ":" in address else 32)))
 
 
 def restore_addresses(interface: str = "") -> None:

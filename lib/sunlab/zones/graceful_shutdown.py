@@ -9,6 +9,7 @@ import os
 import signal
 import time
 
+from sunlab.platform import here
 from sunlab.zones import config, registry
 
 
@@ -43,7 +44,10 @@ def request_run_level_0(door: str) -> bool:
 
 
 def stop_services(zone: str, within_s: float) -> bool:
-    """Do the equivalent of `init 0` in the zone. Return whether the zone halted in time."""
+    """Do the equivalent of `init 0` in the zone. Return whether the zone halted in time.
+
+    On illumos, a request before the start of the zone's SMF is lost (lscf_set_runlevel in init.c).
+    """
     from sunlab import zones
 
     deadline = time.monotonic() + within_s
@@ -53,7 +57,7 @@ def stop_services(zone: str, within_s: float) -> bool:
             door = zones.smf_door_path(zone)
         except LookupError:
             return True  # The zone has halted.
-        requested = requested or request_run_level_0(door)
+        requested = requested or request_run_level_0(door) or not here().zone_instances
         if time.monotonic() > deadline:
             return False
         time.sleep(0.005)

@@ -15,6 +15,7 @@ import signal
 import sys
 
 from sunlab.net import exclusive_links, zone_isolation
+from sunlab.platform import here
 from sunlab.zones import config, registry
 from sunlab.zones.boot import bootargs, console, links, on_demand_vnics, scratch
 from sunlab.zones.boot.bootargs import BootArguments
@@ -309,7 +310,10 @@ class ZoneDaemon:
             self.zone_links = links.assign_links(
                 self.zone, registry.index()[self.zone].uuid, self.zone_config, self.network, messages
             )
-            plan = "\n".join(" ".join([link.inside, *link.addresses]) for link in self.zone_links).encode()
+            configured = self.zone_links
+            if not here().anet and self.zone_config.get("brand") not in GUESTS:
+                configured = links.select_configured(f"{registry.index()[self.zone].path}/root", self.zone_links)
+            plan = "\n".join(" ".join([link.inside, *link.addresses]) for link in configured).encode()
         os.write(go, plan)
         os.close(go)
         with os.fdopen(read_end, "rb") as pipe:

@@ -246,6 +246,7 @@ def test_detach_removes_the_linked_image_data(host: Target, zone: Zone) -> None:
 @row("ZONE-HALT-LAST-01", "zoneadmd.c, zone_halt and zone_wait_shutdown")
 def test_halt_waits_for_the_poststate_script_and_shutdown_does_not(pooled: ZoneOnPool) -> None:
     pooled.adm("boot")
+    pooled.wait_for_smf()
     pooled.adm("shutdown")
     assert pooled.state() == "installed"
     pooled.adm("halt")

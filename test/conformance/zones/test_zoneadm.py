@@ -198,8 +198,10 @@ def test_services_come_up_after_boot_has_returned(host: Target, zone: Zone) -> N
 def test_shutdown_stops_the_services_and_r_boots_again(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     before = zone.field(0)
+    zone.wait_for_smf()
     zone.adm("shutdown -r")
     assert zone.state() == "running" and zone.field(0) != before
+    zone.wait_for_smf()
     zone.adm("shutdown")
     assert zone.state() == "installed"
 

@@ -17,6 +17,13 @@ sys.path.insert(0, "/usr/lib/sunlab/lib")
 from sunlab.net import vnic
 print(vnic.create("net0", "net0", pid=int(sys.argv[1])).hex(":"))
 """
+ZONE_INSTANCE = """select system/sundog/resource/zone
+add g,zone
+select g,zone
+addpg sundog application
+setprop sundog/config = astring: /var/tmp/app.cfg
+refresh
+"""
 ZONE = """create -b
 set zonepath=/tank/app
 set ip-type=exclusive
@@ -59,6 +66,7 @@ def test_vnic_is_healthy_while_its_zone_uses_it_and_the_address_is_announced(lab
         site.permits(node)
         lab.exec(node, ["sh", "-c", "cat > /var/tmp/app.cfg"], input=ZONE)
         site.sh(node, f"zpool create -o cachefile=none tank {disk} && zonecfg -z app -f /var/tmp/app.cfg")
+        site.run_on(node, ["/usr/sbin/svccfg", "-f", "-"], input=ZONE_INSTANCE)
         assert site.method(node, f"vnic start {nic}") == 0
         site.sh(node, "zoneadm -z app install && zoneadm -z app detach")
         # The client never refreshes this ARP entry by itself, so only an announcement corrects it.

@@ -12,6 +12,7 @@ from conformance.zone import silent_publisher
 from lab.groups.methods_site import Site
 from lab.two_hosts import plan
 from sunlab.lab import Lab
+from sunlab.smf.client import DOOR
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240), pytest.mark.xdist_group("lab-zone-hosts")]
 
@@ -122,3 +123,15 @@ def test_the_services_of_a_zone_are_checked_on_solaris(site: Site) -> None:
     site.until(lambda: evaluate(site, "n2", "zone.probe(host, p).condition.name") == "FAILED", 60)
     site.sh("n2", "zoneadm -z app halt")
     assert evaluate(site, "n2", "zone.second_look(host, p).condition.name") == "FAILED"
+
+
+def test_a_shutdown_that_the_zone_has_lost_is_requested_again(site: Site) -> None:
+    install(site, "n1", "create -b\nset zonepath=/tank/app\n")
+    start(site, "n1")
+    site.until(lambda: site.sh("n1", "zlogin app svcs -Ho state multi-user-server || true") == "online", 60)
+    # As just after a boot, the zone's SMF does not listen when the first request arrives.
+    site.sh("n1", f"zlogin app mv {DOOR} {DOOR}.hidden")
+    late_start = f"until pgrep -f 'app shut[d]own'; do sleep 0.1; done; sleep 3; zlogin app mv {DOOR}.hidden {DOOR}"
+    with site.lab.popen("n1", ["timeout", "60", "sh", "-c", late_start]):
+        is_down = evaluate(site, "n1", "zone.shut_down(host, 'app', zone.Brand(stop_timeout_s=60))")
+    assert is_down == "True"

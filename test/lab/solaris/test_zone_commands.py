@@ -234,7 +234,7 @@ def test_zonecfg_is_interactive_on_a_terminal(hosts: Hosts) -> None:
 
 
 def test_an_exclusive_zone_has_the_vnic_that_it_was_given_until_it_ends(hosts: Hosts) -> None:
-    hosts.sh("n1", "dladm create-vnic -t -l net0 vnic1")
+    hosts.sh("n1", "dladm create-vnic -l net0 vnic1")
     hosts.sh(
         "n1",
         "zonecfg -z web 'set ip-type=exclusive; add net; set physical=vnic1; set allowed-address=10.78.0.50/24; end'",
@@ -333,7 +333,7 @@ def test_down_leaves_nothing_of_hosts_that_were_frozen_or_cut_with_their_zones_r
     lab = build(tmp_path_factory.mktemp("down"), "zd")
     try:
         for node in ("n1", "n2"):
-            lab.exec(node, ["sh", "-c", "mkdir -p /zones && dladm create-vnic -t -l net0 vnic1"])
+            lab.exec(node, ["sh", "-c", "mkdir -p /zones && dladm create-vnic -l net0 vnic1"])
             lab.exec(
                 node,
                 [

@@ -89,6 +89,14 @@ def test_service_properties_written_by_the_coordinator_match_the_manifest(type_n
     assert {words[1]: words[-1] for words in lines} == wanted
 
 
+@pytest.mark.parametrize("name", [*(f"resource-{name}" for name in resource.names()), "group"])
+def test_manifest_has_nothing_that_would_not_reach_an_upgraded_host(name: str) -> None:
+    """The coordinator rewrites only methods and properties. Dependencies and contexts belong in the hook `in_smf`."""
+    rewritten = {"service", "exec_method", "property_group", "propval"}
+    descriptive = {"stability", "template", "common_name", "loctext"}
+    assert {element.tag for element in service(name).iter()} <= rewritten | descriptive
+
+
 def test_only_the_service_that_finishes_upgrades_is_enabled_by_its_manifest() -> None:
     """pkg restarts no service that is disabled."""
     assert [path.name for path in MANIFESTS if "enabled='true'" in path.read_text()] == ["upgrade.xml"]

@@ -188,6 +188,7 @@ def test_nested_cluster_mount_does_not_block_the_stop() -> None:
         mount=mount_table(f"{DISK} /u ufs", "filer:/x /u/far nfs", "filer:/y /u/other nfs"),
         fuser=NOTHING,
         svcprop=(0, rows, ""),
+        zoneadm=NOTHING,
     )
     assert filesystem.holders(here, ufs("/u")) == ["filer:/y is mounted on /u/other (nfs)"]
 

@@ -41,10 +41,10 @@ def test_vnic_is_deleted_with_its_interface_unless_it_has_an_address() -> None:
     here, script = host(dladm=NOTHING, ipadm=NOTHING)
     script.answers.update({"dladm show-link": (0, MADE, ""), "ipadm show-if": (0, "shop0:down\n", "")})
     vnic.stop(here, NIC)
-    assert script.asked[-2:] == ["ipadm delete-ip shop0", "dladm delete-vnic -t shop0"]
+    assert script.asked[-2:] == ["ipadm delete-ip shop0", "dladm delete-vnic shop0"]
     script.answers["ipadm delete-ip"] = (1, "", "ipadm: unrecognized subcommand: 'delete-ip'\n")
     vnic.stop(here, NIC)
-    assert script.asked[-2:] == ["ipadm delete-if shop0", "dladm delete-vnic -t shop0"]
+    assert script.asked[-2:] == ["ipadm delete-if shop0", "dladm delete-vnic shop0"]
     script.answers.update(
         {
             "ipadm show-addr": (0, "shop0/v4:static:ok:10.0.0.9/24\n", ""),

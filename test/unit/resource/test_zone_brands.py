@@ -132,13 +132,15 @@ def test_zone_left_by_a_crash_is_reconfigured_if_its_file_has_changed(path: Path
 # ---- stops
 
 
-def test_a_halt_waits_for_the_brands_last_script_before_the_detach(path: Path) -> None:
+def test_a_halt_waits_for_the_brands_last_script_before_the_detach(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(zone.zones, "has_zoneadmd", lambda _: True)
     here, script = host_with_zone("running", path, "ipkg")
     zone.stop(here, ZONE)
     assert zone_commands(script) == ["shutdown", "halt", "detach"]
 
 
-def test_failed_halt_is_ignored_if_the_zone_is_down(path: Path) -> None:
+def test_failed_halt_is_ignored_if_the_zone_is_down(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(zone.zones, "has_zoneadmd", lambda _: True)
     here, script = host_with_zone(
         "running",
         path,

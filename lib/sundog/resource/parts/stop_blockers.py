@@ -13,12 +13,15 @@ from sundog.solaris.host import Host
 from sundog.solaris.storage import comstar, fuser, mnttab
 from sundog.solaris.storage.dataset_trees import is_in_tree
 from sundog.solaris.storage.pool_disk_cache import is_below
+from sundog.solaris.zone import zones
 from sundog.system.run import CommandFailed
 
 SUNDOG_PREFIX = "svc:/system/sundog/"
 SERVICE_INSTANCES = SUNDOG_PREFIX + "resource/service:*"
 POOL_INSTANCES = SUNDOG_PREFIX + "resource/zpool:*"
 RESOURCE_INSTANCES = SUNDOG_PREFIX + "resource/*"
+ZONE_INSTANCES = SUNDOG_PREFIX + "resource/zone:*"
+PGREP = "/usr/bin/pgrep"
 MAX_LISTED = 5
 
 
@@ -37,6 +40,8 @@ def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool =
             and not owners[user.pid].startswith(SUNDOG_PREFIX)
             and owners[user.pid] not in managed_services
         ]
+        of_zones = _list_zone_processes(host) if blockers else ()
+        blockers = [user for user in blockers if user.pid not in of_zones]
     names = fuser.command_names(host.run, [user.pid for user in blockers])
     descriptions = [
         f"process {user.pid}{f' ({names[user.pid]})' if user.pid in names else ''}"
@@ -50,6 +55,27 @@ def blocking_processes(host: Host, mountpoints: Sequence[str], everybody: bool =
     )
 
 
+def _list_cluster_zones(host: Host) -> dict[str, zones.Zone]:
+    """Return the zones of the cluster that are up on this host. Raises CommandFailed."""
+    names = smf.read_property_of_instances(host.run, "sundog/zone", ZONE_INSTANCES).values()
+    listed = zones.list_zones(host.run) if names else {}
+    up = ("ready", "running", "shutting_down", "down")
+    return {name: zone for name, zone in listed.items() if name in names and zone.state in up}
+
+
+def _list_zone_processes(host: Host) -> set[int]:
+    """Return the processes in the cluster's zones, and the zoneadmd of each. Raises CommandFailed.
+
+    Their contracts do not show this: zlogin creates its contract in the global zone, before it enters the zone.
+    """
+    pids: set[int] = set()
+    for name in _list_cluster_zones(host):
+        for selection in (["-z", name], ["-f", f"zoneadmd -z {name}$"]):
+            result = host.run([PGREP, *selection], timeout_s=process_contracts.QUERY_TIMEOUT_S)
+            pids.update(map(int, result.out.split()))
+    return pids
+
+
 def blocking_mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody: bool = False) -> list[str]:
     """Describe the other mounts below these mount points, and loopback mounts of them. Raises SundogError."""
     nested = [
@@ -59,6 +85,11 @@ def blocking_mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody
         and not mount.in_zone
         and any(is_below(mount.source if mount.kind == "lofs" else mount.place, place) for place in mountpoints)
     ]
+    if nested and not everybody:
+        # A halt unmounts everything below a zone's root. zoneadmd mounts /dev and each `add fs` from the global zone,
+        # so these are not marked as the zone's.
+        roots = [f"{zone.path}/root" for zone in _list_cluster_zones(host).values()]
+        nested = [mount for mount in nested if not any(is_below(mount.place, root) for root in roots)]
     should_skip_managed = nested and not everybody
     pools = [
         pool,

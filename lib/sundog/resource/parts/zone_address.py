@@ -14,14 +14,18 @@ from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.net.addresses import is_same_address
 from sundog.solaris.net.ipadm import AddressObject
+from sundog.solaris.os_release import is_solaris
 from sundog.solaris.zone import zones
-from sundog.system.run import CommandResult
+from sundog.system.log import log
+from sundog.system.run import CommandFailed, CommandResult, Run
 
 #: Both fit in the start method's timeout. A zone's network comes up a few seconds after the boot begins.
 BOOT_TIMEOUT_S = 70.0
 REBOOT_TIMEOUT_S = 45.0
 HALTED_S = 2.0  # a zone that is installed and has no zoneadmd for this long is not rebooting
 POLL_INTERVAL_S = 0.25
+INTERFACE_CHECK_INTERVAL_S = 3.0
+NETWORK_SERVICE = "svc:/network/physical:default"
 UP_STATES = ("ready", "running")
 #: The states of a zone that is rebooting or halted (resource/zone.py).
 DOWN_STATES = ("installed", "shutting_down", "down")
@@ -66,12 +70,39 @@ def will_be_exclusive_ip(host: Host, zone: str, known: Mapping[str, str]) -> boo
 
 def list_addresses(host: Host, zone: str) -> list[AddressObject]:
     """Return the addresses inside a running zone. Raises CommandFailed."""
+    return ipadm.list_addresses(_zone_runner(host, zone))
+
+
+def _zone_runner(host: Host, zone: str) -> Run:
     from sundog.solaris.zone.services import ZLOGIN  # imported late: a shared-IP zone does not need it
 
     def run_in_zone(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> CommandResult:
         return host.run([ZLOGIN, zone, *argv], timeout_s=timeout_s)
 
-    return ipadm.list_addresses(run_in_zone)
+    return run_in_zone
+
+
+def create_missing_interface(host: Host, zone: str, address: str) -> None:
+    """Create the zone's IP interface for an allowed address, if its boot has not. Raises CommandFailed.
+
+    An illumos zone creates such interfaces only at its first boot (ipmgmt_main.c), so it ignores a `net` that was added
+    or renamed later. Enabling the interface applies `allowed-address` and `defrouter`, as each later boot does.
+    """
+    from sundog.resource.parts import zone_file
+    from sundog.solaris.zone import services
+
+    if is_solaris(host.run) or services.read_state(host.run, zone, NETWORK_SERVICE) != "online":
+        return
+    run = _zone_runner(host, zone)
+    for _, properties in zone_file.zone_resources(zones.export_config(host.run, zone)):
+        link = properties.get("physical", "")
+        allowed = [entry.partition("/")[0] for entry in properties.get("allowed-address", "").split(",") if entry]
+        if any(is_same_address(entry, address) for entry in allowed) and link not in ipadm.list_interfaces(run):
+            log(f"sundog: creating the IP interface {link} in zone {zone}")
+            for arguments in (["create-if"], ["disable-if", "-t"], ["enable-if", "-t"]):
+                result = run([ipadm.IPADM, *arguments, link], timeout_s=ipadm.COMMAND_TIMEOUT_S)
+                if not result.ok:
+                    raise CommandFailed(result)
 
 
 def check_address(host: Host, zone: str, address: str) -> State:
@@ -95,6 +126,7 @@ def check_address(host: Host, zone: str, address: str) -> State:
 def wait_for_address(host: Host, zone: str, address: str) -> None:
     """Wait until an exclusive-IP zone has the address. Raises ZoneNotUp."""
     deadline = time.monotonic() + BOOT_TIMEOUT_S * host.stretch
+    check_interface_at = time.monotonic() + INTERFACE_CHECK_INTERVAL_S
     state = ""
     error = ""
     while time.monotonic() < deadline:
@@ -102,14 +134,18 @@ def wait_for_address(host: Host, zone: str, address: str) -> None:
             state = next(
                 (entry.state for entry in list_addresses(host, zone) if is_same_address(entry.address, address)), ""
             )
+            if not state and time.monotonic() >= check_interface_at:
+                check_interface_at = time.monotonic() + INTERFACE_CHECK_INTERVAL_S
+                create_missing_interface(host, zone, address)
         except SundogError as failure:  # the zone is still booting
-            error = failure.what
+            error = failure.said or failure.what
             is_exclusive_ip(host, zone, start=True)  # raises if the zone has died
         if state == "ok":
             return
         time.sleep(POLL_INTERVAL_S)
     raise ZoneNotUp(
         f"address {address} is {state or 'not'} in zone {zone}, which is an exclusive-IP zone",
-        "configure it in the zone's file: add anet or net, set allowed-address",
+        "configure it in the zone's file: add anet or net, set allowed-address; "
+        "on illumos, its datalink must be persistent",
         error or None,
     )

@@ -15,7 +15,7 @@ class Mount(NamedTuple):
     source: str  # a device, a ZFS file system, or a directory for lofs
     place: str
     kind: str  # zfs, lofs, nfs, …
-    in_zone: bool = False  # True if it is mounted and unmounted together with a zone
+    in_zone: bool = False  # True if it was mounted from inside a zone, unlike the zone's /dev and `add fs`
 
 
 def list_mounts(run: Run) -> list[Mount]:

@@ -12,7 +12,7 @@ from __future__ import annotations
 import os
 from _struct import pack
 
-from sunlab.net import address_objects, exclusive_links, interfaces, netlink
+from sunlab.net import address_objects, allowed_addresses, exclusive_links, interfaces, netlink, persistent, vnic
 from sunlab.zones.boot import processes
 from sunlab.zones.config import ZoneConfig, ZoneResource
 
@@ -183,6 +183,14 @@ def move_link(link: netlink.Link, name: str, namespace: int) -> None:
         + netlink.pack_attribute(netlink.IFLA_IFNAME, name.encode() + b"\0")
         + netlink.pack_attribute(IFLA_NET_NS_FD, pack("I", namespace)),
     )
+
+
+def select_configured(root: str, zone_links: list[ZoneLink]) -> list[ZoneLink]:
+    """Return the links that the illumos zone at `root` configures at this boot."""
+    vnics = {name for name, (_, link) in exclusive_links.read_assignments().items() if link.kind == vnic.KIND}
+    temporary = vnics - persistent.entries_of_kind("vnic").keys()
+    enabled = allowed_addresses.prepare_boot(root, {link.inside: link.addresses for link in zone_links}, temporary)
+    return [link for link in zone_links if link.inside in enabled or not link.outside]
 
 
 def configure_links(zone_links: list[ZoneLink]) -> None:

@@ -57,7 +57,7 @@ def test_disks_are_checked_if_a_hung_pool_blocks_all_pool_commands(monkeypatch: 
 
 
 def test_zone_mounts_of_a_pool_do_not_block_the_stop() -> None:
-    """mount(8) in the global zone also lists a file system from zonecfg's "add fs" of type lofs."""
+    """mount(8) in the global zone also lists a file system that was mounted from inside a zone."""
     mounts = (
         "/tank/www - /tank/zones/web1/root/www lofs - no rw,nodevices,zone=web1\n"
         "/tank/www - /export/www lofs - no rw,devices\n"

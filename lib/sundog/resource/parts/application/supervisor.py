@@ -12,7 +12,7 @@ from typing import Iterator, Mapping, Optional
 from sundog import platforms
 from sundog.errors import SundogError
 from sundog.kinds import Problem
-from sundog.resource.parts import unit_processes
+from sundog.resource.parts import host_dependencies, unit_processes
 from sundog.resource.parts.application.server import Application
 from sundog.resource.parts.application.shell import ServerShell
 from sundog.solaris import smf
@@ -28,6 +28,7 @@ _POLL_INTERVAL_S = 0.2
 def unit_properties(zone: str, start_s: int, stop_s: int) -> Mapping[str, Mapping[str, str]]:
     """Return the properties of the resource's instance. A server replaces a crashed worker itself."""
     return {
+        **host_dependencies.stop_before(*host_dependencies.ACCOUNT_SERVICES),
         "start method": {"timeout_seconds": f"count: {start_s}"},
         "stop method": {"timeout_seconds": f"count: {stop_s}"},
         "startd framework": {

@@ -1,0 +1,103 @@
+"""What stops with a zone, the order of stops at a host's shutdown, and requests that a zone loses."""
+
+import threading
+
+import pytest
+import yaml
+
+from sundog import resource
+from sundog.config.model import Group, Resource
+from sundog.method_args import build_params, format_param
+from sundog.resource import zone
+from sundog.resource.parts import smf_instances, zone_shutdown_retry
+from unit.scripted import contract, host
+
+NOTHING = (0, "", "")
+MOUNTS = """tank/z - /tank/z zfs - no rw
+/dev - /tank/z/web1/root/dev dev - no rw
+/tank/z/www - /tank/z/web1/root/www lofs - no rw
+/tank/z/www - /zones/other/root/www lofs - no rw
+"""
+
+
+@pytest.mark.parametrize(
+    ("type_name", "values"),
+    [
+        ("zpool", {"pool": "tank"}),
+        ("dataset", {"dataset": "tank/z"}),
+        ("zfs-replica", {"dataset": "tank/z"}),
+        ("filesystem", {"device": "/dev/dsk/c0t1d0s0", "mountpoint": "/tank/z"}),
+    ],
+)
+def test_only_what_is_outside_the_clusters_zones_blocks_their_storage(type_name, values):
+    here, script = host(
+        mount=(
+            0,
+            MOUNTS.replace("tank/z - /tank/z zfs", f"{values['device']} - /tank/z ufs")
+            if "device" in values
+            else MOUNTS,
+            "",
+        ),
+        fuser=(0, " 312 758 90", "/tank/z: c(ann)c(root)o(root)\n"),
+        ctstat=(0, contract(1, "svc:/network/ssh:default", 312, 758, 90), ""),
+        ps=(0, " 312 sh\n", ""),
+        svcprop=NOTHING,
+        zoneadm=(0, "1:web1:running:/tank/z/web1:u:sparse:shared\n2:other:running:/zones/other:u:sparse:shared\n", ""),
+    )
+    instance = "svc:/system/sundog/resource/zone:web,zone"
+    script.answers["svcprop -f -p sundog/zone"] = (0, f"{instance}/:properties/sundog/zone astring web1\n", "")
+    script.answers["pgrep -z web1"] = (0, "758\n", "")
+    script.answers["pgrep -f zoneadmd -z web1$"] = (0, "90\n", "")
+    module = resource.module(type_name)
+    assert module.holders(here, build_params(module.Params, values)) == [
+        "process 312 (sh) of ann sits in /tank/z",
+        "/tank/z/www is mounted on /zones/other/root/www (lofs)",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("type_name", "service"),
+    [
+        ("zone", "system/zones:default"),
+        ("zone", "system/zones/zone:web1"),
+        ("nas", "network/nfs/client:default"),
+        ("nfs-share", "network/nfs/server:default"),
+        ("smb-share", "network/smb/server:default"),
+        ("iscsi-target", "system/stmf:default"),
+        ("exec", "milestone/name-services:default"),
+        ("postgresql", "system/filesystem/autofs:default"),
+    ],
+)
+def test_instance_of_an_earlier_release_gets_its_dependency_on_the_hosts_service(type_name, service):
+    module = resource.module(type_name)
+    example = yaml.safe_load(module.EXAMPLE)
+    values = {
+        key: format_param(tuple(value) if isinstance(value, list) else value)
+        for key, value in example.items()
+        if key in module.Params._fields
+    }
+    group = Group("web", ("n1",), (Resource("one", type_name, (), build_params(module.Params, values)),))
+    earlier = {fmri: {"general", "sundog", "needs"} for fmri in smf_instances.group_fmris(group)}
+    lines = smf_instances.group_batch(group, smf_instances.RepositoryState(set(earlier), earlier)).splitlines()
+    assert "addpg host-services dependency" in lines
+    assert any(line.startswith("setprop host-services/entities") and f'"svc:/{service}"' in line for line in lines)
+
+
+@pytest.mark.parametrize("has_zoneadmd", [False, True])
+def test_zone_that_has_shut_down_is_halted_only_while_its_zoneadmd_runs(has_zoneadmd, tmp_path, monkeypatch):
+    (tmp_path / "root").mkdir()
+    monkeypatch.setattr(zone.zones, "has_zoneadmd", lambda _: has_zoneadmd)
+    states = [(0, f"1:web1:{state}:{tmp_path}:u:sparse:shared\n", "") for state in ("running", "installed")]
+    here, script = host(zoneadm_list=states, zoneadm=NOTHING)
+    zone.stop(here, zone.Params("web1", "web1.cfg"))
+    assert ("zoneadm -z web1 halt" in script.asked) == has_zoneadmd
+    assert script.asked[-1] == "zoneadm -z web1 detach"
+
+
+def test_shutdown_is_repeated_with_another_level_until_the_zones_smf_has_it(monkeypatch):
+    monkeypatch.setattr(zone_shutdown_retry, "CHECK_INTERVAL_S", 0)
+    booting = (0, "restarter/state astring online\n", "")
+    received = [(0, f"options_ovr/{line}\n", "") for line in ("runlevel astring 0", "milestone astring none")]
+    _, script = host(svcprop=[(1, "", "no repository"), booting, booting, *received], zlogin=NOTHING)
+    zone_shutdown_retry._repeat(script, "web1", threading.Event())
+    assert [line.split()[-1] for line in script.asked if "init" in line] == ["5", "0"]
