@@ -11,6 +11,7 @@ import argparse
 import gc
 import hashlib
 import os
+import secrets
 import signal
 import sys
 import time
@@ -30,6 +31,8 @@ _TRACE_LEAD_S = 2.0  # the trace begins this long before the first fault
 _MAX_TRACE_LINES = 400
 _INTERRUPTED = 130
 _PROGRESS_EVERY_S = 600.0  # interval between progress lines
+_NEW_SEEDS = range(10**6, 10**12)  # far from the seeds that tests use
+_SHORT_STORM_S = 120.0
 
 Attempt = tuple[int, Optional[Result], Optional[Script]]
 
@@ -113,8 +116,11 @@ def parse_arguments(argv: Optional[Sequence[str]] = None) -> argparse.Namespace:
         + "".join(f"  {profile.name:11} {profile.about}\n" for profile in profiles.PROFILES.values())
         + "  nightly     all of them in turn\n\nexample: test/simulation/run --hours 10 --profile partitions",
     )
-    parser.add_argument("--seed", type=int, help="run this seed; with --hours, the first seed")
-    parser.add_argument("--seeds", default="", help="FIRST:LAST; default: from 0, as many as --hours needs")
+    first = parser.add_mutually_exclusive_group()
+    first.add_argument("--new-seeds", action="store_true", help="begin at a random seed, and print how to repeat that")
+    first.add_argument("--short", action="store_true", help="one short storm of every profile, in one process")
+    first.add_argument("--seed", type=int, help="run this seed; with --hours, the first seed")
+    first.add_argument("--seeds", default="", help="FIRST:LAST; default: from 0, as many as --hours needs")
     parser.add_argument("--hours", type=float, help="simulated hours (without --seeds); default: 1")
     parser.add_argument("--profile", default="mixed", choices=profiles.NAMES)
     parser.add_argument("--storm", type=float, default=600.0, help="seconds of faults for each seed")
@@ -129,7 +135,12 @@ def parse_arguments(argv: Optional[Sequence[str]] = None) -> argparse.Namespace:
         help="CPU time for shrinking the script of a failed seed; 0 disables shrinking",
     )
     parser.add_argument("--out", type=Path, default=Path("."), help="directory for the script of a failed seed")
-    return parser.parse_args(argv)
+    arguments = parser.parse_args(argv)
+    if arguments.short:
+        count = len(profiles.NIGHTLY)
+        parser.set_defaults(profile="nightly", seeds=f"0:{count - 1}", storm=_SHORT_STORM_S, jobs=1)
+        return parser.parse_args(argv)
+    return arguments
 
 
 def main(argv: Optional[Sequence[str]] = None) -> int:
@@ -139,6 +150,11 @@ def main(argv: Optional[Sequence[str]] = None) -> int:
     began = time.perf_counter()
     summary = Summary()
     seeds = select_seeds(arguments)
+    if arguments.new_seeds:
+        print_line(
+            f"to repeat: test/simulation/run --profile {arguments.profile} --seeds {seeds[0]}:{seeds[-1]} "
+            f"--storm {arguments.storm:g} --timeout {arguments.timeout:g}"
+        )
     is_complete = run_seeds(seeds, arguments, summary)
     print_line("\n".join(summary.lines(time.perf_counter() - began)))
     if not is_complete:
@@ -203,7 +219,7 @@ def select_seeds(arguments: argparse.Namespace) -> list[int]:
         first, _, last = arguments.seeds.partition(":")
         return list(range(int(first), int(last or first) + 1))
     count = max(1, round((arguments.hours or 1.0) * 3600 / (arguments.storm + 24)))
-    first = arguments.seed or 0
+    first = secrets.choice(_NEW_SEEDS) if arguments.new_seeds else arguments.seed or 0
     return list(range(first, first + count))
 
 

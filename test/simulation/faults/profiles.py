@@ -358,7 +358,7 @@ PROFILES = {
     )
 }
 NAMES = (*PROFILES, "nightly")
-_NIGHTLY = (
+NIGHTLY = (
     "mixed",
     "mixed",
     "calm",
@@ -389,7 +389,7 @@ _NIGHTLY = (
 
 def profile_for_seed(name: str, seed: int) -> Profile:
     """Return the profile for a seed; "nightly" cycles through the others. Raise KeyError for an unknown name."""
-    return PROFILES[_NIGHTLY[seed % len(_NIGHTLY)] if name == "nightly" else name]
+    return PROFILES[NIGHTLY[seed % len(NIGHTLY)] if name == "nightly" else name]
 
 
 def random_for_seed(seed: int) -> Random:

@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from simulation import run
+from simulation.faults import profiles
 
 
 def test_interrupted_run_prints_the_summary_so_far(
@@ -49,3 +50,19 @@ def test_fingerprint_depends_on_the_seeds_but_not_on_their_order() -> None:
         assert run.run_seeds(seeds, arguments, summary)
         fingerprints.append(summary.fingerprint)
     assert fingerprints[0] == fingerprints[1] != fingerprints[2]
+
+
+def test_new_seeds_differ_from_run_to_run_and_the_printed_command_repeats_them(monkeypatch, capsys) -> None:
+    runs = []
+    monkeypatch.setattr(run, "run_seeds", lambda seeds, given, _: not runs.append((seeds, given.profile, given.storm)))
+    options = ["--new-seeds", "--profile", "nightly", "--storm", "90"]
+    run.main(options)
+    run.main(capsys.readouterr().out.partition("test/simulation/run")[2].split())
+    run.main(options)
+    assert runs[0] == runs[1] != runs[2]
+
+
+def test_short_run_has_every_profile() -> None:
+    arguments = run.parse_arguments(["--short"])
+    found = {profiles.profile_for_seed(arguments.profile, seed).name for seed in run.select_seeds(arguments)}
+    assert found == set(profiles.PROFILES)
