@@ -84,6 +84,7 @@ setup(
             "pytest",
             "pytest-xdist",
             "pytest-timeout",
+            "greenlet",
             "hypothesis",
             "jsonschema",
             "aiosmtpd",

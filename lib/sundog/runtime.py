@@ -21,7 +21,9 @@ if TYPE_CHECKING:
     from queue import SimpleQueue
     from socket import socket
     from threading import Thread
-    from typing import Any, Callable
+    from typing import Any, Callable, Coroutine, TypeVar
+
+    Result = TypeVar("Result")
 
 
 class Runtime:
@@ -49,6 +51,12 @@ class Runtime:
 
     def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
+
+    def run_loop(self, work: Coroutine[Any, Any, Result]) -> Result:
+        """Run an event loop until the coroutine has ended, and return its result."""
+        import asyncio
+
+        return asyncio.run(work)
 
     def start_thread(self, work: Callable[[], object], name: str) -> Thread:
         """Start a thread that does not keep the process from exiting. Raises RuntimeError if the host refuses."""

@@ -43,7 +43,8 @@ from sundog.daemon import main as daemon_main  # noqa: E402
 from sundog.net.codec import pack  # noqa: E402
 from sunlab.demo.shop import write_key  # noqa: E402
 from unit.core import large_cluster  # noqa: E402
-from unit.daemon.test_three_nodes import Machine, Task  # noqa: E402
+from unit.daemon.real_machine import RealMachine  # noqa: E402
+from virtual.resources import Task  # noqa: E402
 
 PLACEMENT_MS = 50
 STATUS_MS = 200
@@ -175,7 +176,7 @@ async def status_ms(folder):
         "a lease has run out: this machine is too busy"
     )  # never reset this host
     sys.modules["sundog.resource.task"] = SimpleNamespace(Params=Task)  # or each use would search for the type
-    machine = Machine(str(folder), large_cluster.HOSTS[0], configuration(folder))
+    machine = RealMachine(str(folder), large_cluster.HOSTS[0], configuration(folder))
     machine.boot()
     await asyncio.sleep(0)
     await machine.run.begun.wait()
@@ -195,7 +196,7 @@ async def status_ms(folder):
             "-m",
             "sundog.cli.main",
             "--control",
-            machine.smf.control,
+            machine.control,
             "status",
         ]
         return [

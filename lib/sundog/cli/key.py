@@ -1,6 +1,5 @@
 """`sundog key`: rotates the cluster key while groups run, and derives the key of a witness."""
 
-import asyncio
 import os
 from pathlib import Path
 from typing import Sequence
@@ -122,7 +121,7 @@ def find_blockers(cluster: Cluster, here: str, own: ClusterKey, new: ClusterKey,
         key_state = (
             key_rotation.SPEAKS
             if node in away
-            else asyncio.run(
+            else runtime.current().run_loop(
                 key_rotation.query_key_state(heartbeat_links.lan_endpoints(cluster, node).values(), own, new)
             )
         )
@@ -190,7 +189,9 @@ def restart_coordinator(
         else (old.also[0], key_rotation.REFUSES)
     )
     until = runtime.current().monotonic() + _RESTART_TIMEOUT_S
-    while asyncio.run(key_rotation.query_key_state(endpoints, key, shown)) != wanted or not has_lease(session):
+    while runtime.current().run_loop(key_rotation.query_key_state(endpoints, key, shown)) != wanted or not has_lease(
+        session
+    ):
         if runtime.current().monotonic() > until:
             raise TimedOut(
                 "the coordinator on this node has restarted, but has no lease yet",

@@ -5,8 +5,8 @@ reserved and none has its key. The disks themselves then refuse each of its writ
 """
 
 import os
-import time
 
+from sundog import runtime
 from sundog.config.model import FenceLevel
 from sundog.config.sections import scsi_fencing
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed
@@ -57,13 +57,13 @@ class ScsiDevice(Device):
         Every disk must be reserved, have this node's key, and have no key from outside the cluster.
         """
         self._require_disks()
-        deadline = time.monotonic() + timeout_s
+        deadline = runtime.current().monotonic() + timeout_s
         has_key = call_on_all_disks(self.disks, lambda disk: self._has_victim_key(disk, deadline), deadline)
         return ON if any(has_key) else OFF
 
     def off(self, timeout_s: float) -> None:
         self._require_disks()
-        deadline = time.monotonic() + timeout_s
+        deadline = runtime.current().monotonic() + timeout_s
         call_on_all_disks(self.disks, lambda disk: self._preempt_victim(disk, deadline), deadline)
 
     def _require_disks(self) -> None:

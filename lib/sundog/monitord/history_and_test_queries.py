@@ -4,9 +4,9 @@ Weeks of results take seconds to read, and the coordinator must keep sending hea
 functions by name, with keyword arguments, so their names and parameters must not change.
 """
 
-import time
 from typing import Any, Mapping
 
+from sundog import runtime
 from sundog.json_types import Plain
 from sundog.monitord import result_history, result_replay
 
@@ -16,7 +16,11 @@ MAX_FAILURES = 1000
 
 def answers(folder: str, name: str, since_s: float, step_s: int) -> Plain:
     """Return a monitor's results of the last `since_s` seconds as points for a plot."""
-    return {"points": result_replay.plot_points(result_history.read(folder, name, time.time() - since_s), step_s)}
+    return {
+        "points": result_replay.plot_points(
+            result_history.read(folder, name, runtime.current().time() - since_s), step_s
+        )
+    }
 
 
 def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float, int]]) -> Plain:
@@ -25,7 +29,7 @@ def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float,
     count = 0
     first = None
     slowest_s = 0.0
-    for sample in result_history.read(folder, name, time.time() - since_s):
+    for sample in result_history.read(folder, name, runtime.current().time() - since_s):
         count = count + 1
         first = first or sample.at
         if sample.answer == "good":

@@ -3,6 +3,7 @@
 import os
 from typing import Any, Mapping, Optional
 
+from sundog import runtime
 from sundog.control.client import CLUSTER_FILE, CONTROL
 from sundog.errors import SundogError
 from sundog.json_types import Answer
@@ -20,16 +21,17 @@ def can_query_peers(control: str) -> bool:
 
 def fetch_status(node: str = "") -> Answer:
     """Return the status of `node` or, by default, of the first node that has a leader. Raises SundogError."""
-    import asyncio
 
     from sundog.peer_requests import load_peer_client
 
     peers = load_peer_client(CLUSTER_FILE)
     request = {"op": "status"}
     if node:
-        return dict(asyncio.run(peers.ask(node, request, TIMEOUT_S))["status"])
+        return dict(runtime.current().run_loop(peers.ask(node, request, TIMEOUT_S))["status"])
     return dict(
-        asyncio.run(peers.ask_any(request, lambda answer: is_in_cluster(answer["status"]), TIMEOUT_S))[1]["status"]
+        runtime.current().run_loop(peers.ask_any(request, lambda answer: is_in_cluster(answer["status"]), TIMEOUT_S))[
+            1
+        ]["status"]
     )
 
 
@@ -49,11 +51,10 @@ def query_all_peers(control: str, request: Mapping[str, Any]) -> dict[str, Answe
     """Return the replies of the other nodes, or none if they cannot be queried."""
     if not can_query_peers(control):
         return {}
-    import asyncio
 
     from sundog.peer_requests import load_peer_client
 
     try:
-        return asyncio.run(load_peer_client(CLUSTER_FILE).ask_all(request, within_s=TIMEOUT_S))
+        return runtime.current().run_loop(load_peer_client(CLUSTER_FILE).ask_all(request, within_s=TIMEOUT_S))
     except SundogError as error:
         return {"the other hosts": {**error.answer(), "error": str(error)}}

@@ -10,7 +10,7 @@ import pytest
 from sundog.cli.main import sundog as top
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.coordinator import group, status
-from unit.daemon.config_changes.test_commands import play  # noqa: F401  (fixture)
+from unit.daemon.config_changes.operator import play  # noqa: F401  (fixture)
 
 #: These change neither the cluster nor a host's configuration. Some write a report or a copy.
 READ_ONLY = {
@@ -175,7 +175,7 @@ def test_changed_is_true_only_if_something_changed(play):  # noqa: F811
             answer = await operator.run_json(*step.format(file=file).split())
             assert (answer["ok"], answer.get("changed")) == (True, changed), (step, answer)
 
-    play(214, scene)
+    play(scene)
 
 
 @pytest.mark.parametrize("words", [("fence", "off", "n3", "--yes"), ("fence", "confirm", "n3", "--yes")])

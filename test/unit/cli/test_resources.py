@@ -1,7 +1,6 @@
 """`group list`, `status GROUP`, `resource list` and `resource restart`."""
 
 import json
-import threading
 from types import SimpleNamespace
 
 import pytest
@@ -11,9 +10,9 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.operations import resource_list_and_restart
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401  (fixtures)
 from unit.coordinator import group, status
-from unit.daemon import test_three_nodes
-from unit.daemon.config_changes.test_commands import play  # noqa: F401  (fixture)
+from unit.daemon.config_changes.operator import play  # noqa: F401  (fixture)
 from unit.daemon.fake_manager import parse_status
+from virtual import threads, three_nodes
 
 MORE = """      cache: {{type: task, start: cache, needs: [app]}}
       other: {{type: task, start: other}}
@@ -24,7 +23,7 @@ MORE = """      cache: {{type: task, start: cache, needs: [app]}}
 @pytest.fixture
 def shop(play, monkeypatch):  # noqa: F811
     """Three coordinators. In the group web on n1, cache needs app."""
-    monkeypatch.setattr(test_three_nodes, "SOURCE", test_three_nodes.SOURCE.replace("  web2:\n", MORE))
+    monkeypatch.setattr(three_nodes, "SOURCE", three_nodes.SOURCE.replace("  web2:\n", MORE))
     return play
 
 
@@ -91,7 +90,7 @@ def test_restart_includes_dependents_and_counts_as_no_failure(shop):
         text = (await operator.run_command("status", "web"))[1]
         assert "web.cache" in text and "\nweb2" not in text
 
-        may_stop = threading.Event()
+        may_stop = threads.Event()
         smf.stop = lambda units, lasting: (may_stop.wait(60), disable(units, lasting))
         try:
             assert (await operator.run_command("resource", "restart", "other", "--timeout", "1s"))[0] == 4
@@ -99,7 +98,7 @@ def test_restart_includes_dependents_and_counts_as_no_failure(shop):
         finally:
             may_stop.set()
 
-    shop(216, scene)
+    shop(scene)
 
 
 @pytest.mark.slow
@@ -127,7 +126,7 @@ def test_impossible_restart_is_refused_and_a_failed_one_is_reported(shop):
         answer = await operator.run_json("resource", "restart", "other")
         assert (answer["ok"], answer["result"], answer["changed"]) == (False, "failed", True)
 
-    shop(218, scene)
+    shop(scene)
 
 
 @pytest.mark.parametrize(

@@ -2,20 +2,20 @@
 
 import asyncio
 import os
+import subprocess
 import sys
+from importlib import import_module
 from pathlib import Path
-from typing import NamedTuple
 
 import pytest
 
+from sundog import runtime
 from sundog.clusterpro.commands.states import ClusterStates
 from sundog.control.rights import Denied, Rights, check_permission, filter_reply
-from sundog.daemon.main import DaemonRun
 from sundog.resource import parameters
-from unit.daemon.fake_manager import parse_status
-from unit.daemon.test_three_nodes import InMemoryHost, Machine, ThreeNodes
-from unit.pauses import without_pauses
-from unit.ports import free_port
+from virtual.cluster import run_cluster
+from virtual.shell import run_shell
+from virtual.three_nodes import ThreeNodes
 
 pytestmark = pytest.mark.slow
 LIBRARY = Path(__file__).parents[3] / "lib/sundog"
@@ -71,68 +71,16 @@ OVERVIEW = """\
 """
 
 
-class ScriptHost(InMemoryHost):
-    """A host that records the variables which the methods of the resource db receive, and its shutdowns."""
-
-    def __init__(self, *arguments):
-        super().__init__(*arguments)
-        self.runs = []
-        self.shutdowns = []
-        self.during_start = lambda: None
-
-    def start(self, units):
-        for unit in (one for one in units if self.now[one].state.label != "online"):
-            where = self._fields(unit)
-            permit = self._ask({"op": "permit", **where})
-            if where["resource"] == "db":
-                self.runs.append(("start", permit.get("variables")))
-                self.during_start()
-            self.now[unit] = parse_status("online" if permit["ok"] else "maintenance")
-            self._ask({"op": "outcome", **where, "method": "start", "ok": permit["ok"]})
-
-    def stop(self, units, lasting):
-        for unit in (one for one in reversed(units) if self.now[one].state.label != "disabled"):
-            where = self._fields(unit)
-            if where["resource"] == "db":
-                self.runs.append(("stop", self._ask({"op": "stop-variables", **where})["variables"]))
-            self._ask({"op": "outcome", **where, "method": "stop", "ok": True})
-            self.now[unit] = parse_status("disabled")
-
-    def _fields(self, unit):
-        return {"fmri": self.name_of(unit), "group": unit.group, "resource": unit.resource}
-
-    def stop_directly(self, group, name):
-        pass
-
-    def shut_down(self, is_reboot):
-        self.shutdowns.append(is_reboot)
-
-    def last(self, *names):
-        method, variables = self.runs[-1]
-        return " ".join([method, *(variables[name] for name in names or ("SUNDOG_CAUSE", "CLP_EVENT", "CLP_FACTOR"))])
-
-
-class ScriptMachine(Machine):
-    def start(self):
-        self.run = DaemonRun(self.paths, self.smf, parameters(), self.name)
-        self.run.signals = ()
-        self.task = asyncio.get_running_loop().create_task(self.run.serve())
-
-
-class Ran(NamedTuple):
-    status: int
-    out: str
-    err: str
+def last_run(machine, *names):
+    """Return the last method of the resource db, and these variables of its command."""
+    method, variables = machine.resource("web", "db").runs[-1]
+    return " ".join([method, *(variables[name] for name in names or ("SUNDOG_CAUSE", "CLP_EVENT", "CLP_FACTOR"))])
 
 
 class Shop(ThreeNodes):
     async def sh(self, node, line):
-        environment = {"PATH": f"{self.tmp_path}/bin:/usr/bin:/bin", "SUNDOG_CONTROL": self[node].smf.control}
-        pipe = asyncio.subprocess.PIPE
-        shell = await asyncio.create_subprocess_exec("/bin/sh", "-c", line, env=environment, stdout=pipe, stderr=pipe)
-        out, err = await shell.communicate()
-        assert b"Traceback" not in err, err.decode()
-        return Ran(shell.returncode, out.decode(), err.decode())
+        programs = {name: import_module(f"sundog.clusterpro.commands.{name}").main for name in COMMANDS}
+        return await run_shell(self[node], line, programs)
 
     async def out(self, node, line):
         ran = await self.sh(node, line)
@@ -162,38 +110,22 @@ class Shop(ThreeNodes):
         await self[node].ask(op="found", group="web", epoch=self.entry(node).epoch, resource="check", state=state)
 
 
-def run_in_shop(tmp_path, net, scene):
-    (tmp_path / "bin").mkdir()
-    for name in COMMANDS:
-        launch = f"{sys.executable} -IS {LIBRARY}/launch.py -m sundog.clusterpro.commands.{name}"
-        (tmp_path / "bin" / name).write_text(f'#!/bin/sh\nexec {launch} "$@"\n')
-        (tmp_path / "bin" / name).chmod(0o755)
+def run_in_shop(tmp_path, scene):
     (tmp_path / "recovery").write_text(
         f"#!/bin/sh\necho $CLP_ACTION $CLP_MONITORNAME $SUNDOG_NODE >> {tmp_path}/actions\n"
     )
     (tmp_path / "recovery").chmod(0o755)
-    (tmp_path / "key").write_text("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n")
-    (tmp_path / "key").chmod(0o600)
-    text = SOURCE.format(key=tmp_path / "key", net=net, port=free_port(), recovery=tmp_path / "recovery")
 
-    async def run():
-        machines = [ScriptMachine(str(tmp_path / name), name, text) for name in ("n1", "n2", "n3")]
-        with without_pauses():
-            try:
-                for machine in machines:
-                    machine.smf = ScriptHost(machine.smf.control, machine.smf.hostid())
-                    machine.boot()
-                shop = Shop(tmp_path, machines, str)
-                await shop.until(lambda: shop.owner() == "n1", 40)
-                await shop.settled_on("n1")
-                await shop.until(lambda: all(len(one.run.daemon.members()) == 3 for one in machines), 40)
-                await scene(shop)
-            finally:
-                for machine in machines:
-                    if machine.task is not None and not machine.task.done():
-                        await machine.kill()
+    async def run(shop):
+        for machine in shop.machines:
+            machine.smf.shutdowns = []
+            machine.smf.shut_down = machine.smf.shutdowns.append
+        await shop.settled_on("n1")
+        await shop.until(lambda: all(len(one.run.daemon.members()) == 3 for one in shop.machines), 40)
+        await scene(shop)
 
-    asyncio.run(run())
+    source = SOURCE.replace("{recovery}", str(tmp_path / "recovery"))
+    run_cluster(tmp_path, source, run, types=parameters(), kind=Shop)
 
 
 def state_of(name):
@@ -260,47 +192,47 @@ def test_pipelines_find_owner_local_server_and_states(tmp_path):
             assert states.monitor({"targets": ["web.check"]}, status["nodes"]) == "Unknown"
             assert "Online" not in states.server("n1")
 
-    run_in_shop(tmp_path, 11, scene)
+    run_in_shop(tmp_path, scene)
 
 
 def test_commands_change_groups_and_scripts_learn_the_cause(tmp_path):
     async def scene(shop):
-        one, two = shop["n1"].smf, shop["n2"].smf
-        assert one.last() == "start first-start START CLUSTERSTART"
+        one, two = shop["n1"], shop["n2"]
+        assert last_run(one) == "start first-start START CLUSTERSTART"
         assert (
-            one.last("CLP_GROUPNAME", "CLP_RESOURCENAME", "CLP_SERVER")
+            last_run(one, "CLP_GROUPNAME", "CLP_RESOURCENAME", "CLP_SERVER")
             == "start 1st-failover exec-postgresql-main HOME"
         )
         assert "add -h alpha" in await shop.fails("n2", "clpgrp -m web")
         assert "already started" in await shop.fails("n1", "clpgrp -s web")
 
-        loop = asyncio.get_running_loop()
         inside = []
         call = "until clpstat | grep -q 'failover.*Online Pending'; do sleep 0.2; done; clplogcmd -m up; clpgrp -t web"
-        two.during_start = lambda: inside.append(asyncio.run_coroutine_threadsafe(shop.sh("n2", call), loop).result())
+
+        two.resource("web", "db").during_start = lambda: inside.append(runtime.current().run_loop(shop.sh("n2", call)))
         assert await shop.out("n1", "clpgrp -m 1st-failover -a beta") == "Command succeeded."
-        two.during_start = lambda: None
+        two.resource("web", "db").during_start = lambda: None
         assert (inside[0].status, "is starting" in inside[0].err) == (1, True)
-        assert (one.last(), two.last()) == ("stop move-requested START GROUPMOVE", "start moved START GROUPMOVE")
-        assert two.last("SUNDOG_NODE", "CLP_SERVER", "CLP_PRIORITY") == "start n2 OTHER 2"
+        assert (last_run(one), last_run(two)) == ("stop move-requested START GROUPMOVE", "start moved START GROUPMOVE")
+        assert last_run(two, "SUNDOG_NODE", "CLP_SERVER", "CLP_PRIORITY") == "start n2 OTHER 2"
         await shop.settled_on("n2")
 
         assert "is needed by app" in await shop.fails("n2", "clprsc -t db")
         await shop.out("n3", "clprsc -t exec-postgresql-main -h beta -f")
-        assert two.last() == "stop offline-requested START GROUPSTOP"
+        assert last_run(two) == "stop offline-requested START GROUPSTOP"
         states = f"{state_of('fip1')}; {state_of('exec-postgresql-main')}; {state_of('app')}"
         await shop.shows("n3", states, "Online\nOffline\nOffline")
         await shop.out("n2", "clprsc -s app -f")
-        assert two.last() == "start online-requested START GROUPSTART"
+        assert last_run(two) == "start online-requested START GROUPSTART"
         await shop.shows("n3", states, "Online\nOnline\nOnline")
         await shop.until(lambda: not shop["n2"].run.node.ledger.maintenance)
 
         await shop["n2"].ask(op="resource-restart", group="web", resource="db", wait_s=30)
-        assert two.last() == "start restart-requested START RESOURCERESTART"
+        assert last_run(two) == "start restart-requested START RESOURCERESTART"
         await shop.report("n2", "bad")
         await shop.settled_on("n1")
-        assert two.last() == "stop failover FAILOVER GROUPFAILOVER"
-        assert one.last() == "start failover FAILOVER GROUPFAILOVER"
+        assert last_run(two) == "stop failover FAILOVER GROUPFAILOVER"
+        assert last_run(one) == "start failover FAILOVER GROUPFAILOVER"
         assert (tmp_path / "actions").read_text() == "FAILOVER genw1 n2\n"
         assert (
             await shop.out("n1", "clpmonctrl -v | awk '/Failover/ {print $4}'; clpmonctrl -c")
@@ -314,10 +246,10 @@ def test_commands_change_groups_and_scripts_learn_the_cause(tmp_path):
         await shop.until(lambda: all(shop.entry(name).state == "offline" for name in ("n1", "n2", "n3")))
         assert await shop.out("n3", "clpgrp -n web; clpgrp -s") == "None\nCommand succeeded."
         await shop.settled_on("n3")
-        await shop.out("n2", "clprexec --failover 1st-failover -h 127.0.13.3")
+        await shop.out("n2", "clprexec --failover 1st-failover -h 127.0.20.3")
         assert shop.owner() in ("n1", "n2")
 
-    run_in_shop(tmp_path, 13, scene)
+    run_in_shop(tmp_path, scene)
 
 
 def test_servers_and_cluster_stop_and_start(tmp_path):
@@ -326,7 +258,7 @@ def test_servers_and_cluster_stop_and_start(tmp_path):
         await shop.settled_on("n2")
         await shop.shows("n3", state_of("alpha"), "Offline")
         await shop.out("n3", "clpcl -s -h alpha && clpcl -t -a")
-        assert shop["n2"].smf.last() == "stop cluster-stopped START CLUSTERSHUTDOWN"
+        assert last_run(shop["n2"]) == "stop cluster-stopped START CLUSTERSHUTDOWN"
         await shop.out("n3", "clpcl -s -a")
         await shop.settled_on("n1")
         await shop.out("n1", "clpcl -r")
@@ -341,21 +273,27 @@ def test_servers_and_cluster_stop_and_start(tmp_path):
         assert not shop.owner()
         assert Path(shop["n1"].paths.run, "private/last-action").read_text() == "REBOOT"
         for machine in shop.machines:
-            await machine.power_off()
+            machine.power_off()
         for machine in shop.machines:
             machine.boot()
         await shop.until(shop.owner, 60)
-        assert shop[shop.owner()].smf.last("CLP_EVENT", "CLP_FACTOR") == "start START CLUSTERSTART"
+        assert last_run(shop[shop.owner()], "CLP_EVENT", "CLP_FACTOR") == "start START CLUSTERSTART"
         markers = [os.path.join(machine.paths.var, "start-after-boot") for machine in shop.machines]
         await shop.until(lambda: not any(map(os.path.exists, markers)))
 
-    run_in_shop(tmp_path, 15, scene)
+    run_in_shop(tmp_path, scene)
 
 
 @pytest.mark.parametrize("operation", ["host-shutdown", "cluster-shutdown"])
 def test_only_root_shuts_hosts_down(operation):
     with pytest.raises(Denied):
         check_permission("ann", Rights(True, True, True), operation, {})
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_launcher_starts_the_command_without_site_packages(name):
+    command = [sys.executable, "-IS", LIBRARY / "launch.py", "-m", f"sundog.clusterpro.commands.{name}", "--help"]
+    assert subprocess.check_output(command, text=True).startswith(f"usage: {name}")
 
 
 def test_package_delivers_every_command():

@@ -11,14 +11,11 @@ import re
 from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from typing import Any, Callable, Iterator
-from unittest.mock import patch
 
 from sundog.cli.main import run
-from sundog.daemon.main import DaemonRun
 from sundog.resource import parameters
-from unit.daemon import test_three_nodes as harness
+from virtual import three_nodes as harness
 
-NET = 156
 SETTLE_WITHIN_S = 20.0
 
 #: The monitor and the alert never run, because the harness starts no monitord and no alertd.
@@ -113,9 +110,6 @@ def collect(folder: Path, is_complete: Callable[[Lists], bool]) -> Lists:
 
     lists: Lists = {"json": set(), "columns": set()}
 
-    def run_with_real_types(paths: Any, host: Any, types: Any, name: str) -> DaemonRun:
-        return DaemonRun(paths, host, parameters(), name)
-
     async def scene(cluster: Any) -> None:
         client = Client(cluster, folder, lists)
         await change_cluster(client)
@@ -126,12 +120,7 @@ def collect(folder: Path, is_complete: Callable[[Lists], bool]) -> Lists:
             await asyncio.sleep(0.2)
             await query_cluster(client)
 
-    # A coordinator in this process must never reset the machine that runs it.
-    with (
-        patch("sundog.daemon.main.reset_host"),
-        patch.multiple(harness, SOURCE=CONFIGURATION, DaemonRun=run_with_real_types),
-    ):
-        harness.run_on_three_nodes(folder, NET, scene)
+    harness.run_on_three_nodes(folder, scene, CONFIGURATION, types=parameters())
     return lists
 
 
@@ -185,7 +174,7 @@ class Client:
 
         words = [word.format(**self.files) for word in line.split()]
         with redirect_stdout(io.StringIO()) as output, redirect_stderr(io.StringIO()):
-            status = run(["--control", self.cluster["n1"].smf.control, *words])
+            status = run(["--control", self.cluster["n1"].control, *words])
         return status, output.getvalue()
 
     def _add_fields(self, source: str, answer: Any) -> None:

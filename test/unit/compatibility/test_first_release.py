@@ -12,7 +12,7 @@ from sundog.control import client
 from sundog.control.rights import Denied, Rights, check_permission
 from sundog.daemon import control_server, user_request_rate_limits
 from unit.control.fake_daemon import UIDS, coordinator, install_users
-from unit.daemon.test_three_nodes import run_on_three_nodes
+from virtual.three_nodes import run_on_three_nodes
 
 TOP = Path(__file__).parents[3]
 LAUNCHERS = ("sundogd", "sundog-failfast")
@@ -66,7 +66,7 @@ def test_every_node_answers_request_explain_with_a_line_for_each_node(tmp_path):
         refused = await cluster["n3"].ask(**{**EXPLAIN, "group": "nosuch"})
         assert (refused["ok"], refused["code"]) == (False, "unknown-group")
 
-    run_on_three_nodes(tmp_path, 214, scene, timeout="5s")
+    run_on_three_nodes(tmp_path, scene)
 
 
 @pytest.mark.parametrize("rights", [Rights(read=True), Rights(groups=frozenset({"web"}))])

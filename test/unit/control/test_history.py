@@ -3,7 +3,6 @@
 import asyncio
 import json
 import os
-import time
 
 import pytest
 
@@ -15,7 +14,7 @@ from sundog.incident import journal_entries
 from sundog.incident.correlate import format_timestamp
 from sundog.incident.failover_timeline import STARTED, GroupMove, TimelinePhase, with_steps
 from sundog.support import direct_peer_queries, fetch_journal_entries
-from unit.daemon.test_three_nodes import run_on_three_nodes
+from virtual.three_nodes import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -24,7 +23,7 @@ pytestmark = pytest.mark.slow
 def sundog(capsys):
     async def typed(machine, *words):
         capsys.readouterr()
-        status = await asyncio.to_thread(run, ["--control", machine.smf.control, *words])
+        status = await asyncio.to_thread(run, ["--control", machine.control, *words])
         return (status, *capsys.readouterr())
 
     return typed
@@ -66,14 +65,14 @@ def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path
 
         monkeypatch.setattr(fetch_journal_entries, "POLL_S", 0.02)
         followed = fetch_journal_entries.read_cluster_journal(
-            Session(one.smf.control), 1, True, journal_entries.EntryFilter(codes=("NOTE",))
+            Session(one.control), 1, True, journal_entries.EntryFilter(codes=("NOTE",))
         )
         assert "Backup of n1" in (await asyncio.to_thread(next, followed))["text"]
         for text in ("later", "last"):
             await three.ask(op="note", text=text)
             assert text in (await asyncio.to_thread(next, followed))["text"]
 
-        await three.kill()
+        three.kill()
         monkeypatch.setattr(direct_peer_queries, "can_query_peers", lambda control: True)
         monkeypatch.setattr(direct_peer_queries, "TIMEOUT_S", 20)
         monkeypatch.setattr(peer_requests, "load_peer_client", lambda path: three.run.daemon.peers)
@@ -85,7 +84,7 @@ def test_any_node_shows_the_merged_journal_even_without_its_coordinator(tmp_path
         assert status == 3 and "reported by n" in out and "web" in out and "no coordinator runs" in err
         assert json.loads((await sundog(three, "status", "--from", "n2", "--json"))[1])["node"] == "n2"
 
-    run_on_three_nodes(tmp_path, 232, scene, timeout="6s")
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_other_nodes_keep_the_final_log_lines_and_report_the_downtime(tmp_path, sundog):
@@ -98,7 +97,7 @@ def test_other_nodes_keep_the_final_log_lines_and_report_the_downtime(tmp_path, 
         daemon.log("NOTE", "notice", "the last line")
         daemon.host_health.problems["root_disk"].text = "root_disk: no answer from the host"
         daemon.host_health.condemn()
-        await owner.power_off()
+        owner.power_off()
         await cluster.until(
             lambda: "GROUP-BACK" in codes(two) + codes(three) and cluster.entry(three.name).state == "online", 30
         )
@@ -110,7 +109,7 @@ def test_other_nodes_keep_the_final_log_lines_and_report_the_downtime(tmp_path, 
         assert "no incident" in (await three.ask(op="incidents", id="x"))["error"]
         assert f"from {owner.name} to" in (await sundog(three, "timeline", "web"))[1]
 
-    run_on_three_nodes(tmp_path, 234, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_steps_from_a_node_with_clock_skew_fit_into_their_phase():
@@ -139,10 +138,11 @@ def test_log_continues_after_the_clocks_are_set_back(tmp_path, sundog, monkeypat
         await two.ask(op="note", text="before")
         monkeypatch.setattr(fetch_journal_entries, "POLL_S", 0.02)
         followed = fetch_journal_entries.read_cluster_journal(
-            Session(one.smf.control), 1, True, journal_entries.EntryFilter(codes=("NOTE",))
+            Session(one.control), 1, True, journal_entries.EntryFilter(codes=("NOTE",))
         )
         before = await asyncio.to_thread(next, followed)
-        monkeypatch.setattr("sundog.runtime.Runtime.time", lambda _: time.time() - 3 * 3600)
+        for machine in cluster.machines:
+            machine.clock.step(-3 * 3600)
         for machine in (two, one):
             await machine.ask(op="note", text=f"after, on {machine.name}")
             entry = await asyncio.to_thread(next, followed)
@@ -151,7 +151,7 @@ def test_log_continues_after_the_clocks_are_set_back(tmp_path, sundog, monkeypat
         for words in ((), ("--local",)):
             assert "after, on n2" in (await sundog(two, "log", "--since", before["time"], *words))[1]
 
-    run_on_three_nodes(tmp_path, 232, scene, timeout="6s")
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_the_leaders_refusals_reach_every_node_with_a_code(tmp_path):
@@ -167,4 +167,4 @@ def test_the_leaders_refusals_reach_every_node_with_a_code(tmp_path):
         assert await refusal(group="wbe") == ("unknown-group", {"group": "wbe"})
         assert await refusal(group="web", node="n9") == ("cannot-place", {"group": "web", "node": "n9"})
 
-    run_on_three_nodes(tmp_path, 234, scene)
+    run_on_three_nodes(tmp_path, scene)

@@ -5,7 +5,7 @@ import pytest
 from sundog import peer_requests
 from sundog.config.sections.heartbeat_links import lan_endpoints
 from sundog.control.client import Refused
-from unit.daemon.test_three_nodes import run_on_three_nodes
+from virtual.three_nodes import run_on_three_nodes
 
 STATUS = {"op": "status"}
 
@@ -26,10 +26,10 @@ def test_coordinator_queries_its_peers_and_learns_why_one_does_not_reply(tmp_pat
             await peer_requests.PeerClient(own.cluster, "n1", bytes(32)).ask("n2", STATUS, 30)
 
         cluster["n2"].run.daemon.rollout.server.requests = None
-        await cluster["n3"].kill()
+        cluster["n3"].kill()
         answers = await own.ask_all(STATUS, within_s=30)
         assert [(one["unreachable"], one["older"]) for one in answers.values()] == [(True, True), (True, False)]
         dead_link_first = [lan_endpoints(own.cluster(), node)["public"] for node in ("n3", "n1")]
         assert (await peer_requests.exchange("n1", dead_link_first, cluster["n1"].run.key, STATUS, 30))["ok"]
 
-    run_on_three_nodes(tmp_path, 230, scene)
+    run_on_three_nodes(tmp_path, scene)

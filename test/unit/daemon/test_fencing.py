@@ -2,7 +2,6 @@
 
 import asyncio
 import errno
-import threading
 from pathlib import Path
 from typing import Any, Callable, Coroutine
 
@@ -17,11 +16,11 @@ from sundog.fence import agent
 from sundog.fence.manual import Params as Manual
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device
 from unit.fence.fake_devices import FenceEnvironment, level
-from unit.pauses import run_without_pauses
+from virtual.process import Process, run_in_virtual_time
 
 
 def run(scenario: Callable[[], "Coroutine[Any, Any, None]"]) -> None:
-    run_without_pauses(scenario(), 30)
+    run_in_virtual_time(scenario(), 30)
 
 
 def test_levels_are_tried_in_order_and_the_result_names_the_boot() -> None:
@@ -214,14 +213,14 @@ def test_failure_to_open_a_device_or_start_a_thread_has_a_remedy(monkeypatch: py
         world = FenceEnvironment(n1=(level("10.0.0.1"),))
         fencer = world.fencer()
 
-        def no_thread(thread: threading.Thread) -> None:
+        def no_thread(*arguments: Any) -> None:
             raise RuntimeError("can't start new thread")
 
         def no_module(fence_level: FenceLevel, node: str) -> Device:
             raise OSError(errno.EMFILE, "Too many open files")
 
         with monkeypatch.context() as patch:
-            patch.setattr(threading.Thread, "start", no_thread)
+            patch.setattr(Process, "start_thread", no_thread)
             fencer.fence(Fence("n1", "b", "x"))
             done = await world.done.get()
         assert not done.ok and "cannot start a thread" in done.reason and "swap -s" in done.reason

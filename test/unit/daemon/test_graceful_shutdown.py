@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import time
 from types import SimpleNamespace
 from typing import Any, Optional
 
@@ -18,9 +17,10 @@ from sundog.errors import SundogError
 from sundog.fmris import fmri_of
 from sundog.units import Unit
 from unit.core.earlier_leader import forget_requests
-from unit.daemon import test_three_nodes
 from unit.daemon.fake_manager import parse_status
-from unit.daemon.test_three_nodes import Machine, ThreeNodes, run_on_three_nodes
+from virtual import threads, three_nodes
+from virtual.machine import Machine
+from virtual.three_nodes import ThreeNodes, run_on_three_nodes, wait_until_online
 
 pytestmark = pytest.mark.slow
 
@@ -79,19 +79,13 @@ def test_failfast_stays_armed_while_unknown_groups_may_be_active() -> None:
     assert (parts.leases, parts.stops) == ([5.0], [None])
 
 
-async def wait_until_online(cluster: ThreeNodes, name: str) -> Machine:
-    """Wait until the group runs on n1 and the node `name` knows it. Return that node."""
-    await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry(name).state == "online")
-    return cluster[name]
-
-
 def test_node_with_a_lost_vote_file_keeps_its_lease_deadline_at_shutdown(tmp_path: Any) -> None:
     """A failed start has left its pool imported, and there is no leader from which the node could learn that."""
 
     async def scene(cluster: ThreeNodes) -> None:
         node = await wait_until_online(cluster, "n1")
         for machine in cluster.machines:
-            await machine.kill()
+            machine.kill()
         node.smf.now = dict.fromkeys(node.smf.now, parse_status("disabled"))
         os.unlink(os.path.join(node.paths.var, "ledger"))
         await asyncio.sleep(0.05)  # the last message of the daemon that was killed
@@ -99,11 +93,11 @@ def test_node_with_a_lost_vote_file_keeps_its_lease_deadline_at_shutdown(tmp_pat
         node.smf.disabled = [True]
         node.start()
         await cluster.until(lambda: hasattr(node.run, "begun") and node.run.begun.is_set())
-        node.run._handle_signal()
+        node.terminate()
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert standing is not None and node.deadline.lease.at == standing
 
-    run_on_three_nodes(tmp_path, 150, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_daemon_that_fails_to_start_leaves_no_shutdown_deadline(tmp_path: Any) -> None:
@@ -113,26 +107,25 @@ def test_daemon_that_fails_to_start_leaves_no_shutdown_deadline(tmp_path: Any) -
 
     async def scene(cluster: ThreeNodes) -> None:
         node = await wait_until_online(cluster, "n3")
-        await node.kill()
-        go = asyncio.Event()
-        loop = asyncio.get_running_loop()
+        node.kill()
+        go = threads.Event()
 
         def fails() -> Any:
-            asyncio.run_coroutine_threadsafe(go.wait(), loop).result(5)
+            go.wait(5)
             raise SundogError("'svcs' failed with status 1")
 
         node.smf.disabled = [True]
         node.start()
         node.smf.states = fails  # type: ignore[method-assign]
         await cluster.until(lambda: hasattr(node.run, "daemon"))
-        node.run._handle_signal()
+        node.terminate()
         await cluster.until(lambda: node.deadline.stop.at is not None)
         go.set()
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert node.task is not None and isinstance(node.task.exception(), SundogError)
         assert node.deadline.lease.at is None and node.deadline.stop.at is None
 
-    run_on_three_nodes(tmp_path, 160, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_restart_clears_its_deadline_although_failfast_was_briefly_unavailable(tmp_path: Any) -> None:
@@ -142,19 +135,18 @@ def test_restart_clears_its_deadline_although_failfast_was_briefly_unavailable(t
         node = await wait_until_online(cluster, "n3")
         lost = []
 
-        def answer() -> None:
-            datagram, sender = node.failfast.recvfrom(256)
+        def is_lost(datagram: bytes) -> bool:
             if datagram.startswith(b"stop") and datagram.endswith(b"none") and not lost:
                 lost.append(datagram)
-            else:
-                node.reply(datagram, sender)
+                return True
+            return False
 
-        asyncio.get_running_loop().add_reader(node.failfast.fileno(), answer)
-        node.run._handle_signal()
+        node.failfast.ignores = is_lost
+        node.terminate()
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert lost and node.deadline.stop.at is None
 
-    run_on_three_nodes(tmp_path, 170, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 _FENCE = "fence:\n" + "".join(f"  n{number}: [{{{{type: manual}}}}]\n" for number in (1, 2, 3))
@@ -168,7 +160,7 @@ _MORE = "".join(
 async def disable_coordinator(cluster: ThreeNodes, node: Machine, by: str = "") -> None:
     """Run `svcadm disable coordinator`, and check that the node leaves nothing for which it would have to be fenced."""
     node.smf.disabled = [True]
-    node.run._handle_signal()
+    node.terminate()
     await cluster.until(lambda: node.task is not None and node.task.done(), 10)
     assert not any(map(node.runs, _GROUPS)) and node.deadline.lease.at is None
     other = next(machine for machine in cluster.machines if machine.name == by or not by and machine is not node).run
@@ -180,20 +172,20 @@ def test_group_without_a_standby_is_stopped_and_recorded_at_shutdown(
     tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(
-        test_three_nodes, "SOURCE", test_three_nodes.SOURCE.replace("nodes: [n1, n2, n3]", "nodes: [n1]") + _FENCE
+        three_nodes, "SOURCE", three_nodes.SOURCE.replace("nodes: [n1, n2, n3]", "nodes: [n1]") + _FENCE
     )
 
     async def scene(cluster: ThreeNodes) -> None:
         await disable_coordinator(cluster, await wait_until_online(cluster, "n1"))
 
-    run_on_three_nodes(tmp_path, 200, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
-@pytest.mark.parametrize("net", [210, 220])
+@pytest.mark.parametrize("seed", [210, 220])
 def test_leader_ends_once_the_ledger_shows_all_its_groups_stopped(
-    tmp_path: Any, net: int, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Any, seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(test_three_nodes, "SOURCE", test_three_nodes.SOURCE + _MORE + _FENCE)
+    monkeypatch.setattr(three_nodes, "SOURCE", three_nodes.SOURCE + _MORE + _FENCE)
 
     async def scene(cluster: ThreeNodes) -> None:
         await wait_until_online(cluster, "n1")
@@ -216,7 +208,7 @@ def test_leader_ends_once_the_ledger_shows_all_its_groups_stopped(
             )
         await disable_coordinator(cluster, node)
 
-    run_on_three_nodes(tmp_path, net, scene)
+    run_on_three_nodes(tmp_path, scene, seed=seed)
 
 
 def test_idle_nodes_keep_voting_until_the_last_owner_has_stopped_its_groups(tmp_path: Any) -> None:
@@ -228,21 +220,19 @@ def test_idle_nodes_keep_voting_until_the_last_owner_has_stopped_its_groups(tmp_
         slow = 3 * cluster["n1"].run.cluster.timing.timeout_s
 
         def disable(units: Any, lasting: bool) -> None:
-            time.sleep(slow)
+            threads.sleep(slow)
             stop(units, lasting)
 
         node.smf.stop = disable  # type: ignore[method-assign]
-        resets: list[str] = []
         for machine in cluster.machines:
-            machine.run.daemon.deadline.expire = lambda name=machine.name: resets.append(name)
             machine.smf.disabled = [True]
-            machine.run._handle_signal()
+            machine.terminate()
         await cluster.until(
             lambda: all(machine.task is not None and machine.task.done() for machine in cluster.machines), slow + 15
         )
-        assert not resets and not cluster.owner()
+        assert not any(machine.resets for machine in cluster.machines) and not cluster.owner()
 
-    run_on_three_nodes(tmp_path, 230, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_node_can_shut_down_under_a_leader_of_an_earlier_version(
@@ -254,7 +244,7 @@ def test_node_can_shut_down_under_a_leader_of_an_earlier_version(
         await disable_coordinator(cluster, await wait_until_online(cluster, "n1"))
         await cluster.until(lambda: cluster.owner() == "n2")
 
-    run_on_three_nodes(tmp_path, 252, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_last_node_keeps_its_group_when_the_others_are_disabled_in_turn(
@@ -262,19 +252,20 @@ def test_last_node_keeps_its_group_when_the_others_are_disabled_in_turn(
 ) -> None:
     async def scene(cluster: ThreeNodes) -> None:
         node = await wait_until_online(cluster, "n1")
-        resets: list[str] = []
-        for machine in cluster.machines:
-            machine.run.daemon.deadline.expire = lambda name=machine.name: resets.append(name)
         for name in ("n2", "n3"):
             await disable_coordinator(cluster, cluster[name], "n1")
         await asyncio.sleep(2.5)  # longer than a lease
         assert cluster.owner() == "n1" and node.deadline.lease.at is not None and node.run.node.leader == "n1"
         node.smf.disabled = [True]
-        node.run._handle_signal()
+        node.terminate()
         await cluster.until(lambda: node.task is not None and node.task.done())
-        assert not cluster.owner() and node.deadline.lease.at is None and not resets
+        assert (
+            not cluster.owner()
+            and node.deadline.lease.at is None
+            and not any(machine.resets for machine in cluster.machines)
+        )
 
-    run_on_three_nodes(tmp_path, 240, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_shutdown_waits_for_a_group_with_blocking_processes(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -286,7 +277,7 @@ def test_shutdown_waits_for_a_group_with_blocking_processes(tmp_path: Any, monke
         node.smf.holders = lambda group, name: users  # type: ignore[method-assign]
         await cluster.until(lambda: node.run.node.ledger.format > 1)
         node.smf.disabled = [True]
-        node.run._handle_signal()
+        node.terminate()
         await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in node.run.journal.last(100)})
         assert users[0] in (await node.ask(op="status"))["status"]["host"]["coordinator"] and cluster.owner() == "n1"
         first = node.deadline.stop.at
@@ -296,7 +287,7 @@ def test_shutdown_waits_for_a_group_with_blocking_processes(tmp_path: Any, monke
         await cluster.until(lambda: cluster.owner() == "n2")
         assert node.deadline.stop.at is None and node.deadline.lease.at is None
 
-    run_on_three_nodes(tmp_path, 246, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_svcadm_enable_cancels_a_shutdown_that_waits_for_blocking_processes(tmp_path: Any) -> None:
@@ -305,7 +296,7 @@ def test_svcadm_enable_cancels_a_shutdown_that_waits_for_blocking_processes(tmp_
         node.smf.holders = lambda group, name: ["process 312 (sh) of ann sits in /tank"]  # type: ignore[method-assign]
         await cluster.until(lambda: node.run.node.ledger.format > 1)
         node.smf.disabled = [True]
-        node.run._handle_signal()
+        node.terminate()
         await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in node.run.journal.last(100)})
         node.smf.disabled = [False]
         await cluster.until(lambda: node.task is not None and node.task.done())
@@ -314,7 +305,7 @@ def test_svcadm_enable_cancels_a_shutdown_that_waits_for_blocking_processes(tmp_
         await cluster.until(lambda: cluster.entry("n1").state == "online" and cluster["n2"].run.node.leader is not None)
         assert cluster.owner() == "n1" and "END-CALLED-OFF" in {entry["code"] for entry in node.run.journal.last(100)}
 
-    run_on_three_nodes(tmp_path, 248, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 async def begin_host_shutdown(node: Machine) -> None:
@@ -333,15 +324,15 @@ def test_host_shutdown_switches_groups_over_before_the_coordinator_gets_sigterm(
         await cluster.until(lambda: cluster.owner() == "n2")
         assert node.task is not None and not node.task.done()
         await cluster.until(lambda: cluster.entry("n2").state == "online" and node.deadline.lease.at is None)
-        await cluster["n2"].power_off()
+        cluster["n2"].power_off()
         await cluster.until(lambda: cluster.owner() == "n3")  # not on its preferred node
-        node.run._handle_signal()
+        node.terminate()
         await cluster.until(lambda: "VOTE-NEEDED" in {entry["code"] for entry in node.run.journal.last(100)})
         cluster["n2"].boot()  # without n2, n3 needs the vote of n1
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert node.deadline.stop.at is None
 
-    run_on_three_nodes(tmp_path, 180, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_aborted_host_shutdown_restarts_the_coordinator(tmp_path: Any) -> None:
@@ -353,4 +344,4 @@ def test_aborted_host_shutdown_restarts_the_coordinator(tmp_path: Any) -> None:
         await cluster.until(lambda: node.task is not None and node.task.done())
         assert node.task is not None and node.task.result() == 0
 
-    run_on_three_nodes(tmp_path, 190, scene)
+    run_on_three_nodes(tmp_path, scene)

@@ -4,16 +4,14 @@ import asyncio
 import json
 import re
 import shlex
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from sundog.core.ledger import formats
 from sundog.resource.parts import smf_instances
-from unit.daemon.test_graceful_shutdown import wait_until_online
-from unit.daemon.test_three_nodes import Task, run_on_three_nodes
+from virtual.resources import Task
+from virtual.three_nodes import run_on_three_nodes, wait_until_online
 
 pytestmark = pytest.mark.slow
 
@@ -24,11 +22,6 @@ WITHIN_S = 30
 def documented_commands(heading):
     block = TASKS.read_text().split(f"## {heading}\n")[1].split("```")[1]
     return [shlex.split(line, comments=True) for line in block.strip().splitlines()]
-
-
-async def run_command(machine, words, cwd=None):
-    argv = [sys.executable, "-c", "from sundog.cli.main import main; main()", "--control", machine.smf.control]
-    return await asyncio.to_thread(subprocess.run, [*argv, *words[1:]], capture_output=True, text=True, cwd=cwd)
 
 
 async def wait_until_ready(cluster):
@@ -57,18 +50,18 @@ def test_timeout_multiplier_of_a_group_applies_to_checks_and_methods_and_expires
         await cluster.until(lambda: limits[-1] == {} and not Path(one.paths.run, "stretch").exists())
         assert within_s(one) == plain_s
 
-    run_on_three_nodes(tmp_path, 170, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_off(tmp_path):
     async def scene(cluster):
         one = await wait_until_ready(cluster)
         three = cluster["n3"]
-        moved = cluster.text().replace("127.0.173.", "127.0.174.").replace("public", "other").replace("2s", "3s")
-        refused = await one.ask(op="apply", source=moved.replace("127.0.172.", "127.0.175."))
+        moved = cluster.text().replace("127.0.21.", "127.0.174.").replace("public", "other").replace("2s", "3s")
+        refused = await one.ask(op="apply", source=moved.replace("127.0.20.", "127.0.175."))
         assert "no heartbeat link between n1 and n2 stays" in refused["error"]
-        assert (await one.ask(op="stretch", factor=20, for_s=600))["ok"]  # so that a busy test machine resets no node
-        await three.kill()
+        assert (await one.ask(op="stretch", factor=20, for_s=600))["ok"]
+        three.kill()
         assert (await one.ask(op="apply", source=moved))["ok"]
         await cluster.until(lambda: one.run.daemon.cluster.timing.timeout_s == 3, WITHIN_S)
         three.start()
@@ -77,7 +70,7 @@ def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_
         )
 
         # The second step leaves only the new link, over which the third must be fetched.
-        last = re.sub(r"  private: .*\n|127.0.172.\d, ", "", moved)
+        last = re.sub(r"  private: .*\n|127.0.20.\d, ", "", moved)
         for source in (last, last + "# over the new link\n"):
             assert (await one.ask(op="apply", source=source))["ok"]
             await cluster.until(
@@ -87,31 +80,32 @@ def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_
         assert (await one.ask(op="status"))["status"]["nodes"]["n3"]["links"] == {"other": "up"}
         assert (cluster.owner(), cluster.entry("n1").epoch) == ("n1", 1)
 
-    run_on_three_nodes(tmp_path, 172, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_an_upgrade_waits_for_each_new_coordinator_and_stops_at_the_first_failure(tmp_path, monkeypatch):
     """n3 gets a new package, n1 has it already, and pkg fails on n2."""
     (tmp_path / "via").write_text('echo "$2" > "$1.ran"; case $1 in n1) exit 4;; n2) exit 1;; esac\n')
+    monkeypatch.chdir(tmp_path)
     dry, real = documented_commands("Upgrade Sundog")
 
     async def scene(cluster):
         await wait_until_ready(cluster)
         here = cluster["n2"]
-        plan = (await run_command(here, dry)).stdout
+        plan = (await here.sundog(*dry[1:])).out
         assert re.findall(r"^(n.) .*: (\S+)", plan, re.MULTILINE) == [("n3", "ssh"), ("n1", "ssh"), ("n2", "/bin/sh")]
-        upgrade = asyncio.ensure_future(run_command(here, [*real, "--via", "sh via {node}", "--json"], tmp_path))
+        upgrade = asyncio.ensure_future(here.sundog(*real[1:], "--via", "sh via {node}", "--json"))
         await cluster.until((tmp_path / "n3.ran").exists, WITHIN_S)
         assert here.run.node.ledger.timeouts.lease_s == 10
-        await cluster["n3"].kill()
+        cluster["n3"].kill()
         with monkeypatch.context() as patch:
             patch.setitem(formats.SHOWN, formats.RELEASE_KEY, "9.9")
             cluster["n3"].start()
             done = await upgrade
-        reply = json.loads(done.stdout)
-        assert done.returncode == 1 and reply["remedy"].endswith("sundog upgrade n2")
+        reply = json.loads(done.out)
+        assert done.status == 1 and reply["remedy"].endswith("sundog upgrade n2")
         assert [(host["node"], host["upgraded"]) for host in reply["hosts"]] == [("n3", True), ("n1", False)]
         assert reply["hosts"][0]["version"] == "9.9" and (tmp_path / "n3.ran").read_text().startswith("pkg install")
         await cluster.until(lambda: not here.run.node.ledger.stretches)
 
-    run_on_three_nodes(tmp_path, 176, scene)
+    run_on_three_nodes(tmp_path, scene)

@@ -1,7 +1,6 @@
 """Maintenance on complete daemons: all nodes obey a request to any one of them, and maintenance expires by itself."""
 
 import asyncio
-import time
 from typing import Any
 
 import pytest
@@ -9,15 +8,14 @@ import pytest
 from sundog.core.messages.frames import LedgerIs
 from sundog.daemon.handover import move_groups_at_shutdown
 from sundog.net.heartbeat_links import HeartbeatLinks
-from unit.daemon.test_graceful_shutdown import wait_until_online
-from unit.daemon.test_three_nodes import ThreeNodes, run_on_three_nodes
+from virtual.three_nodes import ThreeNodes, run_on_three_nodes, wait_until_online
 
 pytestmark = pytest.mark.slow
 
 AUTHOR_FIELDS = {"reason": "patching", "by": "ann"}
 
 
-def test_drain_ends_when_its_time_expires(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_drain_ends_when_its_time_expires(tmp_path: Any) -> None:
     async def scene(cluster: ThreeNodes) -> None:
         await wait_until_online(cluster, "n1")
         three = cluster["n3"]
@@ -26,11 +24,12 @@ def test_drain_ends_when_its_time_expires(tmp_path: Any, monkeypatch: pytest.Mon
         await cluster.until(lambda: cluster.owner() == "n2")
         rows = (await cluster["n1"].ask(op="status"))["status"]["maintenance"]
         assert [(row["what"], row["done"], row["by"]) for row in rows] == [("node n1", "drained", "ann")]
-        monkeypatch.setattr("sundog.runtime.Runtime.time", lambda _: time.time() + 300)
+        for machine in cluster.machines:
+            machine.clock.step(300)
         await cluster.until(lambda: not three.run.node.ledger.maintenance)
         assert cluster.owner() == "n2"
 
-    run_on_three_nodes(tmp_path, 60, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_disabled_coordinator_keeps_running_for_a_suspended_group_that_may_fail_over(
@@ -46,7 +45,7 @@ def test_disabled_coordinator_keeps_running_for_a_suspended_group_that_may_fail_
         ]
         await cluster.until(lambda: bool(one.run.node.ledger.maintenance))
         one.smf.disabled = [True]
-        one.run._handle_signal()
+        one.terminate()
         await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in one.run.journal.last(100)})
         assert "web: it is suspended: patching" in (await one.ask(op="status"))["status"]["host"]["coordinator"]
         assert cluster.owner() == "n1" and one.deadline.lease.at is not None
@@ -54,7 +53,7 @@ def test_disabled_coordinator_keeps_running_for_a_suspended_group_that_may_fail_
         await cluster.until(lambda: one.task is not None and one.task.done())
         await cluster.until(lambda: cluster.owner() == "n2")
 
-    run_on_three_nodes(tmp_path, 64, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_coordinator_that_has_not_yet_received_a_suspension_does_not_stop_the_group(
@@ -88,8 +87,8 @@ def test_coordinator_that_has_not_yet_received_a_suspension_does_not_stop_the_gr
         assert not owner.run.node.ledger.maintenance
         delivers.set()
         owner.smf.disabled = [True]
-        owner.run._handle_signal()
+        owner.terminate()
         await cluster.until(lambda: owner.task is not None and owner.task.done())
         assert owner.runs() and owner.name in leader.run.node.ledger.detached
 
-    run_on_three_nodes(tmp_path, 66, scene)
+    run_on_three_nodes(tmp_path, scene)

@@ -13,8 +13,7 @@ from sundog.cli.main import run
 from sundog.core.lead import failback
 from sundog.daemon import failback_windows
 from unit.config.test_docs import TOP
-from unit.daemon.test_graceful_shutdown import wait_until_online
-from unit.daemon.test_three_nodes import run_on_three_nodes
+from virtual.three_nodes import run_on_three_nodes, wait_until_online
 
 pytestmark = pytest.mark.slow
 
@@ -25,7 +24,7 @@ async def run_documented_task(cluster, heading):
     """Run the commands under a heading of docs/tasks.md, and return their exit statuses."""
     block = re.search(f"## {heading}\n.*?```\n(.*?)```", (TOP / "docs/tasks.md").read_text(encoding="utf-8"), re.DOTALL)
     return [
-        await asyncio.to_thread(run, ["--control", cluster["n3"].smf.control, *shlex.split(line, True)[1:]])
+        await asyncio.to_thread(run, ["--control", cluster["n3"].control, *shlex.split(line, True)[1:]])
         for line in block[1].splitlines()
     ]
 
@@ -55,7 +54,7 @@ def test_five_groups_on_one_host_are_balanced_and_failures_are_forecast(tmp_path
         assert "Nothing was moved" in output and "Votes: 1 of 3, 2 needed" in output
         assert not (await cluster["n3"].ask(op="simulate", fail="n9"))["ok"]
 
-    run_on_three_nodes(tmp_path, 250, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_group_fails_back_when_its_window_opens(tmp_path, monkeypatch):
@@ -80,4 +79,4 @@ def test_group_fails_back_when_its_window_opens(tmp_path, monkeypatch):
         hours.append(2)
         await cluster.until(lambda: cluster.owner() == "n1")
 
-    run_on_three_nodes(tmp_path, 252, scene)
+    run_on_three_nodes(tmp_path, scene)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from unit.daemon.test_three_nodes import run_on_three_nodes
+from virtual.three_nodes import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -27,4 +27,4 @@ def test_replies_of_rarely_used_operations_match_their_types(tmp_path):
         for request in REQUESTS:
             assert (await cluster["n1"].ask(**request))["ok"], request
 
-    run_on_three_nodes(tmp_path, 196, scene)
+    run_on_three_nodes(tmp_path, scene)

@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import threading
 from typing import Any, AsyncIterator, Callable, Coroutine, Optional
 
 import pytest
@@ -14,7 +13,7 @@ from sundog.daemon.scsi_reservations import ScsiReservations
 from sundog.errors import NotPermitted
 from sundog.solaris import sg_persist
 from unit.fence.fake_disk_array import FakeDiskArray
-from unit.pauses import run_without_pauses
+from virtual.process import Process, run_in_virtual_time
 
 A = "/dev/rdsk/c0t3d0s2"
 B = "/dev/rdsk/c0t4d0s2"
@@ -85,7 +84,7 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def run(scenario: Callable[[], "Coroutine[Any, Any, None]"]) -> None:
-    run_without_pauses(scenario(), 30)
+    run_in_virtual_time(scenario(), 30)
 
 
 async def until(claim: Callable[[], Any]) -> None:
@@ -257,7 +256,7 @@ def test_unreachable_disk_blocks_no_start_but_foreign_key_does() -> None:
 
 
 def test_thread_shortage_blocks_starts_but_does_not_end_daemon(monkeypatch: pytest.MonkeyPatch) -> None:
-    def no_thread(thread: threading.Thread) -> None:
+    def no_thread(*arguments: Any) -> None:
         raise RuntimeError("can't start new thread")
 
     async def scenario() -> None:
@@ -266,7 +265,7 @@ def test_thread_shortage_blocks_starts_but_does_not_end_daemon(monkeypatch: pyte
         one = world.begin()
         async with checking_disks(one):
             with monkeypatch.context() as patch:
-                patch.setattr(threading.Thread, "start", no_thread)
+                patch.setattr(Process, "start_thread", no_thread)
                 await until(lambda: world.told.count("SCSI-KEYLESS") == 2)
                 world.running = {"web"}
                 with pytest.raises(NotPermitted, match="cannot start a thread"):

@@ -1,7 +1,5 @@
 """Groups keep running through a restart of failfast, and through a failure to create SMF instances."""
 
-import asyncio
-import contextlib
 import os
 from typing import Any
 
@@ -9,45 +7,26 @@ import pytest
 
 from sundog.daemon.config import rollout
 from sundog.errors import SundogError
-from unit.daemon import test_three_nodes
-from unit.daemon.test_three_nodes import ThreeNodes, run_on_three_nodes
+from virtual.three_nodes import ThreeNodes, run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
 GROUP = "  {name}:\n    nodes: [{nodes}]\n    resources:\n      app: {{type: task, start: /bin/true}}\n"
 
 
-@pytest.fixture
-def away(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Return the list of nodes whose failfast receives requests without replying."""
-    found: list[str] = []
-    answer = test_three_nodes.Machine._answer
-
-    def quietly(machine: Any) -> None:
-        if machine.name in found:
-            machine.failfast.recvfrom(256)
-            return
-        with contextlib.suppress(ConnectionRefusedError):
-            answer(machine)
-
-    monkeypatch.setattr(test_three_nodes.Machine, "_answer", quietly)
-    return found
-
-
-def test_a_group_that_starts_while_failfast_is_restarted_comes_online(tmp_path: Any, away: list[str]) -> None:
+def test_a_group_that_starts_while_failfast_is_restarted_comes_online(tmp_path: Any) -> None:
     async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n2").state == "online")
         enable = one.smf.start
 
-        async def back() -> None:
-            await asyncio.sleep(1.3)
-            away.clear()
+        away: list[str] = []
+        one.failfast.ignores = lambda datagram: bool(away)
 
         def enabled(units: Any) -> None:
             if units[0].group == "solo":
                 away.append("n1")
-                asyncio.run_coroutine_threadsafe(back(), one.run.loop)
+                cluster.scheduler.call_later(1.3, away.clear)
             enable(units)
 
         one.smf.start = enabled
@@ -55,11 +34,11 @@ def test_a_group_that_starts_while_failfast_is_restarted_comes_online(tmp_path: 
         assert (await one.ask(op="apply", source=new, files={}))["ok"]
         await cluster.until(lambda: cluster.owner("solo") == "n1", 10)
 
-    run_on_three_nodes(tmp_path, 170, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_group_whose_instances_cannot_be_created_fails_over_to_another_node(
-    tmp_path: Any, away: list[str], monkeypatch: pytest.MonkeyPatch
+    tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The coordinator restarts in the middle of an apply while another group runs, and svccfg keeps failing."""
     monkeypatch.setattr(rollout, "_MAX_START_DELAY_S", 1.0)
@@ -73,13 +52,13 @@ def test_group_whose_instances_cannot_be_created_fails_over_to_another_node(
         new = cluster.text() + GROUP.format(name="db", nodes="n3, n1, n2")
         assert (await one.ask(op="apply", source=new, files={}))["ok"]
         await cluster.until(lambda: cluster.owner("db") == "n3" and one.run.node.ledger.groups["db"].state == "online")
-        await one.kill()
+        one.kill()
         os.unlink(os.path.join(one.paths.run, "laid_out"))
         one.smf.define_units = fails
         one.start()
         await cluster.until(lambda: one.run.node.lease_until is not None and two.run.node.leader is not None)
-        await three.power_off()
+        three.power_off()
         await cluster.until(lambda: cluster.owner("db") == "n2", 15)
         assert cluster.owner() == "n1"
 
-    run_on_three_nodes(tmp_path, 180, scene)
+    run_on_three_nodes(tmp_path, scene)

@@ -1,7 +1,6 @@
 """Fake fence devices, and a record of the calls, journal entries and results of a Fencer that uses them."""
 
 import asyncio
-import threading
 from typing import Any, Coroutine
 
 from sundog.config.model import Cluster, FenceLevel
@@ -9,6 +8,7 @@ from sundog.core.messages.events import FenceDone
 from sundog.daemon.fencing import Fencer
 from sundog.fence.ipmi import Params as Ipmi
 from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer
+from virtual import threads
 
 
 class FakeBmc(Device):
@@ -62,7 +62,7 @@ class FenceEnvironment:
         self.broken: dict[str, Exception] = {}
         self.stuck: dict[str, Exception] = {}
         self.slow: dict[str, int] = {}
-        self.go = threading.Event()
+        self.go = threads.Event()
         self.done: "asyncio.Queue[FenceDone]" = asyncio.Queue()
         self.journal: list[str] = []
         self.tasks: list[Any] = []

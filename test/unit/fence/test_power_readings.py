@@ -13,6 +13,7 @@ from sundog.daemon.fencing import Fencer
 from sundog.fence import agent
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, FenceFailed, LoginRefused
 from unit.fence.fake_devices import FakeBmc, FenceEnvironment, level
+from virtual.process import run_in_virtual_time
 
 
 def read(world: FenceEnvironment, is_distrusted: bool = False) -> Any:
@@ -24,7 +25,7 @@ def read(world: FenceEnvironment, is_distrusted: bool = False) -> Any:
         fencer.read_power(ReadPower(7, "n1", device))
         return await world.done.get()
 
-    return asyncio.run(scene())
+    return run_in_virtual_time(scene())
 
 
 @pytest.mark.parametrize(
@@ -95,7 +96,7 @@ def test_a_wrong_password_is_not_repeated_until_the_account_locks(
         await fencer.test("n1")
         assert await read_through(fencer, world) is True
 
-    asyncio.run(scene())
+    run_in_virtual_time(scene())
 
 
 def test_a_controller_that_sticks_at_off_is_reported_between_the_hourly_tests(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -116,7 +117,7 @@ def test_a_controller_that_sticks_at_off_is_reported_between_the_hourly_tests(mo
         assert await read_through(fencer, world) is None
         fencer.close()
 
-    asyncio.run(scene())
+    run_in_virtual_time(scene())
 
 
 @pytest.mark.parametrize("is_restarting", [False, True])
@@ -143,7 +144,7 @@ def test_off_counts_only_if_the_last_routine_reading_was_on(
         world.power["n1"] = OFF
         assert await read_through(fencer, world) is False
 
-    asyncio.run(scene())
+    run_in_virtual_time(scene())
 
 
 def test_a_verified_device_is_shown_as_unverified_while_its_reading_would_not_count() -> None:
@@ -161,4 +162,4 @@ def test_a_verified_device_is_shown_as_unverified_while_its_reading_would_not_co
         fencer._believed_until[("n1", device)] = fencer.loop.time()
         assert not fencer.device_states()["n1"][0]["verified"]
 
-    asyncio.run(scene())
+    run_in_virtual_time(scene())

@@ -12,8 +12,8 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.incident.availability import DAY_S, compute_availability, read_availability
 from sundog.incident.model import DOWN, SERVES, GroupOutcome, Incident
-from unit.daemon.test_three_nodes import run_on_three_nodes
 from unit.incident.history_cluster import Cluster
+from virtual.three_nodes import run_on_three_nodes
 
 NOW = 20_000 * DAY_S + 600
 
@@ -79,7 +79,7 @@ def test_every_node_reports_the_standbys_as_the_leader_sees_them(tmp_path, capsy
             assert (web["standbys"]["ready"], list(web["standbys"]["not_ready"])) == (["n3"], ["n2"])
 
         async def command(*words):
-            status = await asyncio.to_thread(run, ["--control", cluster["n3"].smf.control, "incident", *words])
+            status = await asyncio.to_thread(run, ["--control", cluster["n3"].control, "incident", *words])
             return status, capsys.readouterr()
 
         status, output = await command("availability")
@@ -88,7 +88,7 @@ def test_every_node_reports_the_standbys_as_the_leader_sees_them(tmp_path, capsy
         status, output = await command("availability", "wev")
         assert status != 0 and "there is no group" in output.err
 
-    run_on_three_nodes(tmp_path, 197, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_a_power_cut_of_all_nodes_is_not_a_short_outage(tmp_path, monkeypatch):

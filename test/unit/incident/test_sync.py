@@ -7,7 +7,7 @@ import pytest
 
 from sundog.incident import queries
 from unit.control.test_history import wait_until_settled
-from unit.daemon.test_three_nodes import run_on_three_nodes
+from virtual.three_nodes import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -31,7 +31,7 @@ def test_leader_regains_its_lost_history_and_all_nodes_learn_node_local_entries(
         await wait_until_settled(cluster)
         dead = cluster[cluster["n1"].run.node.leader]
         one, other = (machine for machine in cluster.machines if machine is not dead)
-        await dead.power_off()
+        dead.power_off()
         await cluster.until(lambda: dead.name not in one.run.daemon.members(), 30)
         with open(os.path.join(dead.paths.var, "history"), "w") as file:
             file.write("[" * 1000)
@@ -43,7 +43,7 @@ def test_leader_regains_its_lost_history_and_all_nodes_learn_node_local_entries(
         _, bad = await agreed(cluster, lambda found: len(found) == 2)
         assert (await dead.ask(op="incidents", id=bad["id"]))["incidents"] == [bad]
 
-    run_on_three_nodes(tmp_path, 186, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_clean_shutdown_of_a_leader_without_groups_is_no_incident(tmp_path):
@@ -62,4 +62,4 @@ def test_clean_shutdown_of_a_leader_without_groups_is_no_incident(tmp_path):
         planned = (await other.ask(op="incidents", planned=True))["incidents"]
         assert planned[-1]["nodes"][0]["node"] == leader.name
 
-    run_on_three_nodes(tmp_path, 188, scene)
+    run_on_three_nodes(tmp_path, scene)

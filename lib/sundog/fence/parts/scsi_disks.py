@@ -2,10 +2,10 @@
 device does.
 """
 
-import threading
-import time
+from functools import partial
 from typing import Callable, Optional, Sequence, TypeVar, Union
 
+from sundog import runtime
 from sundog.config.sections import scsi_fencing
 from sundog.errors import NoThread, SundogError
 from sundog.fence.parts.device import FenceFailed, NoAnswer
@@ -45,7 +45,7 @@ def check_no_foreign_keys(
 
 def seconds_until(deadline: float) -> float:
     """Return the seconds until a time of the monotonic clock. Raises NoAnswer if that time has passed."""
-    remaining_s = deadline - time.monotonic()
+    remaining_s = deadline - runtime.current().monotonic()
     if remaining_s <= 0:
         raise NoAnswer("the disks did not answer in time", "sundog fence test")
     return remaining_s
@@ -77,15 +77,13 @@ def call_on_each_disk(
 
     threads = []
     for disk in disks:
-        thread = threading.Thread(target=call_on_disk, args=(disk,), daemon=True, name="scsi")
         try:
-            thread.start()
-            threads.append(thread)
+            threads.append(runtime.current().start_thread(partial(call_on_disk, disk), "scsi"))
         except RuntimeError as error:
             no_thread = NoThread(error)
             outcomes[disk.path] = FenceFailed(no_thread.what, no_thread.remedy, no_thread.said)
     for thread in threads:
-        thread.join(max(0.0, deadline - time.monotonic()) + 0.1)
+        thread.join(max(0.0, deadline - runtime.current().monotonic()) + 0.1)
     return [outcomes[disk.path] for disk in disks]
 
 

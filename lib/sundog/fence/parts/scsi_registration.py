@@ -5,9 +5,9 @@ meanwhile, never gets its key back by itself. A disk is reserved only after ever
 key, because a running node without a key would lose its pools.
 """
 
-import time
 from typing import Callable, Mapping, NamedTuple, Optional, Sequence, Union
 
+from sundog import runtime
 from sundog.fence.parts.device import FenceFailed
 from sundog.fence.parts.scsi_disks import call_on_each_disk, check_no_foreign_keys, seconds_until
 from sundog.solaris.sg_persist import REGISTRANTS_ONLY, Reservation, ReservationConflict, ScsiDisk
@@ -49,7 +49,7 @@ def register_on_disks(
     """Call `register_on_disk` for all disks in parallel, for at most `within_s`. Map each path to its result or its
     error.
     """
-    deadline = time.monotonic() + within_s
+    deadline = runtime.current().monotonic() + within_s
     return dict(
         zip(
             paths,

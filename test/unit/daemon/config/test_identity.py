@@ -10,7 +10,8 @@ import pytest
 from sundog.config.load import parse
 from sundog.daemon.config.node_name_and_key import NodeIdentity
 from sundog.errors import ConfigProblem
-from unit.daemon.test_three_nodes import SOURCE, Task, ThreeNodes, run_on_three_nodes
+from virtual.resources import Task
+from virtual.three_nodes import SOURCE, ThreeNodes, run_on_three_nodes
 
 
 class Host:
@@ -88,7 +89,7 @@ def test_status_and_journal_report_bad_key_file_while_group_keeps_running(tmp_pa
     async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
-        await one.kill()
+        one.kill()
         (tmp_path / "key").chmod(0o644)
         one.start()
         await cluster.until(lambda: "IDENTITY-WRONG" in {entry["code"] for entry in one.run.journal.last(100)})
@@ -96,4 +97,4 @@ def test_status_and_journal_report_bad_key_file_while_group_keeps_running(tmp_pa
         await cluster.until(lambda: one.run.node.lease_until is not None)
         assert cluster.owner() == "n1"
 
-    run_on_three_nodes(tmp_path, 250, scene)
+    run_on_three_nodes(tmp_path, scene)

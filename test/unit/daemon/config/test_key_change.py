@@ -22,8 +22,8 @@ from sundog.net.tcp import key_rotation
 from sundog.quorum.device import QuorumDeviceRefused
 from sundog.quorum.disk.client import IO_UNIT_BYTES, SLOT_BYTES, DiskUnusable, QuorumDiskClient
 from sundog.quorum.disk.init_disk import initialise
-from unit.daemon.test_three_nodes import ThreeNodes, run_on_three_nodes
 from unit.witness.witness_site import Site
+from virtual.three_nodes import ThreeNodes, run_on_three_nodes
 
 OLD = bytes(range(32))
 NEW = bytes(range(32, 64))
@@ -85,7 +85,7 @@ def test_rolling_key_change_moves_no_group(tmp_path: Path) -> None:
                 key_file.write_bytes(
                     format_key_file(step)
                 )  # each node has its own file, which its daemon reads at start
-                await machine.kill()
+                machine.kill()
                 machine.start()
                 held[machine.name] = step
                 await cluster.until(lambda machine=machine: (machine.run.node.lease_until or 0) > loop.time())
@@ -98,7 +98,7 @@ def test_rolling_key_change_moves_no_group(tmp_path: Path) -> None:
         seats = [list(heartbeat_links.lan_endpoints(config, one.name).values()) for one in cluster.machines]
         assert [await key_rotation.query_key_state(one, THIRD, OLD) for one in seats] == [key_rotation.REFUSES] * 3
 
-    run_on_three_nodes(tmp_path, 190, scene, timeout="4s")
+    run_on_three_nodes(tmp_path, scene)
 
 
 @pytest.fixture

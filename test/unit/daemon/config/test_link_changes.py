@@ -7,7 +7,8 @@ from sundog.config.load import parse
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.config.heartbeat_change_checks import check_heartbeat_change
 from sundog.errors import ConfigProblem
-from unit.daemon.test_three_nodes import SOURCE, Task
+from virtual.resources import Task
+from virtual.three_nodes import SOURCE
 
 TEXT = SOURCE.format(key="/etc/sundog/key", net=1, more=2, port=3121, start="/bin/true")
 NEW = Ledger(format=2)

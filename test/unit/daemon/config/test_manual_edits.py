@@ -1,14 +1,15 @@
 """After a manual edit of cluster.yaml, running groups keep the configuration that they were started with."""
 
 import os
-import threading
 from typing import Any, Callable
 
 import pytest
 
 from sundog.daemon.config.bundle_store_and_transfer import Bundle, BundleStore
 from sundog.daemon.config.manual_edits import load_active_config
-from unit.daemon.test_three_nodes import SOURCE, Task, ThreeNodes, run_on_three_nodes
+from virtual import threads
+from virtual.resources import Task
+from virtual.three_nodes import SOURCE, ThreeNodes, run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -27,7 +28,7 @@ def test_running_groups_keep_previous_configuration(tmp_path, net: int, edit: Ca
     async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
-        await one.kill()
+        one.kill()
         write_config(cluster, edit(cluster.text()))
         one.start()
         await cluster.until(lambda: "CONFIG-EDITED" in {entry["code"] for entry in one.run.journal.last(100)})
@@ -36,7 +37,7 @@ def test_running_groups_keep_previous_configuration(tmp_path, net: int, edit: Ca
         with open(aside) as file, open(os.path.join(one.paths.etc, "cluster.yaml")) as in_force:
             assert (file.read(), in_force.read()) == (edit(cluster.text()), cluster.text())
 
-    run_on_three_nodes(tmp_path, net, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_previous_configuration_is_kept_if_another_node_applied_it(tmp_path):
@@ -46,26 +47,26 @@ def test_previous_configuration_is_kept_if_another_node_applied_it(tmp_path):
         new = cluster.text() + "  db:\n    nodes: [n2, n3]\n    resources:\n      app: {type: task, start: /bin/true}\n"
         assert (await cluster["n2"].ask(op="apply", source=new, files={}))["ok"]
         await cluster.until(lambda: one.run.daemon.rollout.cluster.source == new)
-        await one.kill()
+        one.kill()
         write_config(cluster, new.replace("/bin/true", "/bin/false"))
         one.start()
         await cluster.until(lambda: "CONFIG-EDITED" in {entry["code"] for entry in one.run.journal.last(100)})
         assert one.run.cluster.source == new
 
-    run_on_three_nodes(tmp_path, 140, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_edited_file_is_used_if_no_group_runs(tmp_path):
     async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1")
-        await one.power_off()
+        one.power_off()
         new = cluster.text().replace("/bin/true", "/bin/false")
         write_config(cluster, new)
         one.boot()
         assert one.run.cluster.source == new
 
-    run_on_three_nodes(tmp_path, 130, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def make_store(tmp_path: Any, laid_out: str, now: str) -> tuple[BundleStore, str]:
@@ -102,14 +103,14 @@ def test_restart_renews_lease_before_instances_are_recreated(tmp_path, net: int,
     async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
-        await one.kill()
+        one.kill()
         if half_applied:
             os.unlink(os.path.join(one.paths.run, "laid_out"))
         else:
             write_config(cluster, cluster.text() + "# a comment\n")
         before = one.deadline.lease.at
-        began = threading.Event()
-        goes_on = threading.Event()
+        began = threads.Event()
+        goes_on = threads.Event()
         apply = one.smf.define_units
         one.smf.define_units = lambda configuration: (began.set(), goes_on.wait(20), apply(configuration))
         one.start()
@@ -119,4 +120,4 @@ def test_restart_renews_lease_before_instances_are_recreated(tmp_path, net: int,
         await cluster.until(lambda: os.path.exists(os.path.join(one.paths.run, "laid_out")))
         assert cluster.owner() == "n1" and cluster.entry("n2").epoch == 1
 
-    run_on_three_nodes(tmp_path, net, scene)
+    run_on_three_nodes(tmp_path, scene)

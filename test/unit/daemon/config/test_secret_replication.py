@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from unit.daemon.config_changes.test_commands import play  # noqa: F401  (fixture)
+from unit.daemon.config_changes.operator import play  # noqa: F401  (fixture)
 
 pytestmark = pytest.mark.slow
 
@@ -31,7 +31,7 @@ def test_a_secret_is_set_listed_sent_to_a_node_that_lost_it_and_removed(play, tm
         assert [file.read_text() for file in files] == ["hunter2\n"] * 3
 
         standby = cluster["n2"]
-        await standby.power_off()
+        standby.power_off()
         files[1].unlink()
         shutil.move(Path(standby.paths.var, "secrets"), tmp_path / "lost")
         standby.boot()
@@ -41,4 +41,4 @@ def test_a_secret_is_set_listed_sent_to_a_node_that_lost_it_and_removed(play, tm
         assert not any(file.exists() for file in files)
         assert (await operator.run_json("secret", "list"))["secrets"] == []
 
-    play(232, scene)
+    play(scene)

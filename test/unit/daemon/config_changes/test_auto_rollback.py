@@ -4,10 +4,11 @@ import asyncio
 
 import pytest
 
+from sundog.control.client import Control
 from sundog.core.ledger import formats
 from sundog.daemon.config_changes import verification
 from sundog.errors import SundogError
-from unit.daemon.config_changes.test_commands import play  # noqa: F401
+from unit.daemon.config_changes.operator import play  # noqa: F401
 from unit.daemon.fake_manager import parse_status
 
 pytestmark = pytest.mark.slow
@@ -65,7 +66,7 @@ def test_failed_interactive_change_is_rolled_back_and_can_be_corrected(play, mon
         assert (await ann.run_command("apply", file, "--yes"))[0] == 0
         await ann.wait_for_version(4)
 
-    play(240 + 2 * (format - formats.SECOND), scene)
+    play(scene)
 
 
 def test_later_change_by_another_operator_is_not_rolled_back(play, monkeypatch):  # noqa: F811
@@ -84,7 +85,7 @@ def test_later_change_by_another_operator_is_not_rolled_back(play, monkeypatch):
         assert not told["ok"] and told["not_rolled_back"] == "configuration 3 was applied meanwhile"
         assert cluster["n3"].run.node.ledger.config_version == 3
 
-    play(244, scene)
+    play(scene)
 
 
 def test_blocked_or_unstoppable_resource_leaves_configuration_unchanged(play):  # noqa: F811
@@ -104,7 +105,9 @@ def test_blocked_or_unstoppable_resource_leaves_configuration_unchanged(play):  
         def refuse(units, lasting):
             del owner.stop
             name = owner.name_of(side)
-            owner._ask({"op": "outcome", "fmri": name, "group": "web", "method": "stop", "ok": False, "error": "busy"})
+            Control(cluster["n1"].control).ask(
+                op="outcome", fmri=name, group="web", method="stop", ok=False, error="busy"
+            )
             owner.now[side] = parse_status("maintenance")
 
         owner.stop = refuse
@@ -113,7 +116,7 @@ def test_blocked_or_unstoppable_resource_leaves_configuration_unchanged(play):  
         await ann.wait_for_version(4)
         assert owner.now[side].state.label == "online" and cluster.entry("n3").epoch == epoch
 
-    play(246, scene)
+    play(scene)
 
 
 def test_without_rollback_a_resource_that_does_not_start_again_fails_the_command(play):  # noqa: F811
@@ -135,4 +138,4 @@ def test_without_rollback_a_resource_that_does_not_start_again_fails_the_command
         told = await ann.run_json("apply", ann.file(before.replace("start: one", "start: two")), "--yes")
         assert not told["ok"] and told["version"] == 3 and "side" in told["failed"]["web"]
 
-    play(250, scene)
+    play(scene)

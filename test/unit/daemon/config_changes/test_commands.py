@@ -1,11 +1,11 @@
 """diff, apply, rollback, export, preflight and the group commands, run against three complete daemons."""
 
+# ruff: noqa: F811
+
 import asyncio
-import json
 
 import pytest
 
-from sundog.cli.main import run
 from sundog.control.audit_user_name import current_user_label
 from sundog.control.client import Control
 from sundog.daemon.config.bundle_store_and_transfer import ConfigStoreError
@@ -13,66 +13,12 @@ from sundog.daemon.config_changes import group_restart, preflight
 from sundog.errors import SundogError
 from sundog.units import Unit
 from unit.core.earlier_leader import forget_requests
-from unit.daemon import test_three_nodes
-from unit.daemon.fake_manager import parse_status
-from unit.daemon.test_three_nodes import Task, three
+from unit.daemon.config_changes.operator import (
+    play,  # noqa: F401  (fixture)
+)
+from virtual import threads
 
 pytestmark = pytest.mark.slow
-
-MORE = """  web2:
-    nodes: [n2, n1]
-    resources:
-      app: {type: task, start: second}
-"""
-
-
-class Operator:
-    def __init__(self, cluster, capsys):
-        self.cluster = cluster
-        self.capsys = capsys
-
-    async def run_command(self, *words, on="n3"):
-        self.capsys.readouterr()
-        status = await asyncio.to_thread(run, ["--control", self.cluster[on].smf.control, *map(str, words)])
-        return status, "".join(self.capsys.readouterr())
-
-    async def run_json(self, *words, on="n3"):
-        return json.loads((await self.run_command(*words, "--json", on=on))[1].splitlines()[0])
-
-    def file(self, text):
-        path = self.cluster.tmp_path / "new.yaml"
-        path.write_text(text)
-        return path
-
-    async def wait_for_version(self, version):
-        def has(run):
-            ledger = run.node.ledger
-            return (
-                ledger.format > 1
-                and run.daemon.rollout.version == version
-                and len(ledger.members) == 3
-                and [one.state for one in ledger.groups.values()].count("online") == len(run.node.cluster.groups)
-            )
-
-        await self.cluster.until(lambda: all(has(one.run) for one in self.cluster.machines), 60)
-
-
-@pytest.fixture
-def play(tmp_path, capsys, monkeypatch):
-    monkeypatch.setattr(
-        test_three_nodes,
-        "SOURCE",
-        test_three_nodes.SOURCE.replace("timeout: 2s", "timeout: 3s") + MORE.replace("{", "{{").replace("}", "}}"),
-    )
-    monkeypatch.setattr("sundog.resource.parameters", lambda: {"task": Task})
-
-    async def played(net, scene):
-        async with three(tmp_path, net) as cluster:
-            operator = Operator(cluster, capsys)
-            await operator.wait_for_version(1)
-            await scene(cluster, operator)
-
-    return lambda net, scene: asyncio.run(played(net, scene))
 
 
 def test_a_group_restarts_only_with_consent_and_where_it_ran(play, monkeypatch):
@@ -99,7 +45,7 @@ def test_a_group_restarts_only_with_consent_and_where_it_ran(play, monkeypatch):
         assert "3 (active)" in (await ann.run_command("rollback", "--list"))[1]
         assert "no node has configuration 9" in (await ann.run_json("rollback", 9))["error"]
 
-    play(170, scene)
+    play(scene)
 
 
 @pytest.mark.parametrize("earlier, requests", [(False, 3), (True, 5)])
@@ -117,7 +63,7 @@ def test_groups_restart_together_and_singly_under_an_earlier_leader(play, monkey
         ]
         assert len(after.recent_requests) - len(before.recent_requests) == requests
 
-    play(190 + earlier, scene)
+    play(scene)
 
 
 def test_every_node_lists_the_same_versions_with_author_and_comment(play, monkeypatch):
@@ -144,7 +90,7 @@ def test_every_node_lists_the_same_versions_with_author_and_comment(play, monkey
         ]
         assert "not meant" in (await ann.run_command("rollback", "--list", on="n2"))[1]
 
-    play(207, scene)
+    play(scene)
 
 
 def test_outdated_change_does_not_overwrite_another(play):
@@ -168,7 +114,7 @@ def test_outdated_change_does_not_overwrite_another(play):
         )
         assert [one["ok"] for one in answers].count(True) == 1
 
-    play(172, scene)
+    play(scene)
 
 
 def test_a_change_that_fails_leaves_every_group_running(play, monkeypatch):
@@ -191,7 +137,7 @@ def test_a_change_that_fails_leaves_every_group_running(play, monkeypatch):
         assert "process 312" in (await ann.run_json("apply", file, "--yes", "--no-check"))["error"]
         await ann.wait_for_version(1)
 
-    play(174, scene)
+    play(scene)
 
 
 def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(play, monkeypatch):
@@ -218,7 +164,7 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
         assert (await ann.run_json("rollback", 1))["ok"] and cluster.entry("n3").state == "online"
         await ann.wait_for_version(4)
 
-    play(168, scene)
+    play(scene)
 
 
 def test_change_waiting_for_slow_stop_excludes_others_and_can_be_cancelled(play, monkeypatch):
@@ -226,15 +172,13 @@ def test_change_waiting_for_slow_stop_excludes_others_and_can_be_cancelled(play,
     monkeypatch.setattr("sundog.daemon.groups.progress.kill_timeout_s", lambda resource: 600.0)
 
     async def scene(cluster, ann):
-        slow = cluster["n2"].smf
+        may_stop = threads.Event()
+        cluster["n2"].resource("web2", "app").during_stop = may_stop.wait
 
         def ledger():
             return cluster["n3"].run.node.ledger
 
-        slow.stop = lambda *_: slow.now.update(
-            {unit: parse_status("online*") for unit in slow.now if unit.group == "web2"}
-        )
-        control = Control(cluster["n1"].smf.control)
+        control = Control(cluster["n1"].control)
         control.answer_s = 100
         first = asyncio.ensure_future(
             asyncio.to_thread(
@@ -246,13 +190,12 @@ def test_change_waiting_for_slow_stop_excludes_others_and_can_be_cancelled(play,
         assert told["error"].startswith("another change is under way on n1")
         assert (await ann.run_command("group", "online", "web"))[0] == 0
         await cluster.until(lambda: ledger().groups["web2"].wanted == "online", 30)
-        del slow.stop
-        await asyncio.to_thread(slow.stop, tuple(unit for unit in slow.now if unit.group == "web2"), False)
+        may_stop.set()
         with pytest.raises(SundogError, match="group web was requested online in the meantime"):
             await first
         await ann.wait_for_version(1)
 
-    play(166, scene)
+    play(scene)
 
 
 def test_group_commands_accept_several_groups_and_patterns(play):
@@ -276,7 +219,7 @@ def test_group_commands_accept_several_groups_and_patterns(play):
         status, text = await ann.run_command("node", "drain", "n2", "--reason", "patching", "--dry-run")
         assert status == 0 and "web2 would move from n2 to n1" in text and not cluster["n3"].run.node.ledger.maintenance
 
-    play(176, scene)
+    play(scene)
 
 
 def test_preflight_on_request_and_at_night(play, monkeypatch):
@@ -293,7 +236,7 @@ def test_preflight_on_request_and_at_night(play, monkeypatch):
         assert "PREFLIGHT" not in str(journal.last(100))
         monkeypatch.setattr(preflight, "night_number", lambda *_: 2)
         await cluster.until(lambda: "could not fail over to n2: app: no such user" in str(journal.last(100)), 30)
-        await cluster["n3"].kill()
+        cluster["n3"].kill()
         assert (await ann.run_json("preflight", "--node", "n3", on="n1"))["preflight"][0]["state"] == "unknown"
 
-    play(178, scene)
+    play(scene)

@@ -9,7 +9,7 @@ from sundog.config.membership_edits import without_node
 from sundog.core.ledger import formats
 from sundog.daemon.config_changes import node_removal
 from unit.core.earlier_leader import forget_requests
-from unit.daemon.config_changes.test_commands import play  # noqa: F401
+from unit.daemon.config_changes.operator import play  # noqa: F401
 
 pytestmark = pytest.mark.slow
 
@@ -37,7 +37,7 @@ def test_the_coordinator_finishes_a_removal_whose_client_has_gone(play):  # noqa
         assert await versions(ann) == [(1, ""), (2, "old")]
         assert (await ann.run_json("rollback", "--yes"))["restored"] == 1
 
-    play(208, scene)
+    play(scene)
 
 
 def test_a_removal_that_cannot_finish_is_refused_before_anything_moves(play):  # noqa: F811
@@ -58,7 +58,7 @@ def test_a_removal_that_cannot_finish_is_refused_before_anything_moves(play):  #
         assert (await ann.run_command("group", "suspend", "web2", "--reason", "test", "--for", "1h"))[0] == 0
         await refused("group web2 is suspended")
 
-    play(209, scene)
+    play(scene)
 
 
 @pytest.fixture
@@ -76,7 +76,7 @@ def test_under_an_earlier_leader_one_request_removes_a_node_although_its_client_
         await cluster.until(lambda: cluster["n3"].run.daemon.rollout.version == 3, 60)
         assert set(ledger(cluster).members) == set(ledger(cluster).voters) == {"n2", "n3"}
 
-    play(218, scene)
+    play(scene)
 
 
 def test_a_client_that_repeats_its_request_while_a_node_is_leaving_removes_it(play, earlier_leader, monkeypatch):  # noqa: F811
@@ -91,7 +91,7 @@ def test_a_client_that_repeats_its_request_while_a_node_is_leaving_removes_it(pl
             answer = await cluster["n3"].ask(**request, base_version=answer["version"])
         assert answer["ok"] and answer["version"] == 3 and set(ledger(cluster).members) == {"n2", "n3"}
 
-    play(220, lambda cluster, ann: asyncio.wait_for(scene(cluster, ann), 90))
+    play(lambda cluster, ann: asyncio.wait_for(scene(cluster, ann), 90))
 
 
 def test_under_an_earlier_leader_a_rollback_skips_the_step_of_a_removal(play, earlier_leader):  # noqa: F811
@@ -102,7 +102,7 @@ def test_under_an_earlier_leader_a_rollback_skips_the_step_of_a_removal(play, ea
         assert "earlier version" in (await ann.run_json("node", "replace", "n2", "--no-invite"))["error"]
         assert (await ann.run_json("rollback", "--yes"))["restored"] == 1
 
-    play(210, scene)
+    play(scene)
 
 
 @pytest.mark.parametrize("newest, limit", [(formats.SECOND, "256 KiB"), (formats.NEWEST, "4 MiB")])
@@ -115,4 +115,4 @@ def test_coordinator_refuses_configuration_too_large_for_a_node(play, monkeypatc
         assert not answer["ok"] and f"larger than {limit}" in answer["error"]
         assert ledger(cluster).config_version == 1
 
-    play(209 + newest, scene)
+    play(scene)

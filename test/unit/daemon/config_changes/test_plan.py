@@ -12,7 +12,7 @@ from sundog.daemon.config_changes.plan import make_plan, submit
 from sundog.errors import ConfigProblem
 from unit.daemon.config import test_rollout
 from unit.daemon.config.test_rollout import NEW, OLD, RolloutFixture
-from unit.daemon.config_changes.test_commands import play  # noqa: F401
+from unit.daemon.config_changes.operator import play  # noqa: F401
 
 
 @pytest.fixture
@@ -38,7 +38,7 @@ def test_each_node_computes_one_difference_for_preview_and_apply_together(play, 
         await ann.wait_for_version(2)
         assert diffs.call_count == len(cluster.machines)
 
-    play(216, scene)
+    play(scene)
 
 
 def test_a_plan_is_validated_once_while_nothing_changes(tmp_path, monkeypatch, diffs):

@@ -3,7 +3,7 @@
 import pytest
 
 from sundog.cli.main import run
-from unit.daemon.config_changes.test_commands import play  # noqa: F401  (fixture)
+from unit.daemon.config_changes.operator import play  # noqa: F401  (fixture)
 from unit.daemon.test_live_changes import documented_commands
 
 pytestmark = pytest.mark.slow
@@ -125,7 +125,7 @@ def test_documented_tasks_work_in_sequence(play, tmp_path, monkeypatch):  # noqa
         ):
             await part(cluster, ann)
 
-    play(166, scene)
+    play(scene)
 
 
 @pytest.mark.parametrize(

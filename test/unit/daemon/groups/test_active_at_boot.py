@@ -1,10 +1,10 @@
 """Resources that a host activates at boot, such as a pool in the cache file, are stopped before the node joins."""
 
-import time
-
 from sundog.config.model import Cluster, Group
 from sundog.units import Unit
-from unit.daemon.test_three_nodes import Machine, ThreeNodes, run_on_three_nodes
+from virtual import threads
+from virtual.machine import Machine
+from virtual.three_nodes import ThreeNodes, run_on_three_nodes
 
 
 def test_pool_imported_at_boot_is_exported_before_its_group_starts_anywhere(tmp_path):
@@ -17,7 +17,7 @@ def test_pool_imported_at_boot_is_exported_before_its_group_starts_anywhere(tmp_
             return () if "exported" in happened else ("web",)
 
         def stop_directly(group: Group, name: str) -> None:
-            time.sleep(0.2)  # an export takes time
+            threads.sleep(0.2)  # an export takes time
             happened.append("exported")
 
         machine.smf.came_up = came_up
@@ -35,7 +35,7 @@ def test_pool_imported_at_boot_is_exported_before_its_group_starts_anywhere(tmp_
     async def scene(cluster: ThreeNodes) -> None:
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n2").state == "online")
         for machine in cluster.machines:
-            await machine.power_off()
+            machine.power_off()
             watch(machine)
         bring_up(cluster["n1"])
         for machine in cluster.machines:
@@ -43,7 +43,7 @@ def test_pool_imported_at_boot_is_exported_before_its_group_starts_anywhere(tmp_
         await cluster.until(lambda: cluster.owner() != "")
         assert happened == ["exported", "started"]
 
-    run_on_three_nodes(tmp_path, 180, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_restarted_daemon_on_an_admitted_node_queries_no_pool(tmp_path):
@@ -52,9 +52,9 @@ def test_restarted_daemon_on_an_admitted_node_queries_no_pool(tmp_path):
     async def scene(cluster: ThreeNodes) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
-        await one.kill()
-        one.smf.came_up = lambda cluster: time.sleep(10)
+        one.kill()
+        one.smf.came_up = lambda cluster: threads.sleep(10)
         one.start()
         await cluster.until(lambda: one.run.node.lease_until is not None, 5.0)
 
-    run_on_three_nodes(tmp_path, 190, scene)
+    run_on_three_nodes(tmp_path, scene)

@@ -14,7 +14,8 @@ from sundog.health import assessment, core_evidence
 from sundog.resource.parts import smf_instances
 from sundog.terminal.formatting import TerminalSize
 from sundog.terminal.status_overview import render_overview
-from unit.daemon.test_three_nodes import Task, run_on_three_nodes
+from virtual.resources import Task
+from virtual.three_nodes import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -35,7 +36,7 @@ class Monitord:
         self.task = asyncio.ensure_future(self._run())
 
     async def _run(self):
-        _, writer = await asyncio.open_unix_connection(self.machine.smf.control)
+        _, writer = await asyncio.open_unix_connection(self.machine.control)
         try:
             writer.write(b'{"op": "watched"}\n')
             while True:
@@ -126,7 +127,7 @@ def test_problem_on_one_node_is_reported_by_all(tmp_path, monkeypatch):
             await wait_for_health(cluster, "degraded", [("state-disk-full", "n2", "n2")])
 
         with monkeypatch.context() as patch:
-            patch.setattr(cluster["n3"], "reply", lambda datagram, sender: None)
+            patch.setattr(cluster["n3"].failfast, "ignores", lambda datagram: True)
             cluster["n3"].run.daemon.failfast_settings.replied_at -= local_report.FAILFAST_TIMEOUT_S
             _, _, on_n3 = await wait_for_health(cluster, "degraded", [("failfast-down", "failfast", "n3")])
             assert "kill -9" in on_n3["problems"][0]["remedy"]
@@ -145,7 +146,7 @@ def test_problem_on_one_node_is_reported_by_all(tmp_path, monkeypatch):
             assert all(one["remedy"].startswith("run 'svcadm enable ") for one in on_n2["problems"])
         await wait_for_health(cluster, "degraded", [absent])
 
-    run_on_three_nodes(tmp_path, 216, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_a_failed_resource_is_critical_on_every_node_and_planned_work_is_not(tmp_path, monkeypatch):
@@ -167,7 +168,7 @@ def test_a_failed_resource_is_critical_on_every_node_and_planned_work_is_not(tmp
         for status in await wait_for_health(cluster, "critical", [("group-unhealthy", "web", "n1")]):
             assert status["groups"]["web"]["serving"] is False
 
-    run_on_three_nodes(tmp_path, 218, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_problem_keeps_its_age_when_leader_dies_and_lone_node_reports_no_quorum(tmp_path):
@@ -180,7 +181,7 @@ def test_problem_keeps_its_age_when_leader_dies_and_lone_node_reports_no_quorum(
         (before,) = (await wait_for_health(cluster, "degraded", [absent]))[0]["problems"]
 
         monitords[leader].task.cancel()
-        await cluster[leader].power_off()
+        cluster[leader].power_off()
         for status in await wait_for_health(
             cluster, "degraded", [absent, ("node-down", leader, leader)], (first, second)
         ):
@@ -190,7 +191,7 @@ def test_problem_keeps_its_age_when_leader_dies_and_lone_node_reports_no_quorum(
         owner = cluster.owner()
         last = first if owner == second else second
         monitords[owner].task.cancel()
-        await cluster[owner].power_off()
+        cluster[owner].power_off()
         (status,) = await wait_for_health(
             cluster,
             "critical",
@@ -207,7 +208,7 @@ def test_problem_keeps_its_age_when_leader_dies_and_lone_node_reports_no_quorum(
         assert (status["groups"]["web"]["serving"], status["groups"]["web"]["resources"]) == (None, {"app": "unknown"})
         assert all("network" in one["remedy"] for one in status["problems"] if one["code"] == "node-down")
 
-    run_on_three_nodes(tmp_path, 222, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_a_node_of_an_earlier_version_is_unknown_and_a_bad_message_is_refused(tmp_path, monkeypatch):
@@ -239,7 +240,7 @@ def test_a_node_of_an_earlier_version_is_unknown_and_a_bad_message_is_refused(tm
         assert not (await cluster["n1"].ask(op=exchange.OPERATION, node="n9", message=json.dumps(message)))["ok"]
         assert (await cluster["n1"].ask(op=exchange.OPERATION, node="n2", message=json.dumps(message)))["ok"]
 
-    run_on_three_nodes(tmp_path, 226, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def raise_defect(*_):
@@ -301,14 +302,14 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
             await reported(cluster, "history-failed")
         assert cluster.owner() == "n1"
 
-    run_on_three_nodes(tmp_path, 216, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 def test_a_standby_whose_failfast_hangs_is_not_ready(tmp_path, monkeypatch):
     async def scene(cluster):
         await wait_until_healthy(cluster)
         for node in ("n2", "n3"):
-            monkeypatch.setattr(cluster[node], "reply", lambda datagram, sender: None)
+            monkeypatch.setattr(cluster[node].failfast, "ignores", lambda datagram: True)
             cluster[node].run.daemon.failfast_settings.replied_at -= local_report.FAILFAST_TIMEOUT_S
         for status in await wait_for_health(
             cluster,
@@ -317,4 +318,4 @@ def test_a_standby_whose_failfast_hangs_is_not_ready(tmp_path, monkeypatch):
         ):
             assert "failfast does not answer" in status["problems"][0]["message"]
 
-    run_on_three_nodes(tmp_path, 218, scene)
+    run_on_three_nodes(tmp_path, scene)

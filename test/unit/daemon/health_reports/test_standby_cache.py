@@ -12,7 +12,7 @@ from sundog.core.placement.constraints import NodeConditions
 from sundog.daemon.health_reports.groups_without_standby_cache import StandbySearch
 from unit.control.test_history import wait_until_settled
 from unit.core import large_cluster
-from unit.daemon.test_three_nodes import run_on_three_nodes
+from virtual.three_nodes import run_on_three_nodes
 
 
 @pytest.mark.slow
@@ -32,7 +32,7 @@ def test_leader_of_stable_cluster_answers_status_without_search(tmp_path, monkey
                 return
         raise AssertionError("every status has caused a search")
 
-    run_on_three_nodes(tmp_path, 44, scene)
+    run_on_three_nodes(tmp_path, scene)
 
 
 @pytest.mark.parametrize(("took_s", "pause_s"), [(0.01, 0.0), (0.25, 5.0), (3.0, 10.0)])

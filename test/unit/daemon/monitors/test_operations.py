@@ -1,13 +1,13 @@
 """Monitor operations sent to a coordinator that does not run those monitors."""
 
 import asyncio
-import time
 
 import pytest
 
 from sundog.control.client import Control
 from sundog.monitord.result_history import HistoryWriter, Sample
-from unit.daemon import test_three_nodes
+from virtual import three_nodes
+from virtual.scheduler import EPOCH
 
 pytestmark = pytest.mark.slow
 
@@ -16,10 +16,8 @@ SQL = {"group": "web", "monitor": "sql"}
 
 
 def test_any_node_answers_for_the_cluster_and_a_suspension_expires(tmp_path, monkeypatch):
-    monkeypatch.setattr(
-        test_three_nodes, "SOURCE", test_three_nodes.SOURCE.replace("timeout: 2s", "timeout: 5s") + MONITORS
-    )
-    now = time.time()
+    monkeypatch.setattr(three_nodes, "SOURCE", three_nodes.SOURCE.replace("timeout: 2s", "timeout: 5s") + MONITORS)
+    now = EPOCH
     for node, samples in {
         "n1": [Sample(now - 10 * n, "good", 0.5) for n in range(1900, 0, -1)],
         "n2": [Sample(now - 19500, "bad", 0.25)],
@@ -32,11 +30,7 @@ def test_any_node_answers_for_the_cluster_and_a_suspension_expires(tmp_path, mon
     async def scene(cluster):
         three = cluster["n3"]
         await cluster.until(
-            lambda: (
-                cluster.entry("n3").state == "online"
-                and three.run.node.ledger.format > 1
-                and len(three.run.daemon.members()) == 3
-            ),
+            lambda: cluster.is_online() and three.run.node.ledger.format > 1 and len(three.run.daemon.members()) == 3,
             30,
         )
         owner = cluster.owner()
@@ -46,7 +40,7 @@ def test_any_node_answers_for_the_cluster_and_a_suspension_expires(tmp_path, mon
             ("sql", owner, 0.5),
             *(("swap", node, None) for node in ("n1", "n2", "n3")),
         }
-        points = (await asyncio.to_thread(Control(three.smf.control).ask, op="monitor-answers", **SQL, points=2000))[
+        points = (await asyncio.to_thread(Control(three.control).ask, op="monitor-answers", **SQL, points=2000))[
             "points"
         ]
         assert sum(one["count"] for one in points) == 1901 and points[0]["node"] == "n2"
@@ -65,4 +59,4 @@ def test_any_node_answers_for_the_cluster_and_a_suspension_expires(tmp_path, mon
             30,
         )
 
-    test_three_nodes.run_on_three_nodes(tmp_path, 210, scene)
+    three_nodes.run_on_three_nodes(tmp_path, scene)

@@ -1,4 +1,4 @@
-"""Events between clusters, with real daemons on loopback and an SMF in memory."""
+"""Events between clusters, with real coordinators in virtual time."""
 
 import asyncio
 import base64
@@ -14,9 +14,8 @@ from sundog.config.load import parse
 from sundog.daemon.remote_events import outbox, protocol
 from sundog.daemon.remote_events.event_store import EventRecord, EventStore
 from sundog.errors import SundogError
-from unit.daemon.test_three_nodes import Machine, Task, ThreeNodes
-from unit.pauses import run_without_pauses
-from unit.ports import free_port
+from virtual.cluster import VirtualCluster, run_clusters
+from virtual.resources import Task
 
 pytestmark = pytest.mark.slow
 
@@ -43,33 +42,31 @@ def task(heading):
     return [line.partition("#")[0].strip() for line in block.strip().splitlines()]
 
 
+class Side(VirtualCluster):
+    has_monitord = False
+    restarts_coordinators = False
+
+
 class ClusterPair:
     """Two clusters: `data` sends events to `shop`."""
 
     def __init__(self, folder, net):
         self.folder = folder
         self.net = f"127.0.{net}"
-        self.port = free_port()
-        self.machines = []
+        self.port = 7500
         for name, key in (("own", os.urandom(32)), ("link", KEY)):
             (folder / name).write_bytes(base64.b64encode(key))
             (folder / name).chmod(0o600)
         (folder / "ran").touch()
 
     async def start(self, name, form, link):
-        lan = next(port for port in iter(free_port, None) if port != self.port)
-        text = form.format(name=name, folder=self.folder, net=self.net, port=lan) + (
+        text = form.format(name=name, folder=self.folder, net=self.net, port=7400) + (
             f"cluster_links: {{{'shop' if name == 'data' else 'data'}: "
             f"{{key_file: {self.folder}/link, port: {self.port}, {link}}}}}\n"
         )
-        machines = [
-            Machine(str(self.folder / node), node, text, f"0000000{number}")
-            for number, node in enumerate(("n1", "n2", "n3") if form is CLUSTER else (name,), 1)
-        ]
-        for machine in machines:
-            machine.boot()
-            self.machines.append(machine)
-        side = ThreeNodes(self.folder, machines, None)
+        side = Side(self.folder, text, {"task": Task})
+        side.boot()
+        machines = side.machines
         await side.until(
             lambda: all(
                 side.entry(one.name).state == "online" and len(one.run.daemon.members()) == len(machines)
@@ -91,15 +88,7 @@ class ClusterPair:
         )
 
     def play(self, scene):
-        async def whole():
-            try:
-                await asyncio.wait_for(scene(), 100)
-            finally:
-                for machine in self.machines:
-                    if not machine.task.done():
-                        await machine.kill()
-
-        run_without_pauses(whole(), 160)
+        run_clusters(scene(), 100)
 
 
 def logged_texts(side, code):
@@ -127,14 +116,14 @@ def test_owner_carries_out_event_once_whichever_node_receives_it(tmp_path, capsy
         assert len(starts) == 1 and owner.runs() and not logged_texts(shop, "RESOURCE-ILL")
 
         async def typed(line):
-            return await asyncio.to_thread(run, ["--control", data["data"].smf.control, *line.split()[1:]])
+            return await asyncio.to_thread(run, ["--control", data["data"].control, *line.split()[1:]])
 
         assert [await typed(line) for line in task("Send an event to another cluster")] == [0, 0]
         assert capsys.readouterr().out.count("the restart of web.app is done") == 3 and len(starts) == 2
         for words, error in (("shop bad", "status 1"), ("shop other", "has no other"), ("x y", "no remote cluster")):
             assert await typed(f"sundog event send {words}") == 1 and error in capsys.readouterr().err
 
-        monkeypatch.setenv("SUNDOG_CONTROL", data["data"].smf.control)
+        monkeypatch.setenv("SUNDOG_CONTROL", data["data"].control)
         for script, status in (("db.moved", 0), ("bad", 1)):
             assert await asyncio.to_thread(clprexec.main, ["--script", script, "-h", f"{sides.net}.3"]) == status
         assert len(starts) == 3 and "status 1" in capsys.readouterr().err
@@ -183,7 +172,7 @@ def test_events_survive_their_node_while_receiver_is_down_and_arrive_in_order(tm
         for number in "abc":
             assert (await lost.ask(op="event-send", link="shop", event="note", id=number))["ok"]
         await data.until(lambda: logged_texts(data, "EVENT-WAITS"), 40)
-        await lost.kill()
+        lost.kill()
         rest = [one.run.daemon.cluster_links.outbox for one in data.machines if one is not lost]
         await data.until(lambda: all(box.waiting("shop")[0].text for box in rest), 40)
         await sides.start("shop", SINGLE, f"listen: [{sides.net}.9], receive: {{note: {sides.recorder()}}}")

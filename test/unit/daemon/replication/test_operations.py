@@ -10,7 +10,8 @@ import pytest
 from sundog.replication import duties
 from sundog.replication.duties import CopyState, ReplicaRole, TaskKind
 from sundog.resource import zfs_replica
-from unit.daemon.test_three_nodes import Machine, run_on_three_nodes
+from virtual.resources import Task
+from virtual.three_nodes import run_on_three_nodes
 
 pytestmark = pytest.mark.slow
 
@@ -31,7 +32,7 @@ class ScriptedService:
         self.is_running = True
 
     async def listen(self):
-        reader, writer = await asyncio.open_unix_connection(self.machine.smf.control)
+        reader, writer = await asyncio.open_unix_connection(self.machine.control)
         writer.write(b'{"op": "replica-duties"}\n')
         try:
             async for line in reader:
@@ -93,9 +94,7 @@ def replica_on(machine):
     return machine.run.daemon.status()["groups"]["shop"]["replica"]
 
 
-def test_requests_reach_the_right_service_from_any_node(tmp_path, monkeypatch):
-    monkeypatch.setitem(Machine.types, "zfs-replica", zfs_replica.Params)
-
+def test_requests_reach_the_right_service_from_any_node(tmp_path):
     async def scene(cluster):
         async with replicated_group(cluster) as services:
             asked = cluster["n3"]
@@ -110,7 +109,7 @@ def test_requests_reach_the_right_service_from_any_node(tmp_path, monkeypatch):
             assert (await asked.ask(op="replica-resume", group="shop"))["changed"]
             await removal_releases_every_copy(cluster, asked, services)
 
-    run_on_three_nodes(tmp_path, 204, scene, timeout="10s")
+    run_on_three_nodes(tmp_path, scene, types={"task": Task, "zfs-replica": zfs_replica.Params})
 
 
 async def repeated_request_joins_the_running_task(asked, source):

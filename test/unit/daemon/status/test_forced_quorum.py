@@ -8,7 +8,7 @@ from sundog.cli.parts import forced_quorum
 from sundog.control.rights import Denied, Rights, check_permission
 from sundog.daemon.operations import forced_quorum as operation_forced_quorum
 from sundog.errors import NotPermitted
-from unit.daemon.config_changes.test_commands import play  # noqa: F401  (fixture)
+from unit.daemon.config_changes.operator import play  # noqa: F401  (fixture)
 
 
 def codes(machine):
@@ -27,13 +27,13 @@ def test_one_node_continues_and_the_majority_returns_with_a_newer_ledger(play): 
         status, output = await ann.run_command("quorum", "force", "--yes")
         assert status == 1 and "the cluster has quorum" in output
         assert (await ann.run_command("group", "offline", "web2"))[0] == 0
-        await n3.power_off()
+        n3.power_off()
         assert (await ann.run_command("apply", ann.file(cluster.text() + "# newer\n"), on="n1"))[0] == 0
         for request in ("offline", "online") * 2:
             status, output = await ann.run_command("group", request, "web", on="n1")
             assert status == 0, output
         for name in ("n1", "n2"):
-            await cluster[name].power_off()
+            cluster[name].power_off()
         await boot(n3)
 
         before = n3.run.node.ledger
@@ -72,7 +72,7 @@ def test_one_node_continues_and_the_majority_returns_with_a_newer_ledger(play): 
         (discarded,) = (cluster.tmp_path / "n1/var/configurations").glob("superseded.*/2")
         assert "# newer" in discarded.read_text()
 
-    play(222, scene)
+    play(scene)
 
 
 @pytest.mark.slow
@@ -85,7 +85,7 @@ def test_one_command_serves_several_survivors_and_a_lost_node_can_be_removed(pla
             60,
         )
         for machine in cluster.machines:
-            await machine.power_off()
+            machine.power_off()
         (cluster.tmp_path / "n3/var/ledger").unlink()
         for name in ("n2", "n3"):
             await boot(cluster[name])
@@ -98,7 +98,7 @@ def test_one_command_serves_several_survivors_and_a_lost_node_can_be_removed(pla
         assert status == 0, output
         await cluster.until(lambda: "n1" not in cluster["n3"].run.node.ledger.members, 60)
 
-    play(224, scene)
+    play(scene)
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,73 @@
+"""Quorum devices and fence devices in memory."""
+
+from sundog import runtime
+from sundog.fence.parts.device import OFF, ON, Device, NoAnswer
+from sundog.quorum.device import QuorumDeviceClient, QuorumDeviceFailed
+from virtual import threads
+
+
+class QuorumDevice:
+    """A disk, a witness or a ZooKeeper ensemble. A partition that names it cuts it off like a host."""
+
+    def __init__(self, name):
+        self.name = name
+        self.error = ""  # every exchange fails with it
+        self.delay_s = 0.002  # before the write, and again before the read
+        self.wipe()
+
+    def wipe(self):
+        self.blocks = {}
+        self.store_id = runtime.current().random_bytes(8).hex()
+
+
+class VirtualDeviceClient(QuorumDeviceClient):
+    def __init__(self, machine, device):
+        self._machine = machine
+        self._device = device
+
+    def exchange(self, block):
+        device = self._device
+        self._travel(self._machine.name, device.name)
+        if block is not None:
+            device.blocks[block.writer] = block
+        self._travel(device.name, self._machine.name)
+        self.store_id = device.store_id
+        blocks = tuple(device.blocks.values())
+        if block is not None:
+            self._machine.cluster.invariants.check_device_read(device, block, blocks)
+        return blocks
+
+    def _travel(self, sender, receiver):
+        threads.sleep(self._device.delay_s)
+        if self._device.error or self._machine.network.is_cut(sender, receiver):
+            raise QuorumDeviceFailed(self._device.error or "it cannot be reached")
+
+    def close(self):
+        pass
+
+
+class PowerSwitch(Device):
+    """The fence device of a machine, for every type but `manual`."""
+
+    def __init__(self, level, machine):
+        super().__init__(level, machine.name)
+        self._machine = machine
+
+    def status(self, timeout_s):
+        self._reach(timeout_s)
+        return ON if self._machine.has_power else OFF
+
+    def off(self, timeout_s):
+        self._reach(timeout_s)
+        self._machine.power_off()
+
+    def on(self, timeout_s):
+        self._reach(timeout_s)
+        if not self._machine.has_power:
+            self._machine.power_on()
+
+    def _reach(self, timeout_s):
+        if not self._machine.fence_device_answers:
+            threads.sleep(timeout_s)
+            raise NoAnswer(f"{self.name} does not answer", "")
+        threads.sleep(0.05)

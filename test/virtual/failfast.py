@@ -1,0 +1,43 @@
+"""The failfast of a virtual host: the real state and protocol, with a timer that resets the host."""
+
+import contextlib
+import os
+import socket
+
+from sundog.failfast.server import FailfastState
+from virtual.process import Process
+
+
+class VirtualFailfast:
+    def __init__(self, machine):
+        self._machine = machine
+        self.state = FailfastState(os.path.join(machine.paths.run, "deadline"))
+        self.ignores = lambda datagram: False  # which requests are lost, as during a restart of failfast
+        self._process = Process(machine)
+        self._socket = self._process.create_socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self._socket.bind(os.path.join(machine.paths.run, "failfast"))
+        self._socket.deliver = lambda request: self._serve(*request)
+
+    @property
+    def has_expired(self):
+        return self.state.at is not None and self._machine.clock.monotonic() >= self.state.at
+
+    def _serve(self, datagram, sender):
+        if self.has_expired or self.ignores(datagram):
+            return
+        before = self.state.at
+        with contextlib.suppress(ConnectionRefusedError):
+            self._socket.sendto(self.state.handle_request(datagram), sender)
+        self._machine.cluster.invariants.check_deadline(self._machine)
+        if self.state.at != before:
+            self._set_timer(self.state.at)
+
+    def _set_timer(self, at):
+        if at is not None:
+            self._process.call_later(self._machine.clock.delay_until(at), lambda: self._check(at))
+
+    def _check(self, at):
+        if self.has_expired:
+            self._machine.reset("failfast")
+        elif at == self.state.at:
+            self._set_timer(at)  # the clock has stood still

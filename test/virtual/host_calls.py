@@ -1,0 +1,109 @@
+"""Redirects the calls that would examine or change the real host to the virtual machine that makes them."""
+
+import json
+import sys
+from contextlib import ExitStack, contextmanager
+from functools import lru_cache
+from importlib import import_module
+from types import SimpleNamespace
+from unittest.mock import patch
+
+from sundog import platforms, runtime
+from sundog.errors import SundogError
+from sundog.fence.parts.power_control import create_device
+from sundog.monitord.health_state import INSPECT, UNKNOWN, ProbeResult
+from sundog.monitord.probe import ProbeOutcome
+from sundog.net.tcp.certificate import create_certificate
+from sundog.system.run import CommandResult
+from virtual import threads
+from virtual.devices import PowerSwitch, VirtualDeviceClient
+from virtual.resources import Task, VirtualType
+
+
+def _machine():
+    return runtime.current().host
+
+
+def _nothing(*arguments, **keywords):
+    pass
+
+
+def _create_fence_device(level, node, me):
+    if level.type == "manual":
+        return create_device(level, node, me)
+    return PowerSwitch(level, _machine().cluster[node])
+
+
+def _create_quorum_client(holder, *settings):
+    return VirtualDeviceClient(_machine(), _machine().cluster.device(holder.name))
+
+
+def _run_check(cache, order, pools):
+    threads.sleep(0.005)
+    if order.kind == INSPECT:
+        return ProbeOutcome(ProbeResult(UNKNOWN), order.at, None)
+    return ProbeOutcome(_machine().run_check(order), order.at, {} if order.identify else None)
+
+
+def _run_child(argv, timeout_s, input):
+    """Call the function of a child process here, so that it sees the virtual clocks."""
+    threads.sleep(0.05)
+    module, _, name = argv[-1].partition(":")
+    try:
+        status, result = 0, getattr(import_module(module), name)(**json.loads(input))
+    except SundogError as error:
+        status, result = 1, error.answer()
+    return CommandResult(tuple(argv), status, json.dumps(result), "", False, 0.05)
+
+
+def _probe(name):
+    return lambda *arguments: _machine().host_problems.get(name, "")
+
+
+def _refuse_real_socket(sock, *arguments):
+    raise AssertionError(f"a real socket is used in virtual time, for {arguments[-1]}")
+
+
+def _write_log(lines):
+    getattr(_machine(), "service_log", []).append(lines.decode())
+
+
+_REPLACEMENTS = {
+    "os.fsync": _nothing,
+    "os.fdatasync": _nothing,
+    "socket.socket.connect": _refuse_real_socket,
+    "socket.socket.connect_ex": _refuse_real_socket,
+    "socket.socket.sendto": _refuse_real_socket,
+    "sundog.daemon.config.bundle_store_and_transfer.create_certificate": lru_cache(None)(create_certificate),
+    "sundog.daemon.fencing.create_device": _create_fence_device,
+    "sundog.daemon.fencing.find_bmc_address": lambda run: "",
+    "sundog.daemon.health_reports.disk_space.space_state": _probe("space"),
+    "sundog.daemon.main.reset_host": lambda how: _machine().reset("the coordinator"),
+    "sundog.daemon.offload.child_process.run": _run_child,
+    "sundog.daemon.protection.host_health.check_disk_write": _probe("root_disk"),
+    "sundog.daemon.protection.host_health.check_memory": _probe("memory"),
+    "sundog.daemon.protection.host_health.check_process_start": _probe("processes"),
+    "sundog.daemon.quorum.worker_manager.create_client": _create_quorum_client,
+    "sundog.method.load_type": lambda name: VirtualType(_machine(), runtime.current().unit),
+    "sundog.method_server.starter.is_available": lambda: False,
+    "sundog.monitord.loop.AlertdSupervisor": lambda: SimpleNamespace(tick=_nothing),
+    "sundog.monitord.loop.os": SimpleNamespace(write=_nothing),  # the keepalives for its supervisor
+    "sundog.monitord.loop.run_check": _run_check,
+    "sundog.monitord.loop.spawner": SimpleNamespace(enable=_nothing, prepare=_nothing),
+    "sundog.monitord.loop.threading": SimpleNamespace(stack_size=_nothing),
+    "sundog.monitord.result_history.HistoryWriter": lambda *_: SimpleNamespace(add=_nothing, write_forever=_nothing),
+    "sundog.monitord.route_events.prepare_listener": lambda *_: _nothing,
+    "sundog.system.log.write_lines": _write_log,
+}
+
+
+@contextmanager
+def redirect_host_calls():
+    import_module("sundog.daemon.main")  # a module that is loaded under a patch might keep the replacement
+    with ExitStack() as patches:
+        patches.enter_context(patch.dict("os.environ", {platforms.OVERRIDE_VARIABLE: platforms.SOLARIS.name}))
+        for name, replacement in _REPLACEMENTS.items():
+            patches.enter_context(patch(name, replacement))
+        sys.modules["sundog.resource.task"] = SimpleNamespace(Params=Task)
+        patches.callback(sys.modules.pop, "sundog.resource.task")
+        yield

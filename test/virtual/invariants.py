@@ -1,0 +1,26 @@
+"""The check that every virtual cluster runs, and the hooks for those of simulator_invariants.py."""
+
+
+class Invariants:
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.waived = set()  # the rules that a scene breaks on purpose
+
+    def fail(self, rule, text):
+        if rule not in self.waived:
+            self.cluster.scheduler.fail(AssertionError(f"{rule}: {text}"))
+
+    def check_resource_start(self, machine, unit, permit):
+        """Check I1. A paused host whose deadline has passed is reset before it can write."""
+        for other in self.cluster.machines:
+            if other is not machine and unit.group in other.active_groups() and not other.failfast.has_expired:
+                self.fail("I1", f"{unit.group} starts on {machine.name} while it is active on {other.name}")
+
+    def watch(self, machine):
+        """Called before a new coordinator runs."""
+
+    def check_deadline(self, machine):
+        """Called after failfast has served a request."""
+
+    def check_device_read(self, device, block, blocks):
+        """Called when the writer of `block` has read a quorum device."""

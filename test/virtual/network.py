@@ -1,0 +1,55 @@
+"""The network between virtual hosts: who has which address, and which paths are cut."""
+
+import ipaddress
+from functools import lru_cache
+from os.path import commonprefix
+
+
+class Network:
+    def __init__(self, scheduler):
+        self.scheduler = scheduler
+        self.hosts = {}  # by address; a host gets an address when it first binds it
+        self.bound = {}  # by socket type, and endpoint or path
+        self.loss = 0.0  # the fraction of datagrams that are lost
+        self.duplication = 0.0
+        self.jitter_s = 0.0004
+        self._cuts = {}  # by the names of sender and receiver: the subnets, or None for all
+
+    def cut(self, sender, receiver, subnet=None):
+        """Drop what one host sends to another, in one subnet or in all."""
+        self._cuts.setdefault((sender, receiver), []).append(subnet)
+
+    def heal(self):
+        self._cuts.clear()
+
+    def is_cut(self, sender, receiver, address=None):
+        subnets = self._cuts.get((sender, receiver), ())
+        return any(subnet is None or address and _is_in(address, subnet) for subnet in subnets)
+
+    def can_deliver(self, sender, receiver, address=None):
+        return (
+            receiver is not None
+            and receiver.is_on
+            and not receiver.is_paused
+            and not self.is_cut(sender.name, receiver.name, address)
+        )
+
+    def can_converse(self, one, other, address=None):
+        return self.can_deliver(one, other, address) and self.can_deliver(other, one, address)
+
+    def draw_delay(self):
+        return 0.0001 + self.jitter_s * self.scheduler.random.random()
+
+    def draw_copies(self):
+        """Return how many copies of a datagram arrive."""
+        draw = self.scheduler.random.random()
+        return 0 if draw < self.loss else 1 + (draw > 1 - self.duplication)
+
+    def choose_source(self, host, destination):
+        own = [address for address, owner in self.hosts.items() if owner is host]
+        return max(own, key=lambda address: len(commonprefix([address, destination])), default="127.0.0.1")
+
+
+@lru_cache(maxsize=None)
+def _is_in(address, subnet):
+    return ipaddress.ip_address(address) in ipaddress.ip_network(subnet)

@@ -1,0 +1,65 @@
+"""The resources of a virtual host, whatever their type: whether they are active, and how they misbehave."""
+
+from dataclasses import dataclass, field
+from typing import Callable, NamedTuple
+
+from sundog import resource
+from sundog.errors import SundogError
+from virtual import threads
+
+
+class Task(NamedTuple):
+    """The parameters of `task`, a resource type without hooks that exists only in tests."""
+
+    start: str
+
+
+@dataclass
+class VirtualResource:
+    """One resource on one host. A test sets the durations and the errors, which last over reboots."""
+
+    start_s: float = 0.01
+    stop_s: float = 0.01
+    start_error: str = ""
+    stop_error: str = ""
+    during_start: Callable[[], None] = lambda: None  # may block
+    during_stop: Callable[[], None] = lambda: None
+    is_active: bool = False  # also while it starts, and after a failed start or stop
+    runs: list = field(default_factory=list)  # "start" or "stop", each with the variables of its command
+
+    def start(self, variables):
+        self.runs.append(("start", variables))
+        self.is_active = True
+        self.during_start()
+        threads.sleep(self.start_s)
+        if self.start_error:
+            raise SundogError(self.start_error)
+
+    def stop(self, variables):
+        self.runs.append(("stop", variables))
+        self.during_stop()
+        threads.sleep(self.stop_s)
+        if self.stop_error:
+            raise SundogError(self.stop_error)
+        self.is_active = False
+
+
+class VirtualType:
+    """Takes the place of a type's module in the real SMF method of one unit."""
+
+    class Params(NamedTuple):
+        pass
+
+    def __init__(self, machine, unit):
+        self._machine = machine
+        self._unit = unit
+        self._resource = machine.resource(unit.group, unit.resource)
+        self.CARRIES = resource.trait(unit.type, "CARRIES")
+        self.RUNS_COMMANDS = resource.trait(unit.type, "RUNS_COMMANDS")
+
+    def start(self, host, params, permit):
+        self._machine.cluster.invariants.check_resource_start(self._machine, self._unit, permit)
+        self._resource.start(dict(host.variables))
+
+    def stop(self, host, params):
+        self._resource.stop(dict(host.variables))

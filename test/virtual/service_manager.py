@@ -1,0 +1,169 @@
+"""A service manager in memory, with the guarantees of platforms/service_manager.py. It runs the real methods."""
+
+from functools import partial
+
+from sundog import method
+from sundog.errors import SundogError
+from sundog.platforms.service_manager import StartRecord
+from sundog.units import FAILED, RUNNING, STOPPED, WAITING, UnitStatus
+from unit.daemon.fake_manager import FakeManager
+from virtual import threads
+from virtual.process import Process
+
+_TRIES = 3
+
+
+class VirtualServiceManager(FakeManager):
+    def __init__(self, machine):
+        self.machine = machine
+        self.command_s = 0.004  # the longest time that svcs or svcadm takes before it acts, and again after that
+        self.replication_enabled = []
+        self.reset()
+
+    def reset(self):
+        """Forget what a reboot ends."""
+        self.now = {}
+        self.disabled = [False]  # the successive replies about the coordinator; the last one repeats
+        self._needs = {}
+        self._withdrawn = set()  # the units that must stop, and stay stopped
+        self._restarting = set()  # the units that must stop, and start again
+        self._starts = {}
+
+    # ---- the coordinator's calls
+
+    def define_units(self, cluster):
+        self._take_time()
+        needs = {}
+        for group in cluster.groups.values():
+            units = {one.name: one.unit(group.name) for one in group.resources}
+            needs.update({units[one.name]: [units[name] for name in one.needs] for one in group.resources})
+            needs[group.unit] = list(units.values())
+        kept = {unit: status for unit, status in self.now.items() if status != UnitStatus(STOPPED)}
+        self.now = {**dict.fromkeys(needs, UnitStatus(STOPPED)), **kept}
+        self._needs = needs
+        self._advance()
+
+    def start(self, units):
+        self._take_time()
+        for unit in units:
+            if unit not in self.now:
+                raise SundogError(f"svcadm: Pattern '{self.name_of(unit)}' doesn't match any instances")
+            self._withdrawn.discard(unit)
+            if self.now[unit].state is STOPPED:
+                self.now[unit] = UnitStatus(WAITING)
+                self._record_occasion(unit, is_requested=True)
+        self._advance()
+        self._take_time()
+
+    def stop(self, units, is_permanent=False):
+        self._take_time()
+        for unit in units:
+            self._withdrawn.add(unit)
+            if self.now.get(unit) == UnitStatus(FAILED):
+                self.now[unit] = UnitStatus(STOPPED)
+        self._advance()
+        self._take_time()
+
+    def states(self):
+        self._take_time()
+        states = dict(self.now)
+        self._take_time()
+        return states
+
+    def read_starts(self, names):
+        self._take_time()
+        units = {name: self.unit_of(name) for name in names}
+        return {
+            name: self._starts.get(unit, StartRecord())._replace(status=self.now[unit])
+            for name, unit in units.items()
+            if unit in self.now
+        }
+
+    def is_coordinator_disabled(self):
+        self._take_time()
+        reply = self.disabled.pop(0) if len(self.disabled) > 1 else self.disabled[0]
+        if isinstance(reply, SundogError):
+            raise reply
+        return reply
+
+    def set_daemon_running(self, daemon, is_running):
+        assert daemon == "replication"
+        self.replication_enabled.append(is_running)
+
+    def _take_time(self):
+        if threads.is_in_thread():
+            threads.sleep(self.machine.scheduler.random.uniform(0, self.command_s))
+
+    # ---- events on the host
+
+    def find_unit(self, group, resource=""):
+        return next(unit for unit in self.now if (unit.group, unit.resource) == (group, resource))
+
+    def end_processes(self, group, resource):
+        """Let the last process of a running resource exit. The resource and its dependents are restarted."""
+        unit = self.find_unit(group, resource)
+        if self.now[unit] == UnitStatus(RUNNING):
+            self.machine.resource(group, resource).is_active = False
+            self._restarting.add(unit)
+            self._advance()
+
+    def stop_everything(self):
+        """Stop all units, dependents first, as the shutdown of the host does. Blocks."""
+        while up := [unit for unit, status in self.now.items() if status.state in (RUNNING, WAITING)]:
+            needed = {need for unit in up for need in self._needs.get(unit, ())}
+            self.stop([unit for unit in up if unit not in needed])
+            threads.sleep(0.05)
+
+    # ---- the restarter
+
+    def _record_occasion(self, unit, is_requested):
+        number = str(next(self.machine.scheduler.numbers))
+        self._starts[unit] = StartRecord(run_id=number, occasion_id=number, is_operators_request=is_requested)
+
+    def _advance(self):
+        before = None
+        while before != self.now:
+            before = dict(self.now)
+            for unit in before:
+                self._advance_unit(unit)
+
+    def _advance_unit(self, unit):
+        if self.now[unit] == UnitStatus(WAITING):
+            if unit in self._withdrawn:
+                self.now[unit] = UnitStatus(STOPPED)
+            elif all(self.now.get(need) == UnitStatus(RUNNING) for need in self._needs.get(unit, ())):
+                self._restarting.discard(unit)
+                self._begin_method(unit, "start")
+        elif self.now[unit] == UnitStatus(RUNNING) and (unit in self._withdrawn or unit in self._restarting):
+            self._restarting.update(other for other, needs in self._needs.items() if unit in needs)
+            self._begin_method(unit, "stop")
+
+    def _begin_method(self, unit, name):
+        self.now[unit] = UnitStatus(self.now[unit].state, in_transition=True)
+        process = Process(self.machine)
+        process.unit = unit
+        process.start_main(partial(self._run_method, unit, name))
+
+    def _run_method(self, unit, name):
+        for _ in range(_TRIES):
+            self._take_time()
+            client = method.CoordinatorClient(self.machine.control)
+            fields = {"group": unit.group, "resource": unit.resource}
+            status = method.run_method(
+                method.MethodCall(client, unit.type or "group", fields, self.name_of(unit)), name
+            )
+            client.close()
+            if status != method.RETRY:
+                break
+        self._take_time()  # the coordinator knows the outcome before the state shows it
+        if status == method.DISABLE:
+            self.now[unit] = UnitStatus(STOPPED)
+        elif status != method.OK:
+            self.now[unit] = UnitStatus(FAILED)
+        elif name == "start":
+            self.now[unit] = UnitStatus(RUNNING)
+        else:
+            self.now[unit] = UnitStatus(WAITING)
+            self._record_occasion(unit, is_requested=False)
+        self.machine.note(f"{name} method of {unit.group}.{unit.resource} exits with {status}")
+        self._advance()
