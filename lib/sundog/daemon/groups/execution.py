@@ -198,6 +198,8 @@ class GroupExecutor:
     def pause(self, group: str, resources: Sequence[str]) -> None:
         """Stop these resources of a running group. They start again with `resume` or `reconfigure`."""
         track = self.tracks[group]
+        # The previous change may have ended with a method's outcome, which no poll has followed yet.
+        self._handle_findings(track, track.finish_additions())
         self.variables.record_restart(group, RECONFIGURED)
         self.requests.stop(group, track.pause(resources))
         self._begin_stop_checks(track)

@@ -87,16 +87,22 @@ class PartialGroup(GroupUnits):
         """Return the failed units that count as a failure of the group."""
         return [unit for unit in self.failed_units() if unit not in self._adding and unit not in self._kept_stopped()]
 
-    def _poll_adding(self) -> list[GroupAction]:
+    def finish_additions(self) -> list[GroupAction]:
+        """Count the added resources that have started as a part of the group."""
         findings: list[GroupAction] = []
         for unit in self._adding:
             if self.states[unit] == UnitStatus(RUNNING):
                 self._set_adding(tuple(other for other in self._adding if other != unit))
                 self._not_added.discard(unit)
                 findings.append(ResourceAdded(self.names[unit]))
-            elif unit in self._not_added:
+        return findings
+
+    def _poll_adding(self) -> list[GroupAction]:
+        findings = self.finish_additions()
+        for unit in self._adding:
+            if unit in self._not_added:
                 continue
-            elif self.states[unit] == UnitStatus(FAILED):
+            if self.states[unit] == UnitStatus(FAILED):
                 self._not_added.add(unit)
                 findings.append(
                     ResourceAdded(self.names[unit], self.describe_failure(unit, self._outcomes.start_failures()))
