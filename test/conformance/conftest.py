@@ -75,13 +75,14 @@ def host(request: pytest.FixtureRequest, hosts: Callable[[str], Target]) -> Targ
 
 
 @pytest.fixture
-def lone(hosts: Callable[[str], Target], request: pytest.FixtureRequest) -> Target:
-    """A separate lab host, for cases that affect all services of a host. Skipped with --target local."""
-    if request.config.getoption("--target") == "local":
-        pytest.skip("this case would stop the services of this host")
+def lone(hosts: Callable[[str], Target]) -> Target:
+    """A host for cases that affect all its services: a separate lab host, or this host if CONF_DISRUPT allows it."""
     host = hosts("illumos")
-    assert isinstance(host, LabTarget)
-    return LabTarget(host.lab, "n2", host.platform)
+    if isinstance(host, LabTarget):
+        return LabTarget(host.lab, "n2", host.platform)
+    if not os.environ.get("CONF_DISRUPT"):
+        pytest.skip("this case would stop the services of this host (set CONF_DISRUPT=yes to allow that)")
+    return host
 
 
 @pytest.fixture
@@ -106,14 +107,6 @@ def service(host: Target) -> Iterator[Callable[..., str]]:
     yield make
     for name in reversed(made):
         host.unload(name)
-
-
-@pytest.fixture
-def omnios(host: Target) -> Target:
-    """The host under test, for cases that apply only to OmniOS."""
-    if not host.do("uname -v").startswith("omnios"):
-        pytest.skip("this host is not OmniOS")
-    return host
 
 
 @pytest.fixture(scope="session")

@@ -14,7 +14,8 @@ if TYPE_CHECKING:
     from sunlab.lab import Lab
 
 PREFIX = "site/conf-"
-WITHIN_S = 60.0
+#: How long a case waits for a state. A slow host needs more.
+WITHIN_S = float(os.environ.get("CONF_WAIT") or 60)
 
 
 class CommandOutput(NamedTuple):
@@ -73,9 +74,14 @@ class Target:
     # ---- services
 
     def load(self, name: str, body: str) -> str:
-        """Import the service `site/conf-NAME`, with one instance and the XML elements in `body`. Return its FMRI."""
+        """Import the service `site/conf-NAME`, with one instance and the XML elements in `body`. Return its FMRI.
+
+        The instance is enabled afterwards, because an import also refreshes an instance that it has started.
+        """
         path = f"/var/tmp/conf-{name}.xml"
-        self.do(f"cat > {path} && svccfg import {path}", manifest(name, body))
+        self.do(
+            f"cat > {path} && svccfg import {path} && svcadm enable {fmri(name)}", manifest(name, body, enabled=False)
+        )
         return fmri(name)
 
     def unload(self, name: str) -> None:
@@ -126,11 +132,11 @@ class LocalTarget(Target):
     """This host. It needs root, and changes only services named site/conf-… and files below /var/tmp/conf-…"""
 
     def __init__(self) -> None:
-        version = subprocess.run(["uname", "-v"], capture_output=True, text=True, check=True).stdout
+        version = self.do("uname -v")
         self.platform = "solaris11.4" if version.startswith("11.4") else "illumos"
         self.spare_disk = os.environ.get("CONF_DISK")
-        root = subprocess.run(["zfs", "list", "-H", "-o", "mountpoint"], capture_output=True, text=True, check=False)
-        pools = [m for m in root.stdout.split() if m.count("/") == 1 and m != "/"]
+        root = self.run("zfs list -H -o mountpoint")
+        pools = [m for m in root.out.split() if m.count("/") == 1 and m != "/"]
         self.zones = f"{pools[0]}/conf-zones" if pools else self.zones
 
     def run(self, command: str, text: Optional[str] = None) -> CommandOutput:
@@ -141,6 +147,7 @@ class LocalTarget(Target):
             text=True,
             check=False,
             stdin=None if text is not None else subprocess.DEVNULL,
+            cwd="/",
             env={"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"},
         )
         return CommandOutput(process.returncode, process.stdout, process.stderr)

@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Make, Target, daemon, fmri
 
@@ -117,6 +118,7 @@ def test_restarting_manifest_import_imports_a_new_manifest(host: Target) -> None
 @both
 @row("FMADM-FAULTY-01", "fmadm(8), faulty; software-diagnosis")
 def test_a_service_in_maintenance_is_a_defect_until_it_is_repaired(host: Target, service: Make) -> None:
+    features.require(host, features.FAULT_MANAGER)
     name = service(daemon())
     host.reaches(name, "online")
     host.do(f"svcadm mark maintenance {fmri(name)}")
@@ -133,6 +135,7 @@ def test_a_service_in_maintenance_is_a_defect_until_it_is_repaired(host: Target,
 @both
 @row("FMADM-FAULTY-02", "fmadm(8), faulty")
 def test_fmadm_faulty_without_faults_prints_nothing_and_succeeds(host: Target) -> None:
+    features.require(host, features.FAULT_MANAGER)
     if "SMF-8000" not in host.run("fmadm faulty -s").out:
         assert host.run("fmadm faulty") == (0, "", "")
 
@@ -140,6 +143,7 @@ def test_fmadm_faulty_without_faults_prints_nothing_and_succeeds(host: Target) -
 @both
 @row("FMADM-CONFIG-01", "fmadm(8), config")
 def test_config_lists_modules(host: Target) -> None:
+    features.require(host, features.FAULT_MANAGER)
     lines = host.do("fmadm config").splitlines()
     assert lines[0].split() == ["MODULE", "VERSION", "STATUS", "DESCRIPTION"]
     assert any(line.split()[0] == "software-diagnosis" for line in lines[1:])
@@ -148,6 +152,7 @@ def test_config_lists_modules(host: Target) -> None:
 @both
 @row("FMADM-USAGE-01", "fmadm(8), exit status")
 def test_fmadm_rejects_unknown_subcommands_and_resources(host: Target) -> None:
+    features.require(host, features.FAULT_MANAGER)
     assert "Usage: fmadm" in host.fails("fmadm frobnicate", 2)
     host.fails("fmadm repaired svc:/site/conf-ghost:default")
 
@@ -160,7 +165,7 @@ def test_notifications_are_kept_listed_and_deleted(host: Target, service: Make) 
     out = host.do(f"svccfg -s {fmri(name)} listnotify to-maintenance")
     assert out == (
         f"    Event: to-maintenance (source: {fmri(name)})\n        Notification Type: smtp\n"
-        "            Active: true\n            to: root@localhost\n"
+        "            Active: true\n            to: root@localhost\n\n"
     )
     assert "Event: from-online" in host.do(f"svcs -n {fmri(name)}")
     host.do(f"svccfg -s {fmri(name)} delnotify from-online,to-maintenance")
@@ -175,10 +180,13 @@ def test_invalid_notification_uri_or_event_is_refused(host: Target, service: Mak
 
 
 @row("INIT-USAGE-01", "init(8), uadmin(8), shutdown(8), exit status")
-@pytest.mark.parametrize("command", ["init", "init 9", "uadmin", "shutdown -x"])
-def test_invalid_shutdown_commands_print_usage(host: Target, command: str) -> None:
+@pytest.mark.parametrize(
+    ("command", "status", "stream"),
+    [("init", 0, "err"), ("init 9", 1, "err"), ("uadmin", 1, "err"), ("shutdown -x", 1, "out")],
+)
+def test_invalid_shutdown_commands_print_usage(host: Target, command: str, status: int, stream: str) -> None:
     output = host.run(command)
-    assert output.status != 0 and output.err.startswith("Usage: ")
+    assert output.status == status and getattr(output, stream).startswith("Usage: ")
 
 
 @both

@@ -6,7 +6,7 @@ import pytest
 
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
-from conformance.test_network import NUMBERS, A, interface, link, wait_for_dad
+from conformance.test_network import NUMBERS, A, interface, ip_command, link, wait_for_dad
 
 __all__ = ["interface", "link"]  # fixtures
 
@@ -150,11 +150,14 @@ def test_route_monitor_reports_an_added_and_a_deleted_address(host: Target, inte
     output = capture_route_monitor(
         host,
         f"/var/tmp/conf-{interface}",
-        f"ipadm create-addr -t -T static -a {A} {interface}/v4",
+        f"ipadm create-addr -t -T static -a {A} {interface}/v4 && "
+        f"while ipadm show-addr {interface}/v4 | grep tentative; do sleep 0.1; done",
         f"ipadm delete-addr {interface}/v4",
     )
     kinds = re.findall(r"^(RTM_\w+): address being brought (\w+) on iface: len \d+, metric \d+, flags:", output, re.M)
-    assert kinds[0] == ("RTM_NEWADDR", "up") and kinds[-1] == ("RTM_DELADDR", "down")
+    # The kernel sets the address and takes the logical interface down before it brings it up.
+    assert output.index("RTM_CHGADDR") < output.index("RTM_NEWADDR")
+    assert kinds[0] == kinds[-1] == ("RTM_DELADDR", "down") and ("RTM_NEWADDR", "up") in kinds
     assert re.search(
         r"^RTM_DELADDR: .*\nsockaddrs: <NETMASK,IFP,IFA,BRD>\n"
         rf" 255\.255\.255\.0 {interface}:[0-9a-f.]+ 192\.0\.2\.10 ",
@@ -166,7 +169,9 @@ def test_route_monitor_reports_an_added_and_a_deleted_address(host: Target, inte
 @row("ROUTE-MONITOR-02", "route.c, RTM_IFINFO; ip_rts.c, ip_rts_ifmsg")
 def test_route_monitor_reports_an_interface_that_comes_up(host: Target, link: str) -> None:
     output = capture_route_monitor(
-        host, f"/var/tmp/conf-{link}", f"ipadm create-ip -t {link}; ipadm create-addr -t -T static -a {A} {link}/v4"
+        host,
+        f"/var/tmp/conf-{link}",
+        f"{ip_command(host, 'create')} -t {link}; ipadm create-addr -t -T static -a {A} {link}/v4",
     )
     assert re.search(
         rf"^RTM_IFINFO: iface status change: len \d+, if# \d+, flags:<UP,.*\nsockaddrs: <IFP>\n {link}", output, re.M
@@ -189,7 +194,7 @@ def test_arp_shows_the_new_owner_of_an_address(host: Target, interface: str) -> 
     for mac in ("2:8:20:11:22:31", "2:8:20:11:22:32"):
         taker = f"confa{next(NUMBERS)}"
         other.do(
-            f"dladm create-vnic -t -l {over} -m {mac} {taker}; ipadm create-ip -t {taker}; "
+            f"dladm create-vnic -t -l {over} -m {mac} {taker}; {ip_command(host, 'create')} -t {taker}; "
             f"ipadm create-addr -t -T static -a 192.0.2.99/24 {taker}/v4"
         )
         wait_for_dad(other, f"{taker}/v4")
@@ -197,7 +202,7 @@ def test_arp_shows_the_new_owner_of_an_address(host: Target, interface: str) -> 
             host.until("ping 192.0.2.99 1")
             host.until(f"arp 192.0.2.99 | grep -w 'at {mac}'")
         finally:
-            other.do(f"ipadm delete-ip {taker}; dladm delete-vnic -t {taker}")
+            other.do(f"{ip_command(host, 'delete')} {taker}; dladm delete-vnic -t {taker}")
 
 
 @both
@@ -206,4 +211,4 @@ def test_arp_names_this_host_for_its_own_address(host: Target, interface: str) -
     host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
     wait_for_dad(host, f"{interface}/v4")
     mac = host.do(f"dladm show-vnic -p -o macaddress {interface}").strip().replace("\\", "")
-    assert host.do("arp 192.0.2.10").startswith(f"192.0.2.10 (192.0.2.10) at {mac} permanent published")
+    assert host.do("arp 192.0.2.10").startswith(f"192.0.2.10 (192.0.2.10) at {mac} pub permanent")

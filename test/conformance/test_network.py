@@ -3,10 +3,12 @@
 import itertools
 import os
 import re
+from contextlib import contextmanager
 from typing import Callable, Iterator
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
 
@@ -14,21 +16,38 @@ NUMBERS = itertools.count(1)
 A = "192.0.2.10/24"
 
 
+def ip_command(host: Target, verb: str) -> str:
+    """Return the command that creates or deletes an IP interface on this release."""
+    return f"ipadm {verb}-ip" if features.has_feature(host, features.CREATE_IP) else f"ipadm {verb}-if"
+
+
+@contextmanager
+def create_vnic(host: Target, options: str) -> Iterator[str]:
+    name = f"conf{os.getpid() % 10000}x{next(NUMBERS)}"
+    over = host.do("dladm show-phys -p -o link | head -1").strip()
+    host.do(f"dladm create-vnic {options} -l {over} {name}")
+    yield name
+    host.run(f"{ip_command(host, 'delete')} {name}")
+    host.do(f"dladm delete-vnic {options} {name}")
+
+
 @pytest.fixture
 def link(host: Target) -> Iterator[str]:
     """A temporary VNIC without an IP interface."""
-    name = f"conf{os.getpid() % 10000}x{next(NUMBERS)}"
-    over = host.do("dladm show-phys -p -o link | head -1").strip()
-    host.do(f"dladm create-vnic -t -l {over} {name}")
-    yield name
-    host.run(f"ipadm delete-ip {name} || ipadm delete-if {name}")
-    host.do(f"dladm delete-vnic -t {name}")
+    with create_vnic(host, "-t") as name:
+        yield name
+
+
+@pytest.fixture
+def persistent_link(host: Target) -> Iterator[str]:
+    with create_vnic(host, "") as name:
+        yield name
 
 
 @pytest.fixture
 def interface(host: Target, link: str) -> str:
     """A temporary VNIC with an IP interface."""
-    host.do(f"ipadm create-ip -t {link}")
+    host.do(f"{ip_command(host, 'create')} -t {link}")
     return link
 
 
@@ -46,9 +65,12 @@ def field(host: Target, name: str, column: str) -> str:
 
 @both
 @row("IPADM-P-01", "ipadm.c, -p requires -o")
-@pytest.mark.parametrize("command", ["show-addr", "show-if"])
-def test_option_p_requires_o(host: Target, command: str) -> None:
-    assert host.fails(f"ipadm {command} -p") == "ipadm: -p requires -o\n"
+@pytest.mark.parametrize(
+    ("command", "message"),
+    [("show-addr", "-p requires -o"), ("show-if", "output fields must be specified in parsable mode")],
+)
+def test_option_p_requires_o(host: Target, command: str, message: str) -> None:
+    assert host.fails(f"ipadm {command} -p").rstrip() == f"ipadm: {message}"
 
 
 @both
@@ -78,7 +100,8 @@ def test_colons_are_escaped_unless_there_is_only_one_field(host: Target, interfa
 @both
 @row("IPADM-ADDR-04", "libofmt, unknown fields")
 def test_an_unknown_field_is_an_error(host: Target) -> None:
-    assert "ghost" in host.fails("ipadm show-addr -p -o ghost")
+    assert "no valid output fields" in host.fails("ipadm show-addr -p -o ghost")
+    assert "ghost" in host.fails("ipadm show-addr -p -o addr,ghost")
 
 
 @both
@@ -102,8 +125,8 @@ def test_current_flags_of_the_loopback_interface(host: Target) -> None:
 @both
 @row("IPADM-CREATE-IF-01", "ipadm(8), create-ip")
 def test_interface_cannot_be_created_twice(host: Target, interface: str) -> None:
-    assert "already exists" in host.fails(f"ipadm create-ip -t {interface}")
-    host.do(f"ipadm delete-ip {interface}")
+    assert "already exists" in host.fails(f"{ip_command(host, 'create')} -t {interface}")
+    host.do(f"{ip_command(host, 'delete')} {interface}")
     host.fails(f"ipadm show-if {interface}")
 
 
@@ -155,8 +178,8 @@ def test_address_may_have_the_prefix_local(host: Target, interface: str) -> None
 def test_address_object_cannot_be_created_twice(host: Target, interface: str) -> None:
     host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
     assert (
-        host.fails(f"ipadm create-addr -t -T static -a 192.0.2.11/24 {interface}/v4")
-        == "ipadm: Could not create address: Address object already exists\n"
+        host.fails(f"ipadm create-addr -t -T static -a 192.0.2.11/24 {interface}/v4").rstrip()
+        == "ipadm: Could not create address: Address object already exists"
     )
 
 
@@ -186,7 +209,8 @@ def test_a_deleted_address_is_gone_and_not_deleted_again(host: Target, interface
 @row("IPADM-SHOW-01", "ipadm.c, show-addr of an unknown name")
 def test_show_addr_rejects_an_unknown_address_object(host: Target, interface: str) -> None:
     result = host.run(f"ipadm show-addr {interface}/ghost")
-    assert result == (1, "", "ipadm: Address object not found\n")
+    assert (result.status, result.err.rstrip()) == (1, "ipadm: Address object not found")
+    assert result.out in ("", "\n")  # die() of illumos writes the newline to standard output
 
 
 @both
@@ -223,16 +247,26 @@ def test_a_temporary_address_takes_no_persistent_change(host: Target, interface:
     assert "Persistent operation on temporary object" in host.fails(f"ipadm down-addr {interface}/v4")
 
 
+@illumos
+@row("IPADM-TEMPORARY-03", "ipadm_if.c, i_ipadm_plumb_if; ipadm_addr.c, i_ipadm_validate_create_addr")
+def test_a_temporary_link_takes_no_persistent_interface_or_address(host: Target, link: str) -> None:
+    refusal = "Persistent operation on temporary object"
+    assert refusal in host.fails(f"{ip_command(host, 'create')} {link}")
+    host.do(f"{ip_command(host, 'create')} -t {link}")
+    assert refusal in host.fails(f"ipadm create-addr -T static -a {A} {link}/v4")
+
+
 @row("IPADM-DISABLE-01", "ipadm(8), disable-addr, enable-addr")
-def test_a_persistent_address_is_disabled_and_enabled(host: Target, link: str) -> None:
-    host.do(f"ipadm create-ip {link}; ipadm create-addr -T static -a {A} {link}/v4")
+def test_a_persistent_address_is_disabled_and_enabled(host: Target, persistent_link: str) -> None:
+    link = persistent_link
+    host.do(f"{ip_command(host, 'create')} {link}; ipadm create-addr -T static -a {A} {link}/v4")
     wait_for_dad(host, f"{link}/v4")
     host.do(f"ipadm disable-addr -t {link}/v4")
     assert field(host, f"{link}/v4", "state") == "disabled"
     host.do(f"ipadm enable-addr -t {link}/v4")
     wait_for_dad(host, f"{link}/v4")
     assert field(host, f"{link}/v4", "state") == "ok"
-    host.do(f"ipadm delete-addr {link}/v4; ipadm delete-ip {link}")
+    host.do(f"ipadm delete-addr {link}/v4; {ip_command(host, 'delete')} {link}")
 
 
 @both
@@ -250,6 +284,7 @@ def test_an_address_that_another_host_has_is_duplicate_and_no_error(host: Target
 @illumos
 @row("IPADM-BARE-01", "ipadm(8), no subcommand")
 def test_a_bare_ipadm_shows_addresses_on_illumos(host: Target) -> None:
+    features.require(host, features.BARE_IPADM)
     assert host.do("ipadm").splitlines()[0].split() == ["ADDROBJ", "TYPE", "STATE", "ADDR"]
 
 
@@ -293,6 +328,7 @@ def test_reactive_profile_removes_an_address_created_with_ipadm(request: pytest.
 @illumos
 @row("IPMP-02", "ipadm_addr.c, i_ipadm_validate_create_addr: i_ipadm_is_under_ipmp")
 def test_illumos_refuses_an_address_on_an_ipmp_member(host: Target, interface: str) -> None:
+    features.require(host, features.CREATE_IPMP)
     in_group(host, interface, lambda: host.fails(f"ipadm create-addr -t -T static -a {A} {interface}/v4"))
 
 
@@ -319,6 +355,7 @@ def in_group(host: Target, interface: str, act: Callable[[], object]) -> None:
 @both
 @row("IPMP-01", "ipadm(8), create-ipmp; ipmpstat(8)")
 def test_ipmp_group_is_created_populated_and_deleted(host: Target, interface: str) -> None:
+    features.require(host, features.CREATE_IPMP)
     group = f"confg{next(NUMBERS)}"
     host.do(f"ipadm create-ipmp -t {group}" if host.platform == "illumos" else f"ipadm create-ipmp -t {group}")
     try:

@@ -5,6 +5,7 @@ from typing import Iterator
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, row
 from conformance.target import Target
 from conformance.zone import Zone
@@ -17,6 +18,7 @@ file thing path=opt/conf-thing owner=root group=bin mode=0444
 @pytest.fixture
 def folder(host: Target) -> Iterator[str]:
     """A directory with the package conf-thing, in the repository `repo` and in the archive thing.p5p."""
+    features.require(host, features.IPS)
     path = f"/var/tmp/conf-pkg{os.getpid()}"
     try:
         host.do(
@@ -54,8 +56,7 @@ def test_a_temporary_origin_is_refused_beside_a_linked_zone_unless_zones_are_ign
     host: Target, folder: str, zone_name: str
 ) -> None:
     brand = "sparse" if host.platform == "illumos" else "solaris"
-    if host.run(f"test -d /usr/lib/brand/{brand}").status:
-        pytest.skip(f"this host has no brand {brand}")
+    features.require(host, features.brand(brand))
     zone = Zone(host, zone_name)
     host.do(f"mkdir -p {host.zones}; chmod 700 {host.zones}")
     zone.configure()

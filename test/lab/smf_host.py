@@ -135,7 +135,7 @@ class Host:
 
     def members(self, name: str) -> list[int]:
         """Return the pids in the service's contract, as the test's pid namespace sees them."""
-        contract = self.do("svcprop", "-p", "restarter/contract", f"site/{name}").strip()
+        contract = self.do("svcprop", "-p", "restarter/contract", f"site/{name}:default").strip()
         if not contract:
             return []
         try:

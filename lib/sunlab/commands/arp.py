@@ -51,7 +51,7 @@ def main(argv: list[str]) -> int:
         return 1
     mac = local_mac_for(argv[0])
     if mac:
-        sys.stdout.write(f"{argv[0]} ({argv[0]}) at {mac} permanent published\n")
+        sys.stdout.write(f"{argv[0]} ({argv[0]}) at {mac} pub permanent\n")
         return 0
     for address, mac, _, is_resolved in read_arp_table():
         if address == argv[0] and is_resolved:

@@ -6,7 +6,7 @@ from sunlab.smf.client import forward_command
 
 
 def main(argv: "list[str]") -> int:
-    if len(argv) != 1:
+    if len(argv) != 1 or len(argv[0]) != 1:
         sys.stderr.write("Usage: init [0123456SsQqabc]\n")
-        return 1
+        return 0  # as userinit() in init.c does
     return forward_command("init", argv)

@@ -62,6 +62,8 @@ def main(argv: list[str]) -> int:
         sys.stderr.write(f"ipadm: {error}\nusage: {error.form}\n")
         return 1
     except (NetCommandError, NetlinkError, PermissionError) as refused:
-        sys.stderr.write(f"ipadm: {refused}\n")
+        sys.stderr.write(f"ipadm: {refused}")
+        sys.stderr.flush()
+        sys.stdout.write("\n")  # as die() in ipadm.c does
         return 1
     return 0

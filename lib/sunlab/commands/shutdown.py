@@ -29,7 +29,7 @@ def main(argv: "list[str]") -> int:
         elif letter == "i" and value and value in LEVELS:
             level = value
         else:
-            sys.stderr.write(USAGE)
+            sys.stdout.write(USAGE)
             return 1
     if os.getuid() != 0:
         sys.stderr.write("shutdown:  Only root can run shutdown.\n")

@@ -93,6 +93,8 @@ def create_addr(args: list[str]) -> None:
     addrobjs = address_objects.all_addresses(links)
     if not label:
         name = free_name(interface, address, {addrobj.name for addrobj in addrobjs})
+    if "t" not in opts:
+        refuse_temporary_link(interface, links)
     ensure_interface(interface, links, system.plumbs_for_address)
     is_group_member = any(interface in group.members for group in ipmp_groups.read().values())
     if is_group_member and not system.test_addresses:
@@ -125,6 +127,14 @@ def create_addr(args: list[str]) -> None:
         delete_addr([name])  # nwamd removes an address that it did not create
     if not label:
         sys.stdout.write(f"{name}\n")
+
+
+def refuse_temporary_link(interface: str, links: dict[str, netlink.Link]) -> None:
+    """Raise `NetCommandError` if the link cannot have a persistent address."""
+    from sunlab.net import interfaces
+
+    if interfaces.is_temporary_link(interface, links):
+        raise NetCommandError(f"Could not create address: {interfaces.TEMPORARY_OBJECT}")
 
 
 def ensure_interface(interface: str, links: dict[str, netlink.Link], may_plumb: bool) -> None:

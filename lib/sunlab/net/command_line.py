@@ -63,7 +63,7 @@ def print_table(
         text = f"unknown output field{'s' if len(unknown) > 1 else ''} `{','.join(unknown).lower()}'"
         chosen = [name for name in chosen if name in columns]
         if parsable or not chosen:
-            raise NetCommandError(text if parsable else "no valid output fields")
+            raise NetCommandError(text if chosen else "no valid output fields")
         sys.stderr.write(f"warning: {text}\n")
     if parsable:
         sys.stdout.write("".join(format_parsable([row[name] for name in chosen]) + "\n" for row in rows))

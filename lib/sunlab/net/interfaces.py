@@ -13,6 +13,7 @@ UNPLUMBED = f"{address_objects.STATE}/unplumbed"
 COLUMNS = {"IFNAME": 11, "CLASS": 10, "STATE": 9, "ACTIVE": 7, "CURRENT": 13, "PERSISTENT": 11, "OVER": 20}
 ROUTES = "/etc/inet/static_routes"
 NO_LINK = "Could not open DLPI link"
+TEMPORARY_OBJECT = "Persistent operation on temporary object"
 
 
 class Interface:
@@ -45,6 +46,15 @@ def plumbed_links(links: dict[str, netlink.Link]) -> list[str]:
 
 def exists(name: str, links: dict[str, netlink.Link]) -> bool:
     return name in plumbed_links(links) or name in ipmp_groups.read()
+
+
+def is_temporary_link(name: str, links: dict[str, netlink.Link]) -> bool:
+    """Return whether this is a VNIC of the global zone that `dladm create-vnic -t` has created."""
+    from sunlab.zones import registry
+
+    if registry.current_zone():
+        return allowed_addresses.is_temporary(name)
+    return name in links and links[name].kind == vnic.KIND and name not in persistent.entries_of_kind("vnic")
 
 
 def plumb(name: str, links: dict[str, netlink.Link]) -> None:
@@ -136,6 +146,8 @@ def show_if(args: list[str]) -> None:
     opts, wanted = parse_options(args, "o", "p")
     if len(wanted) > 1:
         raise NetUsageError("show-if [[-p] -o <field>,...] [<interface>]")
+    if "p" in opts and "o" not in opts:
+        raise NetCommandError("output fields must be specified in parsable mode")
     interfaces = all_interfaces()
     system = platform.here()
     if wanted and wanted[0] not in [interface.name for interface in interfaces]:
@@ -174,8 +186,8 @@ def create_ip(args: list[str]) -> None:
         raise NetCommandError(f"Could not create {name} : Interface already exists")
     if name not in links:
         raise NetCommandError(f"Could not create {name} : {NO_LINK}")
-    if not temporary and allowed_addresses.is_temporary(name):
-        raise NetCommandError(f"Could not create {name} : Persistent operation on temporary object")
+    if not temporary and is_temporary_link(name, links):
+        raise NetCommandError(f"Could not create {name} : {TEMPORARY_OBJECT}")
     plumb(name, links)
     if not temporary:
         persistent.put("if", name)

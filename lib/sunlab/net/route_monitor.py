@@ -75,6 +75,20 @@ def address_messages(added: bool, family: int, raw: bytes, prefix: int, interfac
     return message + route if added else route + message
 
 
+def change_message(family: int, raw: bytes, prefix: int, interface: str) -> str:
+    """Return the message for an address that was set on a logical interface (ip_if.c, ip_sioctl_addr_tail)."""
+    return format_message(
+        "RTM_CHGADDR: address being changed on iface",
+        IFA_MSGHDR_SIZE + SOCKADDR_DL_SIZE + 3 * SOCKADDR_SIZES[family],
+        "metric 0, flags:<UP>",
+        "NETMASK,IFP,IFA,BRD",
+        format_netmask(family, prefix),
+        interface,
+        format_address(family, raw),
+        "default",
+    )
+
+
 def link_message(index: int, up: bool, running: bool, interface: str) -> str:
     flags = ",".join([*["UP"] * up, "BROADCAST", *["RUNNING"] * running, MULTICAST])
     return format_message(
@@ -117,9 +131,12 @@ class RouteEventTranslator:
             raw = values.get(netlink.IFA_LOCAL, values.get(netlink.IFA_ADDRESS, b""))
             # Linux adds link-local addresses by itself, so they are not reported (see `address_objects.all_addresses`).
             if family in self.families and not (family == AF_INET6 and raw[:2] == b"\xfe\x80"):
-                return address_messages(
-                    kind == netlink.NEWADDR, family, raw, prefix, self.link_addresses.get(index, "?")
-                )
+                address = (family, raw, prefix, self.link_addresses.get(index, "?"))
+                down = address_messages(False, *address)
+                if kind == netlink.DELADDR:
+                    return down
+                # A new address is first reported as changed and as down.
+                return change_message(*address) + down + address_messages(True, *address)
         return ""
 
 

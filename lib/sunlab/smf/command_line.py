@@ -3,7 +3,7 @@
 import getopt
 from typing import TYPE_CHECKING, Callable, Optional
 
-from sunlab.smf.configd.fmri import compile_glob, is_glob, matches_instance, parse
+from sunlab.smf.configd.fmri import SCHEME, Fmri, compile_glob, is_glob, matches_instance, parse
 from sunlab.smf.configd.repository import Instance, Repository
 
 if TYPE_CHECKING:
@@ -19,15 +19,29 @@ def parse_options(args: list[str], letters: str) -> tuple[list[tuple[str, str]],
     try:
         return getopt.getopt(args, letters)
     except getopt.GetoptError as error:
-        raise UsageError(str(error)) from error
+        problem = "option requires an argument" if f"{error.opt}:" in letters else "illegal option"
+        raise UsageError(f"{problem} -- {error.opt}") from error
 
 
 def options_by_letter(pairs: list[tuple[str, str]]) -> dict[str, str]:
     return {name[1:]: value for name, value in pairs}
 
 
+def parse_exact(repository: Repository, pattern: str) -> Optional[Fmri]:
+    """Return the FMRI that the operand spells out, or None if it is a glob or an abbreviation.
+
+    The complete name of an existing service or instance needs no `svc:/` (libscf, scf_walk_fmri).
+    """
+    if is_glob(pattern):
+        return None
+    if pattern.startswith("svc:"):
+        return parse(pattern)
+    name = parse(SCHEME + pattern)
+    return name if name is not None and repository.find(name) is not None else None
+
+
 def find_instances(repository: Repository, pattern: str) -> list[Instance]:
-    exact = None if is_glob(pattern) else parse(pattern)
+    exact = parse_exact(repository, pattern)
     if exact is not None:
         entity = repository.find(exact)
         if entity is None:
@@ -67,12 +81,12 @@ def apply_to_operands(
         if not instances:
             reply.err(f"{command}: Pattern '{pattern}' doesn't match any instances")
             status = 1
-        elif len(instances) > 1 and not is_glob(pattern) and parse(pattern) is None:
+        elif len(instances) > 1 and not is_glob(pattern) and parse_exact(repository, pattern) is None:
             reply.err(
                 "\n".join(
                     [
                         f"{command}: Partial FMRI '{pattern}' matches multiple instances:",
-                        *(f"    {i.fmri}" for i in instances),
+                        *(f"\t{i.fmri}" for i in instances),
                     ]
                 )
             )

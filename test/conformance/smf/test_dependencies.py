@@ -2,6 +2,7 @@
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, illumos, row
 from conformance.target import PREFIX, QUIET, Make, Target, daemon, depends, duration, fmri, folder, method
 
@@ -40,6 +41,7 @@ def test_require_all_waits_for_every_instance(host: Target, service: Make) -> No
 
 @row("DEPEND-ALL-02", "graph.c, require_all of a degraded instance")
 def test_degraded_instance_satisfies_a_dependency(host: Target, service: Make) -> None:
+    features.require(host, features.DEGRADED)
     one = service(QUIET.replace(":true", "sh -c 'exit 97'", 1))
     host.reaches(one, "degraded")
     host.reaches(service(needs(one) + QUIET), "online")
@@ -218,7 +220,7 @@ def stop_provider(host: Target, name: str, cause: str) -> None:
     else:
         host.do(f"svcadm {cause} {fmri(name)}")
     if cause == "refresh":
-        host.until(f"grep 'Rereading configuration' `svcs -L {fmri(name)}`")
+        host.until(f"grep 'Treating as :true' `svcs -L {fmri(name)}`")
     else:
         host.until(f'[ "`svcprop -p restarter/contract {fmri(name)}`" != "{old}" ]')
     host.reaches(name, "online")

@@ -2,6 +2,7 @@
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import BROKEN, PREFIX, QUIET, Make, Target, daemon, depends, duration, fmri, folder, method
 
@@ -143,6 +144,7 @@ def test_the_comment_of_a_temporary_disable_is_shown(host: Target, service: Make
 
 @row("EXPLAIN-DEGRADED-01", "explain.c, degraded")
 def test_a_degraded_instance_has_a_reason_and_no_impact(host: Target, service: Make) -> None:
+    features.require(host, features.DEGRADED)
     name = service(QUIET)
     host.reaches(name, "online")
     host.do(f"svcadm mark degraded {fmri(name)}")

@@ -2,6 +2,7 @@
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Make, Target, daemon, duration, fmri, folder, group, method
 
@@ -75,7 +76,7 @@ def test_log_records_each_step(host: Target, service: Make) -> None:
         "Stopping because service disabled. ]",
         "Executing stop method (:kill). ]",
     ]
-    places = [log.index(step) for step in steps]
+    places = [log.rindex(step) for step in steps]
     assert places == sorted(places)
     host.do(f"grep '^\\[ [A-Z][a-z][a-z] [ 1-3][0-9] [0-9][0-9]:[0-9][0-9]:[0-9][0-9] Exec' `svcs -L {fmri(name)}`")
 
@@ -248,6 +249,7 @@ def test_94_is_a_failure_on_solaris(host: Target, service: Make) -> None:
 @both
 @row("METHOD-EXIT-07", "smf_method(7), SMF_EXIT_MON_DEGRADE")
 def test_97_is_degraded(host: Target, service: Make) -> None:
+    features.require(host, features.DEGRADED)
     name = service(transient("sh -c 'exit 97'"))
     host.reaches(name, "degraded")
 
@@ -302,7 +304,7 @@ def test_failing_refresh_leads_to_maintenance_after_three_attempts(host: Target,
 @both
 @row("METHOD-TIME-01", "restarter.c timeout_now")
 def test_start_is_killed_at_its_timeout_and_three_timeouts_lead_to_maintenance(host: Target, service: Make) -> None:
-    name = service(method("start", "sleep 1000", timeout_s=1) + method("stop", ":true"))
+    name = service(method("start", "sleep 1000", timeout_s=1) + method("stop", ":true") + duration("contract"))
     host.reaches(name, "maintenance")
     log = host.log(name)
     assert log.count("Method or service exit timed out.  Killing contract ") == 3

@@ -2,8 +2,9 @@
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, illumos, row
-from conformance.target import DAEMON, PREFIX, Make, Target, daemon, duration, fmri, folder, group, method
+from conformance.target import DAEMON, PREFIX, Make, Target, daemon, duration, fmri, folder, group, manifest, method
 
 CRASHES = 20  # enough for every platform's rule of restarting too quickly
 
@@ -36,7 +37,7 @@ def integer_group(name: str, **properties: str) -> str:
 @row("STARTD-STATE-01", "svcs(1), STATE; restarter.c start_instance")
 def test_while_the_start_method_runs_the_instance_is_offline_with_an_asterisk(host: Target, service: Make) -> None:
     name = service(method("start", "sleep 1000") + method("stop", ":true"))
-    host.until(f'[ "`svcs -Ho state,nstate {fmri(name)} | tr -s " "`" = "offline online" ]')
+    host.until(f'[ "$(svcs -Ho state,nstate {fmri(name)} | tr -s " ")" = "offline online" ]')
     assert host.do(f"svcs -Ho state {fmri(name)}").strip() == "offline*"
     assert host.do(f"svcprop -p restarter/next_state {fmri(name)}") == "online\n"
     kill_members(host, name)
@@ -144,6 +145,21 @@ def test_a_changed_property_counts_after_a_refresh(host: Target, service: Make) 
     host.until(f'[ "`svcprop -p config/word {fmri(name)}`" = new ]')
 
 
+@illumos
+@row("STARTD-REFRESH-02", "svccfg_libscf.c, lscf_bundle_import; restarter.c refresh_instance")
+def test_an_import_refreshes_the_instance_that_it_has_started(host: Target) -> None:
+    name = "refreshed"
+    path = f"/var/tmp/conf-{name}.xml"
+    host.put(path, manifest(name, daemon() + method("refresh", f"rm {path}")))
+    try:
+        host.do(f"svccfg import {path}")
+        host.until(f"test ! -f {path}")
+        host.reaches(name, "online")
+        assert value(host, name, "restarter/auxiliary_state") == "none"
+    finally:
+        host.unload(name)
+
+
 # ---- the contract model
 
 
@@ -172,9 +188,11 @@ def test_empty_contract_causes_a_restart(host: Target, service: Make) -> None:
 
 @row("STARTD-CONTRACT-03", "restarter.c contract_action, RSTOP_CORE")
 def test_core_dump_has_its_own_log_message(host: Target, service: Make) -> None:
-    name = service(daemon())
+    at = folder("contract3")
+    # The process aborts itself. The same signal from another contract would be reported as a signal from outside.
+    name = service(daemon(f"sh -c 'until rm {at} 2>/dev/null; do sleep 0.1; done; kill -ABRT $$' &"))
     host.reaches(name, "online")
-    kill_members(host, name, "ABRT")
+    host.do(f"touch {at}")
     wait_for_log(host, name, "Stopping because process dumped core.")
     host.reaches(name, "online")
 
@@ -187,7 +205,7 @@ def test_one_of_several_processes_that_exits_is_no_event(host: Target, service: 
     host.until(f"test -f {at}")
     old = value(host, name, "restarter/contract")
     host.do(f"svcadm refresh {fmri(name)}")  # an event that is certainly later
-    wait_for_log(host, name, "Rereading configuration.")
+    wait_for_log(host, name, "Treating as :true.")
     assert value(host, name, "restarter/contract") == old
     host.do(f"rm {at}")
 
@@ -294,13 +312,14 @@ def test_a_child_service_is_online_while_its_process_lives_and_started_again_wit
 def test_a_child_service_ends_as_a_whole_when_one_of_its_process_group_is_killed(
     host: Target, service: Make, number: str
 ) -> None:
+    # env runs the command sleep, which is also built into ksh93.
     name = service(
-        method("start", "sh -c '(sleep 100001 &); exec sleep 100000'") + method("stop", ":kill") + duration("child")
+        method("start", "sh -c '(env sleep 100001 &); exec sleep 100000'") + method("stop", ":kill") + duration("child")
     )
     host.reaches(name, "online")
     old = value(host, name, "restarter/start_pid")
-    host.until(f"pgrep -g {old} -f 'sleep 100001'")
-    host.do(f"pkill -{number} -g {old} -f 'sleep 100001'")
+    host.until(f"pgrep -g {old} -f '^sleep 100001'")
+    host.do(f"pkill -{number} -g {old} -f '^sleep 100001'")
     host.until(f'[ "`svcprop -p restarter/start_pid {fmri(name)}`" != {old} ]')
     host.reaches(name, "online")
 
@@ -312,11 +331,11 @@ def test_child_service_exit_96_leads_to_maintenance(host: Target, service: Make)
 
 
 @illumos
-@row("STARTD-CHILD-03", "svc.startd(8), startd/duration wait")
-def test_duration_wait_is_a_synonym_of_child(host: Target, service: Make) -> None:
-    name = service(method("start", "sleep 100000") + method("stop", ":kill") + duration("wait"))
-    host.reaches(name, "online")
-    assert len(host.do(f"svcs -Hp {fmri(name)}").splitlines()) == 2
+@row("STARTD-CHILD-03", "libscf.c, libscf_get_startd_properties")
+def test_duration_wait_is_no_synonym_of_child(host: Target, service: Make) -> None:
+    name = service(method("start", "sleep 100000", timeout_s=1) + method("stop", ":kill") + duration("wait"))
+    host.reaches(name, "maintenance")
+    assert "Method or service exit timed out." in host.log(name)
 
 
 # ---- restarting too quickly
@@ -422,6 +441,7 @@ def test_marked_disabled_instance_enters_maintenance_without_a_stop(host: Target
 @both
 @row("STARTD-DEGRADED-01", "smf_method(7), SMF_EXIT_MON_DEGRADE; svc.startd(8)")
 def test_degraded_instance_is_watched_and_stopped_like_an_online_one(host: Target, service: Make) -> None:
+    features.require(host, features.DEGRADED)
     name = service(method("start", f"sh -c '{DAEMON} exit 97'") + method("stop", ":kill"))
     host.reaches(name, "degraded")
     contract = value(host, name, "restarter/contract")

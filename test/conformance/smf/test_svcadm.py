@@ -2,6 +2,7 @@
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import BROKEN, PREFIX, QUIET, Make, Target, daemon, depends, duration, fmri, folder, method
 
@@ -207,9 +208,9 @@ def test_solaris_has_no_comments_and_no_selection_by_state(host: Target, service
 def test_an_abbreviation_of_several_instances_does_nothing(host: Target, service: Make) -> None:
     name = service(QUIET)
     host.do(f"svccfg -s {PREFIX}{name} add other")
-    assert host.fails(f"svcadm disable conf-{name}") == (
-        f"svcadm: Partial FMRI 'conf-{name}' matches multiple instances:\n    {fmri(name)}\n    {fmri(name, 'other')}\n"
-    )
+    heading, *matches = host.fails(f"svcadm disable conf-{name}").splitlines()
+    assert heading == f"svcadm: Partial FMRI 'conf-{name}' matches multiple instances:"
+    assert sorted(matches) == [f"\t{fmri(name)}", f"\t{fmri(name, 'other')}"]
     assert host.do(f"svcprop -c -p general/enabled {fmri(name)}") == "true\n"
 
 
@@ -223,12 +224,24 @@ def test_a_whole_service_or_a_glob_means_all_its_instances(host: Target, service
     assert host.do(f"svcprop -c -p general/enabled {fmri(name, 'other')}") == "false\n"
 
 
+@illumos
+@row("SVCADM-PARTIAL-03", "libscf, scf_walk_fmri")
+def test_the_complete_name_of_a_service_is_no_abbreviation(host: Target, service: Make) -> None:
+    name = service(QUIET)
+    host.reaches(name, "online")
+    assert "for service" in host.fails(f"svcprop -p restarter/state {PREFIX}{name}")
+    assert host.do(f"svcprop -p restarter/state conf-{name}") == "online\n"
+    host.do(f"svccfg -s {PREFIX}{name} add other && svcadm disable {PREFIX}{name}")
+    host.reaches(name, "disabled")
+
+
 # ---- mark and clear
 
 
 @both
 @row("SVCADM-MARK-02", "svcadm.c, force_degraded")
 def test_only_an_online_instance_can_be_marked_degraded(host: Target, service: Make) -> None:
+    features.require(host, features.DEGRADED)
     name = service(QUIET)
     host.do(f"svcadm disable {fmri(name)}")
     host.reaches(name, "disabled")

@@ -11,7 +11,7 @@ from conformance.target import PREFIX, QUIET, Make, Target, change, daemon, depe
 @both
 @row("SVCCFG-USAGE-01", "svccfg_main.c, usage")
 def test_an_unknown_option_is_a_usage_error(host: Target) -> None:
-    assert host.fails("svccfg -q list", 2).startswith("Usage:")
+    assert host.fails("svccfg -q list", 2).startswith("svccfg: illegal option -- q\nUsage:")
 
 
 @both
@@ -388,7 +388,7 @@ def test_export_writes_to_the_file_that_its_command_names(host: Target, service:
 def test_an_archive_has_all_services(host: Target, service: Make) -> None:
     name = service(QUIET)
     out = host.do("svccfg archive")
-    assert "archive" in out and f'"{PREFIX}{name}"' in out and "system/svc/restarter" in out
+    assert "archive" in out and f"'{PREFIX}{name}'" in out and "system/svc/restarter" in out
 
 
 @both

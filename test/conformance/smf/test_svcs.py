@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from conformance import features
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import (
     BROKEN,
@@ -257,6 +258,7 @@ def test_the_asterisk_is_not_shown_beside_a_column_of_the_next_state(host: Targe
 
 @row("SVCS-STA-02", "svcs.c, STA and S of every state")
 def test_short_forms_of_maintenance_degraded_and_disabled(host: Target, service: Make) -> None:
+    features.require(host, features.DEGRADED)
     name = service(QUIET)
     host.reaches(name, "online")
     for command, state, short, letter in (

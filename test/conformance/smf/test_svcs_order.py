@@ -46,6 +46,7 @@ def test_by_default_rows_are_sorted_by_state_first(host: Target, service: Make) 
 
 @illumos
 @row("SVCS-SORT-04", "svcs.c, main: the default sort belongs to the default columns")
-def test_with_chosen_columns_rows_stay_in_the_order_of_the_operands(host: Target, service: Make) -> None:
+def test_with_chosen_columns_rows_come_in_the_reverse_order_of_the_operands(host: Target, service: Make) -> None:
     names = create_three_states(host, service)
-    assert host.do(f"svcs -Ho fmri {' '.join(names)}").split() == names
+    for operands in (names, names[::-1]):
+        assert host.do(f"svcs -Ho fmri {' '.join(operands)}").split() == operands[::-1]

@@ -152,7 +152,7 @@ def test_mount_of_an_empty_disk_fails_with_wrong_fstype(host: Target, ufs: Ufs) 
     ],
 )
 def test_mount_point_must_be_an_existing_absolute_path(host: Target, ufs: Ufs, place: str, message: str) -> None:
-    assert host.fails(f"mount -F ufs {ufs.block} {place}") == message
+    assert host.fails(f"cd / && mount -F ufs {ufs.block} {place}") == message
 
 
 @both

@@ -156,9 +156,10 @@ def test_an_import_mounts_no_descendant_of_a_dataset_with_canmount_noauto(host: 
 @both
 @row("ZPOOL-FULL-01", "dsl_dir.c, dsl_dir_tempreserve_impl: ENOSPC; zpool(8), capacity")
 def test_full_pool_refuses_writes_but_allows_a_removal(host: Target, pool: str) -> None:
-    output = host.fails(f"dd if=/dev/urandom of=/{pool}/all bs=1024k")
-    assert "No space left on device" in output
-    host.fails(f"dd if=/dev/urandom of=/{pool}/more bs=1024k count=1")
+    # The status and the message of dd differ by system, and by whether the last write was partly done.
+    for name in ("all", "more"):
+        result = host.run(f"dd if=/dev/urandom of=/{pool}/{name} bs=1024k")
+        assert result.status in (1, 2) and re.search("No space left on device|unexpected short write", result.err)
     # ZFS holds back at least 32 MB of a pool.
     host.until(f"[ `zpool list -H -o capacity {pool} | tr -d %` -gt 40 ]")
     assert host.do(f"zfs list -H -p -o available {pool} || zfs list -H -o available {pool}").strip() in ("0", "0B")

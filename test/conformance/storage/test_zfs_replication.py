@@ -79,9 +79,10 @@ def test_a_new_mount_point_or_share_mounts_a_file_system_but_canmount_does_not(h
 @row("ZFS-SEND-05", "libzfs_dataset.c, zfs_valid_proplist and zfs_rename")
 def test_the_global_zone_cannot_rename_a_zoned_dataset_or_set_its_mount_point(host: Target, data: str) -> None:
     host.do(f"zfs set zoned=on {COPY}")
-    assert "non-global zone" in host.fails(f"zfs set mountpoint=legacy {COPY}")
+    assert "non-global zone" in host.fails(f"zfs set mountpoint=/var/tmp/conf-zoned {COPY}")
     assert "non-global zone" in host.fails(f"zfs set mountpoint=legacy {POOL}")
     assert "non-global zone" in host.fails(f"zfs rename {COPY} {COPY}2")
+    host.do(f"zfs set mountpoint=legacy {COPY} && zfs set mountpoint=none {COPY}")
 
 
 @both

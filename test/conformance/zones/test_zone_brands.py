@@ -6,6 +6,7 @@ from typing import Iterator
 
 import pytest
 
+from conformance import features
 from conformance.rows import illumos, row, solaris
 from conformance.target import Target, duration, manifest, method
 from conformance.zone import Zone, silent_publisher
@@ -128,6 +129,7 @@ def test_kernel_zone_in_use_by_another_host_attaches_only_by_force(host: Target,
 @illumos
 @row("ZONE-IPKG-ATTACH-01", "omniosorg/pkg5, ipkg/attach and shared/log.ksh")
 def test_reason_for_a_failed_attach_is_only_in_the_log_file(host: Target, zone: Zone) -> None:
+    features.require(host, features.IPS)
     zone.adm("detach")
     host.do(f"cp {zone.path}/root/etc/release /var/tmp/release; echo older > {zone.path}/root/etc/release")
     said = host.run(f"zoneadm -z {zone.name} attach")
@@ -139,6 +141,7 @@ def test_reason_for_a_failed_attach_is_only_in_the_log_file(host: Target, zone: 
 @illumos
 @row("ZONE-IPKG-ATTACH-02", "omniosorg/pkg5, ipkg/attach: pkg goes to no earlier version")
 def test_zone_with_newer_packages_than_the_host_is_not_attached(host: Target, zone: Zone) -> None:
+    features.require(host, features.IPS)
     zone.adm("detach")
     release = f"{zone.path}/root/etc/release"
     host.do(f"cp {release} /var/tmp/release; sed 's/r151/r951/' /var/tmp/release > {release}")
@@ -175,6 +178,7 @@ def test_a_zone_is_not_installed_in_a_plain_directory(host: Target, pooled: Zone
 @illumos
 @row("ZONE-IPKG-ATTACH-04", "omniosorg/pkg5, ipkg/attach: copy-publishers-from; pkg(1), PKG_CLIENT_MAX_TIMEOUT")
 def test_an_attach_waits_for_a_package_server_that_does_not_answer(lone: Target, host: Target) -> None:
+    features.require(host, features.IPS)
     zone = Zone(lone, "conf-refresh")
     zone.configure()
     zone.adm("install")
@@ -189,14 +193,15 @@ def test_an_attach_waits_for_a_package_server_that_does_not_answer(lone: Target,
 
 @illumos
 @row("ZONE-VNIC-01", "omniosorg/pkg5, shared/vnic.ksh")
-def test_the_brand_makes_the_vnic_of_a_global_nic_and_deletes_it_at_a_halt(omnios: Target, zone: Zone) -> None:
-    over = omnios.do("dladm show-phys -p -o link | head -1").strip()
+def test_the_brand_makes_the_vnic_of_a_global_nic_and_deletes_it_at_a_halt(host: Target, zone: Zone) -> None:
+    features.require(host, features.GLOBAL_NIC)
+    over = host.do("dladm show-phys -p -o link | head -1").strip()
     with exclusive_net(zone, f"set physical=confz0; set global-nic={over}"):
         zone.adm("boot")
-        assert omnios.do("dladm show-link -p -o class,over confz0") == f"vnic:{over}\n"
-        assert "set mac-addr=2:8:20:" in omnios.do(f"zonecfg -z {zone.name} export").replace('"', "")
+        assert host.do("dladm show-link -p -o class,over confz0") == f"vnic:{over}\n"
+        assert "set mac-addr=2:8:20:" in host.do(f"zonecfg -z {zone.name} export").replace('"', "")
         zone.adm("halt")
-        omnios.fails("dladm show-link confz0")
+        host.fails("dladm show-link confz0")
 
 
 @illumos
@@ -237,6 +242,7 @@ def test_kernel_zone_does_not_attach_with_a_different_key(host: Target, zone_nam
 @illumos
 @row("ZONE-IPKG-DETACH-01", "omniosorg/pkg5, ipkg/detach")
 def test_detach_removes_the_linked_image_data(host: Target, zone: Zone) -> None:
+    features.require(host, features.IPS)
     host.do(f"test -d {zone.path}/root/var/pkg/linked")
     zone.adm("detach")
     host.fails(f"test -e {zone.path}/root/var/pkg/linked")
@@ -280,6 +286,7 @@ def test_second_shutdown_is_refused_while_the_first_is_in_progress(host: Target,
 def test_a_halt_waits_for_a_virtual_machine_that_hangs_until_its_process_is_killed(
     host: Target, zone_name: str
 ) -> None:
+    features.require(host, features.brand("bhyve"))
     host.do(f"zonecfg -z {zone_name} 'create -b; set brand=bhyve; set zonepath={host.zones}/{zone_name}'")
     host.do(
         f"zoneadm -z {zone_name} install && touch {host.zones}/{zone_name}/root/etc/hangs && "
@@ -295,6 +302,7 @@ def test_a_halt_waits_for_a_virtual_machine_that_hangs_until_its_process_is_kill
 @illumos
 @row("ZONE-SHUTDOWN-TIME-01", "zoneadmd.c, zone_wait_shutdown")
 def test_a_shutdown_waits_only_for_the_stop_timeout_of_the_zones_service(lone: Target, host: Target) -> None:
+    features.require(host, features.brand("bhyve"))
     zone = Zone(lone, "conf-hangs")
     set_timeout = "svccfg -s system/zones setprop stop/timeout_seconds = {} && svcadm refresh system/zones"
     lone.do(f"zonecfg -z {zone.name} 'create -b; set brand=bhyve; set zonepath={zone.path}'")

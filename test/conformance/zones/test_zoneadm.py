@@ -190,7 +190,7 @@ def test_an_incomplete_zone_must_be_uninstalled(host: Target, zone: Zone) -> Non
 def test_services_come_up_after_boot_has_returned(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`" = online ]')
-    assert host.do(f"zlogin {zone.name} svcprop -p restarter/state milestone/multi-user-server") == "online\n"
+    assert host.do(f"zlogin {zone.name} svcprop -p restarter/state milestone/multi-user-server:default") == "online\n"
 
 
 @both

@@ -1,5 +1,6 @@
 """The configuration of zones: zonecfg and /etc/zones (zonecfg(8), zones(7))."""
 
+from conformance import features
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
 from conformance.zone import Zone
@@ -85,9 +86,10 @@ def test_a_byte_order_mark_is_a_syntax_error(host: Target, zone_name: str) -> No
 
 @illumos
 @row("ZONECFG-TEMPLATE-01", "omniosorg/pkg5, src/brand/etc")
-def test_the_template_of_a_brand_has_an_exclusive_ip_stack(omnios: Target, zone_name: str) -> None:
-    omnios.do(f"zonecfg -z {zone_name} 'create -t sparse; set zonepath={omnios.zones}/{zone_name}'")
-    exported = omnios.do(f"zonecfg -z {zone_name} export")
+def test_the_template_of_a_brand_has_an_exclusive_ip_stack(host: Target, zone_name: str) -> None:
+    features.require(host, features.brand("sparse"))
+    host.do(f"zonecfg -z {zone_name} 'create -t sparse; set zonepath={host.zones}/{zone_name}'")
+    exported = host.do(f"zonecfg -z {zone_name} export")
     assert "set brand=sparse\n" in exported and "set ip-type=exclusive\n" in exported
 
 

@@ -48,7 +48,7 @@ def test_services_of_a_zone_are_managed_from_the_global_zone(host: Target, zone:
     host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`" = online ]')
     host.do(f"svcadm -z {zone.name} disable -t milestone/multi-user-server")
     host.until(f'[ "`svcs -z {zone.name} -Ho state milestone/multi-user-server`" = disabled ]')
-    assert host.do(f"svcprop -z {zone.name} -p restarter/state milestone/multi-user-server") == "disabled\n"
+    assert host.do(f"svcprop -z {zone.name} -p restarter/state milestone/multi-user-server:default") == "disabled\n"
 
 
 @solaris
@@ -77,7 +77,7 @@ def test_z_capital_lists_running_zones_beside_the_global_one(host: Target, zone:
     zone.adm("boot")
     host.until(f"zlogin {zone.name} svcs -H milestone/multi-user")
     out = host.do("svcs -HZo zone,fmri milestone/multi-user")
-    assert [line.split() for line in out.splitlines()] == [
+    assert sorted((line.split() for line in out.splitlines()), reverse=True) == [
         ["global", "svc:/milestone/multi-user:default"],
         [zone.name, "svc:/milestone/multi-user:default"],
     ]

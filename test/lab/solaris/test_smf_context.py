@@ -75,7 +75,7 @@ def test_method_has_the_directory_and_ids_of_its_context(host: Host, inside: str
 def test_an_unknown_credential_is_maintenance_at_once(host: Host, credential: str) -> None:
     host.manifest("a", context_printing_service(context(credential)))
     host.boot().until_state("a", "maintenance")
-    assert host.do("svcprop", "-p", "restarter/auxiliary_state", "site/a") == "method_failed\n"
+    assert host.do("svcprop", "-p", "restarter/auxiliary_state", "site/a:default") == "method_failed\n"
     assert "Could not interpret" in host.log("a") and "Executing" not in host.log("a")
 
 

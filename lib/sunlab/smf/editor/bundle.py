@@ -6,7 +6,7 @@ from typing import Optional
 from sunlab.smf.command_line import UsageError, parse_options
 from sunlab.smf.configd import manifest, upgrade
 from sunlab.smf.configd.fmri import Fmri, matches_service, parse
-from sunlab.smf.configd.properties import Group, Prop, first_value
+from sunlab.smf.configd.properties import Group, Prop
 from sunlab.smf.configd.repository import Entity, Service, fingerprint
 from sunlab.smf.editor import export, syntax
 from sunlab.smf.editor.entities import find_entities
@@ -87,11 +87,11 @@ def import_file(session: SvccfgSession, path: str, only_store: bool) -> None:
 
 
 def refresh_all(session: SvccfgSession, names: list[Fmri]) -> None:
-    """Refresh instances as `svccfg refresh` does: those that are running reread their configuration."""
+    """Refresh instances as `svccfg refresh` does: those that run, or are starting, reread their configuration."""
     session.startd.refresh(names)
     for name in names:
         instance = session.repository.instance(name)
-        if instance is not None and first_value(instance.groups, "restarter", "state") in ("online", "degraded"):
+        if instance is not None and is_enabled(instance):
             session.startd.queue.append(ActionRequested(str(name), "refresh"))
 
 
@@ -202,7 +202,7 @@ def export_(session: SvccfgSession, words: tuple[Word, ...]) -> None:
     services = [e for e in find_entities(session, pattern) if isinstance(e, Service)]
     services = services or [s for s in session.repository.services.values() if matches_service(pattern, s.name)]
     if len(services) != 1:
-        listed = "".join(f"\n    {s.fmri}" for s in services)
+        listed = "".join(f"\n\t{s.fmri}" for s in services)
         raise SvccfgError(
             f"Pattern '{pattern}' matches multiple instances:{listed}"
             if services

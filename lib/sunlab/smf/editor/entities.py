@@ -31,7 +31,7 @@ def find_one_entity(session: SvccfgSession, pattern: str) -> Entity:
     if not entities:
         raise SvccfgError(f"Pattern '{pattern}' doesn't match any instances or services")
     if len(entities) > 1:
-        listed = "".join(f"\n    {e.fmri}" for e in entities)
+        listed = "".join(f"\n\t{e.fmri}" for e in entities)
         raise SvccfgError(f"Pattern '{pattern}' matches multiple instances:{listed}")
     return entities[0]
 

@@ -27,6 +27,7 @@ def format_document(kind: str, name: str, elements: Iterable[Element]) -> str:
     root.extend(elements)
     ElementTree.indent(root)
     body = ElementTree.tostring(root, encoding="unicode")
+    body = body.replace("'", "&apos;").replace('"', "'").replace(" />", "/>")  # write_service_bundle
     return f"<?xml version='1.0'?>\n<!DOCTYPE service_bundle SYSTEM '{DTD}'>\n{body}\n"
 
 

@@ -97,6 +97,7 @@ def format_notifications(entity: Entity, events: list[str]) -> Iterator[str]:
                 yield f"        Notification Type: {kind}"
                 yield f"            Active: {first_value(entity.groups, group_name(event, kind), 'active')}"
                 yield from (f"            {n}: {p.values[0]}" for n, p in group.props.items() if n != "active")
+                yield ""
 
 
 def delnotify(session: SvccfgSession, words: tuple[Word, ...]) -> None:

@@ -33,8 +33,8 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
         pairs, operands = parse_options(
             request.args[checks:], "vs:f:" + ("z:" if startd.platform.smf_zone_options else "")
         )
-    except UsageError:
-        reply.err(USAGE)
+    except UsageError as error:
+        reply.err(f"svccfg: {error}\n{USAGE}")
         return 2
     options = options_by_letter(pairs)
     session = SvccfgSession(startd, request, reply, "v" in options)

@@ -10,7 +10,7 @@ from sunlab.smf.configd.properties import NO_LIMIT, Groups, first_value, values
 
 GROUPINGS = ("require_all", "require_any", "optional_all", "exclude_all")
 RESTART_ON = ("none", "error", "restart", "refresh")
-DURATIONS = {"contract": "contract", "transient": "transient", "child": "child", "wait": "child"}
+DURATIONS = {"contract": "contract", "transient": "transient", "child": "child"}
 FILE = "file://localhost"
 
 
@@ -61,7 +61,8 @@ def read_spec(view: Groups) -> InstanceSpec:
         dependencies=tuple(dependencies),
         invalid=invalid,
         events=events,
-        timeout_retry=first_value(view, "startd", "timeout_retry", "true") == "true",
+        # The default applies only if the group exists (libscf.c, libscf_get_method).
+        timeout_retry="startd" in view and first_value(view, "startd", "timeout_retry", "true") == "true",
         critical=(count, float(period)) if count and period else None,
         restarter=first_value(view, "general", "restarter") or MASTER,
         stopped_by_kill=first_value(view, "stop", "exec").startswith(":kill"),

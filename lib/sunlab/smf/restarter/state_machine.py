@@ -364,7 +364,7 @@ class StartdMachine:
         self.set_state(unit, unit.goal, "none", unit.goal_aux, unit.cause)
 
     def on_refresh_method_done(self, unit: Unit, meaning: str) -> None:
-        self.set_state(unit, "degraded" if meaning == "degraded" else unit.state, "none", "refresh")
+        self.set_state(unit, "degraded" if meaning == "degraded" else unit.state, "none", "none")
         self.propagation.stop_dependents(unit, "refresh")
 
     def fail(self, unit: Unit, aux: str) -> None:

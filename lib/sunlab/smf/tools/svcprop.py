@@ -2,9 +2,9 @@
 
 from typing import TYPE_CHECKING, Iterator, NamedTuple
 
-from sunlab.smf.command_line import UsageError, options_by_letter, parse_options
+from sunlab.smf.command_line import UsageError, options_by_letter, parse_exact, parse_options
 from sunlab.smf.configd.authorisation import Caller
-from sunlab.smf.configd.fmri import is_glob, matches_instance, matches_service, parse
+from sunlab.smf.configd.fmri import matches_instance, matches_service
 from sunlab.smf.configd.properties import Group, Groups, Prop, compose, quote_for_shell
 from sunlab.smf.configd.repository import Entity, Instance, Service
 from sunlab.smf.request import PendingReply
@@ -105,7 +105,7 @@ def _resolve_operands(
     for pattern in operands:
         matching = list(_match_targets(startd, pattern))
         if len(matching) > 1 and single:
-            listed = "".join(f"\n    {target}" for target in matching)
+            listed = "".join(f"\n\t{target}" for target in matching)
             raise SvcpropError(f"Pattern '{pattern}' matches multiple instances:{listed}")
         if not matching:
             all_matched = False
@@ -118,9 +118,9 @@ def _resolve_operands(
 def _match_targets(startd: "Startd", pattern: str) -> Iterator[Target]:
     """Yield the targets of a pattern.
 
-    A service's full FMRI means the service; any other pattern means its instances (SCF_WALK_EXPLICIT).
+    A service's complete name means the service; any other pattern means its instances (SCF_WALK_EXPLICIT).
     """
-    exact = parse(pattern) if not is_glob(pattern) else None
+    exact = parse_exact(startd.repository, pattern)
     if exact is not None:
         entity = startd.repository.find(exact)
         group, _, prop = pattern.partition(PROPERTIES)[2].partition("/")

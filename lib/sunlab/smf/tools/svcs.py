@@ -205,6 +205,8 @@ def _print_table(
     success = True
     if operands:
         instances, success = resolve_operands(startd.repository, operands, reply, "svcs")
+        if not order and len(operands) > 1:
+            instances.reverse()  # a row is inserted before those that compare equal to it (svcs.c, list_instance)
     else:
         instances = [i for i in startd.repository.instances() if {"a", "R"} & set(options) or _is_listed_by_default(i)]
     if restarters:

@@ -1,0 +1,64 @@
+"""Features that some releases or installations lack, each with the probe that detects it on a real host."""
+
+from functools import lru_cache
+from typing import Callable, NamedTuple
+
+import pytest
+
+from conformance.target import QUIET, LabTarget, Target, fmri
+
+
+class Feature(NamedTuple):
+    name: str  # completes "this host lacks ..."
+    probe: Callable[[Target], bool]
+
+
+def succeeds(command: str) -> Callable[[Target], bool]:
+    return lambda host: host.run(command).status == 0
+
+
+def can_degrade(host: Target) -> bool:
+    """Return whether svc.startd acts on `svcadm mark degraded`. Older releases accept the request and ignore it."""
+    name = "probe-degraded"
+    host.load(name, QUIET)
+    try:
+        host.reaches(name, "online")
+        # Requests are handled in order, so the end of the refresh shows that the mark has been handled.
+        host.do(f": > `svcs -L {fmri(name)}`; svcadm mark degraded {fmri(name)}; svcadm refresh {fmri(name)}")
+        host.until(f"grep 'Treating as :true' `svcs -L {fmri(name)}`")
+        return host.state(name).startswith("degraded")
+    finally:
+        host.unload(name)
+
+
+def brand(name: str) -> Feature:
+    return Feature(f"the zone brand {name}", succeeds(f"test -f /usr/lib/brand/{name}/config.xml"))
+
+
+def smf_service(name: str) -> Feature:
+    return Feature(f"the service {name}", succeeds(f"svcs svc:/{name}:default"))
+
+
+DEGRADED = Feature("the state degraded in svc.startd", can_degrade)
+CREATE_IP = Feature("ipadm create-ip", succeeds("! ipadm create-ip 2>&1 | grep 'unknown subcommand'"))
+CREATE_IPMP = Feature("ipadm create-ipmp", succeeds("! ipadm create-ipmp 2>&1 | grep 'unknown subcommand'"))
+BARE_IPADM = Feature("a default subcommand of ipadm", succeeds("! ipadm 2>&1 | grep '^usage'"))
+IPS = Feature("the package system pkg(7)", succeeds("command -v pkg && command -v pkgrepo"))
+GLOBAL_NIC = Feature("the zone property global-nic", succeeds("grep global-nic /usr/share/lib/xml/dtd/zonecfg.dtd.1"))
+FAULT_MANAGER = smf_service("system/fmd")
+COMSTAR = smf_service("system/stmf")
+ISCSI_TARGET = smf_service("network/iscsi/target")
+SMB_SERVER = smf_service("network/smb/server")
+
+
+@lru_cache(None)
+def has_feature(host: Target, feature: Feature) -> bool:
+    """A lab host is not probed: if it loses a feature, its cases must fail."""
+    return isinstance(host, LabTarget) or feature.probe(host)
+
+
+def require(host: Target, *features: Feature) -> None:
+    """Skip the case if the host lacks one of the features."""
+    for feature in features:
+        if not has_feature(host, feature):
+            pytest.skip(f"this host lacks {feature.name}")
