@@ -49,6 +49,10 @@ FAULT_MANAGER = smf_service("system/fmd")
 COMSTAR = smf_service("system/stmf")
 ISCSI_TARGET = smf_service("network/iscsi/target")
 SMB_SERVER = smf_service("network/smb/server")
+# The lab provides these by hooks of its own, which no real host has.
+POWER_CONTROL = Feature("a controller that outlives its reboot", lambda host: False)
+OTHER_RELEASE = Feature("a zone whose packages are of another release", lambda host: False)
+HANGING_GUEST = Feature("a bhyve guest that ignores its power button", lambda host: False)
 
 
 @lru_cache(None)

@@ -5,6 +5,7 @@ from typing import Iterator
 
 import pytest
 
+from conformance import features
 from conformance.rows import row
 from conformance.target import LabTarget, Target
 
@@ -14,6 +15,7 @@ DISK = "c0t1d0s0"
 @pytest.fixture
 def writer(lone: Target) -> Iterator[LabTarget]:
     """A host on which a process writes continuously, while a driver is attaching a device."""
+    features.require(lone, features.POWER_CONTROL)
     assert isinstance(lone, LabTarget)
     lone.do("rm -f /var/tmp/alive; touch /run/sunlab-attaching")
     lone.do("nohup sh -c 'while :; do date +%s.%N >>/var/tmp/alive; sleep 0.02; done' >/dev/null 2>&1 &")
@@ -53,6 +55,7 @@ def test_a_dump_stops_the_processors_first(writer: LabTarget) -> None:
 @row("UADMIN-DUMP-02", "common/os/panic.c, in_sync; common/syscall/uadmin.c, AD_NOSYNC; zfs_vfsops.c, zfs_sync")
 @pytest.mark.parametrize(("command", "left"), [("uadmin 5 1", "late\n"), ("uadmin 5 7; uadmin 5 1", "")])
 def test_dump_syncs_ufs_unless_nosync_is_set(lone: Target, command: str, left: str) -> None:
+    features.require(lone, features.POWER_CONTROL)
     assert isinstance(lone, LabTarget)
     found = []
     # a sync(2) by any process of this machine flushes the file systems of all lab hosts
@@ -67,6 +70,7 @@ def test_dump_syncs_ufs_unless_nosync_is_set(lone: Target, command: str, left: s
 
 @row("HALT-TERM-01", "cmd/halt/halt.c, main; common/syscall/uadmin.c, kadmin")
 def test_process_terminated_by_reboot_can_detect_the_reboot(lone: Target) -> None:
+    features.require(lone, features.POWER_CONTROL)
     assert isinstance(lone, LabTarget)
     lone.do("rm -f /var/tmp/why; test ! -e /etc/svc/volatile/resetting")
     lone.do(

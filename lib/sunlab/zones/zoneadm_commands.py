@@ -223,7 +223,9 @@ def detach(zone: IndexEntry, args: list[str]) -> None:
     sanity_check(zone, "detach", unsafe=True)
     with registry.ZoneLock(zone.name):
         below = [point for point in root.mounts_below(zone.path) if point != f"{zone.path}/root"]
-        if below:
+        if zone_config.get("brand") in ("ipkg", "lipkg", "sparse"):
+            brand_hooks.refuse_busy_root(zone, below)
+        elif below:  # zoneadm itself checks only for a brand without a detach script
             sys.stderr.write(
                 f"These file systems are mounted on subdirectories of {zone.path}.\n"
                 + "".join(f"zoneadm: zone '{zone.name}':   {mount_point}\n\n" for mount_point in below)

@@ -1,5 +1,7 @@
 """svcs -x: the reasons, message codes, dependency paths and impact that it prints (svcs(1), cmd/svc/svcs/explain.c)."""
 
+import re
+
 import pytest
 
 from conformance import features
@@ -100,7 +102,10 @@ def test_mark_without_a_terminal_is_reported_as_a_service_request(host: Target, 
     host.reaches(name, "online")
     host.do(f"svcadm mark maintenance {fmri(name)}")
     host.reaches(name, "maintenance")
-    assert read_reason(host, name) == "Maintenance requested by another service. SMF-8000-R4"
+    # The requester is named if svcadm ran in the contract of a service.
+    out = host.do(f"svcs -x {fmri(name)}")
+    assert re.search(r'^Reason: Maintenance requested by (another service\.|"svc:/.+")$', out, re.M)
+    assert "/SMF-8000-R4\n" in out
 
 
 @row("EXPLAIN-MAINT-04", "explain.c, restarting_too_quickly")
@@ -175,9 +180,11 @@ def test_absent_restarter_is_reported(host: Target, service: Make) -> None:
 @row("EXPLAIN-OFFLINE-01", "explain.c, baddeps")
 def test_an_absent_service_or_file_is_a_missing_dependency(host: Target, service: Make) -> None:
     name = service(needs("ghost") + QUIET)
+    host.reaches(name, "offline")
     assert read_reason(host, name) == f"Dependency {fmri('ghost')} is absent. SMF-8000-E2"
     path = folder("ghostfile")
     other = service(depends("file", f"file://localhost{path}", kind="path") + QUIET)
+    host.reaches(other, "offline")
     assert read_reason(host, other) == f"Dependency file://localhost{path} is absent. SMF-8000-E2"
 
 
@@ -240,6 +247,7 @@ def test_v_shows_the_path_to_the_cause(host: Target, service: Make) -> None:
 def test_impact_counts_all_blocked_dependents_and_v_lists_them(host: Target, service: Make) -> None:
     one = create_disabled_service(host, service)
     two = service(needs(one) + QUIET)
+    host.reaches(two, "offline")
     assert "Impact: 1 dependent service is not running.  (Use -v for list.)\n" in host.do(f"svcs -x {fmri(one)}")
     three = service(needs(two) + QUIET)
     host.reaches(three, "offline")

@@ -1,12 +1,10 @@
-"""COMSTAR: logical units on volumes, views and iSCSI targets (stmfadm(8), itadm(8)).
-
-These tests run only on lab hosts.
-"""
+"""COMSTAR: logical units on volumes, views and iSCSI targets (stmfadm(8), itadm(8))."""
 
 from typing import Iterator
 
 import pytest
 
+from conformance import features
 from conformance.rows import row
 from conformance.target import LabTarget, Target
 
@@ -31,8 +29,11 @@ def set_services(host: Target, verb: str, *services: str) -> None:
 @pytest.fixture
 def unit(host: Target) -> Iterator[str]:
     """Yield the GUID of a logical unit on a new volume."""
-    if not isinstance(host, LabTarget):
-        pytest.skip("the test disables COMSTAR, which would interrupt anything that this host serves")
+    features.require(host, features.COMSTAR, features.ISCSI_TARGET)
+    if host.spare_disk is None:
+        pytest.skip("no disk here may be overwritten (set CONF_DISK to one)")
+    if not isinstance(host, LabTarget) and host.run("stmfadm list-lu; stmfadm list-target").out:
+        pytest.skip("the case disables COMSTAR, which this host uses")
     host.do(f"zpool create -f -o cachefile=none {POOL} {host.spare_disk} && zfs create -V 8m {VOLUME}")
     set_services(host, "enable")
     guid = host.do(f"stmfadm create-lu {DEVICE}").split()[-1]
@@ -48,7 +49,8 @@ def unit(host: Target) -> Iterator[str]:
 @row("STMF-LU-01", "stmf_sbd/sbd.c, sbd_import_lu, sbd_open_zfs_meta")
 def test_guid_moves_with_the_volume_but_views_do_not(host: Target, unit: str) -> None:
     other = host.second()
-    assert other is not None
+    if other is None:
+        pytest.skip("there is no second host with the same disks")
     host.do(f"stmfadm add-view {unit} && stmfadm delete-lu -k {unit} && zpool export {POOL}")
     assert host.fails(f"stmfadm import-lu {DEVICE}") == "stmfadm: meta file error\n"
     try:
@@ -71,6 +73,7 @@ def test_unit_keeps_its_pool_busy_even_while_stmf_is_disabled(host: Target, unit
 
 @row("STMF-BOOT-01", "libstmf/common/stmf.c, addGuidToDiskStore; stmf_sbd/sbd.c, sbd_lp_cb")
 def test_targets_and_views_survive_a_reboot_and_units_are_registered_again(host: Target, unit: str) -> None:
+    features.require(host, features.POWER_CONTROL)
     assert isinstance(host, LabTarget)
     host.do(f"itadm create-target -n {IQN} && stmfadm add-view -n 3 {unit}")
     host.lab.kill(host.node)

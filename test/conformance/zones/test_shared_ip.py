@@ -7,7 +7,10 @@ import pytest
 
 from conformance.rows import both, row
 from conformance.target import Target
+from conformance.test_network import A, interface, link, wait_for_dad
 from conformance.zone import Zone
+
+__all__ = ["interface", "link"]  # fixtures
 
 PORTS = itertools.count(4701)
 LISTEN = (
@@ -29,16 +32,11 @@ def shared(host: Target, zone: Zone) -> Iterator[Zone]:
 
 
 @pytest.fixture
-def interface(host: Target) -> str:
-    """An interface that has one of the host's own addresses."""
-    return host.do("ipadm show-addr -p -o addrobj,addr | grep -v '^lo0' | grep '\\.' | head -1").partition("/")[0]
-
-
-@pytest.fixture
 def address(host: Target, interface: str) -> Iterator[str]:
     """The name of the address object of a second, unused address on the interface."""
-    own = host.do("ipadm show-addr -p -o addr | grep '\\.' | grep -v '^127' | head -1").strip()
-    host.do(f"ipadm create-addr -t -T static -a {own.rpartition('.')[0]}.241/{own.partition('/')[2]} {interface}/conf")
+    host.do(f"ipadm create-addr -t -T static -a {A} {interface}/first")
+    host.do(f"ipadm create-addr -t -T static -a 192.0.2.241/24 {interface}/conf")
+    wait_for_dad(host, f"{interface}/conf")
     yield f"{interface}/conf"
     host.run(f"ipadm delete-addr {interface}/conf")
 
@@ -82,7 +80,4 @@ def test_address_is_assigned_only_to_a_zone_that_is_up_and_never_an_interfaces_f
 ) -> None:
     assert "Invalid argument" in host.fails(f"ipadm set-addrprop -t -p zone={shared.name} {address}")
     shared.adm("boot")
-    first = host.do(
-        f"ipadm show-addr -p -o addrobj {interface}/ 2>/dev/null || ipadm show-addr -p -o addrobj | grep ^{interface}/"
-    ).split()[0]
-    assert "not supported" in host.fails(f"ipadm set-addrprop -t -p zone={shared.name} {first}")
+    assert "not supported" in host.fails(f"ipadm set-addrprop -t -p zone={shared.name} {interface}/first")

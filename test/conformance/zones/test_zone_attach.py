@@ -49,7 +49,7 @@ def test_attach_accepts_the_brands_update_option(host: Target, zone: Zone) -> No
 
 
 @both
-@row("ZONEADM-DETACH-04", "zoneadm.c, detach with something mounted")
+@row("ZONEADM-DETACH-04", "zoneadm.c, detach_func; omniosorg/pkg5, ipkg/detach")
 def test_a_zone_is_not_detached_while_something_is_mounted_below_it(host: Target, zone: Zone) -> None:
     place = f"{zone.path}/root/mnt"
     host.do(f"mount -F tmpfs swap {place}")
@@ -57,7 +57,10 @@ def test_a_zone_is_not_detached_while_something_is_mounted_below_it(host: Target
         said = zone.fails("detach")
     finally:
         host.do(f"umount {place}")
-    assert "mounted on subdirectories of" in said and place in said
+    if host.platform == "illumos":
+        assert f"cannot unmount '{zone.path}/root': Device busy" in said
+    else:
+        assert "mounted on subdirectories of" in said and place in said
     assert zone.state() == "installed"
 
 

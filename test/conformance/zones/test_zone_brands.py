@@ -15,18 +15,24 @@ ZBE = "org.opensolaris.libbe:parentbe"
 
 
 class ZoneOnPool(Zone):
-    """A zone on a pool of its own, which both hosts see."""
+    """A zone on a pool of its own, which a second host may see too."""
 
-    def __init__(self, host: Target, other: Target, name: str) -> None:
+    def __init__(self, host: Target, name: str) -> None:
         super().__init__(host, name)
-        self.other = other
         self.path = f"/conf-zp/{name}"
+
+    @property
+    def other(self) -> Target:
+        second = self.host.second()
+        if second is None:
+            pytest.skip("there is no second host with the same disks")
+        return second
 
     def on(self, host: Target) -> "ZoneOnPool":
         """Detach the zone, import its pool on the other host, and configure the zone there."""
         self.host.do("zpool export conf-zp")
         host.do("zpool import -o cachefile=none conf-zp")
-        there = ZoneOnPool(host, self.host, self.name)
+        there = ZoneOnPool(host, self.name)
         if host.run(f"zoneadm -z {self.name} list").status:
             there.configure()
         return there
@@ -54,15 +60,14 @@ def exclusive_net(zone: Zone, properties: str) -> Iterator[None]:
 
 @pytest.fixture
 def pooled(host: Target) -> Iterator[ZoneOnPool]:
-    other = host.second()
-    if other is None or host.spare_disk is None:
-        pytest.skip("there is no second host with the same disks")
-    zone = ZoneOnPool(host, other, "conf-pooled")
+    if host.spare_disk is None:
+        pytest.skip("no disk here may be overwritten (set CONF_DISK to one)")
+    zone = ZoneOnPool(host, "conf-pooled")
     host.do(f"zpool create -f -o cachefile=none conf-zp {host.spare_disk}")
     zone.configure()
     zone.adm("install")
     yield zone
-    for one in (host, other):
+    for one in filter(None, (host, host.second())):
         one.run("zoneadm -z conf-pooled halt")
         one.run("zoneadm -z conf-pooled detach")
         one.run("zonecfg -z conf-pooled delete -F")
@@ -129,7 +134,7 @@ def test_kernel_zone_in_use_by_another_host_attaches_only_by_force(host: Target,
 @illumos
 @row("ZONE-IPKG-ATTACH-01", "omniosorg/pkg5, ipkg/attach and shared/log.ksh")
 def test_reason_for_a_failed_attach_is_only_in_the_log_file(host: Target, zone: Zone) -> None:
-    features.require(host, features.IPS)
+    features.require(host, features.IPS, features.OTHER_RELEASE)
     zone.adm("detach")
     host.do(f"cp {zone.path}/root/etc/release /var/tmp/release; echo older > {zone.path}/root/etc/release")
     said = host.run(f"zoneadm -z {zone.name} attach")
@@ -141,7 +146,7 @@ def test_reason_for_a_failed_attach_is_only_in_the_log_file(host: Target, zone: 
 @illumos
 @row("ZONE-IPKG-ATTACH-02", "omniosorg/pkg5, ipkg/attach: pkg goes to no earlier version")
 def test_zone_with_newer_packages_than_the_host_is_not_attached(host: Target, zone: Zone) -> None:
-    features.require(host, features.IPS)
+    features.require(host, features.IPS, features.OTHER_RELEASE)
     zone.adm("detach")
     release = f"{zone.path}/root/etc/release"
     host.do(f"cp {release} /var/tmp/release; sed 's/r151/r951/' /var/tmp/release > {release}")
@@ -177,7 +182,9 @@ def test_a_zone_is_not_installed_in_a_plain_directory(host: Target, pooled: Zone
 
 @illumos
 @row("ZONE-IPKG-ATTACH-04", "omniosorg/pkg5, ipkg/attach: copy-publishers-from; pkg(1), PKG_CLIENT_MAX_TIMEOUT")
-def test_an_attach_waits_for_a_package_server_that_does_not_answer(lone: Target, host: Target) -> None:
+def test_an_attach_waits_for_a_package_server_that_does_not_answer(
+    lone: Target, host: Target, zones_dataset: None
+) -> None:
     features.require(host, features.IPS)
     zone = Zone(lone, "conf-refresh")
     zone.configure()
@@ -286,7 +293,7 @@ def test_second_shutdown_is_refused_while_the_first_is_in_progress(host: Target,
 def test_a_halt_waits_for_a_virtual_machine_that_hangs_until_its_process_is_killed(
     host: Target, zone_name: str
 ) -> None:
-    features.require(host, features.brand("bhyve"))
+    features.require(host, features.brand("bhyve"), features.HANGING_GUEST)
     host.do(f"zonecfg -z {zone_name} 'create -b; set brand=bhyve; set zonepath={host.zones}/{zone_name}'")
     host.do(
         f"zoneadm -z {zone_name} install && touch {host.zones}/{zone_name}/root/etc/hangs && "
@@ -302,7 +309,7 @@ def test_a_halt_waits_for_a_virtual_machine_that_hangs_until_its_process_is_kill
 @illumos
 @row("ZONE-SHUTDOWN-TIME-01", "zoneadmd.c, zone_wait_shutdown")
 def test_a_shutdown_waits_only_for_the_stop_timeout_of_the_zones_service(lone: Target, host: Target) -> None:
-    features.require(host, features.brand("bhyve"))
+    features.require(host, features.brand("bhyve"), features.HANGING_GUEST)
     zone = Zone(lone, "conf-hangs")
     set_timeout = "svccfg -s system/zones setprop stop/timeout_seconds = {} && svcadm refresh system/zones"
     lone.do(f"zonecfg -z {zone.name} 'create -b; set brand=bhyve; set zonepath={zone.path}'")

@@ -206,7 +206,9 @@ def test_zone_can_halt_itself(host: Target, zone: Zone) -> None:
 
 @illumos
 @row("ZONES-AUTOBOOT-01", "illumos svc:/system/zones, method svc-zones")
-def test_zones_service_boots_autoboot_zones_and_shuts_all_zones_down(lone: Target, host: Target) -> None:
+def test_zones_service_boots_autoboot_zones_and_shuts_all_zones_down(
+    lone: Target, host: Target, zones_dataset: None
+) -> None:
     name = "conf-auto"
     lone.do(
         f"mkdir -p {lone.zones}; chmod 700 {lone.zones}; "
@@ -215,6 +217,7 @@ def test_zones_service_boots_autoboot_zones_and_shuts_all_zones_down(lone: Targe
     try:
         lone.do(f"zoneadm -z {name} install; svcadm disable -s svc:/system/zones; svcadm enable svc:/system/zones")
         lone.until(f"zoneadm -z {name} list -p | grep :running:")
+        Zone(lone, name).wait_for_services()
         lone.do("svcadm disable svc:/system/zones")
         lone.until('[ "`svcs -Ho state svc:/system/zones`" = disabled ]')
         assert lone.do(f"zoneadm -z {name} list -p").split(":")[2] == "installed"

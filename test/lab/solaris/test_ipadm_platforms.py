@@ -225,7 +225,7 @@ def test_unplugging_an_unknown_interface_is_refused(hosts: Hosts) -> None:
         ("i1", "ipadm show-addr net9/", "Could not get address: Interface does not exist"),
         ("i1", "ipadm show-addr -p", "-p requires -o"),
         ("i1", "ipadm show-addr -p -o all", "output field `all' invalid in parsable mode"),
-        ("i1", "ipadm show-addr -p -o colour", "unknown output field `colour'"),
+        ("i1", "ipadm show-addr -p -o addr,colour", "unknown output field `colour'"),
         ("i1", "ipadm show-if net9", "Could not get interface(s): Interface does not exist"),
         ("i1", "ipadm create-ip net0", "Could not create net0 : Interface already exists"),
         ("i1", "ipadm create-if net9", "Could not create net9 : Could not open DLPI link"),

@@ -96,11 +96,11 @@ def test_svcprop_hides_protected_values(lab: Lab) -> None:
     ):
         lab.exec("n1", ["svccfg", "-s", "site/other:default", *words])
     set_rights(lab, "-A", "solaris.smf.manage")
-    result = as_ann(lab, "svcprop", "-p", "secret/word", "site/other")
+    result = as_ann(lab, "svcprop", "-p", "secret/word", "site/other:default")
     assert (result.returncode, result.stdout) == (1, "")
     lab.exec("n1", ["tee", "-a", "/etc/security/auth_attr"], input="solaris.a.read:::Read::\n")
     set_rights(lab, "-A", "solaris.a.read")
-    assert as_ann(lab, "svcprop", "-p", "secret/word", "site/other").stdout == "swordfish\n"
+    assert as_ann(lab, "svcprop", "-p", "secret/word", "site/other:default").stdout == "swordfish\n"
 
 
 def test_pfexec_runs_a_command_with_the_ids_of_its_profile(lab: Lab) -> None:

@@ -133,8 +133,8 @@ def test_svcadm_does_nothing_on_an_ambiguous_abbreviation_but_takes_a_full_name(
     refused = host.run("svcadm", "enable", "-t", "two")
     assert refused.status == 1 and refused.err.splitlines() == [
         "svcadm: Partial FMRI 'two' matches multiple instances:",
-        "    svc:/site/two:default",
-        "    svc:/site/two:other",
+        "\tsvc:/site/two:default",
+        "\tsvc:/site/two:other",
     ]
     host.do("svcadm", "enable", "-t", "svc:/site/two")
     host.until(lambda: host.do("svcs", "-Ho", "state", "two:other").strip() == "online", "two:other")

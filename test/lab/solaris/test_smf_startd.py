@@ -82,7 +82,7 @@ def test_daemon_that_ignores_sigterm_is_killed_at_the_stop_timeout_and_enters_ma
 
 
 def test_a_start_that_times_out_three_times_is_maintenance_and_leaves_nothing_alive(host: Host) -> None:
-    host.manifest("a", method("start", "sleep 1000", 1) + method("stop", ":kill"))
+    host.manifest("a", method("start", "sleep 1000", 1) + method("stop", ":kill") + duration("contract"))
     host.boot().until_state("a", "maintenance")
     assert host.log("a").count("Executing start method") == 3
     assert host.log("a").count("failed due to signal KILL") == 3

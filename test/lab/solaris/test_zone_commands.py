@@ -143,11 +143,11 @@ def test_a_zone_whose_packages_lag_behind_is_attached_with_an_update(hosts: Host
 
 
 def test_a_zone_is_not_detached_while_something_is_mounted_below_it(hosts: Hosts) -> None:
-    hosts.sh("n1", "mkdir -p /tank/web/more && mount -F tmpfs swap /tank/web/more")
+    hosts.sh("n1", "mkdir -p /tank/web/root/more && mount -F tmpfs swap /tank/web/root/more")
     assert hosts.fails("n1", "zoneadm -z web detach").startswith(
-        "These file systems are mounted on subdirectories of /tank/web.\nzoneadm: zone 'web':   /tank/web/more"
+        "cannot unmount '/tank/web/root': Device busy\nERROR: Failed to configure dataset"
     )
-    hosts.sh("n1", "umount /tank/web/more && rmdir /tank/web/more")
+    hosts.sh("n1", "umount /tank/web/root/more && rmdir /tank/web/root/more")
     assert state(hosts, "web") == "installed"
 
 

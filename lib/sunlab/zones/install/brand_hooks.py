@@ -156,6 +156,17 @@ def sysboot(zone: IndexEntry) -> None:
         file.write("ERROR: No zonepath dataset; the zonepath must be a ZFS dataset.\n")
 
 
+def refuse_busy_root(zone: IndexEntry, mount_points: list[str]) -> None:
+    """Raise ZoneadmError if a mount keeps the detach script of ipkg from unmounting the zone's root."""
+    zone_root = f"{zone.path}/root"
+    if any(point.startswith(f"{zone_root}/") for point in mount_points):
+        sys.stderr.write(
+            f"cannot unmount '{zone_root}': Device busy\n"
+            f"ERROR: Failed to configure dataset {root.dataset_at(zone_root)}: could not set zoned=off.\n"
+        )
+        raise ZoneadmError("")
+
+
 def detach(zone: IndexEntry, last_script: bool) -> None:
     """Run the brand's detach script. Raises Refused or RootDatasetError.
 
