@@ -416,6 +416,12 @@ def run_with_devices(argv: list[str]) -> ZpoolResult:
         devices.shorten_device_names(result.out, argv),
         devices.shorten_device_names(result.err, argv),
     )
+    if "is part of active pool" in result.err:
+        import re
+
+        # zfs-fuse takes every device for a file. For a disk, the message is that of libdiskmgt.
+        in_use = r"(?m)^((?:/dev/dsk/)?c\d\w+) is part of active pool '(.*)'$"
+        result.err = re.sub(in_use, r"\1 is part of active ZFS pool \2. Please see zpool(8).", result.err)
     return result
 
 

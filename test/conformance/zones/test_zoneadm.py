@@ -196,7 +196,7 @@ def test_services_come_up_after_boot_has_returned(host: Target, zone: Zone) -> N
 @both
 @row("ZONEADM-SHUTDOWN-01", "zoneadm(8), shutdown")
 def test_shutdown_stops_the_services_and_r_boots_again(host: Target, zone: Zone) -> None:
-    zone.boot_fully()
+    zone.adm("boot")
     before = zone.field(0)
     zone.wait_for_smf()
     zone.adm("shutdown -r")

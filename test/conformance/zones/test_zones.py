@@ -217,7 +217,7 @@ def test_zones_service_boots_autoboot_zones_and_shuts_all_zones_down(
     try:
         lone.do(f"zoneadm -z {name} install; svcadm disable -s svc:/system/zones; svcadm enable svc:/system/zones")
         lone.until(f"zoneadm -z {name} list -p | grep :running:")
-        Zone(lone, name).wait_for_services()
+        Zone(lone, name).wait_for_smf()
         lone.do("svcadm disable svc:/system/zones")
         lone.until('[ "`svcs -Ho state svc:/system/zones`" = disabled ]')
         assert lone.do(f"zoneadm -z {name} list -p").split(":")[2] == "installed"
