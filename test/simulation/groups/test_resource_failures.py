@@ -198,3 +198,13 @@ def test_a_suspended_resource_is_left_alone_until_it_is_resumed(world: World) ->
     assert "RESTARTING" not in world.codes and not has_moved(world)
     world.submit(EndMaintenance("web.ip"), at="n3")
     world.run(until=lambda: world.online("web") == "n2", within_s=20)
+
+
+def test_failed_start_does_not_undo_the_failover_that_was_counted_on_that_node() -> None:
+    world = World(1).nodes("n1", "n2", "n3").disk("disk1").disk("disk2").group("web", on="n1").settle().run(3)
+    make_unhealthy(world, host="n1").run(until=lambda: world.online("web") == "n2").heal().run(2)
+    world.failing.add(("n1", "web", "start"))
+    world.power_off("n3").power_off("n2").run(until=lambda: not world.entry("web").failures[0].was_online)
+    owner = world.boot("n2").boot("n3").run(until=lambda: world.online("web")).run(3).online("web")
+    make_unhealthy(world, host=owner, resource="data").run(20)
+    assert world.online("web") == owner and world.entry("web").is_unhealthy

@@ -132,11 +132,7 @@ def _choose_failover_target(
     also_failed = [failure.node for failure in similar if failure.node in others and failure.resource == resource]
     if resource and also_failed:
         return None, f"{resource} has failed on {also_failed[-1]} as well, so a failover would not help"
-    moved = (
-        0
-        if host_fault
-        else sum(failure.count for failure in failure_records.counted_failures(entry) if failure.was_online)
-    )
+    moved = 0 if host_fault else sum(failure.failovers for failure in failure_records.counted_failures(entry))
     if moved >= steps.moves:
         return None, f"it has reached its failover limit of {steps.moves} (recovery.moves)"
     objections_by_node = [(node, group_placement.objection(group, node, nodes, draft.ledger)) for node in others]

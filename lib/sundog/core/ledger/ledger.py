@@ -67,6 +67,13 @@ class Failure:
     config_version: int = field(default=0, metadata=formats.IN_THIRD)
     # the host monitors that were failing then
     bad_monitors: tuple[str, ...] = field(default=(), metadata=formats.IN_THIRD)
+    # after a failed start: the `failovers` of the record that this one has replaced
+    earlier_failovers: int = field(default=0, metadata=formats.IN_FOURTH)
+
+    @property
+    def failovers(self) -> int:
+        """How many of the failures on this node count against `recovery.moves`."""
+        return self.count if self.was_online else self.earlier_failovers
 
     @property
     def finding(self) -> Cause:

@@ -75,6 +75,9 @@ def add_failure(
     others[:older] = [_without_detail(recorded) for recorded in others[:older]]
     short = replace(finding, detail=truncate_with_remedy(finding.detail, _MAX_REASON_LENGTH))
     failure = Failure(node, before + 1, "", ran, cause, short, entry.epoch).with_sentence()
+    if not ran:
+        earlier = sum(recorded.failovers for recorded in counted_failures(entry) if recorded.node == node)
+        failure = replace(failure, earlier_failovers=earlier)
     return replace(entry, failures=(*others, failure))
 
 
