@@ -65,3 +65,10 @@ def test_traffic_of_a_follower_does_not_grow_with_the_cluster() -> None:
         world.run(20)
         sent[count] = counted[0]
     assert abs(sent[4] - sent[12]) <= 0.1 * sent[4]
+
+
+def test_silence_of_a_link_counts_from_the_return_of_its_node() -> None:
+    world = three().settle().run(10).power_off("n3").run(30)
+    world.cut("n3", links=("link1",)).boot("n3").run(2)
+    assert "LINK-LOST" not in world.codes
+    assert states(world.run(3), "n1", "n3") == ["lost", "up"]

@@ -33,6 +33,8 @@ class LinkMonitor:
         self.lost_disk_heartbeats: Mapping[LinkKey, float] = {}  # the same for disk heartbeats; set by the coordinator
         self._began_at: Optional[float] = None
         self._next_check_at = NEVER
+        self._heard_at: dict[str, float] = {}  # peer -> its last frame on any link, as of the last check
+        self._returned_at: dict[str, float] = {}  # peer -> when it was heard again after a silence on all links
         self._turn = 0
         self._links = cluster.links
         self._nodes = cluster.nodes
@@ -79,10 +81,21 @@ class LinkMonitor:
         entries: list[JournalMessage] = []
         for peer, links in self.links_by_peer.items():
             heard = peers.last_heard_by_link(peer)
-            alive = any(heard.get(link, NEVER) > now - self.patience_s for link in links)
+            alive = self._track_presence(now, peer, max((heard.get(link, NEVER) for link in links), default=NEVER))
             for link in links:
                 entries += self._check_link(now, (peer, link), heard.get(link, NEVER), alive)
         return entries
+
+    def _track_presence(self, now: float, peer: str, heard_at: float) -> bool:
+        """Record the peer's last frame. Return whether it has been heard for long enough to blame a silent link.
+
+        The links of a host that boots come up one by one, and its downtime is the fault of none of them.
+        """
+        gap_s = self.patience_s / 2
+        if heard_at > self._heard_at.get(peer, NEVER) + gap_s:
+            self._returned_at[peer] = heard_at
+        self._heard_at[peer] = heard_at
+        return heard_at > now - gap_s and now > self._returned_at[peer] + self.patience_s
 
     def _check_link(self, now: float, peer_link: LinkKey, at: float, alive: bool) -> Iterator[JournalMessage]:
         peer, link = peer_link
