@@ -6,6 +6,7 @@ they compare, hash and print as with the standard decorator. Compiling a method 
 """
 
 import dataclasses
+import sys
 from functools import partial
 from reprlib import recursive_repr
 from typing import TYPE_CHECKING, Any, Callable
@@ -111,5 +112,8 @@ def _make_dataclass(cls: Any = None, **options: bool) -> Any:
 
 if TYPE_CHECKING:
     from dataclasses import dataclass as dataclass
+elif sys.implementation.name == "pypy":
+    # The simulator runs on PyPy, which optimises the standard constructors far better than those compiled here.
+    dataclass = dataclasses.dataclass
 else:
     dataclass = _make_dataclass
