@@ -57,6 +57,8 @@ _TESTS = (
     "new_leader",
     "routine_events",
     "pauses",
+    "eviction",
+    "timeout_multiplier",
     "resource_failures",
     "repaired_hosts",
     "members",

@@ -34,6 +34,7 @@ _LIKELY = {
     "vote/tie_breaker_vote": "arbiter",
     "lead/split_brain": "arbiter",
     "member/clock_jumps": "single_faults",
+    "member/eviction": "eviction",
     "member/join": "duplicate_hosts",
     "vote/paxos": "pauses",
     "recovery/local": "resource_failures",

@@ -119,6 +119,13 @@ def owner_is_suspended() -> None:
     world.suspend("n2").run(15).thaw("n2").run(10)
 
 
+def owner_is_suspended_unnoticed() -> None:
+    """The owner is paused past its lease, and no clock ever shows that."""
+    world = three_nodes().settle().run(5).suspend("n2").run(7)
+    world.machines["n2"].thaw(unseen_s=float("inf"))
+    world.run(10)
+
+
 def owner_freezes_with_a_dead_device() -> None:
     world = three_nodes().fence().settle().run(5)
     world.devices["n1"].failing = True
@@ -288,6 +295,7 @@ ALL: tuple[Scenario, ...] = (
     group_fails_on_preferred_node,
     host_boots_with_active_group,
     owner_is_suspended,
+    owner_is_suspended_unnoticed,
     owner_freezes_with_a_dead_device,
     fenced_twice,
     device_of_another_host,

@@ -3,12 +3,12 @@
 from sundog.codes.code_definition import ERROR, NOTICE, WARNING, JournalCode
 
 CLUSTER: dict[str, JournalCode] = {
-    "LEADER-ELECTED": JournalCode(1, NOTICE, "the new leader", "a majority of the voters elected this node as leader"),
+    "LEADER-ELECTED": JournalCode(1, NOTICE, "the new leader", "this node was elected as leader"),
     "LEADER-LOST": JournalCode(
         2,
         WARNING,
         "the old leader",
-        "the leader lost quorum: a majority of the voters did not acknowledge it in time. It makes no more decisions, "
+        "the leader lost quorum, its clock jumped, or it lacks the active configuration. It makes no more decisions, "
         "and its groups keep running until its lease expires",
         "run `sundog quorum status` to find the voters or heartbeat links that do not respond",
     ),

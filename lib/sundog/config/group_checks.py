@@ -450,8 +450,9 @@ def check_unfenced_storage(top: ParsedSection, report: ProblemCollector) -> None
         report.say(
             place.mark,
             f"{category} {place.word} of {place.group}.{place.resource} is on {which} without "
-            f"{lacking}: a host paused with its clock could write after another took the {category}",
-            "do not suspend or pause these hosts while they are in the cluster",
+            f"{lacking}: pausing a host can corrupt the {category}, because the host writes to it again after a "
+            "failover",
+            "only fencing before the failover prevents that; without it, never suspend or pause these hosts",
             RISK,
         )
 

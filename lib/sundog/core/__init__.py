@@ -63,8 +63,9 @@ Rule 10, failed stops:
 Rule 11, joining:
 * `join.unassigned_groups`: an evicted node rejoins only without unassigned active groups.
 
-Rule 12, clock jumps:
+Rule 12, pauses:
 * `clock_jumps.measure_jump`: a jump of the wall clock counts as a pause until the next grant.
+* `eviction.has_outlived_lease`: a host that learns of its eviction with an active group resets itself.
 
 Rule 13, no failover loops:
 * `failure_records.failure_objection`: a group does not start again on a node where it failed.

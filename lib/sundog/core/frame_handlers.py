@@ -176,13 +176,24 @@ class FrameHandlers:
         if body.fatal:
             self._out += join.leave_cluster(self.name, body)
             return
-        self._state.stop_groups_after_refusal(now, body.reason, body.remedy)
+        if not self._is_eviction_unconfirmed():
+            self._state.stop_groups_after_refusal(now, body.reason, body.remedy)
+
+    def _is_eviction_unconfirmed(self) -> bool:
+        """Return whether a refusal has overtaken the ledger that decides between a stop and a reset (rule 12)."""
+        return (
+            self._following.lease_until is None
+            and self._agent.has_online_group
+            and join.is_member(self.name, self.boot.boot_id, self._state.ledger)
+        )
 
     def _write(self, now: float, event: events.FrameReceived, body: Write) -> None:
+        self._state.look_for_eviction((body.block,))
         if not self._is_excluded_from_vote(now, event):
             self._voting.handle_write(now, event.sender, event.boot_id, body)
 
     def _blocks(self, now: float, event: events.FrameReceived, body: Blocks) -> None:
+        self._state.look_for_eviction(body.blocks)
         if not self._is_excluded_from_vote(now, event):
             self._voting.handle_reply(now, event.sender, body)
 

@@ -6,7 +6,6 @@ from typing import Optional
 
 from sundog.core.group import permits
 from sundog.core.group.failfast_deadline import FailfastDeadline
-from sundog.core.member import join
 from sundog.core.messages import events
 from sundog.core.node_state import NodeState
 from sundog.core.proof_handlers import ProofHandlers
@@ -33,10 +32,7 @@ class GroupHandlers:
 
     def reconcile(self, now: float) -> None:
         """Start and stop the local groups as the ledger says, and update the failfast deadline first."""
-        if self._following.is_lease_in_doubt and not join.is_member(self.name, self.boot.boot_id, self._state.ledger):
-            self._out += self._agent.self_fence(
-                "it was paused past its lease, and the cluster has continued without it"
-            )
+        self._state.reset_if_evicted(self._state.ledger)
         self.detached = self._is_detached()
         until = None if self.detached else self._may_start_until(now)
         is_config_outdated = self._state.ledger.config_digest not in ("", self._state.digest)
@@ -74,6 +70,8 @@ class GroupHandlers:
 
     def _may_start_until(self, now: float) -> Optional[float]:
         """Return the end of the lease under which groups may start here, or None if our ledger may be outdated."""
+        if self._agent.fenced:
+            return None
         return self._following.may_start_until(self._state.ledger.version) if self._voting.may_start(now) else None
 
     # ---- events

@@ -7,7 +7,7 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.failure_causes import Recheck
 from sundog.core.member import join
 from sundog.core.messages.effects import Send, SendEmptyFrame
-from sundog.core.messages.frames import Heartbeat, StrayReport
+from sundog.core.messages.frames import SHUTDOWN_MARK, Heartbeat, StrayReport
 from sundog.core.node_state import NodeState
 from sundog.core.replica_handlers import ReplicaHandlers
 
@@ -58,11 +58,14 @@ class HeartbeatSender:
             self._agent.active and self._following.lease_until is not None
         )
         self._voting.run_interval(now)
+        if leadership is not None:
+            leadership.announce_to_evicted(now, ledger)
         self.send_heartbeat(now)
         leader = self._state.leader
         if leadership is None and leader is not None:
             self._out += [Send(leader, ask) for ask in self._asking.pending()]
-        self._out += self._asking.expire(now)
+        if not self._voting.leads_itself_only:
+            self._out += self._asking.expire(now)
         self._out += self._links.check_links(now, self._peers)
         peer = self._links.next_to_greet(self._state.leader)
         if peer is not None:
@@ -79,9 +82,9 @@ class HeartbeatSender:
             leadership.repeat_announcement(
                 now, self._state.other_nodes(), self._state.timing.beat_s, self._state.ledger.version
             )
-            if self._voting.alone.has_diverged:
+            if self._voting.alone.has_diverged or SHUTDOWN_MARK in self.unfit:
                 # A leader sends heartbeats only after it has changed the ledger alone, so that a split brain is
-                # detected.
+                # detected, and while it shuts down, so that its successor knows why it falls silent.
                 self._out += [Send(node, body) for node in self._state.other_nodes()]
             return
         self._following.record_heartbeat(now, self._seq)

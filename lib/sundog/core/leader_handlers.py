@@ -130,6 +130,16 @@ class LeaderHandlers:
 
     # ---- leases
 
+    def renew_after_delay(self, now: float) -> None:
+        """Renew the authority and the lease of a single host whose coordinator was too slow to do so in time.
+
+        This is an ordinary probe, which the only voter acknowledges within the step. No lease becomes longer, so none
+        has to be withdrawn when a second node is added.
+        """
+        if self._voting.leads_itself_only and not (self._voting.is_leading(now) and self._following.has_lease(now)):
+            self._voting.run_interval(now)
+            self.renew_leases(now)
+
     def renew_leases(self, now: float) -> None:
         """Renew the leases of the followers and of the leader itself.
 

@@ -118,7 +118,12 @@ class Node:
     @property
     def nodes_shutting_down(self) -> Mapping[str, float]:
         """The nodes that have announced their shutdown, and since when. Empty unless this node leads."""
-        return {} if self._state.leadership is None else self._state.leadership.leaving
+        leadership = self._state.leadership
+        if leadership is None:
+            return {}
+        members = self.ledger.members
+        announced = [node for node, member in members.items() if self._peers.has_announced_shutdown(node, member)]
+        return {**dict.fromkeys(announced, leadership.elected_at), **leadership.leaving}
 
     def last_heard_by_link(self, node: str) -> Mapping[str, float]:
         """Return when each link last delivered anything from `node`."""
@@ -201,16 +206,13 @@ class Node:
         timing = self._state.timing
         self.voting.start(now)
         self._generation.start(now)
+        self._leading.renew_after_delay(now)
         self._handlers[type(event)](now, event)
         self.voting.check_timers(now)
         if self._state.leadership is not None and not self.voting.is_leading(now):
             # This must precede the heartbeat, so that a leader that was paused stops announcing itself.
             self._state.leadership = None
-            self._state.log(
-                "LEADER-LOST",
-                "warning",
-                f"{self.name} is no longer the leader: a majority of the voters did not acknowledge it in time",
-            )
+            self._state.log("LEADER-LOST", "warning", self._describe_lost_leadership(now, event))
         if not self._is_routine_heartbeat(now, event):
             if now >= self._heartbeats.next_at:
                 self._heartbeats.run_interval(now)
@@ -236,6 +238,16 @@ class Node:
             effects.insert(0, Store(self._stored))
         return effects
 
+    def _describe_lost_leadership(self, now: float, event: events.Event) -> str:
+        if type(event) is events.ClockJumped:
+            return f"{self.name} is no longer the leader: its clock has jumped, so it must be elected again"
+        successor = self._following.current_leader(now)
+        if successor is not None:
+            return f"{self.name} is no longer the leader: {successor} has been elected"
+        if self.voting.roll.is_removed or self._following.is_config_long_outdated(now):
+            return f"{self.name} is no longer the leader: it does not have the active configuration"
+        return f"{self.name} is no longer the leader: a majority of the voters did not acknowledge it in time"
+
     def _is_routine_heartbeat(self, now: float, event: events.Event) -> bool:
         """Return whether the event is a heartbeat that gave the leader nothing else to do, as most do."""
         leadership = self._state.leadership
@@ -257,7 +269,13 @@ class Node:
         self._leading.lead(now)
         self._leading.renew_leases(now)
         self._tending.reconcile(now)
-        report = (self._agent.reports, self._heartbeats.unfit, self._heartbeats.strays, self._replicas.final_progress)
+        report = (
+            self._agent.reports,
+            self._heartbeats.unfit,
+            self._heartbeats.strays,
+            self._replicas.final_progress,
+            self._state.digest,
+        )
         if report != self._reported:
             self._reported = report
             self._heartbeats.send_heartbeat(now)
@@ -280,6 +298,7 @@ class Node:
         """Do nothing: every step ends by checking the timers."""
 
     def on_disk_replied(self, now: float, event: events.DiskReplied) -> None:
+        self._state.look_for_eviction(event.blocks or ())
         for node in self.voting.handle_device_reply(now, self._generation.screen_blocks(now, event)):
             if node in self._peers.peers:
                 self._peers.record_disk_heartbeat(now, _DISK_LINK_PREFIX + event.device, node)

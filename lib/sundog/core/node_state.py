@@ -1,7 +1,7 @@
 """The state that the parts of a node share: configuration, ledger, vote, lease and the effects of the current step."""
 
 from dataclasses import replace
-from typing import Optional
+from typing import Iterable, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.group.group_agent import GroupAgent
@@ -10,13 +10,13 @@ from sundog.core.lead.link_health import LinkMonitor
 from sundog.core.lead.split_brain import SplitBrainResolver
 from sundog.core.ledger import incarnation
 from sundog.core.ledger.ledger import Ledger
-from sundog.core.member import join
+from sundog.core.member import eviction, join
 from sundog.core.member.follower import FollowerState
 from sundog.core.member.membership import Membership
 from sundog.core.member.pending_operator_requests import OpenRequests
 from sundog.core.messages import events
 from sundog.core.messages.effects import Deactivate, Effect, JournalMessage, VoteState
-from sundog.core.messages.frames import Heartbeat
+from sundog.core.messages.frames import Block, Heartbeat
 from sundog.core.replica import lag_bound
 from sundog.core.vote.voting import Voting
 
@@ -38,6 +38,7 @@ class NodeState:
         self.ledger: Ledger = stored.ledger
         self.leadership: Optional[Leadership] = None
         self.now = float("-inf")  # time of the last step
+        self.is_evicted = False  # the host resets itself, because the cluster has continued without it
         self.out: list[Effect] = []
         self.links = LinkMonitor(name, cluster)
         self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
@@ -100,6 +101,25 @@ class NodeState:
         self.following.note_version(ledger.version)
         self.fork.learn_ledger(ledger)
         self._update_timing()
+        self.reset_if_evicted(ledger)
+
+    def reset_if_evicted(self, chosen: Ledger) -> None:
+        """Reset this host if it has active groups, although this ledger has evicted it (rule 12)."""
+        if not self.agent.active or join.is_member(self.name, self.boot.boot_id, chosen):
+            return
+        # An outdated vote file may hold an eviction after which this boot has joined again.
+        has_online_group = not self.agent.unsure and self.agent.has_online_group
+        if eviction.has_outlived_lease(
+            self.now, self.name, self.boot.boot_id, chosen, self.following, has_online_group
+        ):
+            self.is_evicted = True
+            self.out += self.agent.self_fence("it was paused past its lease, and the cluster has continued without it")
+
+    def look_for_eviction(self, blocks: Iterable[Block]) -> None:
+        """Reset this host if another writer's block shows its eviction, which is sooner than a leader can tell it."""
+        chosen = eviction.newest_chosen_ledger(blocks, self.ledger)
+        if chosen is not self.ledger and not self.voting.alone.has_diverged:
+            self.reset_if_evicted(chosen)
 
     def _update_timing(self) -> None:
         if self.ledger.timing(self.configured) != self.timing:

@@ -114,7 +114,8 @@ class ProofHandlers:
         """
         state = self._state
         others = state.other_nodes()
-        if not others or not self._is_enabled or state.following.is_lease_in_doubt or state.voting.is_superseded:
+        may_have_paused = state.is_evicted or state.following.is_lease_in_doubt
+        if not others or not self._is_enabled or may_have_paused or state.voting.is_superseded:
             return None
         return reset_announcements.build_announcement(others)
 

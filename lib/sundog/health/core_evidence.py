@@ -71,6 +71,8 @@ def cluster_view(
 def _lost_votes(node: Node, now: float) -> dict[str, str]:
     ledger = node.ledger
     ages = node.voting.roll.acknowledgement_ages(now)
+    if node.voting.leads_itself_only:
+        ages = {node.name: 0.0}  # however late its coordinator is
     lost = {}
     for name in sorted({*ledger.voters, *voters.configured_names(node.cluster)}):
         named = ledger.voters.get(name)

@@ -17,6 +17,7 @@ L is `timing.timeout`.
   operator has confirmed that, or the same host has booted again.
 * I11: A new leader waits for every lease that an earlier leader may have granted.
 * I12: A node discards its ledger for another one only while nothing is active on it.
+* I13: A host that was paused past its lease begins no stop once its coordinator knows of its eviction.
 * D1: No pool is imported from a stale half of a mirror without consent (hardware/mirrors.py).
 * D2, D3, D4: No replicated group loses more than it may (replicated_writes.py).
 * M1: A suspended group neither starts nor moves. Nothing starts on a drained node, except a group that returns to an
@@ -164,6 +165,17 @@ class Invariants:
             and machine.smf.active
         ):
             self.fail("I9", f"{machine.smf.active} is active on {machine.key} L after its pause, without a new lease")
+
+    def check_stop(self, machine: "Machine", group: str) -> None:
+        """Check I13. A coordinator without a lease cannot tell a partly active group from the remains of a stop."""
+        node = machine.node
+        if node is None or not machine.is_paused_past_lease or machine not in self.world.active_on(group):
+            return
+        member = node.ledger.members.get(machine.name)
+        is_evicted = member is None or not member.joined
+        is_taken = not node.ledger.groups.get(group, GroupEntry()).is_assigned_to(machine.name, machine.boot_id)
+        if (is_evicted or is_taken) and node.lease_until is not None and not self._is_detached(machine):
+            self.fail("I13", f"{machine.key} stops {group}, although it knows that it was evicted during its pause")
 
     def check_pool_import(self, machine: "Machine", pool: Pool, permit: Permit) -> None:
         other = pool.open_elsewhere(machine)

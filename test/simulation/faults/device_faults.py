@@ -32,12 +32,14 @@ class DeviceFaults(FaultMixin):
         return self._on_a_machine(self._suspend)
 
     def _suspend(self, machine: "Machine") -> None:
-        """Pause a host with its clock. illumos reads the time-of-day chip every second, and ignores a difference below
-        2 s.
+        """Pause a host with its clock.
+
+        illumos reads the time-of-day chip every second, and ignores a difference below 2 s. By default it also ignores
+        a chip that has ever jumped, so that no clock shows a pause of any length.
         """
         machine.suspend()
         pause_s = self.random_duration()
-        seen_in_s = self.random.choice((0.0, 0.0, 0.4, 0.9))
+        seen_in_s = self.random.choice((0.0, 0.0, 0.4, 0.9, float("inf"), float("inf")))
         unseen_s = float("inf") if seen_in_s and pause_s < _UNDETECTED_PAUSE_S else seen_in_s
         self.later(pause_s, lambda: machine.thaw(unseen_s))
 

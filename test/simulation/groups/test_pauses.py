@@ -20,8 +20,8 @@ def test_leader_with_an_undetected_pause_grants_no_lease_beyond_its_leadership(p
 
 
 def test_short_pause_is_harmless_under_a_new_lease_after_a_long_pause() -> None:
-    """The host owned nothing in between, so failfast never learned of the new lease."""
-    world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n2", nodes=("n2", "n3")).settle().run(5)
+    """The host owns nothing, so failfast never learns of the new lease."""
+    world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n3", nodes=("n2", "n3")).settle().run(5)
     machine = world.lead_elsewhere("n2").machines["n2"]
     boot = machine.boot
     world.suspend("n2").run(6)
@@ -99,9 +99,9 @@ def test_leader_that_finds_another_leaders_ledger_after_a_pause_waits_for_its_le
     ballot.
     """
     world = World(seed, drift=0.0).nodes("n3").nodes("n1", "n2", votes=0).disk("disk1").disk("disk2")
-    world.group("web", on="n1").settle().power_off("n1").power_off("n2")
+    world.group("web", nodes=("n1", "n2")).settle().power_off("n1").power_off("n2")
     # n3 has led since the others went down, and knows nothing about them.
-    world.run(until=lambda: world.online("web") == "n3").kill_daemon("n3").run(5)
+    world.run(until=lambda: world.owner("web") is None).kill_daemon("n3").run(5)
     world.run(until=lambda: any(key == "n3" for key, _ in world.partitions["disk2"]._busy)).suspend("n3")
     world.boot("n1").boot("n2").run(until=lambda: world.online("web") in ("n1", "n2")).run(5)
     world.partitions["disk1"].reinitialise()

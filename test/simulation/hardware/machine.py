@@ -408,6 +408,7 @@ class Machine(SimulatedHost):
     def _deactivate(self, effect: effects.Deactivate) -> None:
         self.world.note(self.key, f"deactivate {effect.group}.{effect.epoch}: {effect.reason}")
         assert self.smf is not None
+        self.world.invariants.check_stop(self, effect.group)
         self.smf.deactivate(effect)
 
     def _fence(self, effect: effects.Fence) -> None:

@@ -42,6 +42,7 @@ from simulation.scenarios import (
     owner_freezes,
     owner_freezes_with_a_dead_device,
     owner_is_suspended,
+    owner_is_suspended_unnoticed,
     owner_stalls,
     ping_targets_with_both_nodes_up,
     running_owner_is_fenced_from_disks,
@@ -174,6 +175,7 @@ MUTANTS = [
     Mutant(9, "split_brain.held_groups", lambda *_: {}, (split_brain_with_visible_addresses,)),
     Mutant(9, "split_brain.doubly_owned_groups", lambda *_: frozenset(), (split_brain_with_two_owners,)),
     Mutant(12, "clock_jumps.measure_jump", lambda *_: 0.0, (owner_is_suspended, *storms())),
+    Mutant(12, "eviction.has_outlived_lease", lambda *_: False, (owner_is_suspended_unnoticed,)),
     Mutant(13, "failure_records.failure_objection", lambda *_: None, (group_fails_on_preferred_node,)),
     Mutant(
         13,

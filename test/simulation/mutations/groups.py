@@ -31,7 +31,7 @@ MUTATIONS: tuple[Mutation, ...] = (
             "elif (record",
             "availability: with an outdated ledger, a node may stop a group that a newer ledger assigns to it",
         ),
-        ("if self.fenced:", "if False:"),
+        ("if self.fenced: return now", "if False:\n    return now"),
         ("if may_start and group in self._cluster.groups", "if group in self._cluster.groups"),
         ('any(other.state != "stopped" for', "any(other.state in _RUNNING_STATES for"),
         (

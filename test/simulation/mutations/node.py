@@ -71,7 +71,14 @@ MUTATIONS: tuple[Mutation, ...] = (
             "equivalent: a group that may start counts as active on this node, so the deadline was set earlier in "
             "the step",
         ),
-        ("if self._following.is_lease_in_doubt and not join.is_member", "if False and not join.is_member"),
+    ),
+    *of(
+        "member/eviction",
+        ("or ledger.version < following.granted_version", ""),
+        ("return following.has_lease(now)", "return False"),
+        ("if ledger.is_detached(node, boot_id):", "if False:"),
+        ("return has_online_group and", "return False and"),
+        ("known = ledger", "pass"),
     ),
     *of(
         "vote/tie_breaker_vote",

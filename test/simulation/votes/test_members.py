@@ -125,3 +125,17 @@ def test_dead_host_is_removed_and_its_vote_is_no_longer_needed(world: World) -> 
     remove(world, "n2")
     add(world, "n4")
     world.power_off("n1").run(until=lambda: world.online("web") not in (None, "n1"), within_s=10)
+
+
+def test_slow_leader_keeps_its_office_only_while_it_is_the_only_node() -> None:
+    world = World(seed=2).nodes("n1").group("web", on="n1").settle().run(5)
+
+    def stall() -> None:
+        world.machines["n1"].stall()
+        world.run(1.0).machines["n1"].resume()
+
+    stall()
+    assert "LEADER-LOST" not in world.codes
+    add(world, "n2")
+    stall()
+    assert world.codes["LEADER-LOST"] == 1

@@ -74,3 +74,14 @@ def test_a_single_host_outlives_a_long_stall_and_resets_only_as_its_final_action
     } and not cell.stopped
     cell.submit("n1", events.ResourceUnhealthy("web", "db", failed_check("hung", "restart")))
     assert effects_of(effects.SetDeadline, cell.run(1.0).done["n1"])[-1].at <= cell.now
+
+
+def test_a_single_host_keeps_its_leadership_and_lease_however_slow_it_is():
+    cell = Single().run(4.0)
+    before = len(cell.done["n1"])
+    for event in (events.Tick(), events.ClockJumped(600), events.PermitRequested(1, "web", "db")):
+        cell.now += 600
+        cell.submit("n1", event)
+    done = cell.done["n1"][before:]
+    assert [entry.code for entry in effects_of(effects.JournalMessage, done)] == ["CLOCK-JUMPED"]
+    assert effects_of(effects.AnswerPermit, done)[0].permit is not None

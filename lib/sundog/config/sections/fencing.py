@@ -185,7 +185,7 @@ def describe_protection(cluster: Cluster) -> list[str]:
         if not levels:
             lines.append(
                 f"node {node}: no fence device; it resets itself when its lease expires, but a host that is paused "
-                "with its clock may write when it resumes"
+                "with its clock can corrupt its pools when it resumes"
             )
             continue
         names = ", then ".join(map(level_label, levels))

@@ -161,6 +161,10 @@ class GroupAgent:
                 self._recovery.forget(name)
                 self._set_record(name, replace(record, finding=NO_CAUSE, action="", identities=identities, cause=""))
 
+    @property
+    def has_online_group(self) -> bool:
+        return any(record.state == "online" for record in self.local.values())
+
     def is_stopping(self, group: str) -> bool:
         """Return whether the group is stopped or stopping for good, so that none of its resources may start."""
         record = self.local.get(group)
@@ -506,6 +510,8 @@ class GroupAgent:
 
         If the host may have been paused, reset it instead.
         """
+        if self.fenced:
+            return []
         if may_have_paused and self.active:
             return self.self_fence(f"it was paused, and the cluster does not admit it: {reason}")
         return [
@@ -522,6 +528,8 @@ class GroupAgent:
         configuration has not reached this node yet. Groups that the new configuration changes wait for it, because a
         group that was started with the old one would block its installation.
         """
+        if self.fenced:
+            return []  # a stop method would write
         self.unsure = self.unsure and not may_start
         last = self._reconciled
         if last is not None and last[0] is ledger and last[1] is self.reports and last[2:] == (may_start, lags):

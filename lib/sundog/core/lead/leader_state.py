@@ -143,6 +143,16 @@ class Leadership:
                 self._awaited[node] = now
                 self._out.append(Send(node, Elected(self.ballot, version)))
 
+    def announce_to_evicted(self, now: float, ledger: Ledger) -> None:
+        """Announce the election to the evicted nodes.
+
+        One that was only paused replies with a heartbeat, which gets it the ledger with its eviction (rule 12).
+        """
+        for node, member in ledger.members.items():
+            if not member.joined and node != self.me:
+                self._awaited[node] = now
+                self._out.append(Send(node, Elected(self.ballot, ledger.version)))
+
     def announce(self, others: Iterable[str], version: int) -> None:
         """Announce the election to all nodes, and take over the requests that are open on this node."""
         self._out += [Send(node, Elected(self.ballot, version)) for node in others]

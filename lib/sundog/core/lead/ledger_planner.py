@@ -384,7 +384,9 @@ def _evict_silent_nodes(view: LeaderView, draft: PlanDraft) -> None:
             continue
         elif barred_at is not None:
             reason = f"{node} is fenced from its disks, and its lease has expired"
-        elif view.now >= deaf_at:
+        elif view.peers.has_announced_shutdown(node, member) and node not in draft.ledger.active_owners():
+            reason = f"{node} has shut down, or its coordinator was disabled"
+        elif view.peers.heard_at(node, member.boot_id) > deaf_at:
             reason = f"{node} no longer receives the leader's heartbeats, and its lease has expired"
         else:
             reason = f"no heartbeat from {node} on any link for {timeout_s:g} s, so its lease has expired"

@@ -13,13 +13,14 @@ from sundog.core.lead.planning_types import LeaderView
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, STOPPING, Ledger
 from sundog.core.member.membership import Membership
 from sundog.core.messages.effects import Effect, JournalMessage
+from sundog.core.messages.frames import SHUTDOWN_MARK
 from sundog.core.messages.requests import QueryShutdown
 from sundog.core.vote import voter_changes, voters
 
 #: The reason why a node that shuts down takes no group. Heartbeats carry it for each group and under MARK, which also
 #: covers a node that is in no group's node list. Nodes of all versions compare this text, so it must not change.
 SHUTDOWN_REASON = "its coordinator is being stopped"
-MARK = "/leaves"
+MARK = SHUTDOWN_MARK
 #: Nodes that are told to shut down within this many seconds of each other exit together. The voters then stay unchanged
 #: for the next start.
 TOGETHER_S = 3.0

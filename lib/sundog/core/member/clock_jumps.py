@@ -1,9 +1,11 @@
 """Detects that the host was paused together with its clock, or that its wall clock was set (rule 12).
 
-A hypervisor that pauses a machine also stops the monotonic clock on which leases are measured. The wall clock is
-corrected soon after the resume: Solaris and illumos do so from the time-of-day chip, within a second. A jump of the
-wall clock against the monotonic clock therefore means a pause, a clock that was set, or both. The node cannot tell
-which, and starts nothing until the cluster grants it a new lease.
+A hypervisor that pauses a machine also stops the monotonic clock on which leases are measured. If the wall clock is
+corrected after the resume, it jumps against the monotonic clock. Such a jump means a pause, a clock that was set, or
+both. The node cannot tell which, and starts nothing until the cluster grants it a new lease.
+
+Many pauses show on neither clock. Unless `tod_validate_enable` is 0, illumos takes a time-of-day chip that has jumped
+by more than 4 s for broken, and ignores it from then on. Only the node's eviction reveals such a pause (eviction.py).
 """
 
 from typing import Optional

@@ -30,6 +30,7 @@ class FollowerState:
         self.seen_at = float("-inf")  # when that leader was last heard
         self.lease_until: Optional[float] = None
         self.leased_from = float("-inf")  # send time of the heartbeat that earned the lease
+        self.granted_version = 0  # of the newest ledger under which another node has granted a lease
         self._timing = self._first = self.leased_by = timing
         self.is_lease_in_doubt = False  # the clock has jumped, and no lease was granted since
         self._newest_version = version  # the highest ledger version that we have heard of
@@ -71,6 +72,7 @@ class FollowerState:
         self.leader = None
         self.ballot = ballot
         self._newest_version = version
+        self.granted_version = 0
 
     def forget_leader(self, version: int) -> None:
         """Forget the leader and its grants, because the ledger's generation has ended.
@@ -79,6 +81,7 @@ class FollowerState:
         """
         self.leader = None
         self._newest_version = version
+        self.granted_version = 0
         self._knows_newest_version = False
         self._pending_heartbeats = {}
 
@@ -111,6 +114,7 @@ class FollowerState:
             return False
         self._refusal = ""
         self.note_version(grant.version)
+        self.granted_version = max(self.granted_version, grant.version)
         self.renew_lease(grant.sent_at, grant.lease_s)
         return True
 

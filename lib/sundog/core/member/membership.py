@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from typing import Iterable, Mapping, NamedTuple, Optional
 
 from sundog.core.ledger.failure_causes import Recheck
-from sundog.core.ledger.ledger import Ledger
-from sundog.core.messages.frames import GroupReport, Heartbeat, StrayReport
+from sundog.core.ledger.ledger import Ledger, Member
+from sundog.core.messages.frames import SHUTDOWN_MARK, GroupReport, Heartbeat, StrayReport
 from sundog.core.messages.replicas import ReplicaBeat
 
 NEVER = float("-inf")
@@ -65,6 +65,7 @@ class PeerRecord:
     caught_up_at: float = NEVER  # when its heartbeat last showed the newest ledger, or progress towards it
     leased_at: float = NEVER  # when it was last granted a lease, whether or not the grant arrived
     leased_from: tuple[str, float] = ("", NEVER)  # the boot, and the latest time on its clock from which a lease counts
+    leaving_run: Optional[tuple[str, int]] = None  # the boot and incarnation that has announced its shutdown
 
 
 class Membership:
@@ -130,6 +131,7 @@ class Membership:
             sent_at=body.sent_at,
         )
         peer.beat = new
+        peer.leaving_run = (boot_id, incarnation) if SHUTDOWN_MARK in new.unfit else None
         if old is None or old.boot_id != boot_id or new.version > old.version or new.version >= self._version:
             peer.caught_up_at = peer.boots.get(boot_id, NEVER)
         return old is None or not new.has_same_content(old)
@@ -149,6 +151,11 @@ class Membership:
         """Return whether this boot of the node has reported the configuration `digest` as active."""
         peer = self.peers.get(node)
         return peer is not None and peer.beat is not None and (peer.beat.boot_id, peer.beat.config) == (boot_id, digest)
+
+    def has_announced_shutdown(self, node: str, member: Member) -> bool:
+        """Return whether this run of the node's coordinator has announced its shutdown, even before an election."""
+        peer = self.peers.get(node)
+        return peer is not None and peer.leaving_run == (member.boot_id, member.incarnation)
 
     def forget_heartbeats(self, now: float, but: str) -> None:
         """Discard the other nodes' heartbeats, which may be arbitrarily old.

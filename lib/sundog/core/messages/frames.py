@@ -19,6 +19,8 @@ from sundog.records import dataclass
 
 Ballot = tuple[int, str]  # (number, node and store ID); ballots are ordered, and no two nodes share one
 NO_BALLOT: Ballot = (0, "")
+#: The key in `Heartbeat.not_ready` with which a node announces that its coordinator shuts down.
+SHUTDOWN_MARK = "/leaves"
 #: "kept" means that a graceful stop was aborted; the group is online, and the report's `reason` says why.
 ReportedState = Literal["starting", "online", "stopping", "stopped", "failed", "stop-failed", "kept"]
 

@@ -81,6 +81,16 @@ class Voting:
         """Return whether this node is the leader and its authority has not run out."""
         return self.leads and now < self.leads_until
 
+    @property
+    def leads_itself_only(self) -> bool:
+        """Whether this node leads a cluster that has no other node and no other voter, and so can have no successor."""
+        return (
+            self.leads
+            and len(self._peers.peers) == 1
+            and self.writer.phase == WRITING
+            and all(voter_set.keys() == {self.name} for voter_set in self.writer.voter_sets)
+        )
+
     def start(self, now: float) -> None:
         """Begin to act as a voter at the first step. Later calls do nothing."""
         self.arbiter.start(now)
@@ -311,6 +321,8 @@ class Voting:
         """Give up the ballot, because the age of our probes is now unknown, and become a candidate again at once (rule
         12).
         """
+        if self.leads_itself_only:
+            return
         if self.leads or self.writer.phase != IDLE:
             self._abandon_ballot(now, 0.0)
             self._turn.ready_at = now
