@@ -1,14 +1,13 @@
-"""Group orders carried out through a fake SMF, with a real thread pool and real time."""
+"""Group orders carried out through a fake SMF, in virtual time."""
 
 import asyncio
-import threading
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
 from typing import Any, Callable, NamedTuple
 
 import pytest
 
+from sundog import runtime
 from sundog.config.model import Cluster, Group, NodeSpec, Resource
 from sundog.core.messages.effects import Activate, Deactivate, Permit
 from sundog.core.messages.events import Activated, Deactivated, OperatorDisabled, OperatorEnabled
@@ -21,6 +20,8 @@ from sundog.solaris import smf_query_cache
 from sundog.system.run import CommandMissing, CommandNotRun
 from sundog.units import Unit, UnitStates, UnitStatus
 from unit.daemon.fake_manager import FakeManager, parse_status
+from virtual import threads
+from virtual.process import run_in_virtual_time
 
 
 class EmptyParams(NamedTuple):
@@ -81,7 +82,7 @@ class Stage:
         self.smf = FakeSmf()
         self.events: "asyncio.Queue[Any]" = asyncio.Queue()
         self.swept: list[tuple[str, str]] = []
-        self.pool = ThreadPoolExecutor(2)
+        self.pool = runtime.current().create_pool(2, "manager")
         self.execution = GroupExecutor(
             asyncio.get_running_loop(),
             self.pool,
@@ -120,7 +121,7 @@ def run_scenario(scene: Callable[[Stage], Any], cluster: Cluster = SHOP) -> None
             stage.execution.close()
             stage.pool.shutdown()
 
-    asyncio.run(run())
+    run_in_virtual_time(run())
 
 
 def test_start_is_one_enable_and_ends_with_the_outcome_of_the_group_instance():
@@ -419,7 +420,7 @@ def test_stop_all_includes_a_group_that_the_first_ledger_assigns_here():
 
 def test_enable_that_fails_after_the_stop_order_does_not_fail_the_stop():
     async def scene(stage: Stage) -> None:
-        gate = threading.Event()
+        gate = threads.Event()
 
         def hangs(units: tuple[Unit, ...]) -> None:
             gate.wait(5)
@@ -437,11 +438,11 @@ def test_enable_that_fails_after_the_stop_order_does_not_fail_the_stop():
 
 def test_hung_direct_stops_do_not_block_the_start_of_other_groups():
     async def scene(stage: Stage) -> None:
-        hangs = threading.Event()
-        begun = threading.Semaphore(0)
+        hangs = threads.Event()
+        begun = threads.Queue()
 
         def sweep(group: str, name: str) -> None:
-            begun.release()
+            begun.put(group)
             hangs.wait(10)
 
         stage.execution.direct_stopper.sweep = sweep
@@ -449,7 +450,7 @@ def test_hung_direct_stops_do_not_block_the_start_of_other_groups():
         for name in SEVERAL:
             stage.execution.deactivate(Deactivate(name, 0, "it failed"))
         for _ in SEVERAL:
-            await asyncio.get_running_loop().run_in_executor(None, begun.acquire)
+            await asyncio.get_running_loop().run_in_executor(None, begun.get)
         stage.execution.activate(ORDER)
         while stage.smf.now[GROUP].state.label != "online":
             await asyncio.sleep(0.01)

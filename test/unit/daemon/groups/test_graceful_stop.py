@@ -1,6 +1,5 @@
 """Restarts and graceful stops as orders to SMF, and the checks before and during a stop."""
 
-import threading
 from dataclasses import replace
 from typing import Any, Callable
 
@@ -14,6 +13,7 @@ from sundog.daemon.groups import execution, state_poller, stop_checks
 from sundog.daemon.status.progress import describe_progress
 from sundog.errors import SundogError
 from unit.daemon.groups.test_execution import DATA, GROUP, IP, SHOP, WEB, Stage, run_scenario
+from virtual import threads
 
 RESTART = Restart("web", 4, "data", "data does not answer")
 GENTLE = Deactivate("web", 4, "an operator moves it to n2", graceful=True)
@@ -141,7 +141,7 @@ def test_failed_check_for_blocking_processes_does_not_block_the_stop(how: str, m
     monkeypatch.setattr(stop_checks, "CHECK_TIMEOUT_S", 0.2)
 
     async def scene(stage: Stage) -> None:
-        late = threading.Event()
+        late = threads.Event()
 
         def answer(name: str) -> list[str]:
             if how == "fails":
@@ -160,7 +160,7 @@ def test_failed_check_for_blocking_processes_does_not_block_the_stop(how: str, m
 
 def test_forced_stop_does_not_wait_for_the_stop_checks() -> None:
     async def scene(stage: Stage) -> None:
-        late = threading.Event()
+        late = threads.Event()
         await stage.up()
         holding(stage, lambda name: [ANN] if late.wait(10) else [])
         stage.execution.deactivate(GENTLE)
@@ -173,7 +173,7 @@ def test_forced_stop_does_not_wait_for_the_stop_checks() -> None:
 
 def test_restart_does_not_lose_a_stop_that_waits_for_its_checks() -> None:
     async def scene(stage: Stage) -> None:
-        late = threading.Event()
+        late = threads.Event()
         await stage.up()
         holding(stage, lambda name: [] if late.wait(10) else [ANN])
         stage.execution.deactivate(GENTLE)
@@ -205,7 +205,7 @@ def test_lingering_processes_are_known_during_the_stop() -> None:
     async def scene(stage: Stage) -> None:
         await stage.up()
         stage.smf.obeys = False
-        asked = threading.Event()
+        asked = threads.Event()
 
         def lingering(group: Group) -> dict[str, str]:
             asked.set()

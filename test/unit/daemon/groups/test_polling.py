@@ -1,10 +1,11 @@
 """Polls of SMF leave CPU time for the methods."""
 
 import asyncio
-import time
 
+from sundog import runtime
 from sundog.core.messages.effects import Deactivate
 from unit.daemon.groups.test_execution import DATA, run_scenario
+from virtual import threads
 
 
 def test_slow_poll_is_followed_by_an_equal_pause_however_many_outcomes_arrive():
@@ -13,9 +14,9 @@ def test_slow_poll_is_followed_by_an_equal_pause_however_many_outcomes_arrive():
         stage.smf.obeys, states, spans = False, stage.smf.states, []
 
         def slowly():
-            began_at = time.monotonic()
-            time.sleep(0.1)
-            spans.append((began_at, time.monotonic()))
+            began_at = runtime.current().monotonic()
+            threads.sleep(0.1)
+            spans.append((began_at, runtime.current().monotonic()))
             return states()
 
         stage.smf.states = slowly

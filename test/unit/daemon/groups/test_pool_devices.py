@@ -19,6 +19,7 @@ from sundog.daemon.groups.state_machine import ACTIVATING, DEACTIVATING, GroupSt
 from sundog.resource import zpool
 from sundog.solaris.storage import pool_disk_cache
 from unit.resource.disk_labels import host, status, write_label
+from virtual.process import run_in_virtual_time
 
 A = 11
 B = 22
@@ -68,7 +69,7 @@ def test_start_with_half_a_mirror_finishes_only_when_the_ledger_has_the_devices(
         await owner.watch.record_now("db", FMRI)
         assert owner.codes == ["POOL-STALE"]
 
-    asyncio.run(scenario())
+    run_in_virtual_time(scenario())
 
 
 @pytest.mark.parametrize(
@@ -85,7 +86,7 @@ def test_pools_share_a_check_when_they_start_but_not_when_they_stop(phase, pools
         await owner.watch.record_now("db", FMRI)
         assert owner.script.asked[len(pools_of_commands) :] == ["zpool status tank"]
 
-    asyncio.run(scenario())
+    run_in_virtual_time(scenario())
 
 
 def test_failed_check_warns_and_delays_no_method():
@@ -94,7 +95,7 @@ def test_failed_check_warns_and_delays_no_method():
         await owner.watch.record_now("db", FMRI)
         assert owner.codes == ["POOL-UNRECORDED"] and owner.events.empty()
 
-    asyncio.run(scenario())
+    run_in_virtual_time(scenario())
 
 
 def test_nothing_is_checked_while_a_node_of_an_earlier_version_is_a_member():
@@ -103,4 +104,4 @@ def test_nothing_is_checked_while_a_node_of_an_earlier_version_is_a_member():
         await owner.watch.record_now("db", FMRI)
         assert not owner.script.asked
 
-    asyncio.run(scenario())
+    run_in_virtual_time(scenario())

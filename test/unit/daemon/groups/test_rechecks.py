@@ -11,6 +11,7 @@ from sundog.core.ledger.ledger import ONLINE, STOPPING, Failure, GroupEntry, Led
 from sundog.daemon.groups import failure_rechecks as daemon
 from sundog.errors import SundogError
 from unit.core.instant_cluster import CLUSTER
+from virtual.process import run_in_virtual_time
 
 WEB = Group(
     "web",
@@ -78,7 +79,7 @@ def test_failed_resource_and_its_dependencies_are_checked_and_an_error_is_no_res
             await asyncio.sleep(0.005)
         running.cancel()
 
-    asyncio.run(asyncio.wait_for(scene(), 60))
+    run_in_virtual_time(asyncio.wait_for(scene(), 60))
     assert asked[0] == ["pool", "db"] and len(asked) > len(happened)
     assert [one.results["web"] for one in happened[:2]] == [Recheck(3, ok, ("memory",)) for ok in (False, True)]
     assert passing[:3] == [set(), {"web"}, set()]

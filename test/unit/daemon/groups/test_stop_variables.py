@@ -1,7 +1,6 @@
 """The cause that a stop command is given when the service manager stops it before the coordinator has ordered that."""
 
 import asyncio
-import threading
 from dataclasses import replace
 
 import pytest
@@ -11,6 +10,7 @@ from sundog.daemon.groups import execution, state_poller
 from sundog.errors import SundogError
 from sundog.resource import exec as exec_type
 from unit.daemon.groups.test_execution import GROUP, SHOP, WEB, run_scenario
+from virtual import threads
 
 SCRIPT = Resource("app", "exec", (), exec_type.Params(start="/opt/app", stop="/opt/app", environment="clusterpro"))
 CLUSTER = replace(SHOP, groups={"web": replace(WEB, resources=(SCRIPT,))})
@@ -70,7 +70,7 @@ def test_stop_methods_that_run_at_once_share_a_query_and_a_later_one_does_not(mo
 @pytest.mark.parametrize("hangs", [False, True])
 def test_stop_gets_its_variables_although_the_service_manager_does_not_answer(monkeypatch, hangs, is_shutdown_known):
     monkeypatch.setattr(execution, "_SHUTDOWN_QUERY_TIMEOUT_S", 0.01)
-    answered = threading.Event()
+    answered = threads.Event()
 
     def fail():
         if hangs:

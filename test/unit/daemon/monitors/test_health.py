@@ -27,6 +27,7 @@ from sundog.scripts.variables import ScriptVariables
 from sundog.units import FAILED, RUNNING, Unit, UnitStatus
 from unit.daemon.fake_manager import FakeManager
 from unit.two_nodes import TWO
+from virtual.process import run_in_virtual_time
 
 GROUPS = (
     TWO
@@ -131,7 +132,7 @@ def test_monitord_is_notified_only_of_changes(world: World) -> None:
             world.phase(ACTIVE, Restarted("web", 4, "db", True))  # so brief that the group was never seen offline
             assert changed.is_set() and world.watched.check_list()["groups"]["web"]["run"] > run
 
-    asyncio.run(scene())
+    run_in_virtual_time(scene())
 
 
 def test_failure_and_recovery_are_each_reported_to_the_core_once(world: World) -> None:
@@ -347,7 +348,7 @@ def test_status_shows_the_results_and_a_missing_monitord(world: World) -> None:
                 "for_s": 7.0,
             }
 
-    asyncio.run(scene())
+    run_in_virtual_time(scene())
     assert world.states() == {"data": "waiting", "db": "waiting", "log": "off"}
 
 
@@ -362,7 +363,7 @@ def test_missing_monitord_is_logged_while_groups_are_online(world: World) -> Non
         world.phase(IDLE)
         assert world.loop.call is None
 
-    asyncio.run(scene())
+    run_in_virtual_time(scene())
 
 
 def test_monitor_makes_its_resource_unhealthy_until_both_checks_are_good(world: World) -> None:

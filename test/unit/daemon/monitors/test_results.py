@@ -13,6 +13,7 @@ from sundog.daemon.groups.state_machine import ACTIVE
 from sundog.daemon.monitors.host_monitors import HostMonitors
 from sundog.daemon.monitors.peer_comparison import compare_with_peers
 from unit.daemon.monitors import test_health
+from virtual.process import run_in_virtual_time
 
 QUICK = Monitor("disk", "disk", (), "", Watch(True, 0, 0), start_wait_s=0)
 WHY = MaintenanceRecord("load", "ann", 0, 1)
@@ -78,7 +79,7 @@ def test_a_silent_target_counts_only_while_another_host_reaches_it(here, there, 
         reported.append(found.state)
         return len(reported) < 5
 
-    asyncio.run(compare_with_peers(try_on, "web", QUICK, "n1", ["n2"], CheckResult("bad", "no answer"), report))
+    run_in_virtual_time(compare_with_peers(try_on, "web", QUICK, "n1", ["n2"], CheckResult("bad", "no answer"), report))
     assert ("bad" in reported) == moves
 
 
@@ -107,7 +108,7 @@ def host_monitor_steps(verdicts, script="", suspended=(), journal=()):
         own.close()
         return [code.removeprefix("HOST-MONITOR-") for code in told]
 
-    return asyncio.run(scene())
+    return run_in_virtual_time(scene())
 
 
 def test_bad_host_monitor_runs_its_script_twice_and_then_resets_the_host(tmp_path):

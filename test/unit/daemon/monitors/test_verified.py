@@ -3,14 +3,15 @@ monitor.
 """
 
 import asyncio
-import time
 
+from sundog import runtime
 from sundog.config.load import validate
 from sundog.daemon.monitors.first_good_result_records import VerifiedMonitors
 from sundog.daemon.tasks import TaskSet
 from sundog.monitord.check_fingerprints import monitor_key, read_verified
 from sundog.resource import parameters
 from unit.two_nodes import TWO
+from virtual.process import run_in_virtual_time
 
 PAGE = "page: {type: http, url: 'http://10.0.0.9/'}"
 
@@ -58,9 +59,9 @@ class Node:
 
 
 async def until(claim):
-    deadline = time.monotonic() + 60
+    deadline = runtime.current().monotonic() + 60
     while not claim():
-        assert time.monotonic() < deadline
+        assert runtime.current().monotonic() < deadline
         await asyncio.sleep(0.01)
 
 
@@ -84,7 +85,7 @@ def test_node_that_was_down_learns_the_key_and_keeps_it_through_a_restart(tmp_pa
         n2.stop()
         assert Node("n2", tmp_path, running).record.keys == {key()}
 
-    asyncio.run(run())
+    run_in_virtual_time(run())
 
 
 def test_a_node_that_gets_the_configuration_later_is_sent_the_key_again(tmp_path):
@@ -98,7 +99,7 @@ def test_a_node_that_gets_the_configuration_later_is_sent_the_key_again(tmp_path
         n2.record.configure(cluster())
         await until(lambda: n2.record.keys)
 
-    asyncio.run(run())
+    run_in_virtual_time(run())
 
 
 def test_a_changed_monitor_is_not_verified_by_a_late_result_of_the_old_one(tmp_path):
@@ -109,7 +110,7 @@ def test_a_changed_monitor_is_not_verified_by_a_late_result_of_the_old_one(tmp_p
         n1.record.record_good(key())
         assert n1.record.exchange([key()]) == [] and not n1.record.keys
 
-    asyncio.run(run())
+    run_in_virtual_time(run())
 
 
 def test_datalink_monitor_is_verified_only_on_its_own_host(tmp_path):
@@ -122,4 +123,4 @@ def test_datalink_monitor_is_verified_only_on_its_own_host(tmp_path):
         await until(lambda: read_verified(n1.path))
         assert not n1.requests and n2.record.exchange([key(link)]) == [] and not n2.record.keys
 
-    asyncio.run(run())
+    run_in_virtual_time(run())

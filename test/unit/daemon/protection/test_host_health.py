@@ -15,6 +15,8 @@ from sundog.daemon.protection.host_health import HostHealth, HostProblem
 from sundog.daemon.protection.host_probes import ProbeThread, check_disk_write, check_memory, check_process_start
 from sundog.solaris.ipmitool import missing_prerequisites
 from sundog.terminal.status_overview import host_problem_lines
+from virtual import threads
+from virtual.process import run_in_virtual_time
 
 LIBRARY = str(Path(host_health.__file__).parents[3])
 
@@ -53,14 +55,13 @@ def test_problem_is_timed_from_its_first_check():
 
 
 def scene(run):
-    asyncio.run(asyncio.wait_for(run(), 20))
+    run_in_virtual_time(asyncio.wait_for(run(), 20))
 
 
 def test_hung_check_blocks_nothing_and_is_awaited():
     async def run():
-        import threading
 
-        gate = threading.Event()
+        gate = threads.Event()
         prober = ProbeThread(asyncio.get_running_loop(), "gate", lambda: "" if gate.wait(10) else "late")
         assert await prober.run_check(0.01) is None
         gate.set()

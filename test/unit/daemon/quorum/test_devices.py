@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import threading
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +16,8 @@ from sundog.daemon.quorum.device_worker import QuorumDeviceWorker
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.daemon.quorum.worker_manager import QuorumDevices
 from sundog.quorum.disk.client import QuorumDiskClient
+from virtual import threads
+from virtual.process import run_in_virtual_time
 
 KEY = bytes(32)
 NODES = ("n1", "n2", "n3")
@@ -45,8 +46,8 @@ def test_hung_write_never_overwrites_acknowledged_write(tmp_path: Path, name: st
     (tmp_path / "old").write_bytes(bytes(1 << 19))
     os.link(tmp_path / "old", tmp_path / "new")
     path = str(tmp_path / ("new" if name == "d" else "old"))
-    hangs = threading.Event()
-    goes_on = threading.Event()
+    hangs = threads.Event()
+    goes_on = threads.Event()
 
     class Hanging(QuorumDiskClient):
         def _pwrite(self, raw: bytes, at: int) -> None:
@@ -92,7 +93,7 @@ def test_hung_write_never_overwrites_acknowledged_write(tmp_path: Path, name: st
         assert seen[0].mbal == (5, "n1/a")
         holders.close()
 
-    asyncio.run(asyncio.wait_for(story(), 30))
+    run_in_virtual_time(asyncio.wait_for(story(), 30))
 
 
 def test_partition_with_two_names_has_one_vote_and_keeps_acknowledged_writes(tmp_path: Path) -> None:
@@ -101,9 +102,9 @@ def test_partition_with_two_names_has_one_vote_and_keeps_acknowledged_writes(tmp
     """
     (tmp_path / "c2").write_bytes(bytes(1 << 19))
     os.link(tmp_path / "c2", tmp_path / "c3")
-    hangs = threading.Event()
-    is_hanging = threading.Event()
-    goes_on = threading.Event()
+    hangs = threads.Event()
+    is_hanging = threads.Event()
+    goes_on = threads.Event()
 
     class Hanging(QuorumDiskClient):
         def _pwrite(self, raw: bytes, at: int) -> None:
@@ -153,4 +154,4 @@ def test_partition_with_two_names_has_one_vote_and_keeps_acknowledged_writes(tmp
         assert QuorumDiskClient(str(tmp_path / "c2"), "shop", NODES, "n2", KEY).exchange(None)[0].mbal == (4, "n1/a")
         holders.close()
 
-    asyncio.run(asyncio.wait_for(story(), 30))
+    run_in_virtual_time(asyncio.wait_for(story(), 30))
