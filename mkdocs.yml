@@ -101,6 +101,7 @@ nav:
       - developer/libraries.md
       - developer/lab.md
       - developer/simulation.md
+      - developer/virtual-time.md
       - developer/measurements.md
   - Project:
       - changelog.md

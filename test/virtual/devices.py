@@ -11,9 +11,12 @@ class QuorumDevice:
 
     def __init__(self, name):
         self.name = name
+        self.repair()
+        self.wipe()
+
+    def repair(self):
         self.error = ""  # every exchange fails with it
         self.delay_s = 0.002  # before the write, and again before the read
-        self.wipe()
 
     def wipe(self):
         self.blocks = {}

@@ -55,6 +55,7 @@ class Machine(Host):
         self.service_log = []
         self.is_on = False
         self.has_power = False
+        self.is_shutting_down = False
         self.run = None
         self.task = None
         self.coordinator = None
@@ -86,6 +87,7 @@ class Machine(Host):
         self.note("goes down")
         self._power_cuts += 1
         self.has_power = False
+        self.is_shutting_down = False
         self.cut_power()
         self.smf.reset()
         for one in self.resources.values():
@@ -120,6 +122,7 @@ class Machine(Host):
                 self.power_on()
 
         self.smf.disabled = [True]
+        self.is_shutting_down = True
         self._init.start_thread(run_level_change, "init")
 
     # ---- daemons

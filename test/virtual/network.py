@@ -10,10 +10,13 @@ class Network:
         self.scheduler = scheduler
         self.hosts = {}  # by address; a host gets an address when it first binds it
         self.bound = {}  # by socket type, and endpoint or path
+        self._cuts = {}  # by the names of sender and receiver: the subnets, or None for all
+        self.restore_quality()
+
+    def restore_quality(self):
         self.loss = 0.0  # the fraction of datagrams that are lost
         self.duplication = 0.0
         self.jitter_s = 0.0004
-        self._cuts = {}  # by the names of sender and receiver: the subnets, or None for all
 
     def cut(self, sender, receiver, subnet=None):
         """Drop what one host sends to another, in one subnet or in all."""

@@ -1,0 +1,37 @@
+"""A few seeds of test/virtual/run, and the proof that such a run is repeatable and can fail."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
+from virtual.storm import Storm
+
+pytestmark = pytest.mark.slow
+TOP = Path(__file__).parents[3]
+
+
+@pytest.mark.parametrize("seed", [1, 2, 4, 15])
+def test_cluster_stays_safe_and_recovers(tmp_path, seed):
+    Storm(seed).run(tmp_path)
+
+
+def test_one_seed_gives_one_trace_in_any_process(tmp_path):
+    storm = Storm(3)
+    storm.run(tmp_path)
+    hash_seed = "2" if os.environ.get("PYTHONHASHSEED") == "1" else "1"
+    environment = {**os.environ, "PYTHONPATH": f"{TOP}/lib:{TOP}/test", "PYTHONHASHSEED": hash_seed}
+    command = [sys.executable, "-m", "virtual.run", "--seed", "3", "--trace"]
+    *trace, _ = subprocess.check_output(command, env=environment, text=True).splitlines()
+    assert len(trace) > 100
+    assert trace == storm.format_trace().splitlines()
+
+
+def test_coordinator_that_extends_its_deadline_violates_an_invariant(tmp_path, monkeypatch):
+    set_deadline = DeadlineKeeper.set
+    monkeypatch.setattr(DeadlineKeeper, "set", lambda keeper, at: set_deadline(keeper, at and at + 1.0))
+    with pytest.raises(AssertionError, match="^I2: .* beyond its lease"):
+        Storm(0).run(tmp_path)

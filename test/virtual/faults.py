@@ -1,0 +1,194 @@
+"""Random faults and operator commands. Each is a coroutine that lasts until the repair, or the end of the command."""
+
+import asyncio
+import re
+
+from sundog.monitord.health_state import BAD, UNKNOWN, ProbeResult
+
+_RESOURCES = (("web", "data"), ("web", "ip"), ("web", "app"), ("db", "server"))
+_EXTRA_RESOURCE = "      cache: {type: exec, start: /opt/cache, stop: /opt/cache stop, needs: [server]}\n"
+_COMMANDS = """
+group move {group} --node {node}
+group move {group}
+group offline {group}
+group online {group}
+group online {group}
+group restart {group}
+group clear {group}
+group suspend {group} --for 20s --reason test
+group resume {group}
+resource restart {group}.{resource}
+resource suspend {group}.{resource} --for 20s --reason test
+node drain {node} --for 20s --reason test
+node resume {node}
+monitor freeze web.page --for 20s --reason test
+timeouts stretch 2 --for 20s --reason test
+rollback --yes
+balance --yes
+""".strip().splitlines()
+_QUERIES = ("status", "explain {group}", "quorum status", "link list", "resource list", "timeline {group}", "log")
+
+
+class Faults:
+    """Every fault takes a machine that is on when it begins."""
+
+    def __init__(self, cluster, random):
+        self.cluster = cluster
+        self.random = random
+        #: These must never reset a host.
+        self.harmless = [self.command, self.command, self.command, self.query, self.apply, self.restart_monitord]
+        self.of_resources = [self.end_processes, self.fail_check, self.fail_method, self.slow_method, self.svcadm]
+        self.of_daemons = [self.kill, self.restart, self.stall, self.disable, self.reboot]
+        self.of_hardware = [self.cut_power, self.pause, self.partition, self.degrade, self.fail_device, self.set_clock]
+
+    async def _last(self):
+        """Wait for a time that may be shorter or longer than a lease."""
+        await asyncio.sleep(self.random.uniform(0, self.random.choice((1, 5, 20))))
+
+    # ---- operators
+
+    async def run_command(self, machine, line):
+        machine.note(f"$ sundog {line}")
+        ran = await machine.sundog(*line.split())
+        machine.note(f"'{line}' exits with {ran.status} {ran.err.strip()[-300:] if ran.status else ''}")
+        return ran
+
+    async def command(self, machine, forms=_COMMANDS):
+        group, resource = self.random.choice(_RESOURCES)
+        node = self.random.choice(self.cluster.machines).name
+        await self.run_command(machine, self.random.choice(forms).format(group=group, resource=resource, node=node))
+
+    async def query(self, machine):
+        await self.command(machine, _QUERIES)
+
+    async def apply(self, machine):
+        old = machine.run.node.cluster.source
+        number = self.random.randrange(1, 10**6)
+        changes = {
+            "app": re.sub(r"/opt/app \d+", f"/opt/app {number}", old),
+            "server": re.sub(r"/opt/db \d+", f"/opt/db {number}", old),
+            "timeout": re.sub(r"timeout: \d", f"timeout: {3 + number % 4}", old),
+            "cache": old.replace(_EXTRA_RESOURCE, "") if _EXTRA_RESOURCE in old else old + _EXTRA_RESOURCE,
+        }
+        name = self.random.choice(list(changes))
+        path = self.cluster.tmp_path / f"{name}-{number}.yaml"
+        path.write_text(changes[name])
+        await self.run_command(machine, f"apply {path} --yes")
+
+    async def svcadm(self, machine):
+        groups = [unit for unit in machine.smf.now if not unit.resource]
+        if groups:
+            unit = self.random.choice(groups)
+            (machine.smf.stop if machine.runs(unit.group) else machine.smf.start)([unit])
+
+    # ---- resources
+
+    def _choose_resource(self, machine):
+        """Return a resource and a machine, which is usually its owner."""
+        group, name = self.random.choice(_RESOURCES)
+        owners = [one for one in self.cluster.machines if one.runs(group)]
+        machine = self.random.choice([machine, *owners, *owners])
+        machine.note(f"the fault concerns {group}.{name}")
+        return machine, group, name
+
+    async def end_processes(self, machine):
+        group, name = self.random.choice(_RESOURCES[2:])
+        for one in self.cluster.machines:
+            if one.runs(group):
+                one.smf.end_processes(group, name)
+
+    async def fail_check(self, machine):
+        machine, group, name = self._choose_resource(machine)
+        check = "web.page" if name == "app" else f"{group}.{name}"
+        machine.check_results[check] = ProbeResult(self.random.choice((BAD, BAD, UNKNOWN)), "injected")
+        await asyncio.sleep(self.random.uniform(5, 30))
+        machine.check_results.pop(check, None)
+
+    async def fail_method(self, machine):
+        await self._change_method(machine, self.random.choice(("start_error", "stop_error")), "injected", "")
+
+    async def slow_method(self, machine):
+        await self._change_method(machine, self.random.choice(("start_s", "stop_s")), self.random.uniform(0, 8), 0.1)
+
+    async def _change_method(self, machine, field, value, normal):
+        machine, group, name = self._choose_resource(machine)
+        setattr(machine.resource(group, name), field, value)
+        await asyncio.sleep(self.random.uniform(5, 30))
+        setattr(machine.resource(group, name), field, normal)
+
+    # ---- daemons
+
+    async def restart_monitord(self, machine):
+        machine.monitord.kill()
+        await self._last()
+        if machine.is_on and not machine.monitord.is_alive:
+            machine.start_monitord()
+
+    async def kill(self, machine):
+        machine.kill()
+
+    async def restart(self, machine):
+        machine.terminate()
+
+    async def stall(self, machine):
+        process = machine.coordinator
+        process.stop()
+        await self._last()
+        process.resume()
+
+    async def disable(self, machine):
+        machine.disable()
+        await self._last()
+        if machine.is_on and not machine.is_shutting_down:
+            machine.enable()
+
+    async def reboot(self, machine):
+        if not machine.is_shutting_down:
+            machine.shut_down(is_reboot=True)
+
+    # ---- hardware
+
+    async def cut_power(self, machine):
+        machine.power_off()
+        await self._last()
+        machine.power_on()
+
+    async def pause(self, machine):
+        machine.pause()
+        await self._last()
+        machine.resume()
+
+    async def partition(self, machine):
+        names = [*self.cluster.config.nodes, *self.cluster.devices]
+        self.random.shuffle(names)
+        size = self.random.randrange(1, len(names))
+        if self.random.random() < 0.25:
+            self.cluster.network.cut(*names[:2])
+        else:
+            self.cluster.partition(names[:size], names[size:], link=self.random.choice((None, None, "private")))
+        await self._last()
+        self.cluster.heal()
+
+    async def degrade(self, machine):
+        network = self.cluster.network
+        network.loss = self.random.uniform(0, 0.5)
+        network.duplication = 0.1
+        network.jitter_s = self.random.uniform(0, 0.3)
+        await self._last()
+        network.restore_quality()
+
+    async def fail_device(self, machine):
+        machine.fence_device_answers = False
+        for device in self.cluster.devices.values():
+            device.error = self.random.choice(("", "I/O error"))
+            device.delay_s = self.random.uniform(0, 3)
+        await self._last()
+        machine.fence_device_answers = True
+        for device in self.cluster.devices.values():
+            device.repair()
+
+    async def set_clock(self, machine):
+        seconds = self.random.uniform(-60, 60)
+        machine.clock.step(seconds)
+        await self._last()
+        machine.clock.step(-seconds)

@@ -1,0 +1,67 @@
+"""Runs random faults and operator commands against whole coordinators in virtual time.
+
+test/virtual/run --seeds 100 --new-seeds
+test/virtual/run --seed 17 --trace
+"""
+
+import argparse
+import io
+import random
+import sys
+import tempfile
+import time
+import traceback
+from contextlib import redirect_stderr
+from pathlib import Path
+
+from virtual.storm import Storm
+
+
+def say(text):
+    sys.stdout.write(f"{text}\n")
+    sys.stdout.flush()
+
+
+def run_storm(storm):
+    """Return the storm's failure, or "" if it has passed."""
+    with tempfile.TemporaryDirectory(prefix="sundog-") as folder, redirect_stderr(io.StringIO()):
+        try:
+            storm.run(Path(folder))
+        except Exception as error:  # noqa: BLE001 (the other seeds still run)
+            return str(error) if isinstance(error, AssertionError) and str(error) else traceback.format_exc()
+    return ""
+
+
+def main():
+    parser = argparse.ArgumentParser(
+        "test/virtual/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    first = parser.add_mutually_exclusive_group()
+    first.add_argument("--seed", type=int, default=0, help="the first seed (default: 0)")
+    first.add_argument("--new-seeds", action="store_true", help="choose the first seed at random")
+    parser.add_argument("--seeds", type=int, default=1, metavar="COUNT", help="how many seeds to run (default: 1)")
+    parser.add_argument("--trace", action="store_true", help="print the faults, commands and journals of each run")
+    options = parser.parse_args()
+    if options.seeds < 1:
+        parser.error("--seeds must be at least 1")
+    start = random.randrange(10**9) if options.new_seeds else options.seed
+    failed = 0
+    virtual_s = 0.0
+    for seed in range(start, start + options.seeds):
+        storm = Storm(seed)
+        failure = run_storm(storm)
+        virtual_s += storm.cluster.scheduler.now
+        if options.trace:
+            say(storm.format_trace())
+        if failure:
+            failed += 1
+            say(f"seed {seed} ({storm.shape}): {failure}\n  to repeat it: test/virtual/run --seed {seed} --trace")
+    say(
+        f"{failed} of {options.seeds} seeds from {start} failed; "
+        f"{virtual_s:.0f} virtual seconds took {time.process_time():.0f} s of processor time"
+    )
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
