@@ -14,12 +14,14 @@ class Platform:
     """
 
     name = "illumos"
-    version = "omnios-r151060-sunlab"  # uname -v
+    version = "omnios-r151054-sunlab"  # uname -v
     starts = 5  # svc.startd: this many starts within `starts_within_s` count as restarting too quickly
     starts_within_s = 2400.0  # a mean interval under 10 minutes; only SmartOS is more tolerant
     child_count = 5  # failed exits of a child service, at more than one a second, after which restarts wait 1 s
-    exits = {94: "nodaemon", 97: "degraded", 101: "disable"}  # method exit codes; 95, 96, 99, 100 are always fatal
+    exits = {94: "nodaemon", 97: "degraded"}  # method exit codes; 95, 96, 99, 100 are always fatal
     selects_by_state = True  # svcadm -S STATE; disable -c COMMENT
+    writes_comment = True  # svcadm enable and disable always write the property `comment`, also an empty one
+    silent_without_pools = True  # zpool import prints nothing and fails if it finds no pool to list
     goals = False  # svcadm goals, svcadm -s -T SECONDS, svc:/milestone/goals:default
     flock_is_fcntl = False  # there is no flock(3C), so Python emulates it with fcntl(2) locks
     multihost = True  # zpool has the multihost property, and the newer messages and columns
@@ -66,6 +68,8 @@ class Solaris(Platform):
     starts_within_s = 9.0  # a mean interval under 1 s for the last ten starts
     exits = {97: "degraded", 101: "disable", 102: "nodaemon"}
     selects_by_state = False
+    writes_comment = False
+    silent_without_pools = False
     goals = True
     flock_is_fcntl = True
     multihost = False

@@ -60,13 +60,40 @@ def test_any_user_may_read_service_state(host: Target, service: Make, user: str)
 
 @both
 @row("RIGHTS-ACTION-01", "smf_security(7), action_authorization")
-def test_action_authorization_allows_restart_and_temporary_enable(host: Target, service: Make, user: str) -> None:
+def test_action_authorization_allows_restart_and_refresh(host: Target, service: Make, user: str) -> None:
     name = service(QUIET + group("general", "framework", action_authorization="solaris.smf.manage.conf"))
     grant_authorisations(host, user, "solaris.smf.manage.conf")
     host.reaches(name, "online")
-    for command in ("restart", "refresh", "disable -t", "enable -t"):
+    for command in ("restart", "refresh"):
         host.do(as_user(user, f"svcadm {command} {fmri(name)}"))
     assert host.run(as_user(user, f"svcadm disable {fmri(name)}")).status == 1
+
+
+@illumos
+@row("RIGHTS-ACTION-02", "svcadm.c, set_enabled_props; rc_node.c, tx_only_enabled")
+def test_temporary_enable_also_requires_the_right_to_write_the_comment(host: Target, service: Make, user: str) -> None:
+    name = service(QUIET + group("general", "framework", action_authorization="solaris.smf.manage.conf"))
+    grant_authorisations(host, user, "solaris.smf.manage.conf")
+    host.reaches(name, "online")
+    host.do(f"svccfg -s {fmri(name)} addpg general_ovr framework P")
+    assert "Permission denied." in host.fails(as_user(user, f"svcadm disable -t {fmri(name)}"))
+    host.do(f"svccfg -s {fmri(name)} setprop general_ovr/modify_authorization = astring: solaris.smf.manage.conf")
+    host.do(as_user(user, f"svcadm disable -t {fmri(name)}"))
+    host.reaches(name, "disabled")
+    host.do(f"svcadm disable {fmri(name)}")
+    host.do(as_user(user, f"svcadm enable -t {fmri(name)}"))
+    host.reaches(name, "online")
+    assert "Permission denied." in host.fails(as_user(user, f"svcadm enable {fmri(name)}"))
+
+
+@solaris
+@row("RIGHTS-ACTION-03", "Solaris 11.4 smf_security(7), action_authorization")
+def test_action_authorization_allows_temporary_enable_on_solaris(host: Target, service: Make, user: str) -> None:
+    name = service(QUIET + group("general", "framework", action_authorization="solaris.smf.manage.conf"))
+    grant_authorisations(host, user, "solaris.smf.manage.conf")
+    host.reaches(name, "online")
+    for command in ("disable -t", "enable -t"):
+        host.do(as_user(user, f"svcadm {command} {fmri(name)}"))
 
 
 @both
@@ -120,6 +147,7 @@ def test_persistent_disable_also_requires_the_action_authorization(host: Target,
             action_authorization="solaris.smf.manage.conf",
         )
     )
+    host.do(f"svcadm enable {fmri(name)}")  # creates general/comment, which the right to set values cannot
     grant_authorisations(host, user, "solaris.smf.value.conf")
     assert "Permission denied." in host.fails(as_user(user, f"svcadm disable {fmri(name)}"))
     grant_authorisations(host, user, "solaris.smf.value.conf", "solaris.smf.manage.conf")

@@ -161,6 +161,8 @@ def list_importable(forwarded: list[str]) -> int:
     result = run("import", *forwarded)
     here = platform.here()
     if not result.out and not result.err:
+        if here.silent_without_pools:
+            return 1
         sys.stderr.write("no pools available to import\n")
         return 0
     text = zpool_output.convert_import_listing(result.out, here.messages, here.multihost)

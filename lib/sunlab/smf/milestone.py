@@ -61,6 +61,12 @@ def milestone_subgraph(graph: Graph, milestone: str) -> Optional[set[str]]:
     return subgraph
 
 
+def write_override(instance: Instance, enabled: Prop) -> None:
+    """Set the temporary enabled state, and keep the other properties of its group."""
+    group = instance.groups.get("general_ovr", Group("framework", {}, persistent=False))
+    instance.groups["general_ovr"] = group._replace(props={**group.props, "enabled": enabled})
+
+
 def clear_override(instance: Instance) -> bool:
     """Remove the temporary enabled state and its comment, but keep the group.
 
@@ -83,9 +89,7 @@ def set_override(instance: Instance, keep: bool) -> bool:
     old = instance.groups.get("general_ovr")
     if keep:
         return clear_override(instance)
-    comment = {n: p for n, p in old.props.items() if n == "comment"} if old is not None else {}
-    props = {"enabled": Prop("boolean", ("false",)), **comment}
-    instance.groups["general_ovr"] = Group("framework", props, persistent=False)
+    write_override(instance, Prop("boolean", ("false",)))
     return old != instance.groups["general_ovr"]
 
 

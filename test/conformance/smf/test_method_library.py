@@ -40,7 +40,7 @@ def test_smf_kill_contract_reports_an_invalid_contract_and_a_timeout(host: Targe
 @illumos
 @row("METHOD-INCLUDE-04", "smf_method(7), SMF_EXIT_NODAEMON")
 def test_illumos_has_the_constant_nodaemon(host: Target) -> None:
-    assert host.do(". /lib/svc/share/smf_include.sh; echo $SMF_EXIT_NODAEMON $SMF_EXIT_TEMP_DISABLE") == "94 101\n"
+    assert host.do(". /lib/svc/share/smf_include.sh; echo $SMF_EXIT_NODAEMON $SMF_EXIT_TEMP_DISABLE") == "94\n"
 
 
 @solaris
@@ -56,11 +56,9 @@ def test_solaris_has_temp_disable_and_temp_transient(host: Target) -> None:
 
 
 @illumos
-@row("METHOD-INCLUDE-06", "smf_method(7), smf_method_exit")
-def test_smf_method_exit_stores_its_reason_and_exits(host: Target, service: Make) -> None:
-    name = service(transient("sh -c '. /lib/svc/share/smf_include.sh; smf_method_exit 101 \"not on this host\"'"))
-    host.reaches(name, "disabled")
-    assert "not\\ on\\ this\\ host" in host.do(f"svcprop -p general_ovr/comment {fmri(name)}")
+@row("METHOD-INCLUDE-06", "smf_include.sh, before OmniOS r151060")
+def test_illumos_has_no_smf_method_exit(host: Target) -> None:
+    assert host.do(". /lib/svc/share/smf_include.sh; command -v smf_method_exit || echo none") == "none\n"
 
 
 @solaris

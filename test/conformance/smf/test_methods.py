@@ -254,8 +254,8 @@ def test_97_is_degraded(host: Target, service: Make) -> None:
     host.reaches(name, "degraded")
 
 
-@both
-@row("METHOD-EXIT-08", "smf_method(7), SMF_EXIT_TEMP_DISABLE")
+@solaris
+@row("METHOD-EXIT-08", "Solaris 11.4 smf_method(7), SMF_EXIT_TEMP_DISABLE")
 def test_101_disables_the_instance_until_the_next_boot(host: Target, service: Make) -> None:
     name = service(transient("sh -c 'exit 101'"))
     host.reaches(name, "disabled")
@@ -272,8 +272,9 @@ def test_102_is_success_without_a_daemon_on_solaris(host: Target, service: Make)
 
 @illumos
 @row("METHOD-EXIT-10", "smf_method(7), exit statuses")
-def test_102_is_a_failure_on_illumos(host: Target, service: Make) -> None:
-    name = service(method("start", "sh -c 'exit 102'") + method("stop", ":kill"))
+@pytest.mark.parametrize("status", [101, 102])  # OmniOS gives 101 a meaning from r151060
+def test_101_and_102_are_failures_on_illumos(host: Target, service: Make, status: int) -> None:
+    name = service(method("start", f"sh -c 'exit {status}'") + method("stop", ":kill"))
     host.reaches(name, "maintenance")
 
 

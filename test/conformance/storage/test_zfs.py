@@ -256,15 +256,13 @@ def test_import_d_replaces_the_default_search_directory(host: Target, pool: str)
     host.do(f"zpool import -d /var/tmp/conf-empty -d /dev/dsk -o cachefile=none {pool}; rmdir /var/tmp/conf-empty")
 
 
-@both
+@illumos
 @row("ZPOOL-IMPORT-08", "zpool_main.c, nothing to import")
-def test_import_listing_succeeds_without_pools(host: Target) -> None:
+def test_import_listing_fails_silently_without_pools(host: Target) -> None:
     host.do("mkdir -p /var/tmp/conf-empty")
-    assert host.run("zpool import -d /var/tmp/conf-empty; rmdir /var/tmp/conf-empty") == (
-        0,
-        "",
-        "no pools available to import\n",
-    )
+    listing = host.run("zpool import -d /var/tmp/conf-empty")
+    host.do("rmdir /var/tmp/conf-empty")
+    assert listing == (1, "", "")
 
 
 # ---- two hosts

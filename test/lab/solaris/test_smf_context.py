@@ -164,8 +164,8 @@ def test_a_child_service_whose_program_is_missing_is_maintenance_at_once(host: H
     assert "Executing" not in host.log("a")
 
 
-def test_a_start_that_exits_with_101_is_disabled_until_the_next_boot(host: Host) -> None:
+def test_a_start_that_exits_with_101_fails_three_times(host: Host) -> None:
     host.manifest("a", method("start", "sh -c 'exit 101'") + WAIT)
-    host.boot().until_state("a", "disabled")
-    assert host.do("svcprop", "-p", "general_ovr/enabled", "a") == "false\n"
+    host.boot().until_state("a", "maintenance")
+    assert host.log("a").count("exited with status 101") == 3
     assert host.do("svcprop", "-c", "-p", "general/enabled", "a") == "true\n"

@@ -80,6 +80,22 @@ class Caller:
             temporary or self.has_any_auth(auths_to_set_value(view, "general", "framework", "enabled"))
         )
 
+    def may_write_comment(self, instance: Instance, temporary: bool) -> bool:
+        """Return whether the caller may write `enabled` and `comment` in one transaction, as svcadm on illumos does.
+
+        The right to act covers only a transaction that has nothing but `enabled` (rc_node.c, tx_only_enabled).
+        """
+        group = "general_ovr" if temporary else "general"
+        return all(self._may_write(instance, group, prop) for prop in ("enabled", "comment"))
+
+    def _may_write(self, entity: Entity, group: str, prop: str) -> bool:
+        """Return whether the caller may write a property of a framework group, apart from the right to act."""
+        view = _composed_view(entity)
+        names = [*auths_to_modify_type("framework"), *values(view, group, "modify_authorization")]
+        if group in entity.groups and prop in entity.groups[group].props:
+            names += values(view, group, "value_authorization")
+        return self.has_any_auth(names)
+
     def may_modify(self) -> bool:
         """Return whether the caller may add and delete services and instances, import manifests, and take or revert
         snapshots.
@@ -92,6 +108,8 @@ class Caller:
     def may_set(self, entity: Entity, group: str, kind: str, prop: str) -> bool:
         if (group, prop) == ("general", "action_authorization"):
             return self.has_any_auth([MODIFY, MANAGE])  # rc_tx_commit
+        if group == "general_ovr" and prop != "enabled":
+            return self._may_write(entity, group, prop)
         view = _composed_view(entity)
         exists = group in view and prop in view[group].props
         return self.has_any_auth(

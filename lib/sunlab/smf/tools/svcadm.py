@@ -10,7 +10,7 @@ from sunlab.smf.configd.authorisation import Caller
 from sunlab.smf.configd.fmri import GOALS
 from sunlab.smf.configd.properties import Group, Prop, first_value
 from sunlab.smf.configd.repository import Instance
-from sunlab.smf.milestone import NAMES, clear_override, is_enabled
+from sunlab.smf.milestone import NAMES, clear_override, is_enabled, write_override
 from sunlab.smf.restarter.messages import ActionRequested, Enabled
 
 if TYPE_CHECKING:
@@ -131,8 +131,8 @@ class SvcadmCommand:
             act = self.degrade if marked == "degraded" else self.mark
 
         def act_if_allowed(instance: Instance) -> Optional[int]:
-            persistent = command in ("enable", "disable") and "t" not in self.options
-            if not (self.caller.may_enable(instance, False) if persistent else self.caller.may_act(instance)):
+            is_allowed = self.may_set_enabled if command in ("enable", "disable") else self.caller.may_act
+            if not is_allowed(instance):
                 self.reply.err(f"svcadm: {instance.fmri}: Permission denied.")
                 return 1
             if command == "enable" and incomplete_instances.is_incomplete(self.startd.platform, instance):
@@ -158,7 +158,7 @@ class SvcadmCommand:
         from sunlab.smf.tools.recursive_enable import find_required_instances
 
         for name in find_required_instances(self.startd, instance, self.reply):
-            if not self.caller.may_enable(name, "t" in self.options):
+            if not self.may_set_enabled(name):
                 self.reply.err(f"svcadm: {name.fmri}: Permission denied.")
                 return 1
             self.set_enabled(name, True)
@@ -167,6 +167,12 @@ class SvcadmCommand:
     def disable(self, instance: Instance) -> Optional[int]:
         self.set_enabled(instance, False)
         return None
+
+    def may_set_enabled(self, instance: Instance) -> bool:
+        temporary = "t" in self.options
+        if self.startd.platform.writes_comment and not self.caller.may_write_comment(instance, temporary):
+            return False
+        return self.caller.may_enable(instance, temporary)
 
     def set_enabled(self, instance: Instance, wanted: bool) -> None:
         """Set the enabled state.
@@ -181,7 +187,7 @@ class SvcadmCommand:
         if temporary:
             if "enabled" not in instance.groups["general"].props:
                 repository.put(instance, "general", "enabled", Prop("boolean", ("false",)))
-            instance.groups["general_ovr"] = Group("framework", {"enabled": value}, persistent=False)
+            write_override(instance, value)
         else:
             clear_override(instance)
             if instance.groups["general"].props.get("enabled") != value:
@@ -194,8 +200,10 @@ class SvcadmCommand:
         self.startd.queue.append(Enabled(str(instance.fmri), is_enabled(instance)))
 
     def set_comment(self, instance: Instance, wanted: bool, group: str) -> None:
-        if not wanted and "c" in self.options:
-            self.repository.put(instance, group, "comment", Prop("astring", (self.options["c"],)))
+        if self.startd.platform.writes_comment:
+            comment = Prop("astring", ("" if wanted else self.options.get("c", ""),))
+            if instance.groups[group].props.get("comment") != comment:
+                self.repository.put(instance, group, "comment", comment)
         elif first_value(instance.groups, group, "comment"):
             props = {n: p for n, p in instance.groups[group].props.items() if n != "comment"}
             self.repository.put_group(instance, group, instance.groups[group]._replace(props=props))

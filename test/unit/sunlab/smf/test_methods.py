@@ -89,8 +89,8 @@ def test_refresh_leaves_a_degraded_instance_degraded() -> None:
     assert world.state("a") == "online"
 
 
-def test_start_exit_101_disables_the_instance_temporarily() -> None:
-    world = StartdHarness(auto=False).load(a=InstanceSpec())
+def test_start_exit_101_disables_the_instance_temporarily_on_solaris() -> None:
+    world = StartdHarness(auto=False, exits=platform.Solaris.exits).load(a=InstanceSpec())
     world.finish_method(code=101)
     assert world.state("a") == "disabled" and DisableTemporarily(fmri("a")) in world.orders
     assert world.ran == ["start a"]

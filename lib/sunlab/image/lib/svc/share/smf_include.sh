@@ -75,16 +75,15 @@ SMF_EXIT_MON_DEGRADE=97
 SMF_EXIT_MON_OFFLINE=98
 SMF_EXIT_ERR_NOSMF=99
 SMF_EXIT_ERR_PERM=100
-SMF_EXIT_TEMP_DISABLE=101
 read -r _platform </etc/sunlab-platform 2>/dev/null || _platform=illumos
 if [ "$_platform" = solaris11.4 ]; then
+	SMF_EXIT_TEMP_DISABLE=101
 	SMF_EXIT_TEMP_TRANSIENT=102
 else
 	SMF_EXIT_NODAEMON=94
 fi
 
-# smf_method_exit STATUS [SHORT_REASON] TEXT: TEXT becomes the instance's comment until it is enabled again. Solaris 11.4
-# has a short reason before the text, illumos has none.
+# smf_method_exit STATUS SHORT_REASON TEXT: TEXT becomes the instance's comment until it is enabled again.
 smf_method_exit () {
 	_status=$1
 	[ $# -lt 3 ] || shift
@@ -94,3 +93,4 @@ smf_method_exit () {
 	svccfg -s "$SMF_FMRI" "setprop general_ovr/comment = astring: \"$_text\""
 	exit "$_status"
 }
+[ "$_platform" = solaris11.4 ] || unset -f smf_method_exit
