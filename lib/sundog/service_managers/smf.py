@@ -14,7 +14,7 @@ from sundog.errors import SundogError
 from sundog.platforms.service_manager import ServiceManager, StartRecord, UnitLog
 from sundog.resource.parts import smf_sync
 from sundog.resource.parts.preflight import cache_commands
-from sundog.solaris import smf, smf_log
+from sundog.solaris import smf, smf_log, smf_operator_rights
 from sundog.solaris.process_contracts import continue_stopped
 from sundog.solaris.smf_query_cache import SmfQueryCache
 from sundog.system.run import Run
@@ -58,7 +58,10 @@ class SmfServiceManager(ServiceManager):
         return _parse_fmri(name, self._separator)
 
     def define_units(self, cluster: Cluster) -> None:
-        self._sync.apply(self._run, cluster)
+        try:
+            self._sync.apply(self._run, cluster)
+        finally:
+            smf_operator_rights.sync_operator_rights(self._run)
 
     def fingerprint(self, cluster: Cluster) -> str:
         return smf_sync.fingerprint(cluster, self._separator)

@@ -3,7 +3,7 @@
 from typing import Sequence
 
 from sundog.platforms.accounts import Accounts
-from sundog.solaris import rbac
+from sundog.solaris import rbac, smf_operator_rights
 from sundog.system.run import Run
 
 
@@ -12,7 +12,10 @@ class RbacAccounts(Accounts):
         return rbac.list_authorisations(run, user)
 
     def assign_authorisations(self, run: Run, user: str, names: Sequence[str], remove: bool) -> bool:
-        return rbac.assign_authorisations(run, user, names, remove)
+        has_changed = rbac.assign_authorisations(run, user, names, remove)
+        if remove:
+            smf_operator_rights.sync_operator_rights(run)
+        return has_changed
 
     def list_granted(self) -> dict[str, tuple[list[str], list[str]]]:
         return {

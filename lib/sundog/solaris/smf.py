@@ -126,9 +126,11 @@ def disable(run: Run, fmris: Sequence[str], *, lasting: bool = False) -> None:
 def enable_once(run: Run, fmri: str) -> None:
     """Permanently enable an instance that its manifest leaves disabled, but only the first time.
 
-    The property sundog/begun records that this was done. Raises CommandFailed.
+    The property sundog/begun records that this was done. An instance with a temporary setting is left alone, because
+    whoever made it wants no change beyond this boot. Raises CommandFailed.
     """
-    if read_property(run, fmri, "sundog/begun", current=True) == "false":
+    is_first_time = read_property(run, fmri, "sundog/begun", current=True) == "false"
+    if is_first_time and not read_property(run, fmri, "general_ovr/enabled", current=True):
         run_svcadm(run, "enable", [], [fmri])
         run_svccfg(run, f"select {fmri.rpartition(':')[0]}\nsetprop sundog/begun = boolean: true\n")
 
@@ -157,9 +159,12 @@ def read_property(run: Run, fmri: str, prop: str, *, current: bool = False) -> s
     raise CommandFailed(result)
 
 
-def read_property_of_instances(run: Run, prop: str, pattern: str) -> dict[str, str]:
-    """Map each matching instance that has the single-valued property `prop` to its value. Raises CommandFailed."""
-    result = run([SVCPROP, "-f", "-p", prop, pattern], timeout_s=host_speed.scale(COMMAND_TIMEOUT_S))
+def read_property_of_instances(run: Run, prop: str, pattern: str, *, current: bool = False) -> dict[str, str]:
+    """Map each matching instance that has the property `prop` to its values, joined by spaces. Raises CommandFailed."""
+    result = run(
+        [SVCPROP, *(["-c"] if current else []), "-f", "-p", prop, pattern],
+        timeout_s=host_speed.scale(COMMAND_TIMEOUT_S),
+    )
     if not result.ok and not result.out and "doesn't match any entities" not in result.err:
         raise CommandFailed(result)
     return dict(_parse_properties(result.out))

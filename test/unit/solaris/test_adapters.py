@@ -182,9 +182,12 @@ def test_the_address_of_an_object_is_without_prefix_and_zone() -> None:
 
 
 def test_a_service_that_an_operator_has_disabled_is_not_enabled_again() -> None:
-    here, script = host(svcprop=(0, "false\n", ""), svcadm=(0, "", ""), svccfg=(0, "", ""))
+    here, script = host(svcadm=(0, "", ""), svccfg=(0, "", ""))
+    script.answers.update(
+        {"svcprop -c -p sundog/begun": (0, "false\n", ""), "svcprop -c -p general_ovr/enabled": NOT_SET}
+    )
     smf.enable_once(here.run, "svc:/site/x:default")
-    assert script.asked[1] == "svcadm enable svc:/site/x:default"
+    assert script.asked[2] == "svcadm enable svc:/site/x:default"
     here, script = host(svcprop=(0, "true\n", ""))
     smf.enable_once(here.run, "svc:/site/x:default")
     assert len(script.asked) == 1
@@ -204,3 +207,22 @@ def test_file_system_names_may_contain_spaces() -> None:
         mnttab.Mount("/tank/my files", "/export/my files", "lofs", True),
         mnttab.Mount("swap", "/tmp", "tmpfs"),
     ]
+
+
+def test_a_silent_failure_of_zpool_import_means_that_there_is_no_pool() -> None:
+    assert zpool.list_importable(Script({"zpool import": (1, "", "")})) == []
+
+
+@pytest.mark.parametrize("answer", [(1, "", "cannot discover pools: permission denied\n"), (-9, "", "")])
+def test_other_failures_of_zpool_import_are_errors(answer: Answer) -> None:
+    with pytest.raises(CommandFailed):
+        zpool.list_importable(Script({"zpool import": answer}))
+
+
+@pytest.mark.parametrize("for_now", ["true", "false"])
+def test_a_temporary_setting_is_not_made_permanent(for_now: str) -> None:
+    run = Script(
+        {"svcprop -c -p sundog/begun": (0, "false\n", ""), "svcprop -c -p general_ovr/enabled": (0, for_now, "")}
+    )
+    smf.enable_once(run, A)
+    assert all(command.startswith("svcprop") for command in run.asked)

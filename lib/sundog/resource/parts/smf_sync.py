@@ -16,7 +16,7 @@ from sundog.kinds import defect
 from sundog.platforms import SOLARIS
 from sundog.platforms.service_manager import UnitSetupFailed
 from sundog.resource.parts import smf_instances
-from sundog.solaris import smf, svccfg
+from sundog.solaris import smf, smf_operator_rights, svccfg
 from sundog.system.run import CommandFailed, Run
 
 INSTANCE_PATTERNS = (f"{fmris.RESOURCE_PREFIX}*", f"{smf_instances.GROUP_PREFIX}*")
@@ -119,7 +119,7 @@ class SmfSync:
 
 def fingerprint(cluster: Cluster, separator: str = fmris.COMMA) -> str:
     """Return a digest of everything that this release writes to SMF for the configuration."""
-    digest = hashlib.sha256()
+    digest = hashlib.sha256(" ".join(smf_operator_rights.PROPERTIES).encode())
     for group in cluster.groups.values():
         with contextlib.suppress(SundogError):  # `apply` reports it
             digest.update(_group_batch(group, smf_instances.RepositoryState(), {}, separator).encode())

@@ -286,6 +286,8 @@ def export_pool(run: Run, pool: str, *, timeout_s: float) -> None:
 def list_importable(run: Run) -> list[ImportablePool]:
     """Return the pools that `zpool import` finds. Several may have the same name. Raises CommandFailed."""
     result = run([ZPOOL, "import"], timeout_s=QUERY_TIMEOUT_S)
+    if result.rc == 1 and not result.timed_out and not result.said:
+        return []  # illumos prints no message if it finds no pool (zpool_main.c, zpool_do_import)
     if not result.ok and not _NO_POOL.search(result.said):
         raise CommandFailed(result)
     return parse_pools(result.out)
