@@ -22,8 +22,9 @@
 	<!-- On SIGTERM the coordinator first stops this node's groups, and waits for groups that are in use. If svc.startd killed
 	     the coordinator, the host would be reset. Failfast ends a shutdown that hangs; see protection.shutdown.
 	     The method itself waits, instead of being :kill. While svc.startd waits for a contract, another event for that instance
-	     blocks all services, so the groups would never stop. The method uses no file of Sundog, which a downgrade could remove. -->
-	<exec_method type='method' name='stop' exec='/sbin/sh -c "/usr/bin/pkill -TERM -c %{restarter/contract} || kill %{restarter/start_pid}; while kill -0 %{restarter/start_pid} 2>/dev/null; do sleep 0.1; done"' timeout_seconds='86400'/>
+	     blocks all services, so the groups would never stop. The method uses no file of Sundog, which a downgrade could remove.
+	     The coordinator's commands get the signal only after it has ended, because it needs their results. -->
+	<exec_method type='method' name='stop' exec='/sbin/sh -c "kill %{restarter/start_pid}; while kill -0 %{restarter/start_pid} 2>/dev/null; do sleep 0.1; done; /usr/bin/pkill -TERM -c %{restarter/contract}; exit 0"' timeout_seconds='86400'/>
 	<property_group name='general' type='framework'>
 		<propval name='action_authorization' type='astring' value='solaris.sundog.configure'/>
 	</property_group>

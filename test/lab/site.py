@@ -195,6 +195,13 @@ class Site:
     def state(self, node: str, fmri: str) -> str:
         return self.sh(node, f"svcs -H -o state {fmri}", check=False).strip()
 
+    def read_journal(self, node: str) -> list[dict[str, Any]]:
+        return [json.loads(line) for line in self.lab.path(node, "/var/sundog/journal").read_text().splitlines()]
+
+    def errors(self, node: str, skipped: int = 0) -> list[dict[str, Any]]:
+        """Return the errors in the node's journal, after its first `skipped` entries."""
+        return [entry for entry in self.read_journal(node)[skipped:] if entry["severity"] == "error"]
+
     def told(self, node: str) -> str:
         """Return the node's logs and status, for the message of a failed wait."""
         lines = (

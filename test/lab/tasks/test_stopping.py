@@ -34,6 +34,32 @@ def test_three_hosts_are_disabled_one_after_the_other_and_come_back(three: NoRes
     three.begin()
 
 
+def test_orderly_steps_log_no_error(three: NoResetSite) -> None:
+    def until_moved_from(node: str) -> str:
+        other = next(name for name in NODES if name != node)
+        three.until(f"the group has left {node}", lambda: three.owner(other) not in (None, node), 90)
+        return str(three.owner(other))
+
+    for node in NODES:
+        three.sh(node, "svcadm enable -r sundog")
+    skipped = {node: len(three.read_journal(node)) for node in NODES}
+    for step, undo in (
+        ("sundog group move tcp", "svcadm restart sundog/failfast sundog/coordinator sundog/monitor"),
+        ("sundog node drain {node} --reason patches", "sundog node resume {node}"),
+        ("svcadm disable -s sundog", "svcadm enable -r sundog"),
+        ("init 6", "true"),
+    ):
+        owner = str(three.until("the group has an owner", lambda: three.owner("n1")))
+        three.sh(owner, step.format(node=owner))
+        until_moved_from(owner)
+        if step == "init 6":
+            three.until("the host boots", lambda: len({*three.lab.init_pids().values(), *three.inits.values()}) > 3, 90)
+            three.lab.wait_booted(owner, 90)
+        three.sh(owner, undo.format(node=owner))
+        three.begin()
+    assert [entry for node in NODES for entry in three.errors(node, skipped[node])] == []
+
+
 def test_all_coordinators_are_disabled_at_once_and_any_two_can_restart_the_cluster(three: NoResetSite) -> None:
     three.disabled(*three.nodes)
     assert three.lab.init_pids() == three.inits and three.running() == []

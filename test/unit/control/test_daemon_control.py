@@ -342,7 +342,9 @@ def test_only_the_acknowledgement_of_the_current_deadline_counts(tmp_path):
     run_keeper_scene(tmp_path, scene)
 
 
-def test_unresponsive_failfast_is_logged_once_and_retried(tmp_path):
+def test_unresponsive_failfast_is_logged_once_and_retried(tmp_path, monkeypatch):
+    monkeypatch.setattr("sundog.daemon.protection.failfast_deadline.SILENT_AFTER_S", 0.2)
+
     async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: list[str]) -> None:
         keeper.set(10.0)
         assert (await failfast.next())[0] == b"arm 101 10.000000"
@@ -356,7 +358,22 @@ def test_unresponsive_failfast_is_logged_once_and_retried(tmp_path):
     run_keeper_scene(tmp_path, scene)
 
 
-def test_unawaited_acknowledgement_is_read_with_the_next_deadline(tmp_path):
+def test_a_restart_of_failfast_is_not_logged(tmp_path):
+    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: list[str]) -> None:
+        path = keeper.peer
+        keeper.peer = f"{path}.gone"
+        keeper.set(10.0)
+        keeper.peer = path
+        await failfast.reply()
+        assert await keeper.wait_for_acknowledgement(1.0)
+        assert told == []
+
+    run_keeper_scene(tmp_path, scene)
+
+
+def test_unawaited_acknowledgement_is_read_with_the_next_deadline(tmp_path, monkeypatch):
+    monkeypatch.setattr("sundog.daemon.protection.failfast_deadline.SILENT_AFTER_S", 0.0)
+
     async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: list[str]) -> None:
         for beat in range(8):
             keeper.set(10.0 + beat)

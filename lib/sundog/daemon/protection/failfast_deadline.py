@@ -6,9 +6,12 @@ from typing import Callable, Optional
 from sundog import platforms, runtime
 from sundog.failfast import sockets
 from sundog.failfast.host_reset import reset_host
+from sundog.system import host_speed
 from sundog.system.async_wait import wait_for
 
 _RETRY_S = 0.25
+#: A shorter silence is not logged: failfast starts together with the coordinator, and an upgrade restarts it.
+SILENT_AFTER_S = 5.0
 
 LogFunction = Callable[[str, str, str], None]  # code, severity, text
 
@@ -44,6 +47,7 @@ class DeadlineKeeper:
         self._is_final: Optional[bool] = None  # failfast's reply to a final deadline
         self._id = first_id
         self._silent = False
+        self._unanswered_since: Optional[float] = None
         self._is_listening = False
         self._retry: Optional[asyncio.TimerHandle] = None
         self._waiting: list["asyncio.Future[bool]"] = []
@@ -70,6 +74,10 @@ class DeadlineKeeper:
         if not self._condemned:
             self.set(self.loop.time())
             self._condemned = True
+
+    def reset_within(self, within_s: float) -> None:
+        """Like `set_final`, but do not wait for the acknowledgement. The lease's deadline may still come first."""
+        self.send(f"final soon {self.loop.time() + within_s:.6f}".encode())
 
     def set_final(self, within_s: float) -> bool:
         """Have failfast reset this host within `within_s`, whatever this or a later coordinator asks of it.
@@ -125,7 +133,7 @@ class DeadlineKeeper:
         self._sock.close()
 
     def _send(self) -> None:
-        # The message is repeated if its reply is lost or late, so silence is noticed within two rounds.
+        # The message is repeated if its reply is lost or late.
         if self._retry is None:
             self._retry = self.loop.call_later(_RETRY_S, self._retry_if_unacknowledged)
         message = f"disarm {self._id}" if self.at in (None, float("inf")) else f"arm {self._id} {self.at:.6f}"
@@ -138,11 +146,14 @@ class DeadlineKeeper:
         self._retry = None
         self._read_replies()
         if not self.acknowledged:
-            self._log_silence("no answer")
             self._send()
+            self._log_silence("no answer")
 
     def _log_silence(self, reason: str) -> None:
-        if not self._silent:
+        now = self.loop.time()
+        if self._unanswered_since is None:
+            self._unanswered_since = now
+        if not self._silent and now >= self._unanswered_since + host_speed.scale(SILENT_AFTER_S):
             self._silent = True
             commands = platforms.current().commands
             self.log(
@@ -175,6 +186,7 @@ class DeadlineKeeper:
             self._retry.cancel()
             self._retry = None
         self.acknowledged = True
+        self._unanswered_since = None
         if self._silent:
             self._silent = False
             self.log("FAILFAST-BACK", "notice", "failfast answers again")
