@@ -105,6 +105,13 @@ HOSTS: dict[str, JournalCode] = {
         "the host stayed unhealthy beyond its timeout while it ran a group, so the node resets it (self-fencing)",
         "find the host's problem in the preceding HOST-SICK entries",
     ),
+    "HOST-WAS-RESET": JournalCode(
+        760,
+        ERROR,
+        "the node",
+        "the host has booted after it reset itself; the entry gives the time and the reason",
+        "run `sundog log` to see the entries before the reset",
+    ),
     "ACCEPT-FAILED": JournalCode(
         81,
         ERROR,

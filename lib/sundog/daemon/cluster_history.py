@@ -32,6 +32,7 @@ _LOCAL_CODES = (
     "ADOPTED",
     "HOST-MONITOR-BAD",
     "HOST-MONITOR-GOOD",
+    "HOST-WAS-RESET",
     "LAST-WORDS",
     *entry_fields.WARNING_SOURCES,
 )
@@ -90,6 +91,8 @@ class HistoryRecorder:
         code = entry["code"]
         if code not in _LOCAL_CODES:
             return
+        if code == "HOST-WAS-RESET" and not entry["fields"]["single"]:
+            return  # the loss of this node already has its incident
         key = entry["group"], entry_fields.entry_check_result(entry).resource
         if code in ("RESOURCE-ILL", "RESOURCE-WELL"):
             self._withheld.pop(key, None)
@@ -253,7 +256,7 @@ class HistoryRecorder:
         elif node and group in self._down_since:
             down_at, epoch = self._down_since.pop(group)
             downtime_s = max(now - self._last_good_at(group, epoch, down_at), 0.0)
-            if leads:
+            if leads and not (old_entry.state == STOPPING and entry.cause.code == codes.STOP_ABORTED):
                 self._log(
                     "GROUP-BACK",
                     "notice",

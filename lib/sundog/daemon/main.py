@@ -53,6 +53,7 @@ from sundog.daemon.protection.failfast_deadline import DeadlineKeeper
 from sundog.daemon.protection.failfast_settings import FailfastSettings
 from sundog.daemon.protection.host_health import HostHealth
 from sundog.daemon.protection.log_transfer_before_reset import FinalLog
+from sundog.daemon.protection.reset_reason import ResetReasonRecorder
 from sundog.daemon.quorum.device_locations_file import QuorumDeviceRegistry
 from sundog.daemon.quorum.duplicate_devices import DuplicateDeviceGuard
 from sundog.daemon.quorum.pinger import Pinger
@@ -86,7 +87,7 @@ from sundog.solaris.global_zone_check import require_global_zone
 from sundog.system import host_speed, spawner
 from sundog.system.lock import SingleInstanceLock
 from sundog.system.log import log
-from sundog.system.realtime import enter_realtime_class
+from sundog.system.realtime import enter_realtime_class, leave_realtime_class
 from sundog.units import STOPPED, WAITING
 
 OK = 0
@@ -150,6 +151,8 @@ class DaemonRun:
         )
         if not self.cluster.single:
             require_cluster_mode()
+        elif host_speed.is_slow():
+            leave_realtime_class()  # no lease depends on the coordinator, and the methods need the processor
         restrict_permissions(paths.etc, self.cluster.files)
         self.identity = NodeIdentity(paths.run, self.cluster, self._has_active_units, name)
         self.name, self.key = self.identity.name, self.identity.key
@@ -254,12 +257,19 @@ class DaemonRun:
         self.daemon.start_task(self.daemon.pools.watch())
         self.daemon.replication.start(self._handle_replica_change)
         self.daemon.failfast_settings.poll()
+        self._record_reset_reasons()
         self.daemon.host_health.start()
         self.readiness.start()
         self.daemon.start_task(preflight.run_nightly(self.daemon))
         self.daemon.start_task(self.daemon.secrets.run())
         self.daemon.start_task(self.daemon.history.run())
         self.daemon.start_task(self.daemon.exchange.run())
+
+    def _record_reset_reasons(self) -> None:
+        daemon = self.daemon
+        recorder = ResetReasonRecorder(daemon.journal, daemon.deadline, daemon.boot.boot_id, lambda: daemon.cluster)
+        daemon.host_health.arm_reset = recorder.arm
+        daemon.start_task(recorder.run(daemon.log, lambda: daemon.failfast_settings.shutdown_deadline))
 
     async def _find_started_at_boot(self) -> dict[str, str]:
         """Return the groups that the host has started by itself, in the form of `Node.assigned`.

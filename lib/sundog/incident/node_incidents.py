@@ -1,4 +1,4 @@
-"""Builds the incidents of a single node: a failed host monitor, a warning, or the loss of quorum. Pure.
+"""Builds the incidents of a single node: a failed host monitor, a warning, a reset, or the loss of quorum. Pure.
 
 Each of these is a separate incident, so that a full disk does not keep the incident of a failover open. A node that is
 cut off opens its incident alone, so the ID does not depend on anything that the other nodes do meanwhile.
@@ -39,7 +39,7 @@ class NodeIncidents:
     def add_entry(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
         node = str(entry["node"])
-        if code in WARNING_SOURCES or code in ("HOST-MONITOR-BAD", "HOST-MONITOR-GOOD"):
+        if code in WARNING_SOURCES or code in ("HOST-MONITOR-BAD", "HOST-MONITOR-GOOD", "HOST-WAS-RESET"):
             self._add_finding(position, at, entry)
         elif code == "NO-LEADER" and entry.get("own"):
             self._record_quorum_loss(position, at, entry)
@@ -66,10 +66,14 @@ class NodeIncidents:
             self._close(monitors.pop(monitor, None), at, entry)
             return
         is_warning = code in WARNING_SOURCES
-        if not is_warning and monitor in monitors:
+        is_over = is_warning or code == "HOST-WAS-RESET"
+        if not is_over and monitor in monitors:
             return
         if WARNING_SOURCES.get(code):
             name = WARNING_SOURCES[code]
+            reason = str(entry["text"])
+        elif code == "HOST-WAS-RESET":
+            name = "Sundog"
             reason = str(entry["text"])
         elif result.resource:
             name = result.resource
@@ -77,7 +81,7 @@ class NodeIncidents:
         else:
             name = f"monitor {result.monitor}"
             reason = result.detail
-        if not is_warning:
+        if not is_over:
             monitors[monitor] = len(self.found)
         self._open(
             position,
@@ -85,7 +89,7 @@ class NodeIncidents:
             Incident(
                 self._allocate_id(node, int(parse_timestamp(time))),
                 time,
-                time if is_warning else "",
+                time if is_over else "",
                 time,
                 False,
                 reason,
@@ -97,7 +101,7 @@ class NodeIncidents:
                 (entry,),
                 NodeFinding(node, str(entry.get("group") or ""), name, is_warning),
                 node,
-                0.0 if is_warning else None,
+                0.0 if is_over else None,
             ),
         )
 

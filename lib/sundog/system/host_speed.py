@@ -32,6 +32,10 @@ def calibrate() -> int:
     return _factor
 
 
+def is_slow() -> bool:
+    return _factor > 1
+
+
 def scale(seconds: float) -> float:
     """Return an interval or a time limit, lengthened if `calibrate` has found this host slow."""
     return seconds * _factor

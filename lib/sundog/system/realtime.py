@@ -27,6 +27,11 @@ def enter_realtime_class() -> str:
     return ""
 
 
+def leave_realtime_class() -> None:
+    """Return to the previous class. Call this before the first thread is created. Raises OSError."""
+    restore_child_class(0)
+
+
 def child_spawn_options() -> dict[str, Any]:
     """Return the options for posix_spawn(3C) that keep a child out of the real-time class."""
     return dict(_child_options)

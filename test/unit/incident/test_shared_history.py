@@ -99,6 +99,12 @@ def test_downtime_counts_from_the_last_good_result_whatever_the_clocks_show(clus
     assert cluster["n1"].told[-1][0] == "GROUP-BACK" and "64.0 s" in cluster["n1"].told[-1][2]
 
 
+def test_a_refused_stop_is_not_logged_as_a_return(cluster):
+    cluster.group("db", "stopping", ASKED, target="n2")
+    cluster.group("db", "online", Cause(codes.STOP_ABORTED, detail="in use"), target=None)
+    assert "GROUP-BACK" not in [entry[0] for entry in cluster["n1"].told]
+
+
 def test_the_time_of_a_suspension_is_no_downtime(cluster):
     cluster.commit(maintenance={record_key("db.query"): MaintenanceRecord("patches", "root", 0)})
     cluster.now += 500

@@ -31,6 +31,12 @@ def test_child_gets_the_previous_scheduling_class() -> None:
     assert child == other == before.strip()
 
 
+def test_a_daemon_can_return_to_its_previous_class() -> None:
+    script = f"{TELL}; from sundog.system.realtime import *; enter_realtime_class(); leave_realtime_class(); {TELL}"
+    before, after = subprocess.check_output([sys.executable, "-c", script]).split()
+    assert before == after
+
+
 def test_a_child_that_has_ended_already_needs_no_class(monkeypatch: pytest.MonkeyPatch) -> None:
     """On illumos, unlike Linux, priocntl(2) does not know a process that has exited but is not yet reaped."""
 

@@ -34,6 +34,7 @@ class FailfastSettings:
         self.log = log
         self.state: dict[str, str] = {}  # the state that failfast last reported
         self.replied_at: Optional[float] = None  # when failfast last replied
+        self.shutdown_deadline: Optional[float] = None
         self._wanted: dict[str, str] = {"expiry": Protection().expiry, "watchdog": "off", "stop": "none"}
         self._acknowledged: dict[str, str] = {}  # the acknowledged settings
         self._pending: dict[str, tuple[str, str]] = {}  # id -> verb, value
@@ -49,6 +50,7 @@ class FailfastSettings:
 
     def set_shutdown_deadline(self, at: Optional[float]) -> None:
         """Set the deadline of this node's shutdown. None means that the shutdown has finished."""
+        self.shutdown_deadline = at
         self._set("stop", "none" if at is None else f"{at:.6f}")
 
     async def wait_for_acknowledgement(self, wait_s: float) -> bool:

@@ -72,6 +72,8 @@ class HostHealth:
         self.active = active
         self.condemn = condemn
         self.changed = changed
+        #: Makes sure that the reset follows even if the write to the journal hangs.
+        self.arm_reset: Callable[[], None] = lambda: None
         checks: dict[str, Check] = {
             "processes": check_process_start,
             "memory": lambda: check_memory(self.protection().reserve_bytes),
@@ -145,11 +147,12 @@ class HostHealth:
             self.log("HOST-SICK", "warning", problem.text)
 
     def _reset_host(self, problem: HostProblem) -> None:
-        self.condemn()
         if not self._condemned and problem.name != ROOT_DISK:
+            self.arm_reset()
             self.log(
                 "HOST-RESET",
                 "error",
                 f"{problem.text}, for {self.loop.time() - problem.since:.0f} s: this host resets itself",
             )
+        self.condemn()
         self._condemned = True
