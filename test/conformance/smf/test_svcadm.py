@@ -185,7 +185,7 @@ def test_a_comment_is_kept_shown_and_erased_by_enable(host: Target, service: Mak
     host.reaches(name, "disabled")
     assert "Reason: Disabled by an administrator: being moved\n" in host.do(f"svcs -x {fmri(name)}")
     host.do(f"svcadm enable {fmri(name)}")
-    host.fails(f"svcprop -q -c -p general/comment {fmri(name)}")
+    assert host.do(f"svcprop -c -p general/comment {fmri(name)}") == '""\n'
 
 
 @illumos

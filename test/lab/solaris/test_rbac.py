@@ -70,8 +70,8 @@ def test_a_new_fragment_counts_at_once_on_solaris_and_after_the_rbac_service_on_
 def test_operator_may_restart_only_sundog_instances(lab: Lab) -> None:
     set_rights(lab, "-P", "Sundog Operation")
     assert as_ann(lab, "svcadm", "restart", "site/sundog").returncode == 0
-    assert as_ann(lab, "svcadm", "disable", "-t", "site/sundog").returncode == 0
-    assert as_ann(lab, "svcadm", "enable", "-t", "site/sundog").returncode == 0
+    for command in ("disable", "enable"):  # action_authorization does not cover the comment that they write
+        assert "Permission denied" in as_ann(lab, "svcadm", command, "-t", "site/sundog").stderr
     for words, name in ((("restart",), "other"), (("disable", "-t"), "other"), (("disable",), "sundog")):
         result = as_ann(lab, "svcadm", *words, f"site/{name}")
         assert (result.returncode, result.stderr) == (1, f"svcadm: svc:/site/{name}:default: Permission denied.\n")
