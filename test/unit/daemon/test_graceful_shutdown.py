@@ -311,6 +311,7 @@ def test_svcadm_enable_cancels_a_shutdown_that_waits_for_blocking_processes(tmp_
 async def begin_host_shutdown(node: Machine) -> None:
     """Stop the group as svc.startd does at a host shutdown: dependents stop first, while the coordinator still runs."""
     group = Unit("web")
+    await node.cluster.until(lambda: node.smf.now[group] == parse_status("online"))
     node.smf.disabled = [True]
     node.smf.now[group] = parse_status("disabled")
     await node.ask(op="outcome", fmri=fmri_of(group), group="web", resource="", method="stop", ok=True)
