@@ -3,13 +3,15 @@
 import contextlib
 import socket
 import threading
+from collections import Counter
 
 
 class Relay:
     """Forwards the connections to its `port` to `target`. Replies are the bytes that `target` sends.
 
     Once `budget` bytes of replies have passed, every connection goes silent in both directions, as if its packets were
-    dropped. With `holds_replies`, only the replies are lost.
+    dropped. With `holds_replies`, only the replies are lost. `stall_each_after` gives each connection its own budget,
+    so that a small stream arrives even if a large one overtakes it.
     """
 
     def __init__(self, target):
@@ -17,6 +19,8 @@ class Relay:
         self.replied = 0
         self.budget = float("inf")
         self.holds_replies = False
+        self._budget_each = float("inf")
+        self._replied_each = Counter()
         self._sockets = set()
         self._server = socket.create_server(("127.0.0.1", 0))
         self.port = self._server.getsockname()[1]
@@ -29,10 +33,19 @@ class Relay:
     def silence_after(self, size):
         self.budget = self.replied + size
 
+    def stall_each_after(self, size):
+        self._replied_each.clear()
+        self._budget_each = size
+
+    @property
+    def has_stalled_connection(self):
+        return any(size >= self._budget_each for size in self._replied_each.copy().values())
+
     def heal(self):
         """Forward again. Connections that have lost bytes are reset."""
-        if self.is_silent or self.holds_replies:
+        if self.is_silent or self.holds_replies or self.has_stalled_connection:
             self.reset_connections()
+        self._budget_each = float("inf")
         self.budget = float("inf")
         self.holds_replies = False
 
@@ -66,9 +79,13 @@ class Relay:
     def _forward(self, source, sink, is_reply):
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 16):
-                if not self.is_silent and not (is_reply and self.holds_replies):
-                    self.replied += len(data) if is_reply else 0
-                    sink.sendall(data)
+                is_held = self.holds_replies or self._replied_each[source] >= self._budget_each
+                if self.is_silent or (is_reply and is_held):
+                    continue
+                if is_reply:
+                    self.replied += len(data)
+                    self._replied_each[source] += len(data)
+                sink.sendall(data)
         if not self.is_silent:
             with contextlib.suppress(OSError):
                 sink.shutdown(socket.SHUT_RDWR)

@@ -16,7 +16,7 @@ from sundog.net.tcp.key_rotation import build_key
 from sundog.replicad.faults import FaultError
 from sundog.replicad.peer_protocol import PeerOperation, ServiceRequest, address_replica, call_peer
 from sundog.replication import takeover
-from sundog.replication.duties import CopyState, FaultCode, ReplicaPeer
+from sundog.replication.duties import CopyState, FaultCode, ReplicaPeer, TaskKind
 from sundog.replication.model import PlanRefused, RefusalCode
 from sundog.replication.transport import handshake
 from sundog.replication.transport.channel import PeerChannel
@@ -84,7 +84,9 @@ def test_an_unreachable_standby_fails_the_final_round_and_delays_no_other(replic
     replica.until(lambda: replica.report(replica.standby).copy.round == final.round)
 
 
-def test_a_takeover_ends_a_hung_service_and_goes_back_to_the_complete_round(replica):
+@pytest.mark.parametrize("late", ["", "/db"], ids=["large-stream-first", "small-stream-first"])
+def test_a_takeover_ends_a_hung_service_and_goes_back_to_the_complete_round(replica, late):
+    replica.standby.restart(late_dataset=replica.name(late, replica.standby))
     replica.create("/db")
     replica.write("", "first")
     replica.start()
@@ -93,7 +95,9 @@ def test_a_takeover_ends_a_hung_service_and_goes_back_to_the_complete_round(repl
     replica.write("", "arrives")
     replica.write("/db", "stalls", 2 * MIB)
     known = replica.snapshots(node=replica.standby)
-    replica.stall_stream(MIB)
+    replica.source.relay.stall_each_after(MIB)
+    replica.begin_task(TaskKind.SYNC, nodes=(replica.standby.name,))
+    replica.until(lambda: replica.source.relay.has_stalled_connection)
     replica.until(lambda: replica.snapshots(node=replica.standby) != known)
     replica.standby.process.send_signal(signal.SIGSTOP)
     replica.stop()
