@@ -31,7 +31,11 @@ done
 update-rc.d {name} defaults
 invoke-rc.d {name} start
 """
-ENABLE_DIRECTLY = "ln -s /lib/systemd/system/toy-rude.service /etc/systemd/system/multi-user.target.wants/\n"
+ENABLE_DIRECTLY = """
+ln -s /lib/systemd/system/toy-rude.service /etc/systemd/system/multi-user.target.wants/
+update-rc.d -f toy-rude remove
+update-rc.d toy-rude defaults
+"""
 ENTER_OVERLAY = """
 mount -t tmpfs tmpfs "$1"; cd "$1"; mkdir upper work root
 mount -t overlay -o lowerdir=/,upperdir=upper,workdir=work overlay root
