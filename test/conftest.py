@@ -12,7 +12,6 @@ from typing import Any, Generator
 import pytest
 
 HERE = Path(__file__).parent
-#: A lab test shares two cores with three others and with the simulation.
 LAB_TIMEOUT_S = 600
 ORDER = ("lab/votes", "conformance", "lab", "unit/daemon", "model", "simulation", "unit")
 
@@ -38,9 +37,13 @@ def pytest_configure(config: pytest.Config) -> None:
     from hypothesis import HealthCheck, settings
 
     from lab import isolation
+    from lab.journals import JournalReporter
+    from runner import selection
 
     disable_aliases()
     config.pluginmanager.register(isolation)
+    config.pluginmanager.register(JournalReporter())
+    config.pluginmanager.register(selection)
     # The duration of an example depends more on the machine's load than on the code.
     settings.register_profile("explore", deadline=None, suppress_health_check=[HealthCheck.too_slow])
     # Every run tries the same examples, unless `--hypothesis-profile explore` asks for new ones.
@@ -66,6 +69,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         default="lab",
         help="conformance: run on a lab host, or on this Solaris host (as root)",
     )
+    parser.addoption("--write-needs", metavar="FILE", help="write what bin/bootstrap must install for these tests")
     parser.addoption(
         "--shuffle",
         type=int,
@@ -90,8 +94,7 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, A
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Order the tests by `ORDER`, and give the lab tests a longer default timeout.
 
-    Tests that mostly wait run first, beside the simulation. Short tests run last, which keeps every worker busy to the
-    end.
+    Long tests run first and short ones last, which keeps every worker busy to the end.
     """
     for item in items:
         if HERE / "lab" in item.path.parents and item.get_closest_marker("timeout") is None:

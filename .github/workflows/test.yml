@@ -4,6 +4,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
   workflow_dispatch:
 
 permissions:
@@ -13,7 +15,7 @@ jobs:
   lab:
     name: test/run on Debian 12
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
     # The lab makes namespaces, cgroups, loop devices and FUSE mounts.
     container:
       image: debian:12
@@ -26,7 +28,16 @@ jobs:
           fetch-depth: 0  # the upgrade tests start from released commits
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: test/run
+      - if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: test/run
+        timeout-minutes: 30
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: test/run --full --new-seeds
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-results
+          path: build/test
 
   real-host:
     name: test/real-host on ${{ matrix.system }}

@@ -1,10 +1,10 @@
 """A git checkout of this tree on a lab host, where pkg/build runs without a network."""
 
-import shutil
 import subprocess
 import sys
 from pathlib import Path
 
+from source_tree import copy_files
 from sunlab import image
 from sunlab.lab import Lab
 
@@ -27,10 +27,7 @@ def commit(folder: Path) -> None:
 
 def copy_tree(folder: Path, *parts: str) -> Path:
     """Create a repository with one commit that holds `parts` of the working tree, or the whole tree."""
-    for name in git(TOP, "ls-files", "--cached", "--others", "--exclude-standard", *parts).splitlines():
-        if (TOP / name).is_file():
-            (folder / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy2(TOP / name, folder / name)
+    copy_files(folder, *parts)
     git(folder, "init", "-q")
     commit(folder)
     return folder

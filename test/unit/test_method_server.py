@@ -142,10 +142,10 @@ def finish(method: "subprocess.Popen[str]") -> tuple[int, str]:
     return method.returncode, output
 
 
-@pytest.fixture(params=["dash", "ksh93"])
+@pytest.fixture(params=["dash", pytest.param("ksh93", marks=pytest.mark.full)])
 def site(request: pytest.FixtureRequest, tmp_path: Path, coordinator: Coordinator) -> Iterator[Site]:  # noqa: F811
     shell = shutil.which(request.param)
-    assert shell, f"install {request.param} by running lib/sunlab/packages"
+    assert shell, f"install {request.param} by running bin/bootstrap test"
     with contextlib.closing(Site(tmp_path, shell, str(coordinator.server_address))) as made:
         yield made
 

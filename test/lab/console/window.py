@@ -1,12 +1,15 @@
 """Drives the console in Debian's Chromium as a user would: by roles and labels."""
 
+import os
 from contextlib import contextmanager
 
+import pytest
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect, sync_playwright
 
 from unit.console.console_server import PASSWORD, USER
 
+CHROMIUM = "/usr/bin/chromium-headless-shell"
 TIMEOUT_MS = 60_000
 DESKTOP = {"width": 1360, "height": 860}
 PHONE = {"width": 360, "height": 740}
@@ -33,10 +36,12 @@ DISABLED_FEATURES = (
 @contextmanager
 def chromium():
     """Start a browser that can reach only loopback, and accepts the self-signed certificates of test consoles."""
+    if not os.path.exists(CHROMIUM):
+        pytest.skip("needs Debian's package chromium-headless-shell")
     expect.set_options(timeout=TIMEOUT_MS)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
-            executable_path="/usr/bin/chromium-headless-shell",
+            executable_path=CHROMIUM,
             args=[
                 "--no-proxy-server",
                 "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",

@@ -2,7 +2,6 @@
 
 import json
 import re
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -12,10 +11,10 @@ import pytest
 from lab.linux.hosts import BOOT_S, LinuxSite, describe_lab, linux_hosts
 from lab.single_host import DOCS
 from lab.site import Site
+from source_tree import copy_files
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
-TOP = DOCS.parent
 DAEMONS = ("sundog-failfast", "sundog-coordinator", "sundog-monitor")
 SOLARIS_WORDS = re.compile(r"svcadm|svcs|svccfg|svc:/|\bpkg\b|ipadm|Traceback")
 CLUSTER = """cluster: shop
@@ -60,11 +59,7 @@ def until_serving(site):
 def wheels(tmp_path):
     """Build the wheel of this checkout, and return a directory with it and the wheels of its dependencies."""
     source = tmp_path / "source"
-    listing = subprocess.check_output(["git", "-C", TOP, "ls-files", "-co", "--exclude-standard"], text=True)
-    for name in listing.splitlines():
-        if not name.startswith("test/") and (TOP / name).is_file():
-            (source / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy2(TOP / name, source / name)
+    copy_files(source)
     subprocess.run([sys.executable, "-m", "pip", "wheel", "-q", "-w", tmp_path / "wheels", source], check=True)
     return tmp_path / "wheels"
 

@@ -62,6 +62,36 @@ def test_finds_none(lab):
     for address in ("10.0.0.1", "192.168.7.1"):
         assert any(answers(lab, "n2", address) for _ in range(20))
 """
+JOURNALS = """
+import json
+import pytest
+from lab.two_hosts import plan
+from sunlab.lab import Lab
+
+def fail_with_journal(lab, code):
+    entry = json.dumps({"time": "now", "code": code, "text": "happened"})
+    lab.exec("n2", ["sh", "-c", "mkdir -p /var/sundog; cat > /var/sundog/journal"], input=entry)
+    lab.kill("n2")
+    assert False
+
+@pytest.fixture
+def lab():
+    with Lab.up(plan("jou")) as made:
+        yield made
+
+def test_with_a_fixture(lab):
+    fail_with_journal(lab, "FIRST")
+
+def test_with_its_own_lab():
+    with Lab.up(plan("jou")) as lab:
+        fail_with_journal(lab, "SECOND")
+"""
+JOURNALS_CONFTEST = """
+from lab.journals import JournalReporter
+
+def pytest_configure(config):
+    config.pluginmanager.register(JournalReporter())
+"""
 
 
 def run_pytest(folder, text):
@@ -94,3 +124,11 @@ def test_shared_fixtures_are_rebuilt_after_a_test_that_fails_or_spoils_them(tmp_
 def test_the_faults_that_a_test_leaves_are_undone_before_the_next(tmp_path):
     summary, output = run_pytest(tmp_path, FAULTS)
     assert summary == "2 passed", output
+
+
+@pytest.mark.lab
+def test_a_failed_test_prints_the_journals_of_its_own_hosts(tmp_path):
+    (tmp_path / "conftest.py").write_text(JOURNALS_CONFTEST)
+    _, output = run_pytest(tmp_path, JOURNALS)
+    counts = [output.count(text) for text in ("journal of n2", "now FIRST happened", "now SECOND happened")]
+    assert counts == [2, 1, 1], output

@@ -151,6 +151,7 @@ def commit_later_version(tree: Path) -> None:
     checkout.commit(tree)
 
 
+@pytest.mark.smoke
 def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Site, tmp_path: Path) -> None:
     (installation,) = blocks("Install a two-node cluster")
     cluster, zone, preparation, upgrade = blocks("Add a resource group")

@@ -10,6 +10,7 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
 
+@pytest.mark.smoke
 def test_the_demo_accounts_for_every_acknowledged_write(tmp_path):
     file = ReplicatedDemo.copy_files(tmp_path)
     file.write_text(file.read_text().replace("lab: demo", f"lab: rdemo{os.getpid() % 100000}"))

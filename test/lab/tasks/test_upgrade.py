@@ -9,6 +9,7 @@ import pytest
 
 from lab.client import start_polling, stop_polling
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
+from source_tree import extract_release
 from sundog.core.ledger import formats
 from sundog.resource.parts.smf_instances import method_line
 from sundog.solaris.smf import unquote_value
@@ -18,7 +19,6 @@ from sunlab.smf.configd import incomplete_instances
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
-TOP = Path(__file__).parents[3]
 FIRST = "686187b5c8fc1bf045db36af34c12ee2aba9879b"
 SECOND = "f176ad1b9b17b8b1fc03bf9baee842e5ba656a73"
 THIRD = "b542f470eea508587333fdb01588e778faf58f70"
@@ -31,29 +31,10 @@ RESTARTED_FIRST = {"n1": "sundog/coordinator", "n2": "sundog/failfast"}
 SECOND_GROUP = "  other: {nodes: [n2], resources: {server: {type: exec, start: /usr/bin/sleep 100000 &}}}"
 
 
-def extract_release(folder: Path, commit: str) -> Path:
-    """Extract the tree of a release from git into `folder`."""
-
-    def git(*words: str) -> "subprocess.CompletedProcess[bytes]":
-        return subprocess.run(
-            ["git", "-c", f"safe.directory={TOP}", "-C", str(TOP), *words], capture_output=True, check=False
-        )
-
-    tree = git("archive", commit, ":!test", ":!lib/sunlab")
-    if tree.returncode:
-        shallow = git("rev-parse", "--is-shallow-repository").stdout.strip() == b"true"
-        if shallow:
-            pytest.skip(f"this clone is shallow and lacks the release {commit[:7]}: git fetch --unshallow")
-        pytest.fail(f"the release {commit[:7]} cannot be read from git: {tree.stderr.decode()}")
-    folder.mkdir()
-    subprocess.run(["tar", "-x", "-C", str(folder)], input=tree.stdout, check=True)
-    return folder
-
-
 @pytest.fixture
 def old(commit: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
     """Yield three hosts with the package of that release, and a group on n1."""
-    tree = extract_release(tmp_path / "released", commit)
+    tree = extract_release(tmp_path / "released", commit, ":!test", ":!lib/sunlab")
     install = image.install_product
 
     def install_old(target: Path) -> None:
@@ -136,7 +117,9 @@ def missing_reports(site: Site) -> set:
     }
 
 
-@pytest.mark.parametrize("commit", [FIRST, SECOND, THIRD], ids=["first", "second", "third"])
+@pytest.mark.parametrize(
+    "commit", [FIRST, SECOND, pytest.param(THIRD, marks=pytest.mark.smoke)], ids=["first", "second", "third"]
+)
 def test_rolling_upgrade_loses_no_client_request(old: Site, commit: str, tmp_path: Path) -> None:
     package = tmp_path / "package"
     image.install_product(package)

@@ -118,6 +118,7 @@ def test_either_host_survives_the_other_with_the_quorum_disk(site: ReusableSite)
         assert nodes_with_address(site) == [alive]
 
 
+@pytest.mark.smoke
 def test_isolated_host_without_quorum_stops_before_the_other_starts(site: ReusableSite) -> None:
     site.lab.cut("n1")
     wait_for_lost_lease(site)

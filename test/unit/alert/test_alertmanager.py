@@ -14,7 +14,7 @@ from unit.alert.test_types import DOWN, Hook, tell
 from unit.fake_servers import fake_server
 from unit.ports import free_port
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.full, pytest.mark.slow]
 
 CONFIG = """
 route: {{receiver: hook, group_by: [key], group_wait: 0s, group_interval: 100ms}}

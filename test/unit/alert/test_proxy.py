@@ -42,6 +42,7 @@ def is_listening(port):
 @pytest.mark.parametrize(
     ("scheme", "logged"), [("http", "POST http://127.0.0.1:{}/hooks/x9?a=b "), ("https", "CONNECT 127.0.0.1:{} ")]
 )
+@pytest.mark.full
 def test_a_webhook_arrives_through_a_proxy_without_the_proxys_password(proxy, tmp_path, scheme, logged):
     (keys, log) = proxy
     hook = Hook()
@@ -55,6 +56,7 @@ def test_a_webhook_arrives_through_a_proxy_without_the_proxys_password(proxy, tm
     assert logged.format(port) in log.read_text()
 
 
+@pytest.mark.full
 def test_the_receivers_certificate_is_checked_behind_a_proxy(proxy, tmp_path):
     with (
         fake_server(Hook(), create_certificate().context) as port,

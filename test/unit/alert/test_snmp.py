@@ -100,6 +100,7 @@ def receiver(tmp_path_factory):
         (("ping",), "Ping"),
     ],
 )
+@pytest.mark.full
 def test_snmptrapd_names_a_trap_by_the_mib(receiver, kinds, name):
     line = receiver.hears(DOWN._replace(kinds=kinds), mib="sundog", kind="trap", community_file=receiver.password)
     for part in (
@@ -112,11 +113,13 @@ def test_snmptrapd_names_a_trap_by_the_mib(receiver, kinds, name):
     assert "Wrong Type" not in line
 
 
+@pytest.mark.full
 def test_default_is_an_inform_of_the_syslog_mib(receiver):
     line = receiver.hears(community_file=receiver.password)
     assert ".192.0.1\t" in line and '.192.1.2.1.9.1 = STRING: "no-host"' in line and '"shop: db is down' in line
 
 
+@pytest.mark.full
 def test_version_3_is_authenticated_and_encrypted(receiver):
     files = {"password_file": receiver.password, "privacy_file": receiver.password}
     assert receiver.hears(user="inform", **files)
@@ -125,6 +128,7 @@ def test_version_3_is_authenticated_and_encrypted(receiver):
         assert receiver.hears(user="trap", kind="trap", auth="sha512", **files)
 
 
+@pytest.mark.full
 def test_traps_of_a_nodes_own_engine_arrive_whatever_the_clocks_show(receiver, tmp_path, monkeypatch):
     files = {"password_file": receiver.password, "privacy_file": receiver.password}
     real_time = time.time
@@ -136,6 +140,7 @@ def test_traps_of_a_nodes_own_engine_arrive_whatever_the_clocks_show(receiver, t
         assert receiver.hears(user="own", kind="trap", engine="node", **files)
 
 
+@pytest.mark.full
 def test_encryption_works_wherever_cryptography_keeps_the_cipher_mode(receiver, monkeypatch):
     from cryptography.hazmat.decrepit.ciphers.modes import CFB
     from cryptography.hazmat.primitives import ciphers
@@ -152,12 +157,14 @@ def test_encryption_works_wherever_cryptography_keeps_the_cipher_mode(receiver, 
         assert receiver.hears(user="inform", **files)
 
 
+@pytest.mark.full
 def test_no_escape_sequence_reaches_a_trap(receiver):
     message = DOWN._replace(headline="db \x1b[2Jis down", facts={**DOWN.facts, "cause": "no \x1b]0;x\x07disk"})
     line = receiver.hears(message, mib="sundog", community_file=receiver.password)
     assert "STRING: db is down\t" in line and line.endswith("STRING: no disk")
 
 
+@pytest.mark.full
 def test_wrong_secrets_are_reported(receiver, tmp_path, monkeypatch):
     monkeypatch.setattr(snmp, "_ANSWER_S", 0.1)
     with pytest.raises(SundogError, match="does not acknowledge.*community"):

@@ -219,6 +219,7 @@ def test_a_witness_listens_on_an_address_of_its_host(monkeypatch, own, given, re
     assert result in chosen
 
 
+@pytest.mark.full
 def test_netifaces_and_ip_list_the_same_addresses():
     import netifaces
 

@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from source_tree import extract_release
+
 pytestmark = pytest.mark.slow
 
 HERE = Path(__file__).parent
@@ -16,14 +18,7 @@ TOP = HERE.parents[2]
 
 @pytest.fixture(scope="module")
 def released_library(request, tmp_path_factory):
-    directory = tmp_path_factory.mktemp("released")
-    git = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]
-    archive = subprocess.run([*git, "archive", request.param, "lib/sundog"], capture_output=True, check=False)
-    if archive.returncode and (TOP / ".git/shallow").exists():
-        pytest.skip("this clone is shallow and lacks the release: git fetch --unshallow")
-    assert archive.returncode == 0, archive.stderr
-    subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
-    return directory / "lib"
+    return extract_release(tmp_path_factory.mktemp("released"), request.param, "lib/sundog") / "lib"
 
 
 @pytest.fixture(scope="module")

@@ -19,6 +19,8 @@ from unit.console.console_server import serve
 from unit.console.pacemaker_site import legacy_cluster, pacemaker_down, without_quorum
 from unit.console.test_prometheus import run_tests
 
+pytestmark = pytest.mark.full
+
 RELAY_TOKEN = ApiToken("office", "r" * 32, "console")
 METRICS_TOKEN = ApiToken("prometheus", "p" * 32, "metrics")
 SUNDOG_NOTIONS = re.compile(r"lease|ledger|vote|SMF|svcs|version unknown")

@@ -13,6 +13,8 @@ from sundog.console.grafana_dashboard import build_dashboard
 from sundog.console.metrics import ScrapeCollector
 from unit.console.scrapes import make_replies, problem, samples
 
+pytestmark = pytest.mark.full
+
 RULES = {
     rule["alert"]: rule for group in yaml.safe_load(main.ALERT_RULES.read_text())["groups"] for rule in group["rules"]
 }

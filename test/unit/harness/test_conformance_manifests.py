@@ -7,6 +7,8 @@ import pytest
 
 from conformance.target import daemon, depends, duration, group, manifest, method
 
+pytestmark = pytest.mark.full
+
 DTD = Path(__file__).parents[2] / "data/service_bundle.dtd.1"
 
 

@@ -14,7 +14,7 @@ from sunlab.spec import read
 TOP = Path(__file__).parents[3]
 SCRIPTS = [
     *(f"bin/{name}" for name in ("bootstrap", "demo", "sundog", "sundogd", "sundog-failfast", "sunlab")),
-    *("pkg/generate", "test/openzfs/build", "test/openzfs/run"),
+    *("pkg/generate", "test/run", "test/openzfs/build", "test/openzfs/run"),
 ]
 
 
@@ -65,7 +65,7 @@ def test_a_wrong_argument_installs_nothing(run, command):
     assert (result.returncode, "wrong" in result.stderr) == (2, True)
 
 
-@pytest.mark.parametrize("command", ["bin/demo", "bin/bootstrap test"])
+@pytest.mark.parametrize("command", ["bin/demo", "bin/bootstrap test", "test/run"])
 def test_another_system_is_named_in_the_refusal(run, command):
     result = run(command, system="Darwin")
     assert result.returncode != 0

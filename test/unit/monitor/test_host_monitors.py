@@ -145,6 +145,7 @@ def test_root_disk_is_bad_only_when_all_mirror_halves_fail(prints, monkeypatch, 
     assert found.condition is condition and "E3d0s0 failed: I/O error" in found.warning
 
 
+@pytest.mark.full
 def test_real_zombies_and_open_files_are_counted(monkeypatch):
     with subprocess.Popen(["true"]) as child:
         os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT)

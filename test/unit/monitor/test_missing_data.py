@@ -38,6 +38,7 @@ def assert_never_bad(look, **params):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_empty_document_root_counts_as_missing(start):
     nginx = start(SERVERS["http"])
     (nginx.top / "www/index.html").unlink()
@@ -54,6 +55,7 @@ def test_403_is_a_lost_page_unless_it_may_be_the_answer_to_a_wrong_password():
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_deleted_ldap_entry_counts_as_missing(start):
     slapd = start(SERVERS["ldap"])
     for file in (slapd.top / "data").iterdir():
@@ -64,6 +66,7 @@ def test_deleted_ldap_entry_counts_as_missing(start):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_removed_dns_zone_counts_as_missing(start):
     named = start(SERVERS["dns"])
     assert_missing(named.look, "no such name", name="gone.example.com")
@@ -75,6 +78,7 @@ def test_removed_dns_zone_counts_as_missing(start):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_removed_samba_share_or_directory_counts_as_missing(start):
     samba = start(SERVERS["smb"])
     assert_missing(samba.look, "no such share", share="gone")
@@ -85,6 +89,7 @@ def test_removed_samba_share_or_directory_counts_as_missing(start):
 
 @pytest.mark.slow
 @pytest.mark.skipif(os.geteuid() != 0, reason="a network namespace needs root")
+@pytest.mark.full
 def test_removed_nfs_export_counts_as_missing(start):
     with private_network():
         ganesha = start(SERVERS["nfs3"])
@@ -95,6 +100,7 @@ def test_removed_nfs_export_counts_as_missing(start):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_removed_ftp_directory_counts_as_missing(start):
     vsftpd = start(SERVERS["ftp"])
     assert_missing(vsftpd.look, "/pub cannot be entered", directory="/pub")
@@ -102,6 +108,7 @@ def test_removed_ftp_directory_counts_as_missing(start):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_dropped_postgresql_database_or_table_counts_as_missing(start):
     postgres = start(SERVERS["postgresql"])
     assert_missing(postgres.look, "does not exist", database="gone")

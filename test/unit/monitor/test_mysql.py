@@ -5,7 +5,7 @@ import pytest
 from sundog.kinds import Condition
 from unit.monitor.real_servers import SECRET, SERVERS, expired_certificate, mariadb
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.full, pytest.mark.slow]
 
 pymysql = pytest.importorskip("pymysql")
 GOOD = Condition.ONLINE

@@ -22,6 +22,7 @@ from unit.two_nodes import TWO
 
 native = pytest.importorskip("pg8000.native")
 pytestmark = [
+    pytest.mark.full,
     pytest.mark.slow,
     pytest.mark.skipif(os.geteuid() != 0 or not Path(POSTGRES).exists(), reason="needs root and PostgreSQL"),
 ]

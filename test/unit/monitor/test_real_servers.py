@@ -8,7 +8,11 @@ import pytest
 from sundog.kinds import Condition
 from unit.monitor.real_servers import SERVERS, private_network
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="the servers are started by root")]
+pytestmark = [
+    pytest.mark.full,
+    pytest.mark.slow,
+    pytest.mark.skipif(os.geteuid() != 0, reason="the servers are started by root"),
+]
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
 UNKNOWN = Condition.UNKNOWN

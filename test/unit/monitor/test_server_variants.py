@@ -64,6 +64,7 @@ CERTIFICATE = "ssl_certificate {top}/crt; ssl_certificate_key {top}/key;"
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_a_server_with_only_tls_1_0_is_checked(start, monkeypatch):
     nginx = start(
         variant(
@@ -83,6 +84,7 @@ def test_a_server_with_only_tls_1_0_is_checked(start, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_server_that_requires_sni_is_reported_and_gets_the_name_with_its_port(start):
     nginx = start(
         variant(
@@ -102,6 +104,7 @@ def test_server_that_requires_sni_is_reported_and_gets_the_name_with_its_port(st
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_a_proxy_that_knows_the_site_only_without_a_port_stays_good(start):
     nginx = start(variant("http", "conf", ":{port};", ":{port}; if ($http_host != shop) { return 503; }"), is_listening)
     assert nginx.look(name="shop").condition is GOOD
@@ -109,6 +112,7 @@ def test_a_proxy_that_knows_the_site_only_without_a_port_stays_good(start):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_a_page_that_is_always_compressed_is_searched(start):
     def compress(top):
         (top / "www/index.html.gz").write_bytes(gzip.compress(b"Welcome to the compressed shop" * 10))
@@ -141,6 +145,7 @@ def test_unpacking_has_a_limit_and_what_cannot_be_unpacked_is_not_bad(encoding, 
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_a_mail_server_with_a_full_queue_is_not_good(start):
     """test/bench/servers.py installs Postfix."""
     postfix = start(
@@ -150,6 +155,7 @@ def test_a_mail_server_with_a_full_queue_is_not_good(start):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_healthy_mail_server_accepts_the_sender(start):
     found = start(SERVERS["smtp"]).look()
     assert found.detail.startswith("the server accepts mail") and not found.warning
@@ -173,6 +179,7 @@ def test_a_mail_server_that_only_refuses_the_monitor_stays_good(reply):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_referral_or_empty_answer_does_not_count_as_an_address(start):
     named = start(variant("dns", "zone", "www IN", "branch IN NS ns.example.net.\nwww IN"))
     assert_warns(named.look(name="www.branch.example.com", expect=None), UNKNOWN, "refers to another server")
@@ -181,6 +188,7 @@ def test_referral_or_empty_answer_does_not_count_as_an_address(start):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_ldap_server_that_requires_tls_is_checked_with_starttls(start):
     slapd = start(
         variant(
@@ -198,12 +206,14 @@ def test_ldap_server_that_requires_tls_is_checked_with_starttls(start):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_ldap_server_that_refuses_starttls_is_not_bad(start):
     assert_warns(start(SERVERS["ldap"]).look(tls="starttls", verified=True), UNKNOWN, "the server refuses StartTLS")
 
 
 @as_root
 @pytest.mark.slow
+@pytest.mark.full
 def test_nfs_version_3_is_checked_over_ipv6(start):
     with private_network():
         ganesha = start(SERVERS["nfs3"])
@@ -212,6 +222,7 @@ def test_nfs_version_3_is_checked_over_ipv6(start):
 
 @as_root
 @pytest.mark.slow
+@pytest.mark.full
 def test_nfs_version_3_without_a_lock_manager_is_bad_only_where_one_is_required(start):
     def serves(found):
         return found.condition is GOOD and "statd" not in found.warning

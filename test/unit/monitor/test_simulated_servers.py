@@ -254,7 +254,10 @@ def other_protocol(line):
     stays_silent(line)
 
 
-@pytest.mark.parametrize("name", ["postgresql", "mysql", "oracle", "odbc", "nfs", "smb", "ftp", "tomcat"])
+@pytest.mark.parametrize(
+    "name",
+    ["postgresql", "mysql", "oracle", pytest.param("odbc", marks=pytest.mark.full), "nfs", "smb", "ftp", "tomcat"],
+)
 @pytest.mark.parametrize("act", [sends_forever, other_protocol])
 def test_another_protocol_or_an_endless_reply_is_named_and_never_bad(look, name, act):
     with fake_server(act) as port:

@@ -46,6 +46,7 @@ def remove_cryptography(monkeypatch):
     ],
     ids=str,
 )
+@pytest.mark.full
 def test_a_hardened_share_is_really_opened(start, options):
     running = start(samba(*options))
     files = running.top / "files"
@@ -57,6 +58,7 @@ def test_a_hardened_share_is_really_opened(start, options):
     assert running.look(verified=True).condition is BAD
 
 
+@pytest.mark.full
 def test_without_cryptography_smb_2_0_2_is_used(start, monkeypatch):
     remove_cryptography(monkeypatch)
     running = start(SERVERS["smb"])
@@ -65,6 +67,7 @@ def test_without_cryptography_smb_2_0_2_is_used(start, monkeypatch):
     assert running.look(verified=True, password_file="wrong").condition is UNKNOWN
 
 
+@pytest.mark.full
 def test_without_cryptography_a_share_that_cannot_be_opened_is_not_good(start, monkeypatch):
     running = start(samba("server min protocol = SMB3_00"))
     remove_cryptography(monkeypatch)
@@ -74,18 +77,21 @@ def test_without_cryptography_a_share_that_cannot_be_opened_is_not_good(start, m
     assert found.condition is GOOD and "cannot log in" in found.warning, found
 
 
+@pytest.mark.full
 def test_a_guest_reads_a_public_share_and_a_wrong_password_is_no_lost_share(start):
     running = start(samba("map to guest = bad password", "guest ok = yes"))
     assert running.look(user="stranger", level="read").detail == "read on files succeeded"
     assert running.look(verified=True, password_file="wrong", share="home").condition is UNKNOWN
 
 
+@pytest.mark.full
 def test_hung_server_is_bad_in_the_extended_check(start):
     running = start(SERVERS["smb"])
     running.signal(signal.SIGSTOP)
     assert running.look(0.1, again=True).condition is BAD
 
 
+@pytest.mark.full
 def test_a_server_that_speaks_only_smb_1_has_not_failed(start):
     running = start(
         samba("server min protocol = NT1", "server max protocol = NT1"),

@@ -45,7 +45,7 @@ def until_empty(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Wai
     os.close(end)
 
 
-@pytest.fixture(params=["dash", "bash", "ksh93"])
+@pytest.fixture(params=["dash", "bash", pytest.param("ksh93", marks=pytest.mark.full)])
 def shell(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """The zone's /bin/sh."""
     path = shutil.which(request.param) or pytest.skip(f"needs {request.param}")

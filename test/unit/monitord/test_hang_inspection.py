@@ -67,12 +67,14 @@ def is_sleeping(pid):
     return process_activity.read_activity(probe.run, [pid])[pid].is_sleeping
 
 
+@pytest.mark.full
 def test_a_stopped_server_is_hung_even_on_a_busy_host(inspect):
     result = inspect("accepting", is_stopped=True, is_host_idle=False)
     assert result.state == BAD and "is stopped, by a signal or a debugger" in result.text
 
 
 @pytest.mark.parametrize(("flags", "state"), [(0x200003, UNKNOWN), (0x3, BAD)], ids=["gcore", "pstop"])
+@pytest.mark.full
 def test_a_server_that_a_tool_will_continue_gets_the_secondary_check(inspect, monkeypatch, tmp_path, flags, state):
     (tmp_path / "5").mkdir()
     (tmp_path / "5/usage").touch()
@@ -93,6 +95,7 @@ def test_a_server_that_a_tool_continues_at_the_last_moment_is_not_hung(inspect, 
     assert inspect("accepting", is_stopped=True, is_host_idle=False).state == UNKNOWN
 
 
+@pytest.mark.full
 def test_a_server_that_never_runs_is_hung_only_on_an_idle_host(inspect):
     result = inspect("blocked")
     assert result.state == BAD and "none of its processes has run" in result.text
@@ -100,6 +103,7 @@ def test_a_server_that_never_runs_is_hung_only_on_an_idle_host(inspect):
 
 
 @pytest.mark.parametrize("behaviour", ["computing", "accepting"])
+@pytest.mark.full
 def test_a_silent_server_that_runs_is_only_slow(inspect, behaviour):
     assert inspect(behaviour).state == UNKNOWN
 

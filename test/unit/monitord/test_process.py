@@ -131,6 +131,7 @@ def worker(monitor: "subprocess.Popen[bytes]") -> int:
     return int(Path(f"/proc/{monitor.pid}/task/{monitor.pid}/children").read_text().split()[0])
 
 
+@pytest.mark.full
 def test_monitord_reports_results_and_survives_restarts(
     tmp_path: Path, coordinator: Coordinator, monitor: "subprocess.Popen[bytes]"
 ) -> None:

@@ -55,6 +55,7 @@ def check(kind, **params):
 
 
 @pytest.mark.parametrize("kind", [INSPECT, SECONDARY])
+@pytest.mark.full
 def test_a_server_that_stays_stopped_is_hung_and_gets_no_startup_time(server, kind):
     server.pause()
     result = check(kind)
@@ -63,6 +64,7 @@ def test_a_server_that_stays_stopped_is_hung_and_gets_no_startup_time(server, ki
 
 
 @pytest.mark.parametrize("kind", [INSPECT, SECONDARY])
+@pytest.mark.full
 def test_a_stopped_main_process_is_hung_although_another_process_runs(server, monkeypatch, tmp_path, kind):
     for module in (process_contracts, exec_, unit_processes):
         monkeypatch.setattr(module, "list_members", lambda run, fmri: [server.process.pid, os.getppid()])
@@ -97,6 +99,7 @@ def test_a_server_that_a_tool_continues_at_the_last_moment_is_not_hung(server, m
     assert check(INSPECT).state == UNKNOWN
 
 
+@pytest.mark.full
 def test_a_server_that_a_tool_holds_is_left_to_the_secondary_check(server, monkeypatch):
     server.pause()
     monkeypatch.setattr(process_activity, "is_any_process_examined", lambda run: True)
@@ -147,6 +150,7 @@ def test_an_inspection_does_not_renew_the_age_of_a_result():
 
 
 @pytest.mark.parametrize("kind", [INSPECT, SECONDARY])
+@pytest.mark.full
 def test_processes_that_stay_stopped_count_on_a_starved_host_but_a_timeout_does_not(server, kind):
     server.pause()
     assert not handle_on_starved_host(kind, check(kind))[0].starved

@@ -56,6 +56,7 @@ def fail_app(cluster, count):
     cluster.settle()
 
 
+@pytest.mark.full
 def test_each_further_failure_is_a_follow_up_in_the_same_thread(start, monkeypatch):
     cluster, agent = start(settings=SETTINGS)
     collect = start_alertd(cluster, agent, monkeypatch, lambda one: one)
@@ -68,6 +69,7 @@ def test_each_further_failure_is_a_follow_up_in_the_same_thread(start, monkeypat
     assert collect() == []
 
 
+@pytest.mark.full
 def test_a_failover_is_sent_once_and_planned_moves_are_not(start, monkeypatch):
     resources = group("web", dummy("app"), migration_threshold=1)
     settings = SETTINGS.replace("}", ", when: [moved], groups: [web]}")
@@ -88,6 +90,7 @@ def test_a_failover_is_sent_once_and_planned_moves_are_not(start, monkeypatch):
     assert collect() == [("WARNING: [legacy] web failed over from n2 to n3", "n2 has left the cluster")]
 
 
+@pytest.mark.full
 def test_each_problem_is_sent_once_also_while_pacemaker_is_down(start, monkeypatch):
     cluster, agent = start(settings=SETTINGS)
     collect = start_alertd(cluster, agent, monkeypatch, lambda one: (one.problem["code"], one.resolved))
@@ -101,6 +104,7 @@ def test_each_problem_is_sent_once_also_while_pacemaker_is_down(start, monkeypat
     assert agent.ask("alerts")["senders"] == {"n1": "ok"}
 
 
+@pytest.mark.full
 def test_invalid_settings_are_a_problem_and_the_earlier_ones_stay(start):
     _, agent = start()
     agent.settings.write_text("cluster: other\nalert: {}\n")

@@ -9,6 +9,8 @@ from sundog.control.rights import CONSOLE_USER
 from sundog.pacemaker import changes, offers
 from unit.pacemaker.offline_cluster import FENCE, WEB, dummy, group, location, running_agent
 
+pytestmark = pytest.mark.full
+
 QUORUMTOOL = """Votequorum information
 ----------------------
 Expected votes:   2

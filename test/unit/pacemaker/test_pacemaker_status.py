@@ -7,6 +7,8 @@ from sundog.pacemaker import cluster_view, crm_mon, xml_documents
 from sundog.system.run import CommandMissing
 from unit.pacemaker.offline_cluster import FENCE, WEB, dummy, group, location, meta
 
+pytestmark = pytest.mark.full
+
 CLONE = f'<clone id="pings">{dummy("ping")}</clone>'
 PROMOTABLE = f'<clone id="db">{meta("db", promotable="true")}{dummy("pg", "Stateful")}</clone>'
 BUNDLE = (

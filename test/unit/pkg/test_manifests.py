@@ -33,6 +33,7 @@ def execs(name: str) -> "dict[str, ElementTree.Element]":
 
 @pytest.mark.skipif(shutil.which("xmllint") is None, reason="xmllint is not installed: run bin/bootstrap")
 @pytest.mark.parametrize("path", MANIFESTS, ids=ids)
+@pytest.mark.full
 def test_a_manifest_is_valid(path: Path) -> None:
     result = subprocess.run(
         ["xmllint", "--noout", "--nonet", "--dtdvalid", TOP / "test/data/service_bundle.dtd.1", path],

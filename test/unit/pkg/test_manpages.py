@@ -12,6 +12,8 @@ from sundog.codes import CODES
 from sundog.kinds import ALERTS, FENCES, MONITORS
 from sundog.resource import RESOURCES
 
+pytestmark = pytest.mark.full
+
 MAN = runpy.run_path(str(Path(__file__).parents[3] / "pkg/manpages.py"))
 NAMED = {
     "sundog": [f"sundog {name}" for name in SUBCOMMANDS],

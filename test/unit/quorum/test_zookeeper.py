@@ -19,6 +19,7 @@ from sundog.quorum.zookeeper import ZooKeeperClient, drop_old_ledgers
 from unit.quorum.zookeeper_servers import Relay, Servers, installed
 
 pytestmark = [
+    pytest.mark.full,
     pytest.mark.slow,
     pytest.mark.timeout(240),
     pytest.mark.xdist_group("zookeeper"),

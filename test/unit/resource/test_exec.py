@@ -58,6 +58,7 @@ def test_probe_result_comes_from_exit_status_and_first_line(
     assert re.search(said, state.detail)
 
 
+@pytest.mark.full
 def test_probe_command_runs_as_its_user_in_the_home_directory(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     me = pwd.getpwuid(os.getuid())

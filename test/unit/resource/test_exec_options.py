@@ -125,18 +125,21 @@ def stranger(host: Host) -> Iterator["subprocess.Popen[bytes]"]:
         process.kill()
 
 
+@pytest.mark.full
 def test_start_script_does_not_mistake_a_reused_pid_for_its_server(host: Host, stranger: Any) -> None:
     p = with_pidfile("kill -0 `cat pid` && exit 1; sleep 100 & echo $! >> members; echo $! > pid")
     exec_.start(host, p, PERMIT)
     assert exec_.probe(host, p).condition is Condition.ONLINE
 
 
+@pytest.mark.full
 def test_a_stop_script_does_not_kill_the_process_that_has_a_reused_pid(host: Host, stranger: Any) -> None:
     exec_.stop(host, with_pidfile("true", stop=Command("kill `cat pid`")))
     with pytest.raises(subprocess.TimeoutExpired):
         stranger.wait(0.2)
 
 
+@pytest.mark.full
 def test_pid_file_of_manually_started_server_is_kept(host: Host, stranger: Any) -> None:
     os.utime("pid")
     pidfile.remove_if_reused(host.run, APP, "pid")

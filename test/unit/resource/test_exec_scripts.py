@@ -87,6 +87,7 @@ def test_stop_without_a_coordinator_has_the_variables_of_the_start(top):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can run a command as another user")
+@pytest.mark.full
 def test_other_user_runs_a_private_copy_that_follows_changes(top):
     params = exec_.Params("/bin/true", probe="scripts/app/probe", user="nobody", oneshot="true")
     host = host_with(GIVEN)
@@ -98,6 +99,7 @@ def test_other_user_runs_a_private_copy_that_follows_changes(top):
     assert (status.st_uid, status.st_mode & 0o777) == (pwd.getpwnam("nobody").pw_uid, 0o500)
 
 
+@pytest.mark.full
 def test_background_script_is_the_main_process_and_its_stop_script_knows_it(top):
     distribute(top, start=f"echo $$ > {top}/own\nexec sleep 100", stop=f"echo $CLP_PID > {top}/told\nkill $CLP_PID")
     params = exec_.Params("scripts/app/start", "scripts/app/stop", background="true", environment="clusterpro")

@@ -11,6 +11,8 @@ import time
 from pathlib import Path
 from typing import Iterator
 
+import pytest
+
 from sundog.failfast import server
 from sundog.system.run import CommandResult, run
 
@@ -70,6 +72,7 @@ def test_command_in_a_thread_blocks_no_other_thread(tmp_path: Path) -> None:
     assert done[0].ok and longest_s < HANGS_S / 2
 
 
+@pytest.mark.full
 def test_a_command_is_started_alike_with_and_without_threads() -> None:
     """Compare input, output, environment, process group, signals, and the error for a missing command."""
     shell = ["/bin/sh", "-c", "cat; echo err >&2; env | grep -c .; ps -o pgid= -p $$ | tr -d ' '; echo $$; exit 3"]

@@ -1,5 +1,6 @@
 """Commands run until they exit or time out."""
 
+import contextlib
 import errno
 import os
 import resource
@@ -39,9 +40,11 @@ def test_command_is_killed_with_its_children_on_timeout() -> None:
     assert done.timed_out
     assert done.rc < 0
     assert done.took_s < 5
-    with pytest.raises(ProcessLookupError):
-        for _ in range(500):
-            os.kill(int(done.out), 0)
+    deadline = time.monotonic() + 5
+    # The first process of a container may never reap the orphan.
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        while ") Z " not in Path(f"/proc/{int(done.out)}/stat").read_text():
+            assert time.monotonic() < deadline
             time.sleep(0.01)
 
 

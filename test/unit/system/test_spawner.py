@@ -104,6 +104,7 @@ def test_a_timeout_or_too_much_output_kills_the_process_group(helper: Spawner) -
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can become another user")
+@pytest.mark.full
 def test_a_command_runs_as_another_user_in_a_session_of_its_own(helper: Spawner) -> None:
     user = pwd.getpwnam("nobody")
     done = run_as(

@@ -177,6 +177,7 @@ def test_an_echo_message_has_the_checksum_of_the_rfc() -> None:
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="raw sockets are root's")
 @pytest.mark.parametrize("targets", [("127.0.0.1",), ("127.0.0.1", "127.0.0.2"), ("::1",), ("127.0.0.1", "0::1")])
+@pytest.mark.full
 def test_round_that_reaches_enough_targets_is_reported_with_its_start_time(targets: "tuple[str, ...]") -> None:
     async def run() -> None:
         loop = asyncio.get_running_loop()

@@ -17,7 +17,7 @@ from sundog.resource.parts.application.processes import ProcessTracker
 from sundog.solaris.host import Host
 from unit.ports import free_port
 
-POSTGRES = max(Path("/usr/lib/postgresql").glob("*/bin"))
+POSTGRES = max(Path("/usr/lib/postgresql").glob("*/bin"), default=Path("/usr/lib/postgresql/absent"))
 APACHE_MODULES = "/usr/lib/apache2/modules"
 #: The package with MariaDB's programs creates no user.
 MARIADB_USER = "daemon"

@@ -31,7 +31,12 @@ from unit.resource.application.servers import (
     until,
 )
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(240), pytest.mark.xdist_group("application-servers")]
+pytestmark = [
+    pytest.mark.full,
+    pytest.mark.slow,
+    pytest.mark.timeout(240),
+    pytest.mark.xdist_group("application-servers"),
+]
 ALL = ["postgresql", "mysql", "apache", "nginx"]
 WEB = ["apache", "nginx"]
 

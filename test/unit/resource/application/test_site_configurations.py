@@ -9,7 +9,12 @@ from sundog.resource.parts.application.discovery import discover_setup
 from unit.ports import free_port
 from unit.resource.application.servers import MARIADB_USER, Server
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(240), pytest.mark.xdist_group("application-servers")]
+pytestmark = [
+    pytest.mark.full,
+    pytest.mark.slow,
+    pytest.mark.timeout(240),
+    pytest.mark.xdist_group("application-servers"),
+]
 
 
 def read_settings(server):

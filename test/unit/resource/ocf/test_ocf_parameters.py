@@ -40,6 +40,7 @@ def test_parameters_are_compared_with_the_meta_data(tmp_path, keys, severity, wo
     assert [(problem.severity, words in str(problem)) for problem in found] == ([(severity, True)] if severity else [])
 
 
+@pytest.mark.full
 def test_finding_has_the_line_of_its_parameter():
     result = read("app:", "  type: ocf", "  agent: heartbeat:symlink", "  params:", "    link: /a", "    traget: /b")
     errors = [(problem.mark.line, problem.remedy[:22]) for problem in result.problems if problem.severity == ERROR]
@@ -53,18 +54,21 @@ def test_deprecated_parameter_satisfies_its_required_successor(tmp_path):
     assert [problem.severity for problem in findings(f"agent: {agent.path}")] == [ERROR]
 
 
+@pytest.mark.full
 def test_value_that_the_description_names_is_accepted_despite_its_type():
     keys = "agent: 'heartbeat:Filesystem', params: {device: /a, directory: /b, fstype: ufs, force_unmount: %s}"
     assert findings(keys % "safe") == []
     assert [problem.severity for problem in findings(keys % "gentle")] == [ERROR]
 
 
+@pytest.mark.full
 def test_promotable_agent_is_refused_unless_it_is_declared_ordinary():
     assert "is promotable" in findings("agent: 'heartbeat:Stateful'")[0].text
     assert "is promotable" in OcfResource("heartbeat:Stateful", validate="none").preflight()[0]
     assert findings("agent: 'ocf:heartbeat:Stateful', promotable: false") == []
 
 
+@pytest.mark.full
 def test_absent_agent_is_a_warning_for_the_file_and_an_error_for_a_node():
     [problem] = findings("agent: 'heartbeat:dummy', params: {any: 1}")
     assert problem.severity == WARNING and "did you mean 'Dummy'?" in problem.remedy

@@ -10,6 +10,8 @@ import pytest
 import sunlab
 from sunlab.smf.request import Reply
 
+pytestmark = pytest.mark.full
+
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):

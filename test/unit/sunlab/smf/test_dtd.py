@@ -55,6 +55,7 @@ def mutate(root: ElementTree.Element, rng: random.Random) -> None:
 
 
 @pytest.mark.parametrize("seed", range(60))
+@pytest.mark.full
 def test_validation_of_a_mutated_manifest_agrees_with_libxml2(seed: int, tmp_path: Path) -> None:
     chance = random.Random(seed)
     root = ElementTree.fromstring(chance.choice(MANIFESTS).read_text())

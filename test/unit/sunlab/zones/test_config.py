@@ -43,6 +43,7 @@ def test_a_configuration_is_read_as_it_was_written(path: str, found: list[ZoneRe
 
 @pytest.fixture
 def node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setattr("os.geteuid", lambda: 0)  # zonecfg is read-only for other users
     for module in (registry, config):
         monkeypatch.setattr(module, "ZONES", str(tmp_path))
     monkeypatch.setattr(registry, "RUN", str(tmp_path / "run"))

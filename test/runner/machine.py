@@ -1,0 +1,22 @@
+"""Finds out whether this machine can run labs."""
+
+import functools
+import os
+import subprocess
+from pathlib import Path
+from typing import Optional
+
+PACKAGES = Path(__file__).parents[2] / "lib/sunlab/packages"
+
+
+@functools.cache
+def find_lab_obstacle() -> Optional[str]:
+    """Return why no lab can run here, or None."""
+    if os.geteuid() != 0:
+        return "a lab needs root"
+    system = subprocess.run([PACKAGES, "--check-system"], capture_output=True, text=True)
+    if system.returncode:
+        return system.stderr.strip().removeprefix("sunlab: ")
+    if subprocess.run(["unshare", "--mount", "--net", "true"], capture_output=True).returncode:
+        return "root may not create namespaces here; a container must be privileged"
+    return None

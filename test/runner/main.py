@@ -1,0 +1,126 @@
+"""The tiers of test/run: which stages they have, and which of those may run at the same time.
+
+Sundog resets a host that stalls, so no lab runs beside a stage that keeps the processors busy.
+"""
+
+import argparse
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import NoReturn
+
+from runner.machine import find_lab_obstacle
+from runner.results import format_summary, has_failure
+from runner.stages import Run, Stage
+
+PYTHON = ".venv/bin/python"
+PYTEST = [PYTHON, "-m", "pytest"]
+CORES = min(len(os.sched_getaffinity(0)), 6)
+FORMATTED = ["lib", "test", "pkg", "pkg/build", "pkg/generate", "setup.py"]
+#: These tests only compute, and PyPy runs them twice as fast.
+FOR_PYPY = ["test/simulation/groups", "test/simulation/votes", "test/simulation/harness/test_script.py"]
+SHORT_SIMULATION = Stage("simulation", ["env", f"SUNDOG_SIM_PYTHON={PYTHON}", "test/simulation/run", "--short"])
+
+
+def build_pytest_stage(name: str, markers: str, paths: list[str], workers: int, options: list[str]) -> Stage:
+    parallel = ["-n", str(workers), "--dist", "loadfile", "--no-loadscope-reorder"] if workers > 1 else []
+    argv = [*PYTEST, "-q", *parallel, "-m", markers, *paths, *options]
+    return Stage(name, argv, is_pytest=True, may_be_empty=bool(options))
+
+
+def run_checks(run: Run, *others: Stage) -> None:
+    run.execute(
+        Stage("lint", [PYTHON, "-m", "ruff", "check", "lib", "test"]),
+        Stage("format", [PYTHON, "-m", "ruff", "format", "--check", *FORMATTED]),
+    )
+    if sys.version_info >= (3, 11):
+        run.execute(Stage("types", [PYTHON, "-m", "mypy"]), *others)
+    else:
+        print("test/run: left out the type checker, which needs Python 3.11")
+        run.execute(*others)
+
+
+def run_unit_tests(run: Run, markers: str, options: list[str]) -> None:
+    # The extra worker uses the time in which the others wait for processes and sockets.
+    run.execute(build_pytest_stage("unit", markers, ["test/unit"], CORES + 1, options))
+
+
+def run_quick(run: Run, options: list[str]) -> None:
+    run_checks(run)
+    run_unit_tests(run, "not full and not slow", ["--hypothesis-profile", "quick", *options])
+
+
+def run_default(run: Run) -> None:
+    run_checks(run, SHORT_SIMULATION)
+    run_unit_tests(run, "not full", [])
+    obstacle = find_lab_obstacle()
+    if obstacle:
+        print(f"test/run: left out the labs (power cut, partition, replica, upgrade, console): {obstacle}")
+    elif run.execute(Stage("packages", ["bin/bootstrap", "smoke"])):
+        run.execute(build_pytest_stage("labs", "smoke", ["test/lab"], 1, []))
+
+
+def run_full(run: Run, options: list[str], has_new_seeds: bool) -> None:
+    if not run.execute(Stage("packages", ["bin/bootstrap", "test"])):
+        return
+    run_checks(run, SHORT_SIMULATION)
+    run_unit_tests(run, "not full", options)
+    # PyPy cannot load test/conftest.py, which needs Hypothesis, so it does not know all options either.
+    pypy = ["test/pypy", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--confcutdir", "test/simulation"]
+    others = ["test/simulation", "test/model", *(f"--ignore={path}" for path in FOR_PYPY)]
+    hours = ["test/simulation/run", "--profile", "nightly", "--hours", "30", "--jobs", str(max(CORES - 2, 1))]
+    run.execute(
+        Stage("scenarios", [*pypy, "--timeout", "3000", *FOR_PYPY], is_pytest=True),
+        build_pytest_stage("models", "", others, 1, options),
+        Stage("long-simulation", [*hours, "--new-seeds"] if has_new_seeds else hours),
+    )
+    run.execute(build_pytest_stage("servers", "full", ["test/unit"], CORES + 1, options))
+    run.execute(build_pytest_stage("labs", "", ["test/lab", "test/conformance"], CORES, options))
+
+
+def run_pytest_alone(arguments: list[str]) -> NoReturn:
+    """Install the Debian packages of the selected tests, and replace this process with pytest."""
+    if not find_lab_obstacle():
+        # Tests look for their programs when they are imported, so the selection is made by an earlier process.
+        with tempfile.NamedTemporaryFile("r") as file:
+            subprocess.run([*PYTEST, "--collect-only", f"--write-needs={file.name}", *arguments], capture_output=True)
+            if subprocess.run(["bin/bootstrap", file.read() or "unit"]).returncode:
+                sys.exit(1)
+    os.execv(PYTHON, [*PYTEST, *arguments])
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="test/run", add_help=False, allow_abbrev=False)
+    tiers = parser.add_mutually_exclusive_group()
+    for tier in ("quick", "full"):
+        tiers.add_argument(f"--{tier}", dest="tier", action="store_const", const=tier, default="default")
+    parser.add_argument("--new-seeds", action="store_true")
+    chosen, options = parser.parse_known_args()
+    if chosen.new_seeds and chosen.tier != "full":
+        parser.error("--new-seeds needs --full")
+    if chosen.tier == "full" and find_lab_obstacle():
+        parser.error(f"--full cannot run its labs: {find_lab_obstacle()}")
+    del os.environ["PYTHONPATH"]
+    if chosen.tier == "default" and options not in ([], ["-q"]):
+        run_pytest_alone(options)
+
+    run = Run(Path("build/test"))
+    signal.signal(signal.SIGINT, run.note_signal)
+    signal.signal(signal.SIGTERM, run.note_signal)
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        signal.signal(signal.SIGHUP, run.note_signal)
+    if chosen.tier == "quick":
+        run_quick(run, options)
+    elif chosen.tier == "full":
+        run_full(run, options, chosen.new_seeds)
+    else:
+        run_default(run)
+    print(format_summary(chosen.tier, run.results))
+    return 128 + run.interrupted_by if run.interrupted_by else int(has_failure(run.results))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

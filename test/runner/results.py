@@ -1,0 +1,48 @@
+"""Collects the results of a run's stages, and formats the summary."""
+
+from collections import Counter
+from dataclasses import dataclass
+from pathlib import Path
+from xml.etree import ElementTree
+
+SLOWEST = 10
+
+
+@dataclass(frozen=True)
+class Result:
+    name: str
+    outcome: str  # passed, failed or skipped
+    seconds: float = 0.0
+
+
+def read_junit(path: Path) -> list[Result]:
+    """Return one result for each test in pytest's report. Raises OSError or ParseError."""
+    results = {}
+    for case in ElementTree.parse(path).iterfind(".//testcase[@name]"):
+        tags = {child.tag for child in case}
+        outcome = "skipped" if "skipped" in tags else "passed"
+        if tags & {"failure", "error"}:
+            outcome = "failed"
+        # A test that fails, and whose teardown fails too, is listed twice.
+        key = (case.get("classname"), case.get("name"))
+        results[key] = Result(f"{case.get('file')}::{case.get('name')}", outcome, float(case.get("time", 0)))
+    return list(results.values())
+
+
+def has_failure(results: list[Result]) -> bool:
+    return any(result.outcome == "failed" for result in results)
+
+
+def format_counts(results: list[Result]) -> str:
+    counts = Counter(result.outcome for result in results)
+    return ", ".join(f"{counts[outcome]} {outcome}" for outcome in ("passed", "failed", "skipped"))
+
+
+def format_summary(tier: str, results: list[Result]) -> str:
+    """Return the slowest tests, the failures, and last the line with the counts."""
+    slowest = sorted(results, key=lambda result: -result.seconds)[:SLOWEST]
+    lines = ["slowest tests:"]
+    lines += [f"{result.seconds:7.1f} s  {result.name}" for result in slowest]
+    lines += [f"FAILED {result.name}" for result in results if result.outcome == "failed"]
+    lines.append(f"{tier}: {format_counts(results)}")
+    return "\n".join(lines)

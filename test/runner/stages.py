@@ -1,0 +1,109 @@
+"""Runs the commands of a tier, and ends them if the run is interrupted."""
+
+import contextlib
+import os
+import shlex
+import signal
+import subprocess
+import time
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Sequence
+from xml.etree.ElementTree import ParseError
+
+from runner.results import Result, has_failure, read_junit
+
+#: The time that an interrupted stage gets to remove its labs and servers.
+CLEANUP_S = 60
+NO_TESTS_COLLECTED = 5
+
+
+@dataclass(frozen=True)
+class Stage:
+    """One command. If it is pytest, each of its tests is a result; otherwise the command is one."""
+
+    name: str
+    argv: Sequence[str]
+    is_pytest: bool = False
+    may_be_empty: bool = False  # the user's options may deselect all its tests
+
+
+class RunningStage:
+    def __init__(self, stage: Stage, reports: Path, is_live: bool) -> None:
+        self.stage = stage
+        self.report = reports / f"{stage.name}.xml"
+        self.log = None if is_live else reports / f"{stage.name}.log"
+        self.report.unlink(missing_ok=True)
+        argv = list(stage.argv)
+        if stage.is_pytest:
+            argv += [f"--junitxml={self.report}", "-o", "junit_family=xunit1"]
+        print(f"== {stage.name}: {shlex.join(stage.argv)}", flush=True)
+        self.began = time.monotonic()
+        self.seconds = 0.0
+        with self.log.open("w") if self.log else contextlib.nullcontext() as output:
+            # In its own process group, the stage gets exactly one interrupt, so its cleanup is not interrupted too.
+            self.process = subprocess.Popen(
+                ["setpriv", "--pdeathsig", "INT", *argv],
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=subprocess.STDOUT,
+                start_new_session=True,
+            )
+
+    def is_running(self) -> bool:
+        if self.process.returncode is None:
+            self.seconds = time.monotonic() - self.began
+        return self.process.poll() is None
+
+    def send_signal(self, number: int) -> None:
+        if self.is_running():
+            os.killpg(self.process.pid, number)
+
+    def finish(self) -> list[Result]:
+        """Wait for the end of an interrupted stage, print its output, and return its results."""
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self.process.wait(CLEANUP_S)
+        self.send_signal(signal.SIGKILL)
+        status = self.process.wait()
+        if self.log:
+            print(self.log.read_text(errors="replace"), end="")
+        print(f"== {self.stage.name}: exit status {status} after {self.seconds:.0f} s", flush=True)
+        if not self.stage.is_pytest:
+            return [Result(self.stage.name, "failed" if status else "passed", self.seconds)]
+        if status == NO_TESTS_COLLECTED and self.stage.may_be_empty:
+            return []
+        try:
+            results = read_junit(self.report)
+        except (OSError, ParseError):
+            return [Result(self.stage.name, "failed")]
+        if status and not has_failure(results):
+            results.append(Result(self.stage.name, "failed"))
+        return results
+
+
+class Run:
+    """The results so far. After SIGINT, SIGTERM or SIGHUP, no further stage begins."""
+
+    def __init__(self, reports: Path) -> None:
+        reports.mkdir(parents=True, exist_ok=True)
+        self.reports = reports
+        self.results: list[Result] = []
+        self.interrupted_by = 0
+
+    def note_signal(self, number: int, frame: object) -> None:
+        if not self.interrupted_by:
+            self.results.append(Result(f"interrupted by {signal.Signals(number).name}", "failed"))
+        self.interrupted_by = number
+
+    def execute(self, *stages: Stage) -> bool:
+        """Run the stages at the same time, and return whether all pass. Only the first prints while it runs."""
+        if self.interrupted_by:
+            return False
+        running = [RunningStage(stage, self.reports, is_live=stage is stages[0]) for stage in stages]
+        while [each for each in running if each.is_running()] and not self.interrupted_by:
+            time.sleep(0.1)
+        for each in running:
+            each.send_signal(signal.SIGINT)
+        results = [result for each in running for result in each.finish()]
+        self.results += results
+        return not has_failure(results)

@@ -1,0 +1,30 @@
+"""The files of this tree and of earlier releases. A shallow clone or a source archive has only the former."""
+
+import runpy
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+TOP = Path(__file__).parents[1]
+list_files = runpy.run_path(str(TOP / "pkg/source_files.py"))["list_files"]
+
+
+def copy_files(directory: Path, *parts: str) -> None:
+    """Copy these files and directories of the working tree, or the whole tree."""
+    for name in list_files(TOP):
+        if not parts or any(name.is_relative_to(part) for part in parts):
+            (directory / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(TOP / name, directory / name)
+
+
+def extract_release(directory: Path, commit: str, *parts: str) -> Path:
+    """Extract parts of an earlier commit into `directory`. Skip the test if this tree lacks the commit."""
+    git = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]
+    if not shutil.which("git") or subprocess.run([*git, "cat-file", "-e", commit], capture_output=True).returncode:
+        pytest.skip(f"this tree lacks the release {commit[:7]}; use a full git clone, or run 'git fetch --unshallow'")
+    directory.mkdir(exist_ok=True)
+    archive = subprocess.check_output([*git, "archive", commit, *parts])
+    subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
+    return directory

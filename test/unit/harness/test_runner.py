@@ -1,0 +1,108 @@
+"""test/run counts every kind of failure, selects its tiers by marker, and runs nothing beside a lab."""
+
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from runner import main
+from runner.results import format_summary
+from runner.stages import Run, Stage
+from source_tree import TOP, list_files
+
+MIXED = """
+import pytest
+
+@pytest.fixture
+def broken():
+    yield
+    raise OSError
+
+def test_passes(): pass
+def test_fails_twice(broken): assert False
+def test_skips(): pytest.skip()
+"""
+
+
+@pytest.mark.parametrize(
+    "source, counts",
+    [
+        (MIXED, "1 passed, 1 failed, 1 skipped"),
+        ("import absent", "0 passed, 1 failed, 0 skipped"),
+        ("import os; os._exit(0)", "0 passed, 1 failed, 0 skipped"),
+        ("", "0 passed, 1 failed, 0 skipped"),
+    ],
+    ids=["mixed", "import-error", "no-report", "no-tests"],
+)
+def test_the_last_line_counts_the_results_of_pytest(tmp_path, monkeypatch, source, counts):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    (tmp_path / "test_it.py").write_text(source)
+    run = Run(tmp_path)
+    assert not run.execute(Stage("unit", [sys.executable, "-m", "pytest"], is_pytest=True))
+    assert format_summary("default", run.results).splitlines()[-1] == f"default: {counts}"
+
+
+def test_a_failed_command_counts_as_a_failure_and_shows_its_output(tmp_path, capfd):
+    run = Run(tmp_path)
+    assert not run.execute(Stage("lint", ["true"]), Stage("types", ["sh", "-c", "echo $((3 + 4)) errors; exit 1"]))
+    assert format_summary("full", run.results).endswith("\nFAILED types\nfull: 1 passed, 1 failed, 0 skipped")
+    assert "7 errors" in capfd.readouterr().out
+
+
+def test_an_interrupted_stage_cleans_up_and_no_other_begins(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    run = Run(tmp_path)
+    script = "trap 'touch cleaned; exit' INT; kill -TERM $PPID; while :; do sleep 0.1; done"
+    previous = signal.signal(signal.SIGTERM, run.note_signal)
+    try:
+        run.execute(Stage("first", ["sh", "-c", script]))
+    finally:
+        signal.signal(signal.SIGTERM, previous)
+    run.execute(Stage("second", ["touch", "began"]))
+    assert [path.name for path in tmp_path.iterdir()] == ["cleaned"]
+    assert "FAILED interrupted by SIGTERM" in format_summary("default", run.results)
+
+
+class Plan(list):
+    def execute(self, *stages):
+        self.append([stage.name for stage in stages])
+        return True
+
+
+@pytest.mark.parametrize("run_tier", [main.run_default, lambda run: main.run_full(run, [], False)])
+def test_no_stage_runs_beside_the_labs(monkeypatch, run_tier):
+    monkeypatch.setattr(main, "find_lab_obstacle", lambda: None)
+    plan = Plan()
+    run_tier(plan)
+    assert [names for names in plan if "labs" in names] == [["labs"]]
+
+
+def test_without_root_the_default_tier_installs_nothing_and_says_what_it_left_out(monkeypatch, capsys):
+    monkeypatch.setattr(main, "find_lab_obstacle", lambda: "a lab needs root")
+    plan = Plan()
+    main.run_default(plan)
+    assert not {"packages", "labs"} & {name for names in plan for name in names}
+    assert "left out the labs" in capsys.readouterr().out
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "path, purpose",
+    [("unit/test_text.py", "unit"), ("lab/tasks/test_readme.py", "smoke"), ("lab/machines/test_bmc.py", "test")],
+)
+def test_selected_tests_ask_only_for_their_own_packages(tmp_path, path, purpose):
+    needs = tmp_path / "needs"
+    argv = [sys.executable, "-m", "pytest", "--collect-only", f"--write-needs={needs}", f"test/{path}"]
+    subprocess.run(argv, cwd=TOP, check=True)
+    assert needs.read_text() == purpose
+
+
+def test_an_archive_lists_its_files_without_the_ignored_ones(tmp_path):
+    (tmp_path / ".gitignore").write_text((TOP / ".gitignore").read_text())
+    for name in ("pkg/build", "build/site", "lib/__pycache__/a.pyc", "lib/a.egg-info/PKG-INFO", ".venv/bin/pip"):
+        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / name).touch()
+    assert list_files(tmp_path) == [Path(".gitignore"), Path("pkg/build")]
