@@ -14,7 +14,7 @@ from typing import Callable, Iterator
 
 import pytest
 
-from sundog.system import process, spawner
+from sundog.system import process, spawner, stuck_processes
 from sundog.system.run import CommandMissing, CommandNotRun, run
 from sundog.system.run_as_user import run_as
 from sundog.system.spawner import Spawner
@@ -26,6 +26,9 @@ LIMIT_S = 60
 @pytest.fixture
 def helper(monkeypatch: pytest.MonkeyPatch) -> Iterator[Spawner]:
     monkeypatch.setattr(process, "spawner", None)
+    # Only this spawner knows its commands, so none of them may be left for the next test to reap.
+    monkeypatch.setattr(stuck_processes, "_killed", {})
+    monkeypatch.setattr(stuck_processes, "_abandoned", [])
     spawner.enable()
     made = process.spawner
     assert sh("true").ok

@@ -164,10 +164,12 @@ def run_life_cycle(resource, while_running):
     resource.stop()
 
 
+@pytest.mark.full
 def test_dummy_keeps_its_state_in_the_directory_that_a_boot_empties(tmp_path):
     run_life_cycle(OcfResource("heartbeat:Dummy"), (tmp_path / "run/resource-agents/Dummy-shop.app.state").stat)
 
 
+@pytest.mark.full
 def test_symlink_gives_its_exit_reason(tmp_path):
     link = tmp_path / "link"
     resource = OcfResource("heartbeat:symlink", params={"link": link, "target": tmp_path})
@@ -178,6 +180,7 @@ def test_symlink_gives_its_exit_reason(tmp_path):
     resource.stop()
 
 
+@pytest.mark.full
 def test_delay_that_exceeds_its_timeout_is_stopped(tmp_path):
     resource = OcfResource("heartbeat:Delay", params={"startdelay": 1000, "stopdelay": 0, "mondelay": 0}, timeout="1s")
     with pytest.raises(ActionFailed, match="timed out after 1 s") as raised:
@@ -186,6 +189,7 @@ def test_delay_that_exceeds_its_timeout_is_stopped(tmp_path):
     assert resource.check().condition is Condition.OFFLINE
 
 
+@pytest.mark.full
 def test_anything_reports_its_killed_process(tmp_path):
     resource = OcfResource("heartbeat:anything", params={"binfile": "/bin/sleep", "cmdline_options": 1000})
 
@@ -197,6 +201,7 @@ def test_anything_reports_its_killed_process(tmp_path):
     run_life_cycle(resource, kill_process)
 
 
+@pytest.mark.full
 def test_rsyncd_serves_clients(tmp_path):
     port = free_port()
     config = tmp_path / "rsyncd.conf"
