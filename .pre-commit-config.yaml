@@ -1,5 +1,5 @@
 # The hooks run from the project's .venv, so they use the same versions as test/run.
-# Create it with `bin/bootstrap test`, then run `pre-commit install`.
+# Create it with `bin/bootstrap unit`, then run `pre-commit install`.
 repos:
   - repo: local
     hooks:

@@ -83,7 +83,11 @@ def run_full(run: Run, options: list[str], has_new_seeds: bool) -> None:
 
 def run_pytest_alone(arguments: list[str]) -> NoReturn:
     """Install the Debian packages of the selected tests, and replace this process with pytest."""
-    if not find_lab_obstacle():
+    if find_lab_obstacle():
+        print(
+            "test/run: installing no Debian packages; -m 'not full' selects the tests that need none", file=sys.stderr
+        )
+    else:
         # Tests look for their programs when they are imported, so the selection is made by an earlier process.
         with tempfile.NamedTemporaryFile("r") as file:
             subprocess.run([*PYTEST, "--collect-only", f"--write-needs={file.name}", *arguments], capture_output=True)

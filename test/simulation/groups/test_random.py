@@ -6,8 +6,7 @@ import pytest
 
 from simulation.seed_run import run_seed
 
-#: Set SUNDOG_SIM_SEEDS to run more seeds. Each takes about three minutes of virtual time. test/run also simulates 24
-#: hours of the same profile.
+#: Set SUNDOG_SIM_SEEDS to run more seeds. Each takes about three minutes of virtual time.
 SEEDS = int(os.environ.get("SUNDOG_SIM_SEEDS", "10"))
 _BATCH = 10
 
