@@ -111,6 +111,7 @@ class Invariants:
         self.epochs = {name: (entry.epoch, entry.boot_id) for name, entry in first.groups.items()}
         self._replaced_boots.clear()
         self.world.mirrors.forced(before, first)
+        self.world.recovery_checker.forget_lost_failovers(first)
         self.world.on_ledger_chosen(before, first)
         return self.ballots
 

@@ -5,7 +5,8 @@ L is `timing.timeout`. Stable hosts are defined in checks/liveness.py.
 * R1: No group is offline for 10 L while a stable host could start it, even if it is unhealthy there. This one is
   checked in checks/liveness.py.
 * R2: No group fails over for resource failures more often within `recovery.window` than its `moves` allow. A failover
-  does not count if the host had a fault or has booted since, or if the configuration has changed.
+  does not count if the host had a fault or has booted since, if the configuration has changed, or if a forced
+  quorum has lost its record.
 * R3: One run of a coordinator and SMF together restart no resource more often within its window than its `restarts`
   allow. The count starts again after a fault of the host or of a required group.
 * R4: A group whose graceful stop was aborted is online again, and its host is not reset for it.
@@ -18,7 +19,7 @@ from typing import TYPE_CHECKING, Union
 from sundog.config.diff import resources_to_stop
 from sundog.config.model import Cluster, Resource, Steps
 from sundog.core.ledger import failure_causes
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.messages.effects import AnswerRestart, Restart
 from sundog.kinds import RESET
 
@@ -89,6 +90,12 @@ class RecoveryChecker:
             and self._is_still_serving(name, old)
         ):
             self._check_failover(name, new)
+
+    def forget_lost_failovers(self, first: Ledger) -> None:
+        """Forget the failovers that no survivor of a forced quorum knew of. `first` is the ledger that it began."""
+        for name, moves in self._moves.items():
+            known = {failure.node for failure in first.groups.get(name, GroupEntry()).failures if failure.failovers}
+            moves[:] = [move for move in moves if move[1] in known]
 
     def _is_still_serving(self, name: str, entry: GroupEntry) -> bool:
         """Return whether the group still serves on its owner, so that only the leader has decided to stop it."""
